@@ -58,7 +58,7 @@ type RequiredOption =
   | 'servesV2'
   | 'skippedEntries';
 
-/** The configuration of a member. Options that were added after 0.2.0 may be left out. */
+/** The configuration of a member. Options that were added after 0.2.0 are optional. */
 export interface MemberOptions extends Pick<AllOptions, RequiredOption>, Partial<Omit<AllOptions, RequiredOption>> {}
 
 /** @deprecated Use `Logger`. */

@@ -1,12 +1,12 @@
 /**
  * The active alarms of all members. The store is replicated, because it changes only as entries are applied.
  *
- * While any member has a NOSPACE alarm, writes that need space are refused. While any member has a CORRUPT alarm, all
+ * While any member has a NOSPACE alarm, writes that need space are rejected. While any member has a CORRUPT alarm, all
  * writes are. An alarm stays active until it is disarmed. As in etcd, its record is in the bucket `alarm`. The key is
  * an encoded `AlarmMember`.
  *
- * A NOSPACE alarm for memory or disk is marked, in a field of its request and by a value in its record. etcd and older
- * versions ignore both. The mark changes nothing in what is applied: it only allows members to propose the disarming.
+ * A NOSPACE alarm for low memory or disk space has an auto-disarm flag, in its request and in its record. etcd and
+ * older versions ignore both. The flag never affects what is applied: it only lets members propose a disarm.
  */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { WireType } from '@bufbuild/protobuf/wire';
@@ -44,7 +44,7 @@ export class AlarmStore {
   /** Stored in addition to the list, because every write checks these. */
   noSpace = false;
   corrupt = false;
-  /** The members whose NOSPACE alarm is marked. */
+  /** The members whose NOSPACE alarm has the auto-disarm flag. */
   readonly autoDisarmed = new Set<MemberId>();
 
   constructor(values: ValueStore) {
@@ -93,7 +93,7 @@ export class AlarmStore {
       this.#values.setRecord(buckets.alarm, recordKey(raised), isNoSpace && autoDisarm ? flag.data : noBytes);
       this.#updateFlags();
     } else if (isNoSpace && !autoDisarm && this.autoDisarmed.delete(memberId)) {
-      // It now has a second cause, which only the operator can judge.
+      // The alarm now has a second cause, so only the operator may disarm it.
       this.#values.setRecord(buckets.alarm, recordKey(raised), noBytes);
     }
     return [raised];

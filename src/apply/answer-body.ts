@@ -1,5 +1,5 @@
 /**
- * The body of a response to a write or a transaction while it is built: encoded fields, in pieces.
+ * Builds the body of a response to a write or a transaction, as encoded fields in pieces.
  *
  *     | piece | piece | ... | tail, where new fields are written
  *
@@ -14,7 +14,7 @@ import { Writer } from '../wire/proto/writer.js';
 /** The length of the parts in which a large response is sent. */
 const pieceBytes = 1 << 16;
 
-/** The key-values of a range, which are read only when it is their turn to be sent. */
+/** The key-values of a range, which are not read until they are about to be sent. */
 export interface DeferredRange {
   readonly request: RangeRequest;
   /** The revision of the transaction. */
@@ -54,7 +54,7 @@ export class ResponseBody {
     this.tail.reset();
   }
 
-  /** Makes room in `tail` for some of the next `maxBytes` bytes. Returns how many fit into the current piece. */
+  /** Reserves up to `maxBytes` in `tail`. Returns how many fit into the current piece. */
   reserve(maxBytes: number): number {
     this.flush();
     const length = Math.min(maxBytes, pieceBytes - this.tail.at);
@@ -84,7 +84,7 @@ export class ResponseBody {
     return { piece: this.#pieces.length, at: this.tail.at, bytes: this.bytes };
   }
 
-  /** Ends the message that began at `mark`: inserts the head that `write` makes from its length. */
+  /** Ends the nested message at `start`: inserts the head that `write` makes from its length. */
   close(start: BodyPosition, write: (head: Writer, length: number) => void): void {
     const head = this.#head;
     head.reset();
@@ -108,7 +108,7 @@ export class ResponseBody {
   }
 
   /**
-   * Returns the whole body, and starts an empty one. Small bodies are cut from a slab, because they are released at
+   * Returns the entire body, and starts an empty one. Small bodies are cut from a slab, because they are released at
    * about the same time.
    */
   take(): readonly Bytes[] {

@@ -9,7 +9,7 @@ import { type RequestField, requestField } from './request-field.js';
 
 const member = new SoloMember();
 
-/** Returns the refusal, or the kind of the outcome. */
+/** Returns the rejection, or the kind of the outcome. */
 function apply<Schema extends DescMessage>(
   field: RequestField,
   schema: Schema,

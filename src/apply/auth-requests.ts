@@ -35,7 +35,7 @@ export function disableAuth(_: AuthDisableRequest, deps: ApplyDeps): Outcome {
   return toOutcome(deps, undefined, 'disabled authentication');
 }
 
-/** The member that got the login has checked the password. The entry does not contain it. */
+/** The member that received the login has checked the password. The entry does not contain it. */
 export function authenticate(
   { name, simpleToken }: InternalAuthenticateRequest,
   { auth, tokens, store }: ApplyDeps,
@@ -53,7 +53,7 @@ export function authenticate(
 export function addUser(request: AuthUserAddRequest, deps: ApplyDeps): Outcome {
   const { name, options } = request;
   const fields = { 'user-name': name };
-  // As in etcd, a name is refused before the password is read.
+  // As in etcd, a name is rejected before the password is read.
   if (options?.noPassword === true || name === '' || deps.auth.user(name) !== undefined)
     return toOutcome(deps, deps.auth.addUser(name, undefined), 'added a user', fields);
   const password = hashOf(request, deps);

@@ -1,6 +1,4 @@
-/**
- * Applies requests that concern the whole cluster: its version, downgrades, and the names and client URLs of members.
- */
+/** Applies cluster-wide requests: the cluster version, downgrades, and the names and client URLs of members. */
 import { utf8 } from '../base/bytes.js';
 import type { MemberId } from '../base/ids.js';
 import type { MembershipRecord } from '../cluster/store.js';

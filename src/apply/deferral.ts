@@ -1,7 +1,7 @@
 /**
- * A short write can ask for gigabytes of values. They are still in the store afterwards, at the revision before or after
- * the write, so they can be read as the response is sent. That fails only for keys that a transaction changes both before
- * and after it reads them.
+ * Defers reading the values that a write returns, because a small request can ask for gigabytes. The values remain in
+ * the store, at the revision before or after the write, so they can be read while the response is sent. That is
+ * impossible only for keys that a transaction changes both before and after it reads them.
  */
 import { type Bytes, compareBytes, concatBytes, noBytes } from '../base/bytes.js';
 import { endOfKey } from '../base/range-ends.js';
@@ -13,7 +13,7 @@ import { openEnd } from './compare.js';
 export interface ResponseLimits {
   /** Beyond this, values are deferred. */
   readonly bufferedBytesMax: number;
-  /** A response that holds more than this although it defers what it can is dropped. */
+  /** A response is dropped if the part that cannot be deferred exceeds this. */
   readonly responseBytes: number;
 }
 

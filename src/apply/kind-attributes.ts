@@ -1,4 +1,4 @@
-/** What a trace shows of requests, with etcd's names. The values of keys are left out, because they may be secrets. */
+/** The span attributes of requests, with etcd's names. The values of keys are left out, because they may be secrets. */
 import { noBytes, text } from '../base/bytes.js';
 import type { LeaseGrantRequest, LeaseRevokeRequest } from '../gen/etcdserverpb/rpc_pb.js';
 import type { CompactionRequest, DeleteRangeRequest, PutRequest, RangeRequest } from '../wire/messages/kv-requests.js';

@@ -10,7 +10,7 @@ import type { LeaseGrantRequest, LeaseRevokeRequest } from '../gen/etcdserverpb/
 import type { CompactionRequest, DeleteRangeRequest, PutRequest, RangeRequest } from '../wire/messages/kv-requests.js';
 import { type Compare, compareOperand, type RequestOp, type TxnRequest } from '../wire/messages/txn-request.js';
 
-/** Longer texts are cut, to keep log messages short. etcd has no limit. */
+/** Longer texts are truncated, to keep log messages short. etcd has no limit. */
 export const textMax = 2000;
 const nestingMax = 8;
 

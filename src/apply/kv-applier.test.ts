@@ -197,7 +197,7 @@ class Plainly {
     });
   }
 
-  /** The first refusal on the chosen branches. `isDeleted` tells what the operations before did to a key. */
+  /** The first rejection on the chosen branches. `isDeleted` tells what the operations before did to a key. */
   check(
     txn: TxnMessage,
     isDeleted: (key: string) => boolean | undefined = () => undefined,
@@ -295,7 +295,7 @@ function readable({ response }: ResponseOp): unknown {
 }
 
 /**
- * Whether no key is put twice, or both put and deleted. Validation refuses other transactions before they get to the
+ * Whether no key is put twice, or both put and deleted. Validation rejects other transactions before they get to the
  * store. The only exception is a deletion with an open end before a put of a key that it deletes.
  */
 function isLegal(plainly: Plainly, txn: TxnMessage, put: Set<string>, deleted: ((key: string) => boolean)[]): boolean {

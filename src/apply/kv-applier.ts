@@ -2,10 +2,10 @@
  * Applies the requests of the key-value service to the store, with etcd's checks in etcd's order.
  *
  * The outcome depends only on the request and the store, so it is the same on every member. The quota is the exception:
- * a member without space applies the entry like all others, but answers with a refusal.
+ * a member without space applies the entry like all others, but responds with an error.
  *
  * Expensive requests are applied in slices over several turns. Requests are read in place, so their bytes must not
- * change until the outcome is there. The outcome itself does not refer to them.
+ * change until the outcome is ready. The outcome itself does not refer to them.
  */
 
 import { Budget, cost, type Work } from '../base/work.js';
@@ -66,7 +66,7 @@ export class KvApplier {
     return hasSpace ? { kind: 'put', revision, prevKv } : rejected('noSpace', revision);
   }
 
-  /** `hasWaiter` is false if nothing on this member waits for the response. Then it is not built. */
+  /** The response is built only if `hasWaiter`, that is, if a call on this member waits for it. */
   *deleteRange(request: DeleteRangeRequest, hasWaiter = true): Work<Outcome> {
     const txn = this.#store.begin();
     const size = request.prevKv && hasWaiter ? yield* this.#deletion.measure(txn, request) : undefined;
@@ -87,7 +87,6 @@ export class KvApplier {
     return { kind: 'deleteRange', revision, body: body.take() };
   }
 
-  /** `hasWaiter` is the same as for a deletion. */
   txn(request: TxnRequest, hasWaiter = true): Work<Outcome> {
     return this.#txn.write(request, hasWaiter, this.hasSpace(txnCost(request)));
   }

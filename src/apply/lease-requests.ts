@@ -32,9 +32,7 @@ export function* revokeLease({ ID }: LeaseRevokeRequest, { kv, leases, store }: 
   return { kind: 'leaseRevoke', revision };
 }
 
-/**
- * Records the remaining TTL of leases. Before cluster version 3.6, etcd writes it to disk only if it is configured to.
- */
+/** Records the remaining TTL of leases. Before cluster version 3.6, etcd persists it only if configured to. */
 export function checkpointLeases({ checkpoints }: LeaseCheckpointRequest, deps: ApplyDeps): Outcome {
   const { leases, members, store, persistCheckpoints = false } = deps;
   const persist = persistCheckpoints || persistsCheckpoints(members.version);

@@ -1,9 +1,8 @@
 /**
- * Checks whether a caller may do what a request says: asks the guard about each key and range that the request names,
- * in etcd's order.
+ * Authorizes requests: checks each key and range that a request names with the guard, in etcd's order.
  *
  * Writes are checked when their entry is applied, so that all members come to the same result. Reads are checked by the
- * same functions when they are answered. A lease may have a million keys, so a check can run in slices.
+ * same functions when they are served. A lease may have a million keys, so a check can run in slices.
  */
 import type { Identity } from '../auth/caller.js';
 import type { AuthError, Guard } from '../auth/guard.js';
@@ -85,7 +84,7 @@ export function* authorizeRevoke(query: PermissionQuery, { ID }: LeaseRevokeRequ
   return slot < 0 ? undefined : yield* authorizeLease(query, slot, 'write');
 }
 
-/** Why the caller may not read, or write, all keys that are attached to the lease; undefined if it may. */
+/** Returns an error unless the caller has `access` to all keys that are attached to the lease. */
 export function* authorizeLease(query: PermissionQuery, slot: LeaseSlot, access: 'read' | 'write'): Work<AuthError> {
   const { guard, caller, leases, budget } = query;
   if (guard.root(caller) === undefined) return undefined;

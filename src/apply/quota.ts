@@ -1,9 +1,9 @@
 /**
- * The space quota: the cost of a request, and whether the store has room for it.
+ * The space quota: the cost of a request, and whether it fits into the store.
  *
- * It is checked twice. When a request arrives, it is refused if it does not fit. When an entry is applied, it is
- * applied even if it does not fit, because members may differ in size but not in state. Then only the response is a
- * refusal, and an alarm is raised.
+ * It is checked twice. When a request arrives, it is rejected if it does not fit. When an entry is applied, it is
+ * applied even if it does not fit, because members may differ in size but not in state. Then only the response is an
+ * error, and an alarm is raised.
  */
 import type { PutRequest } from '../wire/messages/kv-requests.js';
 import type { RequestOp, TxnRequest } from '../wire/messages/txn-request.js';
@@ -26,7 +26,7 @@ export function quotaBytesOf(configured: number): number {
   return configured === 0 ? quotaBytesDefault : configured;
 }
 
-/** A line for an operator who hands a database of this size to a program with the default quota. Empty if that is enough. */
+/** Advice for loading a database of this size into a program with the default quota. Empty if that quota suffices. */
 export function quotaAdvice(sizeBytes: number): string {
   const gibibytes = Math.ceil((1.5 * sizeBytes) / 1024 ** 3);
   if (gibibytes * 1024 ** 3 <= quotaBytesDefault) return '';
@@ -42,7 +42,7 @@ export function putCost(request: PutRequest): number {
   return keyOverheadBytes + (request.keyEnd - request.keyStart) + (request.valueEnd - request.valueStart);
 }
 
-/** Transactions that are nested deeper are refused, because the stack is limited: see `rpc/validate-txn.ts`. */
+/** Transactions that are nested deeper are rejected, because the stack is limited: see `rpc/validate-txn.ts`. */
 export const txnDepthMax = 1000;
 
 /**

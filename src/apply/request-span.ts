@@ -4,8 +4,8 @@ import type { Span } from '../wire/traces/span.js';
 import { kindOf, requests } from './request-table.js';
 
 /**
- * Begins a span below `call` for the request in `bytes[start, end)`, which is field `field` of an `InternalRaftRequest`.
- * Returns undefined if requests of its kind have no span of their own.
+ * Starts a span below `call` for the request in `bytes[start, end)`, which is field `field` of an
+ * `InternalRaftRequest`. Returns undefined if requests of its kind have no span of their own.
  */
 export function startSpanFor(call: Span, field: number, bytes: Bytes, start: number, end: number): Span | undefined {
   const kind = kindOf(field);

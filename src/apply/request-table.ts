@@ -1,6 +1,6 @@
 /**
- * All kinds of requests that a log entry can hold. Each has a row with its name, its cost, the alarms that refuse it,
- * the permissions that it needs, its text in log messages, what traces show of it, and the function that applies it.
+ * All kinds of requests that a log entry can hold. Each has a row with its name, its cost, the alarms that reject it,
+ * the permissions that it needs, its text in log messages, its span attributes, and the function that applies it.
  *
  * A new kind needs a row here and the function that the row names.
  */
@@ -86,27 +86,21 @@ export interface RequestKind<Request = unknown> {
   readonly field: number;
   /** The name in etcd's log messages. */
   readonly name: string;
-  /** Whether a CORRUPT alarm refuses it. A NOSPACE alarm refuses every request that has a cost. */
+  /** Whether a CORRUPT alarm rejects it. A NOSPACE alarm rejects every request that has a cost. */
   readonly failsWhenCorrupt?: boolean;
   /** Undefined if the bytes cannot be decoded. The request may point into them. */
   decode(bytes: Bytes, start: number, end: number): Request | undefined;
   /** Bytes that it may add to the store; 0 if left out. */
   cost?(request: Request): number;
-  /**
-   * Why the caller may not do this; undefined if it may. Without this function, every caller may, because the request
-   * was checked before it was proposed.
-   */
+  /** Returns an error if the caller lacks permission. Left out if the request is checked before it is proposed. */
   authorize?(query: PermissionQuery, request: Request): AuthError | Work<AuthError>;
-  /** Whether it is applied whatever the alarms and the users are. */
+  /** Whether it is applied regardless of alarms and permissions. */
   skipsChecks?(request: Request): boolean;
   /** The text of the request in log messages. If left out, they show only the name. */
   text?(request: Request): string;
-  /** What a trace shows of the request. If left out, it has no span of its own. */
+  /** The attributes of the request's span. If left out, it has no span of its own. */
   attributes?(request: Request): Attributes;
-  /**
-   * `hasWaiter` is false if nothing on this member waits for the outcome. Then an expensive response need not be built.
-   * `index` is that of the entry.
-   */
+  /** Without a waiter on this member, an expensive response need not be built. `index` is the entry's index. */
   apply(request: Request, deps: ApplyDeps, hasWaiter: boolean, index: number): Outcome | Work<Outcome>;
 }
 
@@ -243,7 +237,7 @@ export const requests = {
     decode: decodeV2Request,
     cost: v2Cost,
     authorize: ({ guard, caller }) => guard.root(caller),
-    // etcd 3.5 applies its own like this, and publishes its members by them.
+    // etcd 3.5 applies its own v2 requests without checks, and uses them to publish its members.
     skipsChecks: ({ isFromEtcd }) => isFromEtcd,
     apply: applyV2,
   }),

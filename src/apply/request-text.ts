@@ -15,7 +15,7 @@ export function requestText(field: number, bytes: Bytes, start: number, end: num
   return text.length > textMax ? `${text.slice(0, textMax)}...` : text;
 }
 
-/** The same with the name of its kind, for a whole log entry. */
+/** The same with the name of its kind, for an entire log entry. */
 export function entryText(field: number, bytes: Bytes, start: number, end: number): string {
   const kind = kindOf(field);
   return kind?.text === undefined ? '' : `${kind.name}:<${requestText(field, bytes, start, end)}>`;

@@ -23,7 +23,7 @@ import { authorizePlainPut } from './permissions.js';
 import { kindOf, type RequestKind, requests } from './request-table.js';
 
 const putField = requests.put.field;
-/** `member/peers/incoming.ts` keeps others out of the log. */
+/** `member/peers/incoming.ts` keeps undecodable requests out of the log. */
 const mustDecode = 'the request of a committed entry can be decoded';
 
 export class StateMachine {
@@ -42,7 +42,7 @@ export class StateMachine {
     return this.#deps.store.compactor.slices;
   }
 
-  /** Writes to the value store what is only in memory. */
+  /** Writes the state that is only in memory to the value store. */
   record(): void {
     this.#deps.v2.record();
   }
@@ -58,8 +58,8 @@ export class StateMachine {
 
   /**
    * Returns undefined if the request needs more slices. Then the caller must call `resume` until it returns an outcome,
-   * and must not change the request's bytes before that. `hasWaiter` is false if nothing on this member waits for the
-   * outcome. Then expensive responses are not built. `index` is that of the request's entry.
+   * and must not change the request's bytes before that. Without a waiter on this member, expensive responses are not
+   * built. `index` is the index of the request's entry.
    */
   apply(request: InternalRaftRequest, hasWaiter = true, index = 0): Outcome | undefined {
     const { field, bytes, start, end } = request;
@@ -133,7 +133,7 @@ export class StateMachine {
     return this.resume();
   }
 
-  /** The refusal if an active alarm of any member forbids the request. */
+  /** Returns a rejection if an active alarm of any member forbids the request. */
   #checkAlarms<Request>(kind: RequestKind<Request>, request: Request): Outcome | undefined {
     const { noSpace, corrupt } = this.#deps.alarms;
     if (!noSpace && !corrupt) return undefined;
@@ -142,7 +142,7 @@ export class StateMachine {
   }
 }
 
-/** An etcd before 3.7 logs names that are not UTF-8, even in requests that it then refuses. */
+/** An etcd before 3.7 logs names that are not UTF-8, even in requests that it then rejects. */
 function decodeRaw(kind: RequestKind, { bytes, start, end }: InternalRaftRequest): unknown {
   return withRawText(() => kind.decode(bytes, start, end));
 }

@@ -1,4 +1,5 @@
-// Proves: transactions and ranges return the same bytes, or the same refusals, as etcd's own apply code (tests/differential/txn).
+// Proves: transactions and ranges return the same bytes, or the same rejections, as etcd's own apply code
+// (tests/differential/txn).
 import { deepEqual, equal } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';

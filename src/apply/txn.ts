@@ -2,7 +2,7 @@
  * Applies transactions in three steps:
  *
  *     compare   evaluate all compares first, nested ones on the chosen branches too; none sees the transaction's writes
- *     check     check the chosen operations in order; the first invalid one refuses the whole transaction
+ *     check     check the chosen operations in order; the first invalid one rejects the transaction
  *     execute   run them in order; reads see earlier writes, and all writes share one main revision
  *
  * Each step may take many turns. The chosen operations are kept in a flat list. In it, a nested transaction is followed
@@ -83,8 +83,7 @@ export class TxnApplier {
   }
 
   /**
-   * `hasWaiter` is false if nothing on this member waits for the response. Then it is not built. Without `room`, the
-   * transaction is applied all the same, but its outcome is a refusal.
+   * The response is built only if `hasWaiter`. Without space, the transaction is still applied, but returns an error.
    */
   *write(request: TxnRequest, hasWaiter: boolean, hasSpace: boolean): Work<Outcome> {
     const path = this.#reset(hasWaiter);
@@ -108,7 +107,7 @@ export class TxnApplier {
     const path = this.#reset(true);
     this.#isReadOnly = true;
     yield* this.#compare(request, path);
-    // Checking a range costs next to nothing, so the budget is not looked at.
+    // Checking a range costs next to nothing, so the budget is ignored.
     for (let from = 0; from < path.ops.length; from += workSizes.checkedOps) {
       const error = this.#check(path.ops, from);
       if (error !== undefined) return { kind: 'rejected', error, revision: this.#revision };
@@ -202,10 +201,7 @@ export class TxnApplier {
     }
   }
 
-  /**
-   * Unlike a range request, a range in a transaction is refused for any revision below the compacted one, even a
-   * negative one.
-   */
+  /** Unlike a plain range, one in a transaction fails for any revision below the compacted one, even if negative. */
   #checkRange(revision: number): ErrorName | undefined {
     if (revision === 0) return undefined;
     if (revision > this.#revision) return 'futureRevision';
@@ -257,7 +253,7 @@ export class TxnApplier {
     }
   }
 
-  /** Answers a range if that is cheap. Returns false if the range was only begun. */
+  /** Executes a range if that is cheap. Otherwise returns false, and leaves the cursor open for `#range`. */
   #trySmallRange(request: RangeRequest, revision: number): boolean {
     const [cursor, { tail }] = [this.#cursor, this.#body];
     // The revision was checked before, and nothing that it needs can be compacted in the meantime.

@@ -48,7 +48,7 @@ function applyFromEtcd(request: V2Request, { members, store }: ApplyDeps): Outco
   return outcomeOf(store.revision);
 }
 
-/** etcd refuses such a request while it has no v2 keys, and it cannot create the first one. */
+/** etcd rejects such a request while it has no v2 keys, and it cannot create the first one. */
 function needsExistingKey({ method, prevExist, prevValue, prevIndex, isRefresh }: V2Request): boolean {
   const compares = prevExist !== false && (prevValue !== '' || prevIndex > 0n);
   return (
@@ -56,7 +56,7 @@ function needsExistingKey({ method, prevExist, prevValue, prevIndex, isRefresh }
   );
 }
 
-/** No member proposes such a request. If one is in the log all the same, it must not end the members. */
+/** No member proposes an invalid request. If one is in the log anyway, it must not crash the members. */
 function validateRequest({ method, path }: V2Request): string | undefined {
   if (!methods.has(method)) return `etcdserver: the v2 store has no ${method}`;
   return isValidPath(path) ? undefined : `etcdserver: not a path of the v2 store: ${path}`;

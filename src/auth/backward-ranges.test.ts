@@ -1,4 +1,4 @@
-// Proves: ranges that end before they start are permitted and refused as in etcd.
+// Proves: ranges that end before they start are permitted and rejected as in etcd.
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '../base/bytes.js';

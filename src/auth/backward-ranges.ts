@@ -1,11 +1,11 @@
 /**
- * Permission for ranges that end before they start, such as [c, a). They contain no key, so reading or deleting them
- * has no effect. Yet etcd permits some and refuses others, and a transaction that contains a refused one is not applied
- * at all. All members must agree on that, and some may be Go members.
+ * Checks permission for inverted ranges, which end before they start, such as [c, a). They contain no key, so reading
+ * or deleting them has no effect. Yet etcd permits some and rejects others, and a transaction that contains a rejected
+ * one is not applied at all. All members must agree on that, and some may be Go members.
  *
- * etcd asks a tree that was made for ordinary ranges, so the answer depends on the tree's shape. It is a red-black tree
- * (Cormen et al, "Introduction to Algorithms", chapters 13 and 14.3), filled in the order of roles and permissions.
- * Source: `pkg/adt/interval_tree.go` in etcd.
+ * etcd queries an interval tree that was made for ordinary ranges, so the result depends on the tree's shape. It is a
+ * red-black tree (Cormen et al, "Introduction to Algorithms", chapters 13 and 14.3), filled in the order of roles and
+ * permissions. Source: `pkg/adt/interval_tree.go` in etcd.
  */
 
 import { compareBytes } from '../base/bytes.js';
@@ -19,7 +19,7 @@ type Side = typeof left | typeof right;
 class Node {
   readonly children: [Node | undefined, Node | undefined] = [undefined, undefined];
   isRed = true;
-  /** The last end of all ranges in this subtree. */
+  /** The greatest end of all ranges in this subtree. */
   maxEnd: KeyRange['end'];
 
   constructor(
@@ -121,7 +121,7 @@ function setMaxEnd(node: Node): KeyRange['end'] {
   return node.maxEnd;
 }
 
-/** Calls `take` in the order of the ranges, until it returns false. Returns whether it never did. */
+/** Calls `take` for the ranges in order. Stops and returns false as soon as `take` does. */
 function visit(node: Node | undefined, query: KeyRange, take: (range: KeyRange) => boolean): boolean {
   if (node === undefined) return true;
   const { range, children, maxEnd } = node;

@@ -1,6 +1,6 @@
 /**
- * The permission of a call that goes on for many turns, such as a stream or a large read. It is checked again after every
- * change of users, roles or permissions, so the call loses what its user lost.
+ * The permission of a long-running call, such as a stream or a large read. It is checked again after every change of
+ * users, roles or permissions, so a revocation also affects running calls.
  */
 import type { Caller } from './caller.js';
 import type { AuthError, Guard } from './guard.js';
@@ -12,16 +12,16 @@ export class CallPermission {
   #checkedRevision: number;
   #error: AuthError;
 
-  /** `authorize` asks the guard what the call needs. `checkedRevision` is the auth revision for which it has agreed. */
+  /** `authorize` checks the call's permission. `checkedRevision` is the auth revision at which it last passed. */
   constructor(guard: Guard, caller: Caller, authorize: (caller: Caller) => AuthError, checkedRevision = -1) {
     this.#guard = guard;
     this.#caller = caller;
     this.#authorize = authorize;
-    // Enabling auth does not change the revision, and an open guard has checked nothing.
+    // Enabling auth does not change the revision, and nothing was checked while auth was disabled.
     this.#checkedRevision = guard.allowsAll ? -1 : checkedRevision;
   }
 
-  /** Why the call may not go on; undefined if it may. */
+  /** The error that ends the call, or undefined if it may continue. */
   get error(): AuthError {
     const { allowsAll: isOpen, revision } = this.#guard;
     if (isOpen) return undefined;

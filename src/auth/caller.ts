@@ -1,6 +1,6 @@
 /**
- * Where a request comes from. A caller belongs to the connection and goes with each request. The log entry keeps its
- * user, because permissions are checked when the entry is applied.
+ * Where a request comes from. A caller is cached per connection, and is passed along with each request. The log entry
+ * keeps its user, because permissions are checked when the entry is applied.
  */
 import type { Usage } from '../base/usage.js';
 
@@ -10,7 +10,7 @@ export interface Identity {
   readonly username: string;
   /** The revision of users, roles and permissions for which the user's token was issued. */
   readonly authRevision: number;
-  /** The name is that of a certificate, and was read while auth was disabled. A log entry does not keep this. */
+  /** The name was read from a certificate while auth was disabled. A log entry does not keep this. */
   readonly isPresumed?: boolean;
 }
 
@@ -28,7 +28,7 @@ export interface Credentials {
 export type NameSource = 'token' | 'certificate' | 'presumed';
 
 export class Caller implements Identity {
-  /** What its client uses of this member. Undefined for the member itself. */
+  /** The client's usage counters. Undefined for the member itself. */
   usage: Usage | undefined = undefined;
 
   constructor(
@@ -45,7 +45,7 @@ export class Caller implements Identity {
 }
 
 /**
- * Proposes what this member does on its own: it revokes expired leases, raises alarms, and publishes its name and URLs.
+ * The caller for this member's own proposals: revoking expired leases, raising alarms, publishing its name and URLs.
  */
 export const thisMember = new Caller('this member');
 

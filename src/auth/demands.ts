@@ -1,5 +1,5 @@
 /**
- * What each method and route demands of its caller. gRPC methods are listed by path, HTTP routes by port. A method or
+ * The permission that each method and route requires. gRPC methods are listed by path, HTTP routes by port. A method or
  * route that is not listed is not served.
  *
  *     nothing     the caller is not identified
@@ -114,7 +114,7 @@ export const routeDemands = {
     ...debugRoutes,
     '/version': 'nothing',
     '/config/local/log': 'root',
-    // The JSON gateway. Each of its paths has the demand of the gRPC method that it calls.
+    // The JSON gateway. Each of its paths has the requirement of the gRPC method that it calls.
     '/v3/': 'nothing',
     '/quorate/cluster': 'user',
     '/quorate/events': 'user',
@@ -136,7 +136,7 @@ export const routeDemands = {
     // The page itself holds no data.
     '/ui': 'nothing',
     '/ui/': 'nothing',
-    // The v2 API, if it is served. Its own users may replace these demands: see http/v2/access.ts.
+    // The v2 API, if it is served. Its own users may replace these requirements: see http/v2/access.ts.
     '/v2/keys': 'root',
     '/v2/keys/': 'root',
     '/v2/members': 'root',
@@ -168,14 +168,14 @@ export const routeDemands = {
     '/leases/batch': 'nothing',
     // The database is sent only to the peer URL of a member.
     '/quorate/repair': 'nothing',
-    // Stored values for a damaged member. A raft stream on this port gives away as much.
+    // Stored values for a damaged member. A raft stream on this port reveals as much.
     '/quorate/revisions': 'nothing',
     // It only makes the member compare its hash earlier, a few times in an interval at most.
     '/quorate/check-hash': 'nothing',
     // Metrics like those of /metrics. It names no keys, users or paths.
     '/quorate/member': 'nothing',
     '/quorate/backup': 'nothing',
-    // These come with the token of the user who asked the other member.
+    // These come with the token of the user who called the other member.
     '/quorate/member/backups': 'root',
     '/quorate/member/usage': 'root',
     '/quorate/member/quotas': 'root',

@@ -1,8 +1,8 @@
 /**
- * Decides what callers may do. Services ask it when a request arrives or is answered, and the state machine asks it
- * when an entry is applied. What each method demands is in `demands.ts`.
+ * Decides what callers may do. Services consult it when a request arrives or before they respond, and the state machine
+ * when an entry is applied. `demands.ts` lists what each method requires.
  *
- * Each check returns the reason for a refusal, or undefined.
+ * Each check returns an error, or undefined if the caller is permitted.
  */
 import type { Bytes } from '../base/bytes.js';
 import type { ErrorName } from '../wire/errors.js';
@@ -11,7 +11,7 @@ import { allKeys, type KeyRange } from './key-range.js';
 
 export type AuthError = ErrorName | undefined;
 
-/** Whether a new login may remove this refusal, as after `auth enable` or a change of the user's password. */
+/** Whether a new login may fix this error, as after `auth enable` or a change of the user's password. */
 export const needsLogin = (error: AuthError): boolean =>
   error === 'invalidAuthToken' || error === 'authOldRevision' || error === 'userEmpty';
 
@@ -24,12 +24,12 @@ export interface Guard {
   identify(credentials: Credentials): Caller | ErrorName;
   /**
    * The index of the entry that created the caller's token, if the token is unknown here; otherwise 0. Until that entry
-   * has been applied, `identify` would call the token invalid.
+   * has been applied, `identify` would reject the token.
    */
   loginIndex(credentials: Credentials): number;
   /**
-   * The same caller now, for a call that began earlier and goes on. Returns an error if its login has ended since. A
-   * login does not end by expiring while a call uses it.
+   * Returns the caller of a running call at the current auth revision, or an error if its login has been revoked. A
+   * login does not expire while a call uses it.
    */
   refresh(caller: Caller): Caller | ErrorName;
   /** The caller for requests that this member makes by itself. */
@@ -41,11 +41,11 @@ export interface Guard {
   /** `rangeEnd` is as clients send it: empty for a single key, one zero byte for all keys from `key` on. */
   read(caller: Identity, key: Bytes, rangeEnd: Bytes): AuthError;
   write(caller: Identity, key: Bytes, rangeEnd: Bytes): AuthError;
-  /** All that the caller may read, in byte order and without overlaps; or why it may read nothing. */
+  /** The ranges that the caller may read, in byte order and without overlaps, or an error. */
   readable(caller: Identity): readonly KeyRange[] | ErrorName;
 }
 
-/** The guard as long as there are no users. */
+/** The guard for a cluster without users. */
 export const allowAllGuard: Guard = {
   allowsAll: true,
   revision: 0,

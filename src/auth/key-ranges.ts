@@ -4,7 +4,7 @@
  *     granted    [a, c)  [b, e)  [e, f)  [k, open)          any order, may overlap
  *     merged     [a, f)          [k, open)                  byte order, no overlap, no contact
  *
- * A range is in the set if a single merged range covers it, so one binary search answers every question.
+ * A range is in the set if a single merged range covers it, so one binary search decides every check.
  */
 
 import { type Bytes, compareBytes } from '../base/bytes.js';
@@ -15,7 +15,7 @@ import type { KeyRange } from './key-range.js';
 export class KeyRanges {
   readonly #granted: readonly KeyRange[];
   readonly merged: readonly KeyRange[];
-  /** Created when somebody asks for such a range. */
+  /** Created when an inverted range is first checked. */
   #inverted: InvertedRanges | undefined;
 
   constructor(granted: readonly KeyRange[]) {
@@ -23,7 +23,7 @@ export class KeyRanges {
     this.merged = mergeRanges(granted);
   }
 
-  /** Whether the set contains every key of `requested`. What a range without keys needs is in `backward-ranges.ts`. */
+  /** Whether the set contains every key of `requested`. For an inverted range, see `InvertedRanges`. */
   covers(requested: KeyRange): boolean {
     const { start, end } = requested;
     if (end !== undefined && compareBytes(end, start) <= 0) {

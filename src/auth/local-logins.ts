@@ -1,9 +1,9 @@
 /**
- * Logins at one member, for asking it about itself. A usual login is an entry of the log, so it needs a quorum. Without
- * one, nobody could find out which member to recover from.
+ * Logins that are local to one member, for querying its status. A normal login is a log entry, so it needs a quorum.
+ * Without local logins, an operator who has lost the quorum could not find out which member to recover from.
  *
- * The member checks the password against its own state, which may be behind. So the token is valid only here, and only
- * for a few methods that change nothing and tell no keys. Each of them still makes its usual demand on the user.
+ * The member checks the password against its own state, which may be stale. So the token is valid only here, and only
+ * for a few methods that change nothing and reveal no keys. Each of them still requires its usual permission.
  */
 
 import { Caller, type Credentials } from './caller.js';
@@ -17,16 +17,16 @@ export const localLoginMethods: ReadonlySet<string> = new Set([
   '/etcdserverpb.Cluster/MemberList',
 ]);
 
-/** The routes from which the dashboard shows how the cluster is. */
+/** The routes from which the dashboard reads the cluster's status. */
 const localLoginRoutes: ReadonlySet<string> = new Set(['/quorate/cluster', '/quorate/events']);
 
-/** Beyond this, the session that was unused for longest ends. */
+/** Beyond this, the least recently used session is evicted. */
 const sessionsMax = 1000;
 const tokenDigits = 32;
 
 interface Session {
   readonly username: string;
-  /** When the password was checked. */
+  /** The auth revision at which the password was checked. */
   readonly authRevision: number;
   readonly usedMs: number;
 }
@@ -35,7 +35,7 @@ export interface LocalLoginDeps {
   readonly store: Pick<AuthStore, 'revision' | 'isLoginValid'>;
   readonly lifetimeMs: number;
   nowMs(): number;
-  /** Returns a whole number in [0, below) that nobody can predict. */
+  /** Returns an unpredictable integer in [0, below). */
   random(below: number): number;
 }
 

@@ -1,10 +1,9 @@
 /**
- * A password's hash in a log entry, where it is in base64. A client may supply that text, and the programs read it
- * differently:
+ * The base64 password hash in a log entry. A client may supply that text, and etcd and Quorate decode it differently:
  *
  *                    etcd       Quorate
- *     line breaks    skipped    refused
- *     the digit _    refused    accepted
+ *     line breaks    skipped    rejected
+ *     the digit _    rejected   accepted
  *
  * Released versions have logged and applied such entries, so `decodeLoggedHash` must never change. Instead, a member
  * proposes only texts on which both agree.
@@ -19,7 +18,7 @@ export function decodeLoggedHash(encoded: string): Bytes | undefined {
   return acceptedHash.test(encoded) ? base64Decode(encoded) : undefined;
 }
 
-/** Returns a text that every member treats as etcd treats `encoded`. Nobody takes `!` for a digit. */
+/** Returns a text that every member treats as etcd treats `encoded`. No decoder accepts `!` as a digit. */
 export function proposableHash(encoded: string): string {
   return encoded.replace(/[\r\n]/g, '').replaceAll('_', '!');
 }

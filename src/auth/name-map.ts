@@ -1,8 +1,8 @@
 /**
  * Users or roles by their names, which are [raw text](../wire/proto/raw-text.ts).
  *
- * Clients see a name that is not UTF-8 with U+FFFD for its invalid bytes, and can send it only in that form. So that form
- * finds it too, as it did in the entries that released versions have applied.
+ * Clients see a name that is not UTF-8 with U+FFFD for its invalid bytes, and can send it only in that form. So a
+ * lookup by that form succeeds too, as it did in the entries that released versions have applied.
  */
 import { text } from '../base/bytes.js';
 import { hasRawBytes, rawBytes } from '../wire/proto/raw-text.js';

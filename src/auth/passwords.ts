@@ -1,6 +1,6 @@
 /**
  * Hashes and checks passwords with bcrypt. Both take tens of milliseconds of CPU by design, so they run outside of the
- * event loop, and only a limited number waits for each client.
+ * event loop, and each client may queue only a limited number.
  */
 
 /** The call that needs a password hashed or checked. */
@@ -14,7 +14,7 @@ export interface PasswordCall {
 }
 
 export interface Passwords {
-  /** Gets ready, so that the first password takes no longer than the others. Only the first call does anything. */
+  /** Warms up, so that the first password takes no longer than the others. Only the first call does anything. */
   prepare?(): void;
   /**
    * `done` gets the hash, or undefined if too many requests of this client are waiting. If `oldHash` is a hash of the
@@ -22,9 +22,9 @@ export interface Passwords {
    */
   hash(call: PasswordCall, password: string, done: (hash: string | undefined) => void, oldHash?: string): void;
   /**
-   * `done` gets whether the password is right, or undefined if too many requests of this client are waiting. Without a
-   * valid hash, it is wrong, but the check takes as long as any other. Otherwise clients could find out which users
-   * exist.
+   * `done` gets whether the password is correct, or undefined if too many requests of this client are waiting. Without
+   * a valid hash, the password is wrong, but the check takes as long as any other. Otherwise clients could find out
+   * which users exist.
    */
   check(
     call: PasswordCall,
@@ -34,7 +34,7 @@ export interface Passwords {
   ): void;
 }
 
-/** Passes each result through `defer`, which may keep it until the state can be read. */
+/** Passes each result through `defer`, which may delay it until the state can be read. */
 export function deferredPasswords(passwords: Passwords, defer: (callback: () => void) => void): Passwords {
   return {
     prepare: () => passwords.prepare?.(),
@@ -45,16 +45,16 @@ export function deferredPasswords(passwords: Passwords, defer: (callback: () => 
 }
 
 /**
- * How the salt begins when the password of this bcrypt hash is set again: with 8 characters of the old salt, and a mark.
- * The mark is needed because clients may send hashes of different passwords with one fixed salt.
+ * The prefix of the new salt when the same password is set again: 8 characters of the old salt, and a marker. The
+ * marker is needed because clients may send hashes of different passwords with one fixed salt.
  */
 export function nextSaltPrefix(hash: string): string | undefined {
   return /^\$2\w\$\d\d\$[./\w]{53}$/.test(hash) ? `${hash.slice(7, 15)}same` : undefined;
 }
 
 /**
- * Whether a password was only set again. Its hash still changes, so that tokens are revoked even at a member that sees just
- * a snapshot.
+ * Whether the same password was set again. The hash still changes, so that even a member that sees only a snapshot
+ * revokes the tokens.
  */
 export const isSamePassword = (before = '', now = ''): boolean =>
   before === now || now.slice(7, 19) === nextSaltPrefix(before);

@@ -1,9 +1,9 @@
 /**
  * The order of a role's permissions. They are sorted by key.
  *
- * The order of those with the same key matters, because only the first of them can change its type. All members must
- * agree on it, and Go members leave it to Go's `sort.Sort`. That is a stable insertion, except for roles that have 13 to
- * 49 permissions after the new one was appended. Those are sorted with the steps of Go's quicksort.
+ * The order of permissions with the same key matters, because only the first of them can change its type. All members
+ * must agree on it, and Go members leave it to Go's `sort.Sort`. That is a stable insertion, except for roles that have
+ * 13 to 49 permissions after the new one was appended. Those are sorted with the steps of Go's quicksort.
  *
  * Source: `pdqsort` in Go's package `sort`. The steps that so few elements never need are left out.
  */
@@ -17,7 +17,6 @@ const shiftingMin = 50;
 
 const isLess = (a: Permission, b: Permission) => compareBytes(a.key, b.key) < 0;
 
-/** `sorted` must be in order. */
 export function withPermission(sorted: readonly Permission[], added: Permission): Permission[] {
   const list = [...sorted, added];
   if (list.length < shiftingMin) sort(list, 0, list.length);

@@ -2,8 +2,8 @@
  * etcd's simple tokens: `ktVpGBThySmUHBKu.29` is 16 random letters and the index of the entry before the login's. Go
  * members form the same token, so it is valid on members of both kinds.
  *
- * A token is valid until it has not been used for its lifetime. Each member counts that for itself. A restarted member
- * has forgotten all tokens.
+ * A token expires when it has been idle for its lifetime. Each member tracks that separately. A restart loses all
+ * tokens.
  */
 import type { Identity } from './caller.js';
 import type { IssueResult, Login, Tokens } from './tokens.js';
@@ -15,14 +15,14 @@ interface Session {
   /** Replaced when the auth revision has changed. */
   identity: Identity;
   usedMs: number;
-  /** When the session got its place in the map. */
+  /** When the session was last inserted into the map. */
   insertedMs: number;
 }
 
 export interface SimpleTokenOptions {
   readonly lifetimeMs: number;
   nowMs(): number;
-  /** Returns a whole number in [0, below) that nobody can predict. */
+  /** Returns an unpredictable integer in [0, below). */
   random(below: number): number;
 }
 
@@ -75,7 +75,7 @@ export class SimpleTokens implements Tokens {
     this.#sessions.clear();
   }
 
-  /** Looks only at sessions that have been in their place for a whole lifetime. Those still in use move to the end. */
+  /** Checks only the sessions that were inserted a full lifetime ago. Those still in use move to the end. */
   tick(nowMs: number): void {
     const { lifetimeMs } = this.#options;
     for (const [token, session] of this.#sessions) {

@@ -1,4 +1,4 @@
-// Proves: the store of users and roles changes and refuses as etcd's does, and comes back from its records as it was.
+// Proves: the store of users and roles changes and rejects as etcd's does, and comes back from its records as it was.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
 import { create } from '@bufbuild/protobuf';

@@ -23,7 +23,6 @@ export type IssueResult =
 export interface Tokens {
   /** Returns the random part of a new token. Empty if the tokens need none. */
   secret(): string;
-  /** Creates the token of a login. */
   issue(login: Login): IssueResult;
   /** Returns the user of a token, or undefined if the token is invalid. `authRevision` is the current one. */
   identify(token: string, authRevision: number): Identity | undefined;
@@ -33,7 +32,7 @@ export interface Tokens {
   revoke(user: string): void;
   /** Invalidates all tokens, because auth was disabled. */
   revokeAll(): void;
-  /** Called regularly. Forgets expired tokens. */
+  /** Called regularly. Removes expired tokens. */
   tick(nowMs: number): void;
 }
 

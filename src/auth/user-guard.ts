@@ -1,8 +1,8 @@
 /**
- * The guard of a member: decides by the store of users and roles.
+ * A member's `Guard`, backed by the store of users and roles.
  *
- * While auth is disabled, it lets everybody in. As in etcd, a certificate names its user even then, so that the user's
- * calls in progress go on when auth is enabled.
+ * While auth is disabled, it allows everything. As in etcd, a certificate names its user even then, so that the user's
+ * calls in progress continue when auth is enabled.
  */
 import type { Bytes } from '../base/bytes.js';
 import type { ErrorName } from '../wire/errors.js';
@@ -53,7 +53,7 @@ export class UserGuard implements Guard {
     if (!this.#deps.usersByCertificate || commonName === undefined) return callerOf(credentials, '', 0);
     // A JSON gateway outside of this server sends this header. Its certificate says nothing about the user.
     if (credentials.metadata('grpcgateway-accept') !== undefined) return callerOf(credentials, '', 0);
-    // A browser presents its certificate whichever page asks, and any page can send gRPC. `http/access.ts` covers the rest.
+    // A browser presents its certificate for any page, and any page can send gRPC. `http/access.ts` covers the rest.
     if (credentials.metadata('sec-fetch-site')?.endsWith('-site')) return callerOf(credentials, '', 0);
     return callerOf(credentials, commonName, this.revision, this.allowsAll ? 'presumed' : 'certificate');
   }
@@ -71,7 +71,7 @@ export class UserGuard implements Guard {
     return Object.assign(new Caller(from, username, this.revision, source), { usage: caller.usage });
   }
 
-  /** A Go member refuses to apply the revocation of an expired lease, unless the entry names root as its user. */
+  /** A Go member rejects the revocation of an expired lease, unless the entry names root as its user. */
   get self(): Caller {
     if (this.allowsAll) return thisMember;
     if (this.#self.authRevision !== this.revision) this.#self = new Caller(thisMember.address, root, this.revision);
@@ -101,6 +101,6 @@ export class UserGuard implements Guard {
 
 const isAnonymous = ({ username, authRevision }: Identity): boolean => username === '' && authRevision === 0;
 
-/** The client may have a password for another user. It resumes a stream after this error, but not after a denial. */
+/** A presumed user's client may still log in by password. It resumes a stream after `userEmpty`, but not a denial. */
 const orNoUser = ({ isPresumed }: Identity, error: AuthError): AuthError =>
   error !== undefined && isPresumed === true ? 'userEmpty' : error;

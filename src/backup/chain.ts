@@ -10,10 +10,7 @@ import { catchDamage, Damage } from './errors.js';
 import type { HistoryMark, StoredChanges, StoredFile } from './format/names.js';
 import type { ForeignFileListener, NamedChain, Repository } from './repository.js';
 
-/**
- * A summary of a chain, read from its end. Change files before the newest snapshot are not listed, because there may be
- * a million.
- */
+/** A chain's summary. It omits the change files before the newest snapshot, because there may be a million. */
 export interface Chain extends NamedChain {
   /** Oldest first. */
   readonly snapshots: readonly StoredFile[];
@@ -85,9 +82,7 @@ export class RestoreRun {
 
 /** An upper bound on the entries in a change file, implied by its size limit. */
 const fileEntriesMax = 50_000;
-/**
- * How many recent files to keep as fallbacks. If the newest is damaged, an earlier one has nearly the same coverage.
- */
+/** How many recent files to keep. If the newest is damaged, an earlier one has nearly the same coverage. */
 const headsMax = 8;
 
 /** Reads all chains of a location, oldest first. */
@@ -158,11 +153,11 @@ export const differsText = 'it differs from this member';
 /** The phrase in a new chain's `reason` that closes the previous chain: nobody continues it, and nothing follows it. */
 export const forkText = 'another copy of this cluster has written a different history to it';
 
-/** The phrase in a new chain's `reason` that says that the previous chain has a history that this member does not share. */
+/** The phrase in a new chain's `reason` for a previous chain whose history this member does not share. */
 export const otherClusterText =
   'it belongs to another cluster with the same id, or predates a loss of data in this one';
 
-/** The phrase in a new chain's `reason` that says that the end of the previous chain may be a copy's. */
+/** The phrase in a new chain's `reason` for a previous chain whose end a copy of the cluster may have written. */
 export const unprovenText = 'no running member has saved its newest entries, and the log is too short to check them';
 
 /** The phrase in the `reason` of every chain that a member has begun while it ran with this flag. */
@@ -203,6 +198,6 @@ export function historiesOf<Linked extends NamedChain>(chains: readonly Linked[]
 export const noInfoText = 'its chain.json is missing or damaged';
 export const unreadText = 'its newest files cannot be read';
 
-/** An outage of reads gives these reasons too, so they are checked again before a chain is given up. */
+/** Whether a read outage could also cause this reason. It is then checked again before the chain is abandoned. */
 export const mayBeOutage = (reason = ''): boolean =>
   reason === noInfoText || reason === unreadText || /\/ cannot be read: |cannot be listed$/.test(reason);

@@ -185,7 +185,7 @@ for (const [files, first, last, rejected, exact] of [
       pointAt(repository, await readChain(repository, name), { kind: 'revision', revision });
     await rejects(at(rejected), /differ at log entry 6, because two copies of the cluster/);
     ok(await at(exact));
-    // The listing offers no revision that a restore refuses.
+    // The listing offers no revision that a restore rejects.
     const { ranges } = await inventoryOf(repository, await readChain(repository, name));
     equal(ranges[0]?.end.revision, exact);
     for (const { snapshot, end } of ranges)

@@ -2,8 +2,8 @@
  * Coverage: the times for which a chain knows the cluster's state.
  *
  * The evidence is a timed mark, which says that the state at one log entry was current during a period. Change files
- * store the marks. Each file also ends with a summary of the whole chain, as a list of spans. The summary tells where
- * to look, but a restore always needs the mark itself.
+ * store the marks. Each file also ends with a summary of the entire chain, as a list of spans. The summary locates the
+ * mark, but a restore always needs the mark itself.
  */
 import type { HistoryMark } from './format/names.js';
 
@@ -73,10 +73,7 @@ function addMark(spans: Span[], { index, revision, timeMs, untilMs }: TimedMark,
   return true;
 }
 
-/**
- * Merges the summaries of two members that wrote to one chain concurrently. It preserves any evidence that a clock was
- * set back.
- */
+/** Merges the summaries of two concurrent writers of a chain, keeping any evidence that a clock was set back. */
 export function mergeCoverage(own: readonly Span[], other: readonly Span[]): readonly Span[] {
   const [ownJump, otherJump] = [lastJumpBack(own), lastJumpBack(other)];
   const [ownIndex, otherIndex] = [own[ownJump]?.from.index ?? 0, other[otherJump]?.from.index ?? 0];

@@ -9,9 +9,7 @@ import { BackupError } from './errors.js';
 export interface Fingerprint {
   readonly revision: number;
   readonly compactedRevision: number;
-  /**
-   * The `HashKV` result. It is 0 if there are no live keys, because the hash would then depend on compaction progress.
-   */
+  /** The `HashKV` result, or 0 without live keys, because the hash would then depend on compaction progress. */
   readonly hash: number;
   readonly keys: number;
   readonly leases: number;

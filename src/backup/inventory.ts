@@ -8,7 +8,7 @@ import { checkFork } from './restore/file-set.js';
 import type { MatchingPairs } from './restore/forks.js';
 
 export interface RestorableRange extends Pick<RestoreRun, 'snapshot' | 'end' | 'gap'> {
-  /** Why a restore refuses the points after `end`, if two copies of the cluster have written them. */
+  /** Why a restore rejects the points after `end`, if two copies of the cluster have written them. */
   readonly fork?: string;
 }
 
@@ -47,7 +47,7 @@ export async function inventoryOf(
   return { ...listed, ranges };
 }
 
-/** Leaves out the points that a restore refuses. A later snapshot makes the chain restorable again. */
+/** Omits the points that a restore rejects. A later snapshot makes the chain restorable again. */
 async function splitAtForks(
   repository: Repository,
   chain: Chain,
@@ -135,9 +135,7 @@ export interface TimeGap extends Period {
   readonly reason: string;
 }
 
-/**
- * Lists the times that a chain can restore, and the gaps within and before them. `all` is every chain at the location.
- */
+/** Lists a chain's restorable times, and the gaps within and before them. `all` is every chain at the location. */
 export function timesOf(chain: Chain, ranges: readonly RestorableRange[], all: readonly Chain[]) {
   const history = historiesOf(all).find((each) => each.includes(chain)) ?? [chain];
   const spans = ranges.flatMap(({ snapshot, end }) => spansWithin(chain.coverage ?? [], snapshot, end));

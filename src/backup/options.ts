@@ -1,6 +1,4 @@
-/**
- * The options of backups, and their validation. A member without backups loads only this file and the location checks.
- */
+/** Backup options and their validation. A member without backups loads only this file and the location checks. */
 import { printDuration, quote } from '../base/go-text.js';
 import { parseLocation, validateEndpoint } from './store/location.js';
 

@@ -110,10 +110,10 @@ export class Repository {
     return info;
   }
 
-  /** Throws unless the store serves a new file. Only then does an unreadable file say something about its chain. */
+  /** Throws unless the store serves a new file. Only then does an unreadable file indicate a damaged chain. */
   async requireReads(): Promise<void> {
     const read = () => wholeOf(this.store.get(readCheckPath));
-    // A store may refuse to overwrite the file of an earlier check.
+    // A store may forbid overwriting the file of an earlier check.
     await this.#putText(readCheckPath, '\n').catch((cause: unknown) => read().catch(() => Promise.reject(cause)));
     await read().finally(() => this.store.remove(readCheckPath).catch(() => {}));
   }
@@ -185,7 +185,7 @@ export class Repository {
     if (unlistedFolder !== undefined) throw new Unreadable(unlistedFolder, 'the folder cannot be listed');
   }
 
-  /** Stores a change file. `coverage` describes the whole chain, including this file. */
+  /** Stores a change file. `coverage` describes the entire chain, including this file. */
   async putChanges(chain: string, span: ChangeSpan, changes: Changes, coverage: readonly Span[]): Promise<void> {
     const folder = changesFolder(chain) + subfolderOf(span.index);
     if (folder !== changesFolder(chain)) await this.store.makeFolder(folder);

@@ -1,4 +1,4 @@
-// Proves: each request to save is answered once, whether or not the store lets anyone delete or replace a file.
+// Proves: each request to save is handled once, whether or not the store lets anyone delete or replace a file.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryStore } from './fixtures/memory-store.js';

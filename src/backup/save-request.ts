@@ -5,17 +5,17 @@
  * The request is a file in the chain's folder, because `quorateutl` knows only the location. Its content does not
  * matter, because the uploader may be unable to read another user's file. It only ever causes an extra save.
  *
- * If the store refuses deletions, the first request stays. Later ones then get a number, and the uploader remembers
- * which it has answered.
+ * If the store rejects deletions, the first request remains. Later ones are then numbered, and the uploader remembers
+ * which it has handled.
  */
 import { Unreadable } from './errors.js';
 import { saveRequestPath } from './format/names.js';
 import { type ObjectStore, wholeOf } from './store/object-store.js';
 
-/** How often an uploader looks for a request, while its backup is at least this old. */
+/** How often an uploader polls for a request, while its backup is at least this old. */
 export const saveRequestPollMs = 2000;
 
-/** Requests that stay are listed once in this many polls, because a lifecycle rule may free their names. */
+/** Undeletable requests are listed once in this many polls, because a lifecycle rule may free their names. */
 const pollsPerListing = 150;
 
 async function requestsIn(store: ObjectStore, chain: string): Promise<string[]> {
@@ -48,7 +48,7 @@ export async function requestSave(store: ObjectStore, chain: string): Promise<st
 /** The uploader's side. */
 export class SaveRequests {
   readonly #store: ObjectStore;
-  /** Requests that were answered, but could not be removed. */
+  /** Requests that were handled, but could not be removed. */
   #handled = new Set<string>();
   #polls = 0;
 

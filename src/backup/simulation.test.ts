@@ -1,4 +1,5 @@
-// Proves: under faults of members, clocks and the store, each restore is exact or refused, and the checker finds planted bugs.
+// Proves: under faults of members, clocks and the store, each restore is exact or rejected, and the checker finds
+// planted bugs.
 import { deepEqual, fail, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { simulateBackups } from './fixtures/simulation/run.js';

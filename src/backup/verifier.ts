@@ -1,5 +1,5 @@
 /**
- * The process that restores a backup to verify it. It gets one request from the member, answers, and ends.
+ * The process that restores a backup to verify it. It gets one request from the member, responds, and exits.
  *
  * It must give up before memory runs out, because Kubernetes and systemd then end the member together with it. So the restore
  * runs in a thread, and the main thread only watches the memory, even while the restore is busy loading an index.

@@ -1,6 +1,7 @@
 /**
  * `AbortSignal.any` refers to its sources weakly, and so does the timer of `AbortSignal.timeout`. On Node 20 a garbage
- * collection therefore takes such a timeout away, and it never fires. This map keeps the sources of each signal alive.
+ * collection therefore can collect such a timeout, which then never fires. This map keeps the sources of each signal
+ * alive.
  */
 const sourcesOf = new WeakMap<AbortSignal, readonly AbortSignal[]>();
 

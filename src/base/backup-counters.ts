@@ -14,22 +14,22 @@ export type BackupContents = {
 /** The state of the cluster's backup as this member knows it. Without `--backup-to`, it only passes on requests for a snapshot. */
 export class BackupCounters {
   enabled = 0;
-  /** 1 while this member does the work. */
+  /** 1 while this member is the uploader. */
   active = 0;
-  /** Unix times. A member that stands by has them from the one that does the work. */
+  /** Unix times. A standby member gets them from the uploader. */
   lastSuccessSeconds = 0;
   lastVerifiedSeconds = 0;
   verifyIntervalSeconds = 0;
   failures = 0;
-  /** Those of them that kept changes or a snapshot from being saved. */
+  /** The failures that kept changes or a snapshot from being saved. */
   uploadFailures = 0;
-  /** What fails on this member now. */
+  /** This member's current error, or empty. */
   error = '';
   get failing(): number {
     return this.error === '' ? 0 : 1;
   }
   lastFailure: { readonly error: string; readonly timeMs: number } | undefined;
-  /** 1 while this member's clock differs from the others too much to date writes. */
+  /** 1 while this member's clock is too far from the others' to timestamp writes. */
   clockDiffers = 0;
   /** The flags whose values differ on another member. */
   differingFlags: readonly string[] = [];
@@ -38,7 +38,7 @@ export class BackupCounters {
   }
   place = '';
   chain = '';
-  /** Known to the member that does the work, or did it last. */
+  /** Known only to the current or last uploader. */
   contents: BackupContents | undefined;
   /** A member's data was wrong, and has been repaired at this entry. Its snapshots from before that may be wrong too. */
   suspectIndex = 0;
@@ -46,8 +46,8 @@ export class BackupCounters {
   wantedIndex = 0;
   /** The last log entry that this cluster is known to have saved. */
   savedIndex = 0;
-  /** Grows with each such request, so that a repeated one is tried at once. */
+  /** Counts operators' snapshot requests, so that a repeated request is tried at once. */
   snapshotRequests = 0;
-  /** What other members are told. */
+  /** The status that this member reports to its peers. */
   peerStatus: () => Readonly<Record<string, JsonOut>> = () => ({});
 }

@@ -15,10 +15,7 @@ export function plainBytes({ buffer, byteOffset, length }: Uint8Array): Bytes {
   return new Uint8Array(buffer, byteOffset, length);
 }
 
-/**
- * Compares bytes in lexicographic order; a prefix sorts before longer arrays. Returns a negative number, 0 or a
- * positive number, as `Array.sort` expects.
- */
+/** Compares lexicographically, so a prefix sorts first. The result's sign is as `Array.sort` expects. */
 export function compareBytes(a: Bytes, b: Bytes): number {
   const shared = Math.min(a.length, b.length);
   for (let i = 0; i < shared; i++) {
@@ -91,7 +88,7 @@ export function readUint32(bytes: Bytes, at: number): number {
   );
 }
 
-/** Big-endian. A `DataView` of a new, short array would cost far more, because V8 must first move that out of its heap. */
+/** Big-endian. A `DataView` of a new, short array costs far more, because V8 must first move it off the heap. */
 export function writeUint32(into: Bytes, at: number, value: number): void {
   into[at] = value >>> 24;
   into[at + 1] = value >>> 16;
@@ -100,7 +97,7 @@ export function writeUint32(into: Bytes, at: number, value: number): void {
 }
 
 /**
- * Joins two 32-bit words. V8 takes the product for a float even if it is 0, and then stores every offset and revision
+ * Joins two 32-bit halves. V8 treats the product as a float even if it is 0, and then stores every offset and revision
  * that is computed from it as a float too.
  */
 export const joinHalves = (low: number, high: number): number => (high === 0 ? low : high * 0x1_0000_0000 + low);
@@ -111,7 +108,7 @@ export function writeUint64(into: Bytes, at: number, value: number): void {
   writeUint32(into, at + 4, value >>> 0);
 }
 
-/** Copies a column of numbers into a longer one, which it returns. */
+/** Copies a typed array into a longer one, which it returns. */
 export function growInto<T extends Int32Array | Uint32Array | Float64Array>(from: T, into: T): T {
   into.set(from);
   return into;

@@ -1,7 +1,7 @@
 /**
  * Thrown when one of our own rules is broken. That is a bug, so the process stops before it can do harm.
  *
- * Mistakes that a caller can make never use `check`. They are returned as refusals.
+ * Mistakes that a caller can make never use `check`. They are returned as errors.
  */
 export class BrokenInvariant extends Error {
   override readonly name = 'BrokenInvariant';

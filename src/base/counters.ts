@@ -55,7 +55,7 @@ export class ServerCounters {
   memoryPressure = 0;
   diskPressure = 0;
   rejectsGrowth = 0;
-  /** Requests that had to wait or were refused, by the reasons of `member/proposals/admission.ts`. */
+  /** Requests that were delayed or rejected, by the reasons of `member/proposals/admission.ts`. */
   readonly admissionDecisions = new Map<string, number>();
   isCopy = 0;
   diskWaitSeconds = 0;
@@ -75,9 +75,7 @@ export class ServerCounters {
   /** Successful puts, deletes and transactions, and successful ranges and transactions that only read. */
   readonly recentWrites = new RecentTimes();
   readonly recentReads = new RecentTimes();
-  /**
-   * Seconds to write a transaction's events to all their watchers, and the same time divided by the number of events.
-   */
+  /** Seconds to write a transaction's events to all their watchers, in total and per event. */
   readonly watchEventsSeconds = new Histogram(fromMillisecond);
   readonly watchEventSeconds = new Histogram(fromMillisecond);
   /** Seconds to write responses without events: watches created and canceled, and progress notifications. */
@@ -93,10 +91,7 @@ export class DiskCounters {
   readonly walWriteSeconds = new Histogram(fromMillisecond);
   walWriteBytes = 0;
   readonly commitSeconds = new Histogram(fromMillisecond);
-  /**
-   * The phases of a commit: replacing segments with merged ones, adding records to the transaction, and syncing
-   * everything to disk.
-   */
+  /** The phases of a commit: swapping in merged segments, adding records to the transaction, and syncing. */
   readonly commitRebalanceSeconds = new Histogram(fromMillisecond);
   readonly commitSpillSeconds = new Histogram(fromMillisecond);
   readonly commitWriteSeconds = new Histogram(fromMillisecond);
@@ -106,7 +101,7 @@ export class DiskCounters {
   /** Snapshots that clients or followers are reading, and the bytes of replaced files that only they need. */
   openViews = 0;
   heldBytes = 0;
-  /** The file system with the least room, of those that hold the values and the log. */
+  /** The file system with the least free space, of those that hold the values and the log. */
   volumeBytes = 0;
   availableBytes = 0;
   reservedBytes = 0;
@@ -183,7 +178,7 @@ export class ClientCounters {
   connectionsRejected = 0;
   readonly requests: RequestCount[] = [];
 
-  /** The caller should keep the result. */
+  /** The caller should cache the result. */
   requestsOf(type: 'unary' | 'stream', version: string): RequestCount {
     const known = this.requests.find((each) => each.type === type && each.version === version);
     if (known !== undefined) return known;
@@ -204,7 +199,7 @@ export class PeerCount {
   seen = false;
   /** Whose certificate was rejected when this member last dialed the peer. */
   rejectedCertificate: 'peer' | 'own' | undefined = undefined;
-  /** The least by which the peer's clock is ahead, or behind if negative. Undefined unless it answered the last probe. */
+  /** A lower bound on the peer's clock offset, negative if behind. Undefined if the last probe got no response. */
   clockOffsetMs: number | undefined = undefined;
   disconnected = 0;
   sentBytes = 0;
@@ -222,7 +217,7 @@ export class PeerCount {
   readonly probes = new Latency();
 }
 
-/** Addresses that sent unreadable messages. Once this many are known, all new ones are counted as `other`. */
+/** The limit on tracked senders of unreadable messages. Further addresses are counted as `other`. */
 const addressesMax = 100;
 
 export class PeerCounters {
@@ -231,7 +226,7 @@ export class PeerCounters {
   /** The number of unreadable messages by sender address. */
   readonly receiveFailures = new Map<string, number>();
 
-  /** The caller should keep the result. */
+  /** The caller should cache the result. */
   of(id: string): PeerCount {
     let count = this.peers.get(id);
     if (count === undefined) {
@@ -257,7 +252,7 @@ export class MethodCounters {
   sent = 0;
   /** Completed calls by status code. */
   readonly handled = new Float64Array(grpcCodes);
-  /** Seconds of whole calls. Recorded only with `--metrics extensive`. */
+  /** The duration of calls. Recorded only with `--metrics extensive`. */
   readonly handlingSeconds = new Histogram(handlingBounds);
 
   constructor(

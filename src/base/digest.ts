@@ -7,7 +7,7 @@ import { type Bytes, plainBytes } from './bytes.js';
 
 export interface Digest {
   update(bytes: Bytes): void;
-  /** No call may follow. */
+  /** Must be the last call. */
   digest(): Bytes;
 }
 

@@ -4,7 +4,7 @@
  */
 
 export type Parsed<T> = { readonly ok: true; readonly value: T } | ParseFailure;
-/** `suggestion`: what was probably meant, if a name in the text is not known. */
+/** `suggestion` is the closest known name, if the text contains an unknown one. */
 export type ParseFailure = { readonly ok: false; readonly why: string; readonly suggestion?: string | undefined };
 
 export const parsed = <T>(value: T): Parsed<T> => ({ ok: true, value });
@@ -27,7 +27,7 @@ const unitNs: Readonly<Record<string, number>> = {
 const durationNsMax = 2 ** 63;
 const nsPerMs = 1e6;
 
-/** Like `time.ParseDuration(text)`, in milliseconds. Returns undefined if Go refuses the text. */
+/** Like `time.ParseDuration(text)`, in milliseconds. Returns undefined if Go rejects the text. */
 export function parseDurationMs(text: string): number | undefined {
   const [, sign, rest] = /^([+-]?)(.*)$/s.exec(text) ?? [];
   if (rest === undefined || rest === '') return undefined;
@@ -74,10 +74,7 @@ export function printDuration(ms: number): string {
 
 const base0 = /^(?:0[xX](?:_?[0-9a-fA-F])+|0[bB](?:_?[01])+|0[oO](?:_?[0-7])+|0(?:_?[0-7])*|[1-9](?:_?[0-9])*)$/;
 
-/**
- * Like `strconv.ParseInt(text, 0, 64)`: accepts decimal, `0x`, `0o`, `0b`, a leading zero for octal, and `_` between
- * digits.
- */
+/** Like `strconv.ParseInt(text, 0, 64)`: accepts `0x`, `0o`, `0b`, a leading 0 for octal, and `_` between digits. */
 export function parseInteger(text: string, range: { readonly min: bigint; readonly max: bigint }): Parsed<number> {
   const negative = text.startsWith('-');
   const signed = negative || text.startsWith('+');
@@ -123,7 +120,7 @@ export const goEscapes: Readonly<Record<string, string>> = {
   '\\': '\\\\',
 };
 
-/** What Go's `strconv.IsPrint` refuses, and what needs a backslash. */
+/** The characters that Go's `strconv.IsPrint` rejects, and those that need a backslash. */
 const escaped = /[^\p{L}\p{M}\p{N}\p{P}\p{S} ]|["\\]/gu;
 
 /** Like Go's `%q`. */
@@ -131,7 +128,7 @@ export function quote(text: string): string {
   return `"${text.replace(escaped, escapeOf)}"`;
 }
 
-/** One character as an escape of Go: `\n`, `\x1b`, `\u202e`. */
+/** Escapes one character as Go does: `\n`, `\x1b`, `\u202e`. */
 export const escapeOf = (char: string): string => goEscapes[char] ?? codeEscape(char.codePointAt(0) as number);
 
 function codeEscape(code: number): string {
@@ -150,7 +147,7 @@ export function quoteBytes(bytes: Uint8Array): string {
   return `"${withByteEscapes(bytes, (text) => text.replace(escaped, escapeOf))}"`;
 }
 
-/** Passes what is UTF-8 through `show`, and writes every other byte as `\xe9`. */
+/** Passes valid UTF-8 through `show`, and writes every other byte as `\xe9`. */
 export function withByteEscapes(bytes: Uint8Array, show: (text: string) => string): string {
   const text = tryDecodeUtf8(bytes);
   if (text !== undefined) return show(text);

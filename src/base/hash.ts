@@ -1,13 +1,7 @@
-/**
- * Hash functions for tables in memory. They are fast and spread well, but they are never stored and do not protect
- * against forgery.
- */
+/** Fast, well-distributed hashes for in-memory tables. They are never stored, and are not cryptographic. */
 import type { Bytes } from './bytes.js';
 
-/**
- * The initial value of a hash over bytes. `hashByte` adds one byte at a time, so a caller gets the hash of every prefix
- * on the way.
- */
+/** The initial value for `hashByte`, which adds one byte at a time and so yields the hash of every prefix. */
 export const hashStart = 0x811c9dc5 | 0;
 
 /** Adds one byte to an FNV-1a hash. */

@@ -1,7 +1,4 @@
-/**
- * A histogram. An observation takes a few nanoseconds and allocates nothing. Prometheus' cumulative counts are computed
- * when the histogram is read.
- */
+/** Observing takes nanoseconds and allocates nothing. Prometheus' cumulative counts are computed on read. */
 export class Histogram {
   /** Upper bounds in ascending order. Values above the last one have their own bucket at the end. */
   readonly bounds: Float64Array;
@@ -44,7 +41,7 @@ export class HistogramVec<Key extends string> {
     this.#bounds = bounds;
   }
 
-  /** The caller should keep the result, because a look-up costs more than an observation. */
+  /** The caller should cache the result, because a look-up costs more than an observation. */
   of(key: Key): Histogram {
     let histogram = this.#byKey.get(key);
     if (histogram === undefined) {

@@ -1,8 +1,8 @@
 /**
  * IP addresses, parsed, compared and printed as in Go.
  *
- * One address has many spellings: `::1` is also `0:0:0:0:0:0:0:1`, and `10.0.0.1` is also `::ffff:a00:1`, which is how a
- * socket that accepts both families sees it. Unlike in browsers and in C, `127.1` and `010.0.0.1` are no addresses.
+ * One address has many spellings: `::1` is also `0:0:0:0:0:0:0:1`, and `10.0.0.1` is also `::ffff:a00:1`, which is how
+ * a socket that accepts both families sees it. Unlike in browsers and in C, `127.1` and `010.0.0.1` are not addresses.
  */
 
 export interface Ip {

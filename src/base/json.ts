@@ -16,10 +16,7 @@ export type JsonOut =
 const isList = (value: readonly JsonOut[] | { readonly [key: string]: JsonOut }): value is readonly JsonOut[] =>
   Array.isArray(value);
 
-/**
- * Like Go's `json.Marshal`: keys keep the given order, undefined members are omitted, and `<`, `>`, `&`, U+2028 and
- * U+2029 are escaped.
- */
+/** Like Go's `json.Marshal`: keeps key order, omits undefined, and escapes `<`, `>`, `&`, U+2028 and U+2029. */
 export function jsonText(value: JsonOut): string {
   if (typeof value === 'string') return jsonString(value);
   if (typeof value === 'bigint') return value.toString();
@@ -48,7 +45,7 @@ function jsonString(text: string): string {
 const digitsUnsafe = 16;
 const quoteOrNumber = /"|-?\d[\d.eE+-]*/g;
 const longInteger = new RegExp(`^-?[1-9]\\d{${digitsUnsafe - 1}}\\d*$`);
-/** Quotes would turn a number before it into a valid name. */
+/** A number before a colon is not quoted, because that would make it a valid key. */
 const colon = /\s*:/y;
 
 /** Parses JSON. Integers of 16 digits or more become decimal text. Returns undefined if the text is not JSON. */

@@ -1,4 +1,4 @@
-/** How long something takes, in the form in which etcd's v2 API describes followers. */
+/** Latency statistics, in the form that etcd's v2 API reports for followers. */
 export class Latency {
   #sumMs = 0;
   #squaresMs = 0;

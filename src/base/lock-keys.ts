@@ -20,8 +20,9 @@ export function blockersOfWriter(name: string): KeyFilter {
 }
 
 /**
- * The values of a semaphore's keys. A key starts with the size, because that is stored nowhere else. Its owner writes
- * `holds` to wake the next waiter. Up to 0.4.0, a key started with `waits`, even if it got a permit at once.
+ * The values of a semaphore's keys. A key's first value is the semaphore's size, because that is stored nowhere else.
+ * Its owner writes `holds` to wake the next waiter. Up to 0.4.0, the first value was `waits`, even if the key got a
+ * permit at once.
  */
 export const permitValue = { ofSize: (size: number) => `size ${size}`, holds: 'holds' } as const;
 

@@ -58,7 +58,7 @@ class SilentLog implements Logger {
 
 export const silentLogger: Logger = new SilentLog();
 
-/** Changes the level and logs that. `by` says who asked for it. */
+/** Changes the level and logs that. `by` names who requested it. */
 export function changeLevel(log: Logger, level: Level, by: string): void {
   const from = log.level;
   log.level = level;

@@ -2,7 +2,7 @@
 import { type Budget, cost, type Work } from './work.js';
 
 /**
- * Returns the indexes 0 to `count - 1` in sorted order. `inOrder(a, b)` says whether the item at index `a` may stand
+ * Returns the indexes 0 to `count - 1` in sorted order. `inOrder(a, b)` says whether the item at index `a` may come
  * before the one at `b`. Equal items keep their order.
  */
 export function* sortedIndexes(

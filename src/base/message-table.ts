@@ -6,7 +6,7 @@
  */
 export type FieldKind = 'int' | 'count' | 'id' | 'uid' | 'bool' | 'string' | 'bytes' | 'message';
 
-/** A `plain` field has the zero of its type if it is absent, an `optional` one is undefined. */
+/** An absent `plain` field has its type's zero value. An absent `optional` field is undefined. */
 export type FieldLabel = 'plain' | 'optional' | 'list';
 
 export type FieldRow = readonly [
@@ -27,7 +27,7 @@ export interface Table<T> {
   readonly type?: T;
 }
 
-/** A message to send: what is absent has its zero value. */
+/** A message to send. Omitted fields have their zero value. */
 export type Init<T> = T extends Uint8Array | string | number | bigint | boolean | undefined
   ? T
   : T extends readonly (infer Item)[]

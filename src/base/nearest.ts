@@ -1,4 +1,4 @@
-/** Finds the name that a mistyped one was probably meant to be. */
+/** Suggests the correct name for a mistyped one. */
 
 /** Returns the candidate with the fewest typing errors, or undefined if none is similar. */
 export function closestName(name: string, candidates: Iterable<string>): string | undefined {
@@ -8,7 +8,7 @@ export function closestName(name: string, candidates: Iterable<string>): string 
   let errorsMax = Math.floor(typed.length / 4) + 1;
   for (const candidate of candidates) {
     const other = normalize(candidate);
-    // Each letter that one name has more is an error. Counting them all would take seconds for a very long name.
+    // The difference in length is a lower bound. The exact distance would take seconds for a very long name.
     if (Math.abs(typed.length - other.length) >= errorsMax) continue;
     const errors = editDistance(typed, other);
     if (errors >= errorsMax) continue;

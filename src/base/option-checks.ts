@@ -1,15 +1,15 @@
-/** Checks of options for callers in JavaScript, which has no compiler to find a mistyped one. */
+/** Validates options at run time, because JavaScript callers have no compiler to catch typos. */
 
 interface Rules {
-  /** Options that must not be missed, each with the names that other libraries have for it. */
+  /** Options whose misspelling must be caught, each with its names in other libraries. */
   readonly names: Readonly<Record<string, readonly string[]>>;
-  /** Options that do not exist here, by what to do instead. */
+  /** Options that do not exist here, keyed by the advice to give. */
   readonly absent?: Readonly<Record<string, readonly string[]>>;
 }
 
 const cachedMax = 256;
 
-/** Returns a function that throws a `TypeError`. `callName` names the call. */
+/** Returns a function that throws a `TypeError`. `callName` appears in its message. */
 export function optionsChecker(callName: string, rules: Rules): (options: object) => void {
   const adviceCache = new Map<string, string>();
   return (options) => {
@@ -55,7 +55,7 @@ export function checkOneOf(name: string, value: string, allowed: readonly string
     throw new TypeError(`${name} must be one of ${allowed.map(formatValue).join(', ')}, not ${formatValue(value)}`);
 }
 
-/** Timers take NaN, which is what an unset variable becomes, for "at once". */
+/** Rejects NaN, which an unset variable becomes, because a timer would fire at once. */
 export function checkMilliseconds(name: string, value: number): void {
   if (Number.isNaN(Number(value)))
     throw new TypeError(`${name} must be a number of milliseconds, not ${formatValue(value)}`);

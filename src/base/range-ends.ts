@@ -1,4 +1,4 @@
-/** Where ranges of keys end: at the first key that is no longer in them. */
+/** Computes the exclusive ends of key ranges. */
 import { type Bytes, compareBytes } from './bytes.js';
 
 /** The end of the range that contains only `key`. */
@@ -17,7 +17,7 @@ export function endOfPrefix(prefix: Bytes): Bytes | undefined {
   return end;
 }
 
-/** The same as requests write it: a range without an end has one zero byte there. */
+/** Like `endOfPrefix`, in the form of a request's `range_end`: an open range ends in a single zero byte. */
 export const rangeEndOfPrefix = (prefix: Bytes): Bytes => endOfPrefix(prefix) ?? Uint8Array.of(0);
 
 /** Orders ends of ranges: an open range ends after all others. */

@@ -3,7 +3,7 @@
  * in the coarse buckets that etcd exports.
  *
  * Buckets are a microsecond wide at first. From 32 µs on, each doubling is divided into 16 of them. The middle of a
- * bucket stands for all of its values, so it is wrong by 3 % at most:
+ * bucket stands for all of its values, so the error is at most 3 %:
  *
  *     microseconds   0 1 2 ... 31 | 32 34 36 ... 62 | 64 68 ... 124 | ...
  */

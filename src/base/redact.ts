@@ -1,16 +1,16 @@
-/** Arguments, variables and messages as logs and pages show them: without passwords, tokens and the users of URLs. */
+/** Redacts passwords, tokens and URL credentials from the arguments, variables and messages in logs and pages. */
 export const redacted = '***';
 
 /** The name of a flag or a variable. It may be misspelled, or meant for another program. */
 const secretName = /pass|pwd|secret|credential|jwt|(?:^|[-_])(?:pw|user)$|[-_]auth[-_]token$/i;
-/** The server's `--auth-token` is no token: it chooses the kind of tokens. */
+/** The server's `--auth-token` is not a secret: it selects the token type. */
 const tokenKind = /^(?:--?|ETCD_|QUORATE_)auth[-_]token$/i;
 
 export const isSecretName = (name: string): boolean => secretName.test(name) && !tokenKind.test(name);
 
 /**
- * What stands between `://` and `@`: a user with a password, or a token alone. People forget to escape passwords, so one
- * may have any character. But digits up to a slash or a comma are a port.
+ * Matches the text between `://` and `@`: a user with a password, or a token alone. People forget to escape passwords,
+ * so one may have any character. But digits up to a slash or a comma are a port.
  */
 const userOfUrl = /(:\/\/)(?:([^\s/:@[,]*:)(?!\d+[/,\s])(?:(?!:\/\/)\S){0,8192}|[^\s/:,]+)@/g;
 
@@ -19,7 +19,7 @@ export function withoutCredentials(message: string): string {
   return message.includes('@') ? message.replace(userOfUrl, `$1$2${redacted}@`) : message;
 }
 
-/** The same for a single value. Its password may have spaces, and the address of a proxy needs no scheme. */
+/** Hides the credentials in a single value. Its password may have spaces, and a proxy's address needs no scheme. */
 export function withoutPassword(value: string): string {
   return withoutCredentials(value).replace(
     /^((?:\w+:\/\/)?[^\s/:@[,]*:)(?!\/\/|\d+[/,])(?:(?!:\/\/).)*@/s,
@@ -27,7 +27,7 @@ export function withoutPassword(value: string): string {
   );
 }
 
-/** The value of the flag or variable with this name. */
+/** Redacts the value of the flag or variable with this name. */
 export const redactValue = (name: string, value: string): string =>
   value !== '' && isSecretName(name) ? redacted : withoutPassword(value);
 

@@ -3,13 +3,13 @@ import { type Parsed, parsed, parseFailure } from './go-text.js';
 
 export type Encoding = 'utf-8' | 'utf-16le' | 'utf-16be';
 
-/** What the byte order mark at the start of a file says. Without one, it is UTF-8. */
+/** Detects the encoding from the byte order mark. The default is UTF-8. */
 export function encodingOf([first, second]: Uint8Array): Encoding {
   if (first === 0xff && second === 0xfe) return 'utf-16le';
   return first === 0xfe && second === 0xff ? 'utf-16be' : 'utf-8';
 }
 
-/** Decodes a text file and strips its byte order mark. Invalid text is refused with its line number. */
+/** Decodes a text file and strips its byte order mark. Invalid text is rejected with its line number. */
 export function decodeTextFile(bytes: Uint8Array, firstLine = 1): Parsed<string> {
   const encoding = encodingOf(bytes);
   const lenient = new TextDecoder(encoding).decode(bytes);

@@ -1,5 +1,6 @@
 /**
- * A map for what is in flight: its keys are serial numbers, and its entries come and go by the thousand each second.
+ * A map for in-flight requests: its keys are serial numbers, and thousands of entries are added and deleted each
+ * second.
  *
  * A `Map` is bad at that. V8 replaces its table every few dozen changes, and the tables of an old map are only collected
  * with the old generation. Until then they keep all their entries alive, so every finished request is copied twice and
@@ -14,7 +15,7 @@ export class SerialMap<Value extends object> {
   readonly #keys: number[] = [];
   readonly #values: (Value | undefined)[] = [];
   #end = 0;
-  /** Where the last key was found. Entries are mostly asked for in their order. */
+  /** Where the last key was found. Entries are mostly looked up in key order. */
   #foundAt = 0;
   #size = 0;
 

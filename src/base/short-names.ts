@@ -11,7 +11,7 @@ export function shortNames(names: readonly string[], width: number): string[] {
   let all = names.map((name) => name.split(/(?=[-._\p{Script=Han}])/u));
   const isSharedAt = (at: number) => all.every((parts) => parts.length > 1 && parts.at(at) === all[0]?.at(at));
   if (allFit(all)) return [...names];
-  // A whole domain goes at once, and a single member keeps as much of its host name as fits.
+  // The entire domain is dropped at once, and a single member keeps as much of its host name as fits.
   const isDomain = (parts: readonly string[]) => parts.some((part) => part.startsWith('.'));
   while (isSharedAt(-1) && (new Set(names).size > 1 || all.every(isDomain)))
     all = all.map((parts) => parts.slice(0, -1));

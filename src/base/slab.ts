@@ -2,12 +2,12 @@
  * Allocates small byte arrays from large ones.
  *
  * A separate `Uint8Array` has its own memory outside the heap: creating one of 300 bytes takes 0.7 us, a subarray takes
- * 0.1 us. A subarray keeps its whole slab alive. So use a slab for bytes with similar lifetimes, such as written
+ * 0.1 us. A subarray keeps its entire slab alive. So use a slab for bytes with similar lifetimes, such as written
  * values, which live until they are committed.
  */
 import { type Bytes, utf8, utf8Into } from './bytes.js';
 
-/** Of a character in UTF-8. */
+/** The most UTF-8 bytes that one UTF-16 code unit takes. */
 const charBytesMax = 3;
 
 export class Slab {
@@ -18,10 +18,7 @@ export class Slab {
     this.#bytes = new Uint8Array(sizeBytes);
   }
 
-  /**
-   * Returns `length` zero bytes that no other caller gets. Long arrays get their own memory, so that little of a slab
-   * is wasted.
-   */
+  /** Returns `length` unshared zero bytes. Long arrays get their own memory, so that little of a slab is wasted. */
   allocate(length: number): Bytes {
     if (length > this.sizeBytes / 8) return new Uint8Array(length);
     if (this.#at + length > this.sizeBytes) {

@@ -3,18 +3,18 @@
  *
  * A long task is a generator. It yields between slices, and cleans up in `finally`, which also runs if it is canceled.
  *
- * The scheduler decides when a slice runs, and whether it is of the member's own tasks or of the clients'. Those of
- * clients rotate by client, and within a client by task.
+ * The scheduler decides when a slice runs, and whether it belongs to the member or to a client. Client tasks run
+ * round-robin by client, and within a client by task.
  */
 
 import type { Usage } from './usage.js';
 import { type Budget, restartIfStale, type Work, withBudget } from './work.js';
 import { workSizes } from './work-sizes.js';
 
-/** The slices of a long task, about 2 ms each. It may yield how many milliseconds it rests, and is told the time when it continues. */
+/** A long task in slices of about 2 ms. It may yield a sleep in milliseconds, and is resumed with the time. */
 export type Slices<T = void> = Generator<number | undefined, T, number>;
 
-/** The rest that only `Task.wake` ends. */
+/** Yield this to sleep until `Task.wake`. */
 export const untilWoken = Number.POSITIVE_INFINITY;
 
 /** A generator that `TaskQueue.start` has started. Waking or canceling it after its end does nothing. */
@@ -34,12 +34,12 @@ export class Task {
     this.#slices = slices;
   }
 
-  /** Ends its rest. */
+  /** Ends the task's sleep. */
   wake(): void {
     if (!this.#hasEnded) this.#queue.wake(this);
   }
 
-  /** Wakes it only if it rests `untilWoken`. */
+  /** Wakes the task only if it sleeps `untilWoken`. */
   wakeIfIdle(): void {
     if (!this.#queue.has(this)) this.wake();
   }
@@ -51,7 +51,7 @@ export class Task {
     if (!this.#isRunning) this.#slices.return();
   }
 
-  /** Runs one slice, and returns the rest after it. */
+  /** Runs one slice, and returns how long to sleep after it. */
   step(nowMs: number): number {
     this.#isRunning = true;
     const step = this.#slices.next(nowMs);
@@ -98,7 +98,7 @@ export class TaskQueue {
 
   /**
    * Runs work that a caller waits for. Short work completes at once, longer work runs in slices. After a `pause` it
-   * begins again, so `createWork` must look up whatever it needs.
+   * restarts, so `createWork` must look up whatever it needs.
    */
   compute<T>(createWork: (budget: Budget) => Work<T>, done: (result: T) => void, usage?: Usage): void {
     this.start(this.#computeSlices(createWork, done), usage);
@@ -138,7 +138,7 @@ export class TaskQueue {
     return usage === undefined ? this.#ownTasks : this.#clientTasks.get(usage);
   }
 
-  /** Whether there is any task, running or resting, and tasks are not paused. */
+  /** Whether there is any task, running or sleeping, and tasks are not paused. */
   get busy(): boolean {
     return this.#ownTasks.size + this.#clientTasks.size > 0 && !this.#paused;
   }
@@ -189,7 +189,7 @@ export class TaskQueue {
       tasks.delete(task);
       tasks.set(task, stepping);
       const sleepMs = task.step(nowMs);
-      // The step may have removed or woken its own task. In that case the rest that it asked for no longer applies.
+      // The step may have removed or woken its own task. In that case the sleep that it requested no longer applies.
       if (tasks.get(task) !== stepping) return true;
       if (sleepMs === untilWoken) this.remove(task);
       else tasks.set(task, nowMs + sleepMs);
@@ -214,7 +214,7 @@ const stepping = -1;
 
 const isAnyDue = (tasks: Tasks, nowMs: number): boolean => firstDueMs(tasks, nowMs) === nowMs;
 
-/** Never before `nowMs`. */
+/** When the first task is due, but never before `nowMs`. */
 function firstDueMs(tasks: Tasks, nowMs: number): number {
   let first = Number.POSITIVE_INFINITY;
   for (const due of tasks.values()) {

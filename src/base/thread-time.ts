@@ -1,4 +1,4 @@
-/** Measures the time of a member's thread, by the class of work that it goes to. */
+/** Measures the time of a member's thread, by class of work. */
 
 /**
  * `inline` is whatever runs as soon as its event arrives: sockets, TLS, Raft, timers and short requests. The others
@@ -18,7 +18,7 @@ export const zeroByClass = (): Record<WorkClass, number> => ({
 });
 
 export class ThreadTime {
-  /** When the current class began. */
+  /** When the current class was entered. */
   enteredMs: number;
   readonly #totalMs: Record<WorkClass, number>;
   #current: WorkClass = 'inline';
@@ -32,7 +32,7 @@ export class ThreadTime {
     this.enteredMs = busyMs();
   }
 
-  /** Counts the time from now on for `next`. Returns the previous class, which nested work enters again at its end. */
+  /** Charges further time to `next`. Returns the previous class, so that nested work can restore it. */
   enter(next: WorkClass): WorkClass {
     const previous = this.#current;
     const nowMs = this.busyMs();

@@ -8,9 +8,7 @@ import { parseIp } from './ip.js';
 
 export type Url = {
   readonly scheme: string;
-  /**
-   * The host and port as written, with an IPv6 host in brackets. For a unix socket, the part before the first slash.
-   */
+  /** The host and port as written, with IPv6 in brackets. For a unix socket, the part before the first slash. */
   readonly host: string;
   readonly path: string;
   /** The URL as Go prints it. */
@@ -59,10 +57,7 @@ export function parseMemberUrl(text: string): Parsed<Url> {
   }
 }
 
-/**
- * Splits `[::1]:2379` into `::1` and `2379`. Returns undefined where Go's `net.SplitHostPort` fails. The port may be
- * empty.
- */
+/** Splits `[::1]:2379` into `::1` and `2379`, or fails like Go's `net.SplitHostPort`. The port may be empty. */
 export function splitHostPort(text: string): { readonly host: string; readonly port: string } | undefined {
   const match = /^(?:\[([^[\]]*)\]|([^:[\]]*)):([^:[\]]*)$/.exec(text);
   if (match === null) return undefined;
@@ -100,7 +95,7 @@ export const urlOf = (scheme: string, hostAndPort: string): string =>
 
 function parseUrl(text: string): Parsed<Url> {
   const fail = (reason: string) => parseFailure(`parse ${quote(text)}: ${reason}`);
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: Go refuses exactly these.
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: Go rejects exactly these.
   if (/[\u0000-\u001f\u007f]/.test(text)) return fail('net/url: invalid control character in URL');
   const [, scheme = '', rest = ''] = /^(?:([a-zA-Z][a-zA-Z0-9+.-]*):)?(.*)$/s.exec(text.replace(/#.*$/s, '')) ?? [];
   if (scheme === '' && rest.startsWith(':')) return fail('missing protocol scheme');
@@ -108,7 +103,7 @@ function parseUrl(text: string): Parsed<Url> {
   if (scheme === '' && /^[^/]*:/.test(beforeQuery)) return fail('first path segment in URL cannot contain colon');
   const printed = scheme.toLowerCase() + text.slice(scheme.length);
   if (!beforeQuery.startsWith('//')) {
-    // `localhost:2379` has the scheme `localhost`, which etcd refuses as unknown.
+    // `localhost:2379` has the scheme `localhost`, which etcd rejects as unknown.
     const path = beforeQuery.startsWith('/') || scheme === '' ? beforeQuery : '';
     return parsed({ scheme: scheme.toLowerCase(), host: '', path, text: printed });
   }
@@ -135,7 +130,7 @@ function checkHost(host: string): string | undefined {
   return colon < 0 ? undefined : checkPort(host.slice(colon));
 }
 
-/** Only an IPv6 address may stand in brackets. */
+/** Only an IPv6 address may be in brackets. */
 function checkIpLiteral(literal: string): string | undefined {
   const escaped = /^[^%]*(%(?!25).{0,2})/.exec(literal)?.[1];
   if (escaped !== undefined) return `invalid URL escape ${quote(escaped)}`;

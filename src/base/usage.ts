@@ -1,4 +1,4 @@
-/** What clients and prefixes use of one member. Nothing here is replicated. */
+/** Accounts for a member's resource usage, per client and per key prefix. Nothing here is replicated. */
 
 export interface UsageCounts {
   requests: number;
@@ -37,10 +37,10 @@ export class Usage implements UsageCounts {
   round = -1;
   /** False once the table has dropped it. Whoever still has it must look it up again. */
   isTracked = true;
-  /** The counts when the previous period began, and when the current one did. */
+  /** The counts at the start of the previous period and of the current one. */
   baselines: readonly [UsageCounts, UsageCounts] = [zero, zero];
 
-  /** `name` is such as `user:root`, `cert:kube-apiserver` or `ip:10.0.0.1`, or a prefix. */
+  /** `name` is for example `user:root`, `cert:kube-apiserver` or `ip:10.0.0.1`, or a prefix. */
   constructor(readonly name: string) {}
 }
 

@@ -1,14 +1,9 @@
 /** The versions of this server and of the etcd API that it implements. */
 
-/**
- * The etcd version whose API this server implements. Clients and peers use it to decide which features they may use.
- */
+/** The etcd version whose API this server implements. Clients and peers choose their features by it. */
 export const apiVersion = '3.7.5';
 /** The lowest cluster version that members of this version claim to support, as those of etcd do. */
 export const minClusterVersion = '3.0.0';
-/**
- * The lowest cluster version that a member of this version joins. Older members stop for good when they see what later
- * ones write to the log.
- */
+/** The lowest cluster version that we join. Older members stop permanently on the log entries of newer ones. */
 export const joinableVersionMin = '3.5.0';
 export const productVersion = '0.7.0';

@@ -9,17 +9,17 @@ import { escapeOf, unicodeEscape, withByteEscapes } from './go-text.js';
 /** C0, DEL and C1; the marks that change the direction of text; the separators of lines; halves of surrogate pairs. */
 const controls = /[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}\p{Cs}]/gu;
 
-/** A key, a value, a name or a URL, on one line. Bytes that are not UTF-8 become `\xe9`. */
+/** Escapes a key, a value, a name or a URL, so that it takes one line. Bytes that are not UTF-8 become `\xe9`. */
 export function visibleText(stored: string | Uint8Array): string {
   return typeof stored === 'string' ? stored.replace(controls, escapeOf) : withByteEscapes(stored, visibleText);
 }
 
-/** A message of ours that may quote stored text. It keeps its line breaks and tabs. */
+/** Escapes a message of ours that may quote stored text. Line breaks and tabs are kept. */
 export function visibleLines(message: string): string {
   return message.replace(controls, (char) => (char === '\n' || char === '\t' ? char : escapeOf(char)));
 }
 
-/** JSON with the same meaning. `JSON.stringify` escapes only the controls below U+0020. */
+/** Escapes JSON without changing its meaning. `JSON.stringify` escapes only the controls below U+0020. */
 export function visibleJson(json: string): string {
   return json.replace(controls, (char) => (char < ' ' ? char : unicodeEscape(char.charCodeAt(0))));
 }

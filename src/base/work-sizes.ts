@@ -12,7 +12,7 @@ export const workSizes = {
   readCost: sliceCost,
   /** Keys that one scan of the index looks at, including dead ones. */
   scannedKeys: 1024,
-  /** A range is answered within its turn if it exceeds neither of these limits. */
+  /** A range is served within its turn if it exceeds neither of these limits. */
   inlineRangeKeys: 4000,
   inlineRangeBytes: 1 << 17,
   /** Keys that a range remembers at a time, unless it needs all of them. */
@@ -24,16 +24,16 @@ export const workSizes = {
 
   /** A read-only transaction that costs no more than this runs within its call. The others share one slice per turn. */
   smallTxnCost: 200,
-  /** A range in a transaction is answered at once if its response is no longer than this. */
+  /** A range in a transaction is served at once if its response is no longer than this. */
   smallTxnRangeBytes: 4096,
-  /** A read-only transaction holds this much of its response. Further ranges are read as the response is sent. */
+  /** A read-only transaction buffers this much of its response. Further ranges are read as the response is sent. */
   bufferedTxnBytes: 256 * 1024,
-  /** Operations of a transaction that are checked before the budget is looked at again. */
+  /** Operations of a transaction that are checked between two checks of the budget. */
   checkedOps: 1000,
 
   /** Keys of a lease that are visited in one turn. */
   leaseChainKeys: 1000,
-  /** Checking the permissions for this few keys of a lease again is cheaper than remembering them. */
+  /** For a lease with at most this many keys, rechecking their permissions is cheaper than caching. */
   recheckedLeaseKeys: 16,
   /** Nodes of a v2 listing that one slice writes. */
   listedNodes: 1000,
@@ -49,8 +49,8 @@ export const workSizes = {
   /** Interval of automatic compactions in revision mode. */
   revisionCompactionMs: 300_000,
 
-  /** One read of the log's files. It takes two turns, and must bring more than a busy leader appends in them. */
+  /** One read of the log's files. It takes two turns, and must return more than a busy leader appends meanwhile. */
   logChunkBytes: 1 << 20,
-  /** An answer to a member that repairs itself ends with the row that passes this size. */
+  /** A response to a repairing member ends with the first row that exceeds this size. */
   repairPageBytes: 512 << 10,
 };

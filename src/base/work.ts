@@ -62,10 +62,7 @@ export function* withBudget<T>(slice: number, createWork: (budget: Budget) => Wo
   }
 }
 
-/**
- * Abandons the work and returns undefined if `shouldAbandon` holds after a pause. The work must need no cleanup of its
- * own.
- */
+/** Returns undefined if `shouldAbandon` is true after a pause. The work must need no cleanup of its own. */
 export function* abandonIf<T>(shouldAbandon: () => boolean, work: Work<T>): Work<T | undefined> {
   do {
     const step = work.next();
@@ -75,7 +72,7 @@ export function* abandonIf<T>(shouldAbandon: () => boolean, work: Work<T>): Work
   return undefined;
 }
 
-/** Runs work, and begins it again if `isStale` holds after a pause. */
+/** Runs work, and restarts it if `isStale` is true after a pause. */
 export function* restartIfStale<T>(createWork: () => Work<T>, isStale: () => boolean): Work<T> {
   for (;;) {
     const work: Iterator<undefined, T> = createWork();

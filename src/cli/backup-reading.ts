@@ -61,7 +61,7 @@ function makeScratch(parent: string): ScratchFolder {
   }
 }
 
-/** How long to wait for a running cluster to save the present. */
+/** How long to wait for a running cluster to upload its latest changes. */
 const saveTimeoutMs = 4 * saveRequestPollMs;
 
 /** Finds the chosen restore point. Also returns all chains at the backup location. */
@@ -77,7 +77,7 @@ export async function findPoint(
       const chains = await requireChains(repository);
       try {
         const point = await choosePoint(repository, chains, choice);
-        // An uploader that may not delete remembers the numbers that it has answered, so they must stay taken.
+        // Keep numbered requests: an uploader that may not delete them remembers the numbers that it has served.
         for (const path of requestPaths) if (/-\d+$/.test(path)) requestPaths.delete(path);
         return { chains, point };
       } catch (cause) {
@@ -144,10 +144,7 @@ export function withPoint<T>(
   ).finally(() => line.end());
 }
 
-/**
- * Opens a backup, restores the chosen point and passes it to `use`. This is the entry point that `quoratectl` loads
- * lazily.
- */
+/** Restores the chosen point of a backup and passes it to `use`. `quoratectl` loads this entry point lazily. */
 export function withBackup<T>(
   source: BackupSource,
   choice: RestoreChoice,

@@ -62,8 +62,7 @@ function calendarMs(value: string): Parsed<number> {
   const offset = isOffset ? `${zone.slice(0, 3)}:${zone.slice(3).replace(':', '') || '00'}` : zone && 'Z';
   const dateTime = `${day}T${minute ?? '00:00'}${seconds.replace(',', '.')}`;
   const timeMs = Date.parse(dateTime + offset);
-  // `Date.parse` is too lenient: it would treat the end of "2026-03-01-14:30" as a zone, and roll February 30 into
-  // March.
+  // `Date.parse` would read the end of "2026-03-01-14:30" as a zone, and roll February 30 into March.
   if (
     day === '' ||
     Number.isNaN(timeMs) ||

@@ -46,7 +46,6 @@ export function openBundle(name: string, folder = builtFolder): Bundle | undefin
   };
 }
 
-/** V8's compiled code only works with the exact version that produced it. */
 export const compiledCodePath = (name: string, folder = builtFolder): string =>
   join(folder, `${name}-${process.version}-${process.arch}.code`);
 

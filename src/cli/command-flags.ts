@@ -17,7 +17,7 @@ const integers = {
 } as const;
 type IntegerType = keyof typeof integers;
 
-/** Parses flags and arguments. If a flag is invalid, it returns cobra's message, and may pass advice to `hint`. */
+/** Parses flags and arguments. For an invalid flag, returns cobra's message, and may pass advice to `hint`. */
 export function readFlags(
   words: readonly string[],
   flags: readonly CommandFlag[],

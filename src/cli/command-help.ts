@@ -12,7 +12,6 @@ export const helpFlag = (name: string): CommandFlag => ({
   help: `help for ${name}`,
 });
 
-/** What `--help` prints. */
 export function helpText(path: readonly Command[]): string {
   const { helpLayout, mimicsServer } = path[0] as Command;
   const { long, short } = path.at(-1) as Command;

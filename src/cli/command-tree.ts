@@ -73,7 +73,7 @@ export interface CommandLine {
 export interface Output {
   out(text: string | Uint8Array): void;
   err(text: string): void;
-  /** From now on, the output only reports on the command's work, which goes on if a disk is full or a terminal is closed. */
+  /** From now on, treats the output as a log: the command continues if a disk is full or a terminal is closed. */
   becomeLog?(): void;
 }
 
@@ -92,7 +92,7 @@ export async function runCommand(root: Command, argv: readonly string[], output:
   return code;
 }
 
-/** Suggests the command that a word was meant to be, where cobra does not: for Quorate's own, and for subcommands. */
+/** Suggests a command for a mistyped word where cobra does not: for Quorate's extensions, and for subcommands. */
 function commandHints(path: readonly Command[], word: string): string[] {
   const { commands = [], run } = path.at(-1) as Command;
   const names = commands.filter(({ isHidden }) => isHidden !== true).map(nameOf);

@@ -59,7 +59,6 @@ function flagNames(flags: readonly CommandFlag[], given: ReadonlySet<string>, ty
     .filter((line) => line.startsWith(typed));
 }
 
-/** Creates the `completion` command for a program. */
 export function completionCommand(name: string, group?: string): Command {
   const scripts = shellScripts(name, completeCommand);
   const shells = Object.keys(scripts);

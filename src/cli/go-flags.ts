@@ -2,8 +2,8 @@
  * The syntax and the error texts of Go's `flag` package: `-name` equals `--name`, a value follows `=` or is the next
  * argument, a boolean never takes the next argument, and the flags end at `--` or at the first other argument.
  *
- * Libraries refuse `-name value`, read `--pre-vote false` as a pair, and have their own error texts. Scripts written for
- * etcd rely on all three. `command-flags.ts` has cobra's syntax, which differs.
+ * JavaScript libraries reject `-name value`, read `--pre-vote false` as a pair, and have their own error texts. Scripts
+ * written for etcd rely on all three. `command-flags.ts` has cobra's syntax, which differs.
  */
 import { quote } from '../base/go-text.js';
 import { redactArguments, redactValue } from '../base/redact.js';

@@ -79,7 +79,7 @@ function testLock(folder: string): FolderState['lock'] {
   }
 }
 
-/** The lock file goes last, so that an interrupted removal is continued. */
+/** Removes the lock file last, so that the next command can finish an interrupted removal. */
 function removeFolder(folder: string): void {
   const contents = orElse(() => readdirSync(folder), []).filter((name) => name !== lockName);
   for (const name of [...contents, '']) rmSync(join(folder, name), { recursive: true, force: true, maxRetries: 3 });

@@ -16,7 +16,7 @@ export function hiddenSpaceHint(text: string): string | undefined {
   return code && `it contains U+${code}, which only looks like a space: retype it`;
 }
 
-/** `name` is that of the flag, and `text` its refused value. */
+/** Returns a hint for `text`, the rejected value of the flag `name`. */
 export function valueHint(kind: ValueKind, name: string, text: string): string {
   const [, amount, unit = '', binary] = /^(\d+(?:\.\d+)?) ?([kmgt])(i?)b?$/i.exec(text) ?? [];
   if (kind !== 'integer' || amount === undefined || !/bytes$|map-size$/.test(name))

@@ -2,7 +2,7 @@
 import { apiVersion } from '../base/version.js';
 import type { Command } from './command-tree.js';
 
-/** Scripts look for `etcdctl version:`, so a program that is called by etcd's name for it prints that name. */
+/** Scripts look for `etcdctl version:`, so a program that is invoked under etcd's name prints that name. */
 export function invokedName(name: string): string {
   const etcdName = name.replace('quorate', 'etcd');
   // The dashboard's console has no process.

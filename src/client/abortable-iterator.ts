@@ -6,8 +6,8 @@ import { isClientClosed } from './errors.js';
  * promise. To interrupt that wait, the wrapper aborts the `AbortController` that you pass to its constructor. Write the
  * generator so that it throws when that controller's signal aborts.
  *
- *     const left = new AbortController();
- *     return new AbortableIterator(left, generate(left.signal));
+ *     const controller = new AbortController();
+ *     return new AbortableIterator(controller, generate(controller.signal));
  */
 export class AbortableIterator<Item> implements AsyncGenerator<Item, undefined, undefined> {
   readonly #generator: AsyncGenerator<Item, void, undefined>;
@@ -16,10 +16,7 @@ export class AbortableIterator<Item> implements AsyncGenerator<Item, undefined, 
   #hasStarted = false;
   #pendingReads = 0;
 
-  /**
-   * The generator must reject as soon as `controller` aborts. An error that `isNormalEnd` accepts ends the iteration
-   * normally.
-   */
+  /** The generator must reject as soon as `controller` aborts. Errors that match `isNormalEnd` are not thrown. */
   constructor(
     controller: AbortController,
     generator: AsyncGenerator<Item, void, undefined>,

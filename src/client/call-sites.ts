@@ -2,7 +2,7 @@
  * Adds the caller's stack trace and the key to errors.
  *
  * An error is created when the response arrives, so its stack has no application frames. A copy made after an `await`
- * has the whole chain of asynchronous callers.
+ * has the full chain of asynchronous callers.
  */
 import type { Init, Method } from '../base/message-table.js';
 import type { RequestOp } from '../gen/api.js';

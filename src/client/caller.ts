@@ -16,7 +16,7 @@ export interface CallOptions {
   readonly endpoint?: string | undefined;
   /**
    * If true, a member that has no leader rejects the call or ends the stream, so that the client can try another
-   * member. Default: true, except for calls that a member can answer without a leader, such as serializable reads and
+   * member. Default: true, except for calls that a member can serve without a leader, such as serializable reads and
    * `maintenance.status`.
    */
   readonly requireLeader?: boolean | undefined;
@@ -54,11 +54,11 @@ export interface Caller {
 
 export interface StreamEvents<Response> {
   message(response: Response): void;
-  /** The last event, reported exactly once, and also after `cancel`. Without an error, the server has ended the stream. */
+  /** The last event. It fires exactly once, even after `cancel`. No error means that the server ended the stream. */
   ended(error: EtcdError | undefined): void;
   /**
    * Called repeatedly while the member cannot serve. This stream may still recover, but a new one would go to another
-   * member. `isAlive` says that the member still answers pings, as one whose disk hangs does.
+   * member. `isAlive` is true if the member still responds to pings, for example when only its disk hangs.
    */
   silent?(isAlive?: boolean): void;
 }
@@ -69,7 +69,7 @@ export interface Stream<Request> {
   halfClose(): void;
   /** Cancels the stream. With `unanswered`, the client also avoids this member until it responds again. */
   cancel(reason?: 'unanswered'): void;
-  /** While a response is overdue, the client looks for a better member, and then calls `silent`. @internal */
+  /** Reports an overdue response. The client then searches for a healthier member, and calls `silent`. @internal */
   overdue?(isOverdue: boolean): void;
   /** Stops delivering messages until `resume`. Flow control then stops the server from sending. */
   pause(): void;

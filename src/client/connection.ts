@@ -7,7 +7,7 @@
  *     ...
  *     dialer.close();
  *
- * Calls made in one turn of the event loop leave in one write.
+ * All calls made in one turn of the event loop are sent in one socket write.
  */
 import type { OnReadOpts, Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
@@ -59,14 +59,12 @@ export class Dialer {
   readonly #inbound = new Uint8Array(readBytes);
   readonly #machines = new Set<Http2Socket<ClientCall>>();
   readonly #sockets = new Set<Socket>();
-  /** Connections that are being made. */
+  /** Connection attempts in progress. */
   readonly #dials = new Set<AbortController>();
   readonly #ownsTimer: boolean;
   #timer: NodeJS.Timeout | undefined;
 
-  /**
-   * A caller that passes false for `ownsTimer` calls `tick` while there are calls. Idle connections then cost nothing.
-   */
+  /** With `ownsTimer` false, the caller must call `tick` while calls are open. Idle connections then cost nothing. */
   constructor(turn = new Turn(), ownsTimer = true) {
     this.turn = turn;
     this.#ownsTimer = ownsTimer;
@@ -74,7 +72,7 @@ export class Dialer {
 
   nowMs = (): number => performance.now();
 
-  /** Resolves to a connection on which the server has answered, and rejects with the reason why there is none. */
+  /** Connects, and resolves once the server has responded. Rejects with the reason if the connection fails. */
   async dial(target: Target): Promise<ClientConnection> {
     const controller = new AbortController();
     const timer = setTimeout(() => controller.abort(new Error(timeoutText)), target.dialTimeoutMs ?? timeoutMs);

@@ -31,9 +31,10 @@ export interface ErrorContext extends ErrorOptions {
 /**
  * Failures that the client itself detects:
  *
- * - `outcomeUnknown`: a write may or may not have been applied. If a method that sends a single request, or that adds
- *   something to a recipe, fails with any other error, that write was not applied, with two exceptions. First, the error `responseExceedsMemory` means that
- *   the write was applied. Second, a write that you abort through its `signal` may have been applied.
+ * - `outcomeUnknown`: a write may or may not have been applied. For a method that sends a single request or adds
+ *   something to a recipe, any other error means that the write was not applied, with two exceptions. First, the error
+ *   `responseExceedsMemory` means that the write was applied. Second, a write that you abort through its `signal` may
+ *   have been applied.
  * - `unreachable`: no endpoint accepted a connection in time, so nothing was sent.
  * - `clientClosed`: the client was closed before or during the call.
  * - `historyReset`: the cluster was restored from a backup or replaced.
@@ -100,15 +101,16 @@ export class EtcdError extends Error {
 }
 
 /**
- * A write was refused, and not applied, because a prefix would exceed its quota of bytes or keys. The message names the
- * prefix, its usage and its limit. `retry` does not repeat such a write, because only a deletion or a higher limit helps.
- * If a recipe or `retry` has made an earlier attempt that may have been applied, the error is an `outcomeUnknown` too.
+ * A write was rejected, and not applied, because a prefix would exceed its quota of bytes or keys. The message names
+ * the prefix, its usage and its limit. `retry` does not retry such a write, because only a deletion or a higher limit
+ * helps. If a recipe or `retry` has made an earlier attempt that may have been applied, the error is an
+ * `outcomeUnknown` too.
  */
 export class QuotaExceededError extends EtcdError {
   declare readonly error: 'quotaExceeded';
 }
 
-/** Creates an error of the class that fits its text. */
+/** Creates a `QuotaExceededError` or a plain `EtcdError`, depending on `text`. */
 export const errorOf = (code: GrpcCode, text: string, context?: ErrorContext): EtcdError =>
   new (nameOf(text) === 'quotaExceeded' ? QuotaExceededError : EtcdError)(code, text, context);
 
@@ -133,7 +135,7 @@ export const unreachable = (reasons: string, context: ErrorContext): EtcdError =
 export const callbackFailed = (option: string, cause: unknown): EtcdError =>
   new EtcdError(grpcCode.unavailable, `the ${option} callback failed: ${errorText(cause)}`, { cause });
 
-/** Long keys are cut in messages. */
+/** Longer keys are truncated in messages. */
 const keyLengthMax = 100;
 
 /** Formats a message such as `etcdserver: request is too large (Put "invoices/17" at http://10.0.0.1:2379)`. */

@@ -89,9 +89,9 @@ export class Etcd extends Namespace implements AsyncDisposable {
    * locks, which remain until the leases expire. Revoke the leases and release the locks first, so that other clients
    * do not have to wait for that.
    *
-   * If you have just cancelled a wait for a lock, the client may still be deleting the key that held your place in
-   * line. `close` waits up to a second for that deletion. It waits up to 10 seconds if a `take` from a Go queue is
-   * removing an item or putting it back.
+   * If you have just cancelled a wait for a lock, the client may still be deleting your key in its wait queue. `close`
+   * waits up to a second for that deletion. It waits up to 10 seconds if a `take` from a Go queue is removing an item
+   * or putting it back.
    */
   async close(): Promise<void> {
     const { watches, keeper } = this.parts;

@@ -144,7 +144,7 @@ export class Mirror<Value = Uint8Array>
     this.#emitInvalid(invalid);
   }
 
-  /** Returns the `invalid` event of a pair that must be ignored, or nothing. */
+  /** Returns one `invalid` event if `keepLastGood` is set and the pair cannot be decoded, and none otherwise. */
   #invalidEventsOf(pair: Pair<Value>): MirrorEvents<Value>['invalid'][] {
     try {
       if (this.#keepsLastGood) void pair.value;
@@ -263,7 +263,6 @@ export class Mirror<Value = Uint8Array>
     });
   }
 
-  /** Records the watch that now supplies the changes. */
   #setWatch(watch: Watch<Value>): void {
     this.#watch = watch;
     if (this.#waiters.hasWaiters) this.#requestProgress(this.#waiters.revisionMax);

@@ -1,5 +1,5 @@
 /**
- * Refuses options that do harm when they are ignored, such as `ttl` for a put or `limit` for a deletion.
+ * Rejects options that would do harm if they were ignored, such as `ttl` for a put or `limit` for a deletion.
  *
  * JavaScript has no compiler to find them. Other unknown properties are accepted, because programs pass one object of
  * options to several calls.

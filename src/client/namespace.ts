@@ -97,7 +97,7 @@ export class Namespace extends Collection {
     return new Election(this, name);
   }
 
-  /** Makes `close` wait for work whose interruption would lose data, for as long as a call usually may take. @internal */
+  /** Makes `close` wait, up to the default request timeout, for work that must not be interrupted. @internal */
   finishBeforeClose(work: Promise<unknown>): void {
     this.parts.keeper.removals.add(work, channelDefaults.requestTimeoutMs);
   }

@@ -6,8 +6,8 @@ import { EtcdError } from './errors.js';
 import type { Span } from './kv/keys.js';
 
 /**
- * Resolves when a key has changed after the given revision, or when the member cannot serve and so would not tell. Rejects
- * with `EtcdError` if the watch ends before that.
+ * Resolves when a key has changed after the given revision, or when the member stalls and so could not report a change.
+ * Rejects with `EtcdError` if the watch ends before that.
  */
 export function nextChange(caller: Caller, span: Span, afterRevision: number): Promise<void> {
   return new Promise((resolve, reject) => {

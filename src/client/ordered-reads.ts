@@ -1,8 +1,8 @@
 /**
  * Reads that never go back in time.
  *
- * A `serializable` read is answered by any member from what it knows. After a change of endpoint, that may be older than
- * what the program has already seen. Such an answer is dropped, and the read is made again without `serializable`.
+ * Any member serves a `serializable` read from its local state. After a failover, that state may be older than what the
+ * program has already seen. Such a response is dropped, and the read is retried as a linearizable one.
  */
 import type { Init, Method } from '../base/message-table.js';
 import type { RangeRequest, RequestOp, ResponseHeader, TxnRequest } from '../gen/api.js';
@@ -54,7 +54,7 @@ export class OrderedReads implements Caller {
     return this.#inner.open(method, mappedEvents(events, observe), options);
   }
 
-  /** Returns the revision of the response. */
+  /** Records and returns the revision of the response. */
   #observe(response: { readonly header?: ResponseHeader }): number {
     const revision = response.header?.revision ?? 0;
     this.#revision = Math.max(this.#revision, revision);

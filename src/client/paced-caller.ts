@@ -1,11 +1,11 @@
-/** Lets work that takes many requests slow down to a rate limit, instead of stopping half-way. */
+/** Makes a long series of requests slow down at a rate limit, instead of failing half-way. */
 import type { Caller } from './caller.js';
 import { EtcdError } from './errors.js';
 import { Backoff } from './retry.js';
 
 export const isRateLimited = (cause: unknown): boolean => cause instanceof EtcdError && cause.is('rateExceeded');
 
-/** A call that a rate has refused had no effect, so it is repeated until it passes, or until its signal or `timeoutMs` ends it. */
+/** Retries rate-limited calls, which had no effect, until they succeed, are aborted or time out. */
 export function paced(caller: Pick<Caller, 'call'>, interrupted?: AbortSignal): Pick<Caller, 'call'> {
   return {
     async call(method, request, options) {

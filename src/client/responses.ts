@@ -7,7 +7,7 @@ import { Feed } from './feed.js';
 /** The stream is paused when this many responses are unread. */
 const unreadMax = 16;
 
-/** The member may notice the deadline first, or have a shorter one of its own. */
+/** Whether a call timed out in the client or in the member, whose own deadline may be shorter. */
 export const isTimeout = (cause: unknown): boolean =>
   cause instanceof EtcdError &&
   (cause.code === grpcCode.deadlineExceeded || cause.is('contextDeadlineExceeded', 'timeout'));

@@ -45,7 +45,7 @@ export function isTransient(cause: unknown): boolean {
  * with the signal's reason on abort. After `timeoutMs`, it rejects with `contextDeadlineExceeded`, whose message and
  * `cause` describe the last failure. Your function `call` receives a signal. Pass that signal on to the client's
  * methods, so that an abort or a timeout also cancels an attempt in progress. If an attempt may have been applied, a
- * later refusal is an `outcomeUnknown` too.
+ * later rejection is an `outcomeUnknown` too.
  *
  *     const pair = await retry((signal) => etcd.get('config/colour', { signal }), { timeoutMs: 60_000 });
  */
@@ -79,7 +79,7 @@ export async function retry<Result>(
   }
 }
 
-/** An error of a class that cannot be copied is not a refusal, and stays as it is. */
+/** Marks an error as `outcomeUnknown`. Subclasses that `here` cannot copy are not rejections, and stay unchanged. */
 function withUnknownOutcome(error: EtcdError): EtcdError {
   const copy = error.here({ isOutcomeUnknown: true });
   return copy.constructor === error.constructor ? copy : error;

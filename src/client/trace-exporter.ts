@@ -5,8 +5,8 @@
  *     exporter.add(span);
  *     await exporter.close();
  *
- * Nothing waits for the collector. While it does not answer, a limited number of spans is kept, and all others are
- * dropped. The log says so, at most once a minute.
+ * Nothing waits for the collector. While it is unresponsive, a limited number of spans are buffered and the rest are
+ * dropped. A warning is logged at most once a minute.
  */
 import { fromBinary } from '@bufbuild/protobuf';
 import type { Bytes } from '../base/bytes.js';

@@ -1,6 +1,6 @@
 /**
- * Unary calls over one connection. Each is made once, and its bytes are sent as they are, to any server that speaks gRPC.
- * `channel/` is for clusters: it encodes requests, finds a member that works, logs in, and repeats calls.
+ * Unary calls over one connection. Each is made once, and its bytes are sent as they are, to any server that speaks
+ * gRPC. `channel/` is for clusters: it encodes requests, finds a member that works, logs in, and retries calls.
  */
 import type { ConnectionOptions } from 'node:tls';
 import type { Bytes } from '../base/bytes.js';

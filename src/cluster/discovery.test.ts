@@ -1,5 +1,5 @@
 // Proves: whatever the order in which members read and register, exactly as many as the size key says form one cluster,
-// and the others are told that it is full. Mistakes in the registry are refused.
+// and the others are told that it is full. Mistakes in the registry are rejected.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { forSeeds } from '../base/fixtures/seeds.js';

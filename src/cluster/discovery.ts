@@ -73,8 +73,8 @@ export function nextStep(own: Registrant, hasRegistered: boolean, registry: Regi
 }
 
 /**
- * Whether this member has already founded a cluster of one. etcd's v2 discovery refuses every member that returns without
- * data. We refuse only this one, because any other learns from its peers whether the cluster exists.
+ * Whether this member has already founded a cluster of one. etcd's v2 discovery rejects every member that returns
+ * without data. We reject only this one, because any other learns from its peers whether the cluster exists.
  */
 export function hasFoundedAlone(own: Registrant, { size, registrants }: Registry): boolean {
   return Number(size) === 1 && registrants.find(isValid)?.id === own.id;

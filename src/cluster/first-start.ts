@@ -7,7 +7,7 @@
  * list has those URLs. It is new if a list that a quorum has confirmed lacks them, or if the lists of all peers do.
  * `docs/internals/decisions/first-start.md` has the argument.
  *
- * Invariant: a peer that does not answer is never counted as having said anything.
+ * Invariant: nothing is inferred from a peer that does not respond.
  */
 import type { ClusterId } from '../base/ids.js';
 import { clusterIdOf } from './ids.js';
@@ -17,10 +17,7 @@ import type { Member } from './member.js';
 import { quorumOf } from './readiness.js';
 
 export type PeerState =
-  /**
-   * It has no data either. `plannedId` is the cluster that its flags would create, or undefined if it only wants to
-   * join one.
-   */
+  /** The peer has no data either. `plannedId` is the cluster that it would create, or undefined if it only joins. */
   | { readonly kind: 'empty'; readonly plannedId: ClusterId | undefined }
   /** `isCurrent`: a quorum has confirmed that the list of members is not stale. */
   | { readonly kind: 'running'; readonly cluster: RunningCluster; readonly isCurrent: boolean };
@@ -29,9 +26,9 @@ export interface FirstStart extends InitialCluster {
   /** `--initial-cluster-state` is `new`. */
   readonly mayCreate: boolean;
   /**
-   * `--replace-lost-member`. Without it, a majority of empty members creates the cluster while the rest is absent, as in
-   * etcd. The absent members may hold the only copy of an existing cluster. The flag is for members that are restarted
-   * with no operator present, so with it, a member creates a cluster only after every peer has answered.
+   * `--replace-lost-member`. Without it, a majority of empty members creates the cluster while the rest is absent, as
+   * in etcd. The absent members may hold the only copy of an existing cluster. The flag is for members that are
+   * restarted with no operator present, so with it, a member creates a cluster only after every peer has responded.
    */
   readonly replaces: boolean;
   /** `--initial-cluster-token` is not the default. */
@@ -47,7 +44,7 @@ export type Decision =
   | { readonly kind: 'lost'; readonly cluster: RunningCluster; readonly own: Member }
   /** The cluster runs, and this member is not among its voters. Only with `replaces`. */
   | { readonly kind: 'outside'; readonly cluster: RunningCluster }
-  /** The answers prove nothing yet. `pending` are the peers whose answer could decide. */
+  /** The responses prove nothing yet. `pending` lists the peers whose response could decide. */
   | { readonly kind: 'wait'; readonly pending: readonly Member[] };
 
 export const hasRun = ({ clientUrls }: Member): boolean => clientUrls.length > 0;
@@ -66,7 +63,7 @@ export function findOwn(own: Member, members: readonly Member[], byName: boolean
 
 export const clusterIdFrom = ({ members }: InitialCluster): ClusterId => clusterIdOf(members.map(({ id }) => id));
 
-/** True if no member of the cluster has an ID that these flags give. */
+/** True if no member of the cluster has an ID that is derived from these flags. */
 export const hasOtherIds = ({ members }: InitialCluster, cluster: RunningCluster): boolean =>
   !cluster.members.some(({ id }) => members.some((initial) => initial.id === id));
 
@@ -79,7 +76,7 @@ export function hasOtherToken(start: FirstStart, cluster: RunningCluster): boole
   return hasOtherIds(start, cluster) && cluster.id === clusterIdOf(cluster.members.map(({ id }) => id));
 }
 
-/** `states` has what each of the other members has last said since this process started. */
+/** `states` holds the latest response of each other member since this process started. */
 export function checkFirstStart(start: FirstStart, states: ReadonlyMap<Member, PeerState>): Decision {
   const running = [...states.values()].filter((state) => state.kind === 'running');
   const views = running.map((state) => ({ ...state, own: findOwn(start.own, state.cluster.members, start.replaces) }));
@@ -108,7 +105,7 @@ function checkAsEtcd(start: FirstStart, views: readonly PeerView[], pending: rea
   return isNew ? { kind: 'create' } : { kind: 'wait', pending };
 }
 
-/** With `--replace-lost-member`. It acts only on a confirmed member list, or on the answers of all voters. */
+/** With `--replace-lost-member`. It acts only on a confirmed member list, or on the responses of all voters. */
 function checkUnattended(
   start: FirstStart,
   states: ReadonlyMap<Member, PeerState>,
@@ -133,8 +130,8 @@ function checkUnattended(
 }
 
 /**
- * Returns the voters that have lost their data if the rest is no quorum. Waiting is useless then. `empty` are the
- * members that are known to have no data.
+ * Returns the voters that have lost their data, if the others cannot form a quorum. Waiting is useless then. `empty`
+ * are the members that are known to have no data.
  */
 export function lostMajority(members: readonly Member[], empty: readonly Member[]): readonly Member[] | undefined {
   const voters = members.filter(({ isLearner }) => !isLearner);

@@ -15,7 +15,7 @@ export function memberIdOf(peerUrls: readonly string[], token: string, addedAtSe
   return firstBytes(sha1(utf8([...peerUrls].sort().join('') + token + time))) as MemberId;
 }
 
-/** `origin` is what a cluster's data comes from, if it begins with a backup. */
+/** `origin` identifies the backup that the cluster is restored from, if any. */
 export function clusterIdOf(members: readonly MemberId[], origin: Bytes = noBytes): ClusterId {
   const sorted = [...members].sort((a, b) => (a < b ? -1 : 1));
   const bytes = new Uint8Array(sorted.length * idBytes + origin.length);

@@ -1,4 +1,4 @@
-// Proves: the first members are parsed as etcd 3.7.1 does, and refused with its error texts, which were recorded from
+// Proves: the first members are parsed as etcd 3.7.1 does, and rejected with its error texts, which were recorded from
 // it.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';

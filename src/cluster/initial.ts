@@ -1,4 +1,4 @@
-/** Parses the first members from `--initial-cluster`: `name=url,name=url,name2=url`. */
+/** Parses the initial members from `--initial-cluster`: `name=url,name=url,name2=url`. */
 import { type Parsed, parsed, parseFailure, quote } from '../base/go-text.js';
 import { parseMemberUrls } from '../base/urls.js';
 import { memberIdOf } from './ids.js';
@@ -37,9 +37,7 @@ export type BootstrapFlags = {
 
 export type InitialCluster = { readonly own: Member; readonly members: readonly Member[] };
 
-/**
- * Checks that this member is one of the first members, at the URLs that it advertises, and that no URL occurs twice.
- */
+/** Checks that this member is an initial member, at the URLs that it advertises, and that no URL occurs twice. */
 export function bootstrapMembers(flags: BootstrapFlags, resolve: Resolve): Parsed<InitialCluster> {
   const initial = parseFlags(flags);
   if (!initial.ok) return initial;

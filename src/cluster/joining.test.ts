@@ -1,4 +1,4 @@
-// Proves: a joining member recognizes itself in a running cluster by its URLs, or is refused with etcd's error texts.
+// Proves: a joining member recognizes itself in a running cluster by its URLs, or is rejected with etcd's error texts.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Parsed, parsed, parseFailure } from '../base/go-text.js';

@@ -82,8 +82,8 @@ export function decodeMember(bytes: Bytes): Member {
 }
 
 /**
- * Whether none of the peer URLs in a member's flags is the one that its cluster has for it. The flag counts only at the
- * first start, so the default may just mean that it was removed afterwards.
+ * Whether the cluster knows the member by none of its advertised peer URLs. The flag matters only at the first start,
+ * so its default value may just mean that the flag was removed afterwards.
  */
 export function hasStalePeerUrls({ peerUrls }: Member, advertised: readonly string[]): boolean {
   const explicit = advertised.filter((url) => url !== 'http://localhost:2380' && !url.endsWith(':0'));

@@ -76,7 +76,7 @@ function tableIn(json = ''): Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null ? { ...value } : {};
 }
 
-/** Whether an old etcd's request changes the keys or the users of clients. Directories for users are made unasked. */
+/** Whether an old etcd's request changes clients' keys or users. etcd creates the users' directories itself. */
 export const changesClientData = ({ method, path, isDirectory }: V2Request): boolean =>
   method !== 'QGET' && (/^\/1(\/|$)/.test(path) || (path.startsWith('/2/') && !isDirectory));
 

@@ -1,8 +1,8 @@
 /**
- * Whether a cluster has room for another learner or read replica, and which limit a new member needs.
+ * Whether a cluster can accept another learner or read replica, and which limit a new member needs.
  *
  * Each member checks `--max-learners` when it applies an addition, so members with different limits can end up with
- * different memberships. Every member needs the number of replicas plus one, which leaves room to replace a voter.
+ * different memberships. Every member needs the number of replicas plus one, so that a voter can still be replaced.
  */
 import type { Member } from './member.js';
 
@@ -10,7 +10,7 @@ import type { Member } from './member.js';
 export const replicasMax = 5;
 
 export interface MemberLimit extends Pick<Member, 'name' | 'peerUrls' | 'clientUrls' | 'isLearner'> {
-  /** Undefined if the member does not answer, or does not say, as etcd and version 0.4.0 do not. */
+  /** Undefined if the member does not respond, or does not report its limit, like etcd and version 0.4.0. */
   readonly learnersMax: number | undefined;
 }
 
@@ -42,7 +42,7 @@ export function checkReplicaLimit(members: Limits): string | undefined {
 
 /** The same for a plain learner. An unknown limit is no obstacle, so that a dead voter can be replaced. */
 export function checkLearnerLimit(members: Limits): string | undefined {
-  // With etcd's default everywhere, all members agree, and refuse a second learner with etcd's error.
+  // With etcd's default everywhere, all members agree, and reject a second learner with etcd's error.
   if (members.every((member) => !isUnknown(member) && (member.learnersMax ?? 1) === 1)) return undefined;
   const needed = learnerCount(members) + 1;
   return limitError(

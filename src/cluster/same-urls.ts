@@ -1,6 +1,6 @@
 /**
- * Compares two lists of URLs by the addresses that they lead to. `localhost` is 127.0.0.1. Other names are compared as
- * text first and resolved only if the texts differ, so that a cluster can start without a name server.
+ * Compares two lists of URLs by the addresses that they resolve to. `localhost` is 127.0.0.1. Other names are compared
+ * as text first and resolved only if the texts differ, so that a cluster can start without a name server.
  */
 import { type Parsed, quote } from '../base/go-text.js';
 import { canonicalHost, joinHostPort } from '../base/ip.js';

@@ -1,4 +1,4 @@
-// Proves: the store refuses what etcd refuses, never readmits removed ids, and can be restored from its records.
+// Proves: the store rejects what etcd rejects, never readmits removed ids, and can be restored from its records.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, text, utf8 } from '../base/bytes.js';

@@ -67,8 +67,7 @@ export class MembershipStore {
   }
 
   /**
-   * Returns why the store in its present state refuses a change, if it does. The same check is repeated when the change
-   * is applied.
+   * Returns an error if the change is invalid in the current state. The check is repeated when the change is applied.
    */
   validate(change: ConfChange): ErrorName | undefined {
     const id = change.nodeId;

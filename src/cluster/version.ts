@@ -1,7 +1,7 @@
 /**
  * The version of a cluster, which all its members support. The leader decides it from the versions of the servers.
  *
- *     nothing decided, some silent  -> 3.0.0
+ *     nothing decided, some unknown -> 3.0.0
  *     all respond                   -> the lowest major.minor among them, but never lower than before
  *     an older version is decided   -> it stays until an operator finalizes the move, so that members can go back
  *     a downgrade is enabled        -> its target, exactly one minor version lower
@@ -16,7 +16,7 @@ export interface Version {
   readonly patch: number;
 }
 
-/** Parses `3.7.1` or `3.7.0-rc.1`. Returns undefined where semver refuses the text. */
+/** Parses `3.7.1` or `3.7.0-rc.1`. Returns undefined where semver rejects the text. */
 export function parseVersion(text: string): Version | undefined {
   const match = /^(\d+)\.(\d+)\.(\d+)(?:[-+].*)?$/.exec(text);
   if (match === null) return undefined;
@@ -43,11 +43,11 @@ export interface VersionState {
   /** The version that each server reports, or undefined for a server that did not respond. */
   readonly servers: readonly (string | undefined)[];
   readonly downgrade: Downgrade;
-  /** An operator has asked to leave the older version. etcd would do so unasked. */
+  /** An operator has asked to leave the older version. etcd would upgrade automatically. */
   readonly isFinal?: boolean;
 }
 
-/** Our own action of the RPC `Downgrade`, which finalizes the move. etcd refuses it as an unknown method. */
+/** Our own action of the RPC `Downgrade`, which finalizes the move. etcd rejects it as an unknown method. */
 export const finalizeAction: number = 100;
 
 export type Decision =
@@ -93,7 +93,7 @@ export function canDowngrade(servers: VersionState['servers'], target: Version):
 
 /**
  * Undoes a canceled downgrade to `targetText`. The version returns to what it was, which is one minor version higher,
- * and no further, because only an operator finalizes a move. It stays if a server is silent or already older.
+ * and no further, because only an operator finalizes a move. It stays if a server is unresponsive or already older.
  */
 export function afterCanceledDowngrade({ cluster, servers, downgrade }: VersionState, targetText: string): Decision {
   const [lowest, target] = [lowestOf(servers), parseVersion(targetText)];

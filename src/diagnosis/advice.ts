@@ -1,5 +1,5 @@
 /**
- * The words of the findings that read the same in `quoratectl` and in the dashboard, which also has them in Chinese.
+ * Message templates for findings, shared by `quoratectl` and the dashboard, which also translates them to Chinese.
  *
  * Names in braces are filled with the finding's values. A name that ends in `Bytes` is shown as a size, and one that ends in
  * `Seconds` as a duration. A command that contains a name or a URL is built by `shellCommand` and passed as `{command}`.
@@ -8,7 +8,7 @@ export type Values = Readonly<Record<string, string | number>>;
 
 export interface Advice<Text extends string = string> {
   readonly title: Text;
-  /** What it means for clients. */
+  /** The impact on clients. */
   readonly text?: Text;
   /** A step with `needs` is left out if the value of that name is 0. */
   readonly steps: readonly { readonly text?: Text; readonly command?: string; readonly needs?: string }[];
@@ -478,7 +478,7 @@ export function formatValues(values: Values, units: Units): Values {
 export const fillTemplate = (template: string, values: Values): string =>
   template.replace(/\{(\w+)\}/g, (all, name: string) => String(values[name] ?? all));
 
-/** A duration in the largest unit that still tells enough. */
+/** Rounds a duration to the largest unit that is still precise enough. */
 export function durationParts(seconds: number): readonly [count: number, unit: 's' | 'min' | 'h' | 'days'] {
   if (seconds < 90) return [Math.max(0, Math.round(seconds)), 's'];
   if (seconds < 5400) return [Math.round(seconds / 60), 'min'];

@@ -1,13 +1,13 @@
-/** Rules about the backups of `--backup-to`. One member does the work at a time, so the newest metric of any counts. */
+/** Rules about the backups of `--backup-to`. One member uploads at a time, so the newest metric is used. */
 import { broken, type Finding, risky } from './finding.js';
 import { type ClusterState, namesOf } from './state.js';
 import { thresholds } from './thresholds.js';
 
 export interface BackupAges {
-  /** Undefined if no member knows of one. */
+  /** Seconds since the last backup. Undefined if no member knows of one. */
   readonly backupSeconds: number | undefined;
   readonly verifiedSeconds: number | undefined;
-  /** For how long backups could have been made: since the start of the oldest process. */
+  /** The uptime of the oldest process that has backups enabled. */
   readonly enabledSeconds: number;
   /** `Infinity` if verification is turned off. */
   readonly verifiedSecondsMax: number;

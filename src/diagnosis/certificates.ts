@@ -24,7 +24,7 @@ export function certificateFindings({ members, now, ownCertificates = {} }: Inpu
   return [...expired, ...expiring];
 }
 
-/** Certificates are mostly issued together, and one file may have several uses. So what is alike is named together. */
+/** Finds bad certificates, and groups those with the same members and expiry, as one file may have several uses. */
 function problemsOf(members: readonly Owner[], isBad: (expiresAt: number) => boolean) {
   const byUse = uses.flatMap((use) => {
     const expiryOf = ({ vitals }: Owner) => vitals?.certificates?.[use] ?? Infinity;

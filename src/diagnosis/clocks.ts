@@ -1,4 +1,4 @@
-/** The rule about clocks. Each Quorate member measures those of its peers, including members of etcd. */
+/** The rule about clock skew. Each Quorate member measures the clocks of its peers, including etcd members. */
 import { type Finding, risky } from './finding.js';
 import { type MemberState, type Members, namesOf } from './state.js';
 import { thresholds } from './thresholds.js';
@@ -6,14 +6,14 @@ import { thresholds } from './thresholds.js';
 export function clockFindings(members: Members): Finding[] {
   const disagreements = disagreementsOf(members);
   const most = Math.max(0, ...disagreements.values());
-  // A wrong clock disagrees with more clocks than a right one does. The rules about backups name their members themselves.
+  // A wrong clock disagrees with the most others. Skip members that the backup rules already report.
   const wrong = members.filter(
     (member) => most > 0 && disagreements.get(member) === most && member.vitals?.backupClockDiffers !== 1,
   );
   return wrong.length === 0 ? [] : [risky('clockDiffers', { name: namesOf(wrong) })];
 }
 
-/** Counts for each member the clocks that differ from its own, as seen by the member that has measured the most. */
+/** Counts, for each member, the clocks that differ from its own. It uses the member with the most measurements. */
 function disagreementsOf(members: Members): Map<MemberState, number> {
   const [offsets = []] = members.map((observer) => offsetsFrom(observer, members)).sort((a, b) => b.length - a.length);
   const differingFrom = (seconds: number) =>

@@ -1,4 +1,4 @@
-/** Rules about whether the data is right: members that differ, damaged files, and repairs. */
+/** Rules about data integrity: members that differ, damaged files, and repairs. */
 import { broken, type Finding, risky } from './finding.js';
 import { compareHashes } from './hash-verdict.js';
 import { repairAdvice } from './repair.js';
@@ -15,7 +15,7 @@ export function dataFindings({ members, data, alarms }: ClusterState): Finding[]
       return { ...member, isCopy: member.vitals?.isCopy === 1, hash: group < 0 ? undefined : group };
     }),
   );
-  // The members know of copies even if their metrics cannot be read from here.
+  // An alarm with ID 0 means that the members found no majority. They know of copies even if we lack their metrics.
   const isUndecided = alarms.some(({ alarm, member }) => alarm === 'CORRUPT' && /^0+$/.test(member));
   const right = result.kind === 'majority' && !isUndecided ? groups[result.hash] : undefined;
   const findings: Finding[] = [];
@@ -30,7 +30,7 @@ export function dataFindings({ members, data, alarms }: ClusterState): Finding[]
 }
 
 export function integrityFindings({ members, alarms }: ClusterState): Finding[] {
-  // The alarm of a conflict does not say who is wrong.
+  // An alarm raised for a history conflict does not identify the wrong member.
   const hasConflict = members.some(({ repair }) => repair?.conflict);
   const hasAlarm = alarms.some(({ alarm }) => alarm === 'CORRUPT');
   const corrupt = alarms
@@ -56,7 +56,7 @@ function damageFindings(member: MemberState, members: Members, hasAlarm: boolean
   }
   const { phase, detail, receivedBytes, shortage } = repair;
   const totalBytes = Math.max(receivedBytes, ...members.map(({ database }) => database?.inUseBytes ?? 0));
-  // The member needs room for the database that it receives, and for the values that it makes from that.
+  // The member needs space for the received database, and for the value files that it builds from it.
   if (shortage !== undefined)
     return [
       broken('repairNoSpace', {

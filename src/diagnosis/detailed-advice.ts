@@ -1,4 +1,4 @@
-/** The words of the findings that carry details, in the form of `advice.ts`. `wording.ts` fills them in. */
+/** Message templates for findings that carry details, in the format of `advice.ts`. `wording.ts` fills them in. */
 import type { Advice } from './advice.js';
 import type { Details } from './finding.js';
 
@@ -170,7 +170,7 @@ export const detailedAdvice = {
   },
 } as const satisfies Record<keyof Details, Advice>;
 
-/** Cases in which the usual words would be wrong. */
+/** Variants for cases in which the usual template would be wrong. */
 export const variants = {
   undecidedAlarm: { ...detailedAdvice.corrupt, title: detailedAdvice.splitData.title },
   receivingSnapshot: { ...detailedAdvice.lagging, text: 'It is receiving a snapshot.' },

@@ -1,7 +1,7 @@
 /**
  * The rules that find what is wrong with a cluster, for `quoratectl doctor`, `quoratectl top` and the dashboard.
  *
- * The most urgent comes first: members that are gone, then data and alarms, then what will become a problem.
+ * Findings are ordered by urgency: unreachable members, then data and alarms, then future problems.
  */
 
 import { accessFindings } from './access.js';

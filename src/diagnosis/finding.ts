@@ -1,6 +1,6 @@
 /**
- * What the rules find. Most findings are a row of `advice.ts` with its values. The others carry details that
- * callers act on, and are worded in `detailed-advice.ts`.
+ * The results of the rules. Most findings name a template in `advice.ts` and hold its values. The others carry details
+ * that callers act on, and have their templates in `detailed-advice.ts`.
  */
 import type { AdviceKind, Values } from './advice.js';
 import type { Database, MemberState, Members } from './state.js';
@@ -11,7 +11,7 @@ export type Level = 'broken' | 'risky';
 type OfMember = { readonly member: MemberState };
 type Quorum = { readonly up: number; readonly voters: number; readonly needed: number };
 
-/** What each of those other findings knows. */
+/** The fields of each kind of detailed finding. */
 export interface Details {
   splitClusters: { readonly clusters: readonly Members[] };
   otherCluster: OfMember;
@@ -31,8 +31,8 @@ export interface Details {
   /** The member of an alarm may have been removed. */
   corrupt: { readonly id: string; readonly member: MemberState | undefined };
   /**
-   * `isLiveData`: it is the data in use that fills the quota, so defragmenting alone does not help. `hasRoom`: the history
-   * is compacted and every member has space again, so only the alarm is left.
+   * `isLiveData`: live data fills the quota, so defragmenting alone does not help. `hasRoom`: the history is compacted
+   * and every member has space again, so only the alarm remains.
    */
   noSpace: { readonly name: string; readonly revision: number; readonly isLiveData: boolean; readonly hasRoom?: true };
   nearlyFull: OfMember & Database & { readonly revision: number };

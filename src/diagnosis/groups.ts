@@ -1,8 +1,8 @@
-/** Members that agree with each other: on the cluster that they belong to, or on the data that they have. */
+/** Groups members by their cluster or by their data. */
 
 type Groups<Member> = readonly (readonly Member[])[];
 
-/** Members with equal keys are in one group, those without a key in none. The largest group comes first. */
+/** Groups members by key, and omits those without one. The largest group comes first. */
 export function groupedBy<Member>(
   members: readonly Member[],
   keyOf: (member: Member, i: number) => unknown,
@@ -23,7 +23,7 @@ export const clustersOf = <Member extends { readonly clusterId?: unknown; readon
   members: readonly Member[],
 ) => groupedBy(members, ({ clusterId }) => clusterId).toSorted((a, b) => votersIn(b) - votersIn(a));
 
-/** With half of the voters or fewer, nobody can tell who is wrong, and so whose data may be deleted. */
+/** Returns the group with a majority of the voters. Without one, no data can be called wrong and deleted. */
 export function majorityOf<Member extends { readonly isLearner: boolean }>(
   groups: Groups<Member>,
   members: readonly Member[],

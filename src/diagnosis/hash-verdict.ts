@@ -1,6 +1,6 @@
 /**
- * Decides from the hashes of members who differs. Only voters count towards a majority, and a copy is no second witness
- * for its source.
+ * Compares the members' hashes to find those that differ. Only voters count towards a majority, and data copied from a
+ * peer does not confirm that peer's data.
  */
 import type { MemberId } from '../base/ids.js';
 import { groupedBy, majorityOf } from './groups.js';
@@ -15,19 +15,16 @@ export interface MemberHash<Id = MemberId> {
 }
 
 export type HashComparison<Id = MemberId> =
-  /**
-   * A majority has `hash`, and `differing`, which may be empty, does not. `isConfirmed`: it is one without its copies
-   * too.
-   */
+  /** A majority has `hash`. `differing` lists any others. `isConfirmed`: the majority also holds without copies. */
   | {
       readonly kind: 'majority';
       readonly hash: number;
       readonly differing: readonly Id[];
       readonly isConfirmed: boolean;
     }
-  /** Members differ, and nobody can tell who is right. `isFinal` is false if some voters have not answered. */
+  /** Members differ, and there is no reliable majority. `isFinal` is false if some voters have not responded. */
   | { readonly kind: 'split'; readonly isFinal: boolean }
-  /** Too few voters have answered. */
+  /** Too few voters have responded. */
   | { readonly kind: 'unknown' };
 
 /** `members` are all members of the cluster. */
@@ -40,7 +37,7 @@ export function compareHashes<Id>(members: readonly MemberHash<Id>[]): HashCompa
   if (hash === undefined) return groups.length > 1 ? split : { kind: 'unknown' };
   const differing = members.filter((member) => member.hash !== undefined && member.hash !== hash).map(({ id }) => id);
   const originals = majority.filter(({ isCopy }) => isCopy !== true);
-  // If all voters agree and nobody objects, no other data is left that could be the right one.
+  // If all voters agree and no learner differs, there is no other data that could be correct.
   const isUnanimous = majority.length === voters.length && differing.length === 0;
   const isConfirmed = isUnanimous || majorityOf([originals], members) !== undefined;
   return isConfirmed || differing.length === 0 ? { kind: 'majority', hash, differing, isConfirmed } : split;

@@ -29,7 +29,7 @@ export interface LeaseHolder {
   readonly address: string;
 }
 
-/** Merges the members' answers to `/quorate/lease-clients`. A client may have moved, so the latest renewal wins. */
+/** Merges the members' responses to `/quorate/lease-clients`. A client may have moved, so the latest renewal wins. */
 export function holdersIn(members: readonly { readonly told: readonly Renewal[] | null }[]): Map<string, LeaseHolder> {
   const renewals = members.flatMap(({ told }) => told ?? []).sort((a, b) => b.agoMs - a.agoMs);
   return new Map(

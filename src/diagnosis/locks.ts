@@ -3,7 +3,7 @@
  *
  *     NAME/LEASE_IN_HEX                  a lock or an election, of any client
  *     NAME/read/ID, NAME/write/ID        a read-write lock; the ID is a UUID, or in Go a time in nanoseconds
- *     NAME/UUID                          a semaphore, if the value is one of a semaphore
+ *     NAME/UUID                          a semaphore, if the value is a permit
  *
  * Go's locks wait for every older key that begins with `NAME/`, and ours only for those of the same lock. A plain lock's
  * key does not tell which client made it. Where the two rules disagree, its state is unknown.
@@ -32,7 +32,7 @@ export interface LockState<Pair> {
   readonly pair: Pair;
   readonly kind: LockKind;
   readonly state: 'holds' | 'waits' | 'unknown';
-  /** An older key that it waits for, or may wait for, and that is not one of this lock. */
+  /** An older key outside this lock that this key waits for, or may wait for. */
   readonly behind?: Bytes;
 }
 

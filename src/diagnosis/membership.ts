@@ -7,12 +7,12 @@ import { isReplica } from './vitals.js';
 
 type Quorum = Details['noQuorum'];
 
-/** Such a member runs, and may well work with the others. Only the asking program cannot talk to it. */
+/** Whether our TLS handshake with the member failed. It is running, and its peers may still reach it. */
 export const failsHandshake = ({ error = '' }: Pick<MemberState, 'error'>): boolean => /\b(tls|x509): /.test(error);
 
 /**
- * Whether a quorum can count on a member. One under repair answers its peers, but may be unable to vote. Membership
- * changes and repairs count like this, and `/readyz` fails for the same members.
+ * Whether a quorum can count on a member. One under repair responds to its peers, but may be unable to vote. Membership
+ * changes and repairs use the same rule, and `/readyz` fails for the same members.
  */
 export const isHealthy = ({ responds, repair }: Pick<MemberState, 'responds' | 'repair'>): boolean =>
   responds && repair === undefined;
@@ -45,7 +45,7 @@ export function quorumFindings(quorum: Quorum, members: Members): Finding[] {
   return voters === 2 && members.filter((member) => !isReplica(member)).length === 2 ? [risky('twoMembers')] : [];
 }
 
-/** A voter is replaced by way of a learner, so every member must allow one more than there are replicas. */
+/** A voter is replaced through a learner, so every member must allow one more than there are replicas. */
 export function learnerLimitFindings(members: Members): Finding[] {
   const replicas = members.filter(isReplica).length;
   const low = members.filter(({ vitals }) => replicas > 0 && (vitals?.learnersMax ?? Infinity) <= replicas);

@@ -11,7 +11,7 @@ const firstPatches = {
   txnPermissions: { 5: 30, 6: 11 },
   /** Updating the peer URLs of a learner does not promote it. */
   learnerUpdate: { 5: 31, 6: 12 },
-  /** The alarm NOSPACE refuses puts in nested transactions. */
+  /** The alarm NOSPACE rejects puts in nested transactions. */
   nestedTxnCost: { 5: 33, 6: 14, 7: 1 },
 } as const;
 

@@ -12,7 +12,7 @@ export type LimitName = (typeof limitNames)[number];
 export const isUserLimit = (limit: LimitName): boolean =>
   limit === 'requestsPerSecond' || limit === 'leases' || limit === 'watches';
 
-/** What one tenant uses of one limit. A rate includes the requests that were refused. */
+/** What one tenant uses of one limit. A rate includes the requests that were rejected. */
 export type QuotaRow = {
   /** The rule's place in the file, from 1. */
   readonly rule: number;
@@ -24,7 +24,7 @@ export type QuotaRow = {
   readonly warnOnly: boolean;
 };
 
-/** One member's fullest tenants. `fault` says why its file is unusable. */
+/** The tenants closest to their limits on one member. `fault` says why its file is unusable. */
 export type QuotaReport = { readonly fault: string | null; readonly rows: readonly QuotaRow[] };
 
 export const tenantText = ({ tenant, limit }: QuotaRow): string =>
@@ -39,7 +39,7 @@ export function quotaText(row: QuotaRow): string {
   return `${tenantText(row)} uses ${amountText(limit, used)} of ${amountText(limit, max)} (${limit}, rule ${rule}${warnOnly ? ', warns only' : ''})`;
 }
 
-/** The fullest first. Each member has its own rates, so a row is that of the member where the tenant uses most. */
+/** Merges the members' rows, highest usage first. Rates are per member, so each tenant's highest is kept. */
 export function clusterQuotasOf(reports: readonly QuotaReport[]): QuotaRow[] {
   const rows = reports.flatMap((report) => report.rows).sort((a, b) => b.used / b.max - a.used / a.max);
   const keyOf = ({ limit, max, warnOnly, tenant }: QuotaRow) => `${limit} ${max} ${warnOnly} ${tenant}`;
@@ -71,7 +71,7 @@ export function quotaFindings(members: Members): Finding[] {
   ];
 }
 
-/** Whether one tenant's history can fill the member with the least room, if it writes through `n` members. */
+/** Whether one tenant's history can fill the member with the least capacity, if it writes through `n` members. */
 function historyFindings(members: Members, n: number): Finding[] {
   const [smallest] = members.toSorted((a, b) => capacityBytesOf(a) - capacityBytesOf(b));
   if (smallest === undefined) return [];

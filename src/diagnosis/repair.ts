@@ -1,4 +1,4 @@
-/** How far a member has come with repairing its data, as it tells at `/quorate/repair`. `docs/how-to/repair.md` has the phases. */
+/** A member's repair progress, as reported at `/quorate/repair`. `docs/how-to/repair.md` describes the phases. */
 import { fieldOf } from '../base/json.js';
 import type { AdviceKind } from './advice.js';
 
@@ -11,16 +11,16 @@ export const repairAdvice = {
 
 export type RepairProgress = {
   readonly phase: keyof typeof repairAdvice;
-  /** What it does or waits for, in its own words. */
+  /** The member's description of its current step. */
   readonly detail: string;
   readonly receivedBytes: number;
-  /** It waits for a person, because its history conflicts with a peer's. */
+  /** Set if the member waits for an operator, because its history conflicts with a peer's. */
   readonly conflict?: { readonly revision: number };
   /** Set if its last attempt has failed for lack of disk space. */
   readonly shortage?: { readonly freeBytes: number };
 };
 
-/** Takes the parsed answer. Undefined unless a repair is under way. */
+/** Reads the parsed JSON response. Returns undefined unless a repair is under way. */
 export function parseRepair(response: unknown): RepairProgress | undefined {
   const [phase, detail, received, failure, free] = ['phase', 'detail', 'receivedBytes', 'failure', 'freeBytes'].map(
     (name) => fieldOf(fieldOf(response, 'repair'), name),

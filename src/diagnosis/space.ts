@@ -13,7 +13,7 @@ export function spaceFindings(cluster: ClusterState): Finding[] {
   const full = alarms.filter(({ alarm }) => alarm === 'NOSPACE').map(({ member }) => member);
   const quota = full.length > 0 ? full.map((id) => alarmFinding(id, members, revision)) : growth(members, revision);
   const hasDiskAlarm = (member: MemberState) => full.includes(member.id) && isDiskCause(member);
-  // A refusal of new keys is worth reporting only while other writes succeed.
+  // Rejection of new keys is worth reporting only while other writes succeed.
   const acceptsUpdates = full.length === 0 && canCommit(members);
   return [
     ...quota,
@@ -41,7 +41,7 @@ const quotaUsageOf = ({ database, vitals }: MemberState): Database | undefined =
 export const quotaShareOf = (database: Database | undefined): number =>
   database?.quotaBytes ? database.sizeBytes / database.quotaBytes : 0;
 
-/** A member raises the same alarm when its disk is full. */
+/** Whether a NOSPACE alarm is due to a full disk rather than the quota. */
 const isDiskCause = (member: MemberState): boolean =>
   isDiskLow(member) && quotaShareOf(quotaUsageOf(member)) < thresholds.quotaShare;
 
@@ -81,7 +81,7 @@ function alarmFinding(id: string, members: Members, revision: number): Finding {
   const member = members.find((each) => each.id === id);
   if (member !== undefined && isMemoryCause(member)) return broken('stateFull', stateValues(member));
   if (member !== undefined && isDiskCause(member)) return broken('diskFull', diskValues(member, revision));
-  // A member that does not answer tells no metrics, but the database of the others has about the same size.
+  // An unresponsive member has no metrics, but the other members' databases have about the same size.
   const shares = members.flatMap((each) => (each.database ? quotaShareOf(quotaUsageOf(each)) : []));
   if (member?.responds === false && shares.length > 0 && Math.max(...shares) < thresholds.quotaShare)
     return broken('diskWasFull', {
@@ -119,7 +119,7 @@ function growth(members: Members, revision: number): Finding[] {
 
 const stepSeconds = 15;
 
-/** Goes by the slower of the last two steps, so that a single jump is no trend. `Infinity` if it does not grow. */
+/** Extrapolates the slower of the last two intervals, to ignore a single jump. `Infinity` if there is no growth. */
 export function secondsUntilFull(sizes: readonly (number | null)[], quotaBytes: number): number {
   const [now, before, first] = [0, 1, 2].map((step) => sizes.at(-1 - step * stepSeconds) ?? null);
   if (now == null || before == null || first == null || quotaBytes <= 0) return Infinity;
@@ -127,7 +127,7 @@ export function secondsUntilFull(sizes: readonly (number | null)[], quotaBytes: 
   return bytesPerSecond > 0 ? Math.max(0, quotaBytes - now) / bytesPerSecond : Infinity;
 }
 
-/** Receiving a snapshot needs room for a second copy of the database. */
+/** Receiving a snapshot needs space for a second copy of the database. */
 export function isDiskLow({ vitals = {}, database }: Pick<MemberState, 'vitals' | 'database'>): boolean {
   const { diskAvailableBytes: freeBytes, diskSizeBytes = 0 } = vitals;
   if (freeBytes === undefined || diskSizeBytes <= 0) return false;
@@ -143,7 +143,7 @@ const bytesOnDiskOf = ({ vitals, database }: Pick<MemberState, 'vitals' | 'datab
 function diskValues({ name, vitals = {}, database, repair }: MemberState, revision: number) {
   const { diskAvailableBytes: freeBytes = 0, diskSizeBytes: diskBytes = 0 } = vitals;
   const ifLarge = (bytes = 0) => (bytes >= thresholds.diskUserShare * diskBytes ? bytes : 0);
-  // Until a repair is done, the files that it has set aside may be the last copy.
+  // Until a repair is done, its quarantined files may be the last copy.
   const setAsideBytes = repair === undefined ? ifLarge(vitals.setAsideBytes) : 0;
   return {
     name,
@@ -164,7 +164,7 @@ function unusedSpace({ name, endpoint, database }: MemberState): Finding[] {
   ];
 }
 
-/** The least number of revisions that a compaction would drop: each key may need one of those since the last. */
+/** A lower bound on what a compaction would drop: the revisions since the last one, less one for each key. */
 export function oldRevisionsOf({
   revision,
   vitals = {},
@@ -180,7 +180,7 @@ function missingCompaction({ members, now }: ClusterState, revision: number): Fi
   const all = members.flatMap(({ vitals }) => (vitals?.compactRevision === undefined ? [] : vitals));
   if (all.some(({ autoCompaction }) => autoCompaction === 1)) return [];
   const hasCompacted = all.some(({ compactRevision = 0 }) => compactRevision > 0);
-  // A member forgets the time of a compaction when it restarts. So the oldest process tells how long there was none.
+  // A restart resets the time of the last compaction, so count from the start of the oldest process at the earliest.
   const firstStartedAt = Math.min(...all.map(({ startedAt = now }) => startedAt));
   const lastAt = Math.max(firstStartedAt, ...all.map(({ compactedAt = 0 }) => compactedAt));
   return hasCompacted && now - lastAt <= thresholds.compactionSeconds
@@ -207,5 +207,5 @@ export function resourceFindings({ name, vitals = {} }: MemberState): Finding[] 
 export const isFullOfWatches = ({ watchBytes = 0, watchBudgetBytes = 0 }: Vitals = {}): boolean =>
   reaches(watchBytes, watchBudgetBytes, thresholds.watchShare);
 
-/** A limit of 0 is none. */
+/** A limit of 0 means unlimited. */
 const reaches = (used: number, limit: number, share: number): boolean => limit > 0 && used >= share * limit;

@@ -21,7 +21,7 @@ function memberFindings(member: MemberState): Finding[] {
   const { name, responseMs = 0, followerAckMs = 0, repair } = member;
   // A repair and a full disk have findings of their own.
   if (!member.responds || repair !== undefined || member.vitals?.waitsForSpace === 1) return [];
-  // This explains all the others.
+  // A stalled disk explains all other symptoms.
   const waitSeconds = member.vitals?.diskWaitSeconds ?? 0;
   if (waitSeconds > thresholds.diskWaitSeconds) return [broken('diskStalled', { name, waitSeconds })];
   const findings: Finding[] = [];

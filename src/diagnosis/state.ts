@@ -1,6 +1,5 @@
 /**
- * A cluster as the rules see it. Each program fills in what it can measure from where it stands, and a rule is silent
- * about a metric that is missing.
+ * The input of the rules. Each program fills in what it can measure, and a rule is skipped if its metric is missing.
  */
 import type { RepairProgress } from './repair.js';
 import type { Vitals } from './vitals.js';
@@ -19,11 +18,11 @@ export interface MemberState {
   readonly clientUrls?: readonly string[] | undefined;
   readonly peerUrls: readonly string[];
   readonly responds: boolean;
-  /** Why it does not answer. Empty if it is silent. */
+  /** Why the request to the member failed. Empty if the member simply did not respond. */
   readonly error?: string;
-  /** It runs, but has not checked the password of the asking program in time. */
+  /** The member runs, but did not verify our password in time. */
   readonly isLoginSlow?: boolean;
-  /** Also known of a member that answers only other members. */
+  /** Also set for a member that responds only on its peer port. */
   readonly clusterId?: string | undefined;
   readonly version?: string | undefined;
   readonly hasLeader?: boolean | undefined;
@@ -35,9 +34,9 @@ export interface MemberState {
   readonly receivesSnapshot?: boolean;
   readonly responseMs?: number;
   readonly followerAckMs?: number | undefined;
-  /** What its writes to the log take at present. */
+  /** The current latency of its WAL writes. */
   readonly syncMs?: number | undefined;
-  /** Writes that wait while its disk has completed none since the look before. */
+  /** The number of pending writes, if its disk has completed none since the previous poll. */
   readonly stuckWrites?: number | undefined;
   readonly repair?: RepairProgress | undefined;
   readonly vitals?: Vitals | undefined;
@@ -57,17 +56,17 @@ export interface ClusterState {
   readonly now: number;
   readonly members: Members;
   readonly alarms: readonly { readonly member: string; readonly alarm: string }[];
-  /** Undefined if nobody has compared it. */
+  /** Undefined if the members' data was not compared. */
   readonly data?: ComparedData | undefined;
-  /** Both within the last ten minutes, or as much of them as was watched. */
+  /** Both counts cover the last ten minutes, or the observed time if that is shorter. */
   readonly leaderChanges?: number;
   readonly failedWrites?: number;
-  /** Whether authentication is enabled. Undefined if nobody has asked. */
+  /** Whether authentication is enabled. Undefined if it was not checked. */
   readonly hasAuth?: boolean | undefined;
   readonly downgradeTo?: string | undefined;
   /** The version of an older etcd, while members can still go back to it. */
   readonly keptVersion?: string | undefined;
-  /** When the certificates of the asking program expire, by the flag that names them. */
+  /** The expiry times of this program's own certificates, by flag. */
   readonly ownCertificates?: Readonly<Record<string, number>>;
 }
 

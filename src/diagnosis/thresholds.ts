@@ -1,6 +1,6 @@
 /**
- * The limits from which `doctor`, `top` and the dashboard report a problem. `tools/alerts.js` generates the Prometheus
- * alerts from them, and `docs/how-to/monitoring.md` lists those that have no alert.
+ * The thresholds at which `doctor`, `top` and the dashboard report a problem. `tools/alerts.js` generates the
+ * Prometheus alerts from them, and `docs/how-to/monitoring.md` lists those that have no alert.
  */
 const hour = 3600;
 const day = 24 * hour;
@@ -20,12 +20,12 @@ export const thresholds = {
   /** Old revisions are normal, unless there are many and nobody has compacted for this long. */
   oldRevisions: 10_000,
   compactionSeconds: day,
-  /** A write to the log. Slower ones delay heartbeats. */
+  /** The latency of a WAL write. Slower writes delay heartbeats. */
   syncMs: 100,
   diskWaitSeconds: 2,
-  /** A member's answer to a client that asks for its status. */
+  /** The latency of a status request. */
   responseMs: 500,
-  /** A follower's answer to the leader, which takes the network and its disk. */
+  /** The latency of a follower's acknowledgment to the leader, which includes the network and its disk. */
   followerAckMs: 250,
   /** The share of the last seconds in which a member's thread was busy. */
   threadShare: 0.9,
@@ -36,10 +36,10 @@ export const thresholds = {
   /** Free disk space is low if it is below both, because a tenth of a large disk is plenty. */
   diskFreeShare: 0.1,
   diskFreeBytes: 5 * 2 ** 30,
-  /** The database and the files that a repair has set aside are named from this share of a disk that is short. */
+  /** Advice for a low disk mentions the database or the quarantined files if they take at least this share of it. */
   diskUserShare: 0.1,
   memoryShare: 0.9,
-  /** Leases are named from this share of a state that is short of memory. */
+  /** Under memory pressure, leases are reported if they take at least this share of the state. */
   leaseShare: 0.33,
   watchShare: 0.8,
   heapShare: 0.85,

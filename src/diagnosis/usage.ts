@@ -46,6 +46,6 @@ function sumsOf(rows: readonly UsageRow[]): Rates[] {
   return active.sort((a, b) => loadOf(b) - loadOf(a));
 }
 
-/** The clients that are refused, or that take a tenth of a core. */
+/** The clients that have rejected requests, or that take a tenth of a core. */
 export const heavyClients = ({ clients }: ClusterUsage): Rates[] =>
   clients.filter((rates) => rates.refused > 0 || loadOf({ ...rates, watchers: 0 }) >= 100);

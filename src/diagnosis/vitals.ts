@@ -95,9 +95,9 @@ export type Vitals = { readonly [Name in keyof typeof vitalMetrics]?: number } &
   readonly threadShares?: { readonly [Name in WorkClass]?: number };
   /** The peer URLs in its flags, if the member list has others. */
   readonly unlistedPeerUrls?: string;
-  /** By the peer's ID: whose certificate was rejected, `peer` or `own`. */
+  /** For each peer ID, whose certificate was rejected, `peer` or `own`. */
   readonly rejectedCertificates?: Readonly<Record<string, string>>;
-  /** By the peer's ID: how many seconds its clock is ahead. */
+  /** For each peer ID, how many seconds its clock is ahead. */
   readonly clockOffsets?: Readonly<Record<string, number>>;
 };
 
@@ -161,11 +161,11 @@ export function threadUseOf({ threadShares }: Vitals = {}): ThreadUse | undefine
   return { share, classes: all.filter((each) => each.share >= 0.01).sort((a, b) => b.share - a.share) };
 }
 
-/** Only a running replica says what it is. One that has stopped looks like any other learner. */
+/** Whether a member is a running read replica. A stopped one looks like any other learner. */
 export const isReplica = (member: { readonly vitals?: Vitals | undefined } | null): boolean =>
   member?.vitals?.isReplica === 1;
 
-/** What counts against the quota. A member that does not say counts its whole file, as etcd does. */
+/** The bytes that count against the quota. Without that metric, the entire file counts, as in etcd. */
 export const quotaUsedBytesOf = (member: {
   readonly sizeBytes: number;
   readonly vitals?: Vitals | undefined;

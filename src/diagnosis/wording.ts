@@ -1,4 +1,4 @@
-/** Puts a finding into words. `doctor`, `top` and the dashboard all use this, so they say the same. */
+/** Formats a finding as text, for `doctor`, `top` and the dashboard alike. */
 import { shellCommand } from '../base/shell-word.js';
 import { type Advice, advice, fillTemplate, formatValues, stepsOf, type Units, type Values } from './advice.js';
 import { detailedAdvice, variants } from './detailed-advice.js';
@@ -21,7 +21,7 @@ export interface Style extends Units {
 
 export interface Wording {
   readonly title: string;
-  /** What it means for clients. It may be empty. */
+  /** The impact on clients. It may be empty. */
   readonly text: string;
   readonly steps: readonly { readonly text: string; readonly command?: string }[];
 }
@@ -91,7 +91,7 @@ function valuesOf(finding: DetailedFinding): Values {
       return memberValues(finding.member);
     case 'silent': {
       const { name, endpoint, error } = finding.member;
-      // Only a program that has called the endpoint itself has a `fault`.
+      // Only a program that has called the endpoint itself has an `error`.
       const names = error === undefined ? name : `${name}${endpoint && ` at ${endpoint}`}${error && `: ${error}`}`;
       const conditions = { isDown: error ? 1 : 0, isMute: error ? 0 : 1, hasQuorum: Number(finding.hasQuorum) };
       return { ...memberValues(finding.member), names, ...conditions };

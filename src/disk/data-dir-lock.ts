@@ -137,7 +137,7 @@ function isFlocked(file: number): boolean {
   }
 }
 
-/** Needs neither Koffi nor a program, but Linux lists a `flock` only if its process is visible. */
+/** Checks `/proc/locks`, which needs neither Koffi nor a program, but lists only the locks of visible processes. */
 function isListedAsFlocked(path: string): boolean {
   try {
     const { dev, ino } = statSync(path);

@@ -1,5 +1,5 @@
 // Proves: only one process at a time can use a data directory, `kill -9` releases it, and an unusable directory is
-// refused with a clear error.
+// rejected with a clear error.
 import { equal, ok, rejects, throws } from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';

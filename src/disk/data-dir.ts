@@ -22,9 +22,7 @@ import { isDiskFull } from './space/room.js';
 const retryMs = 200;
 const waitMsMax = 10_000;
 
-/**
- * Resolves when the directory is locked. Rejects if it cannot be used, or if another process has held it for `waitMs`.
- */
+/** Locks the directory. Rejects if it cannot be used, or if another process has held it for `waitMs`. */
 export async function acquireDataDir(path: string, log: Logger, waitMs = waitMsMax): Promise<DataDirLock> {
   const dir = join(path, '.');
   rejectUnfinished(dir);
@@ -58,7 +56,7 @@ function recheckFormat(dir: string, lock: DataDirLock): DataDirLock {
   }
 }
 
-/** The refusal of `--require-data`. */
+/** The error for a directory without data when `--require-data` is set. */
 export const missingDataError = (dir: string): Unservable =>
   new Unservable(
     `${dir} has no member's data, and --require-data is set`,

@@ -1,5 +1,5 @@
 // Proves: a database received with a snapshot replaces all values, also for the current users of the store. A start
-// finishes a replacement that a crash interrupted, and is refused if the database is missing. An unused database is removed,
+// finishes a replacement that a crash interrupted, and fails if the database is missing. An unused database is removed,
 // and a disk that fails meanwhile ends the member.
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';

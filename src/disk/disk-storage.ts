@@ -248,7 +248,7 @@ class DiskStorage implements Storage {
     });
   }
 
-  /** A snapshot may still be checked after `close`, when a program that embeds the member has deleted the folder. */
+  /** Does nothing after `close`, when a late snapshot check may find that the embedder has deleted the folder. */
   readonly #snapFolderFailed = (cause: unknown): void => {
     const { failures, snapFolder: path } = this.#deps;
     if (!this.#isClosed) failures.failed({ message: 'the disk failed; stopping', path, cause });
@@ -285,7 +285,7 @@ class DiskStorage implements Storage {
     const { index } = snapshot.metadata;
     const startedMs = io.nowMs();
     snaps.save(snapshot, (failure) => {
-      // The log is closed, and could not record it.
+      // A closed log cannot record the snapshot.
       if (this.#isClosed) return;
       const seconds = (io.nowMs() - startedMs) / 1000;
       counters.snapFsyncSeconds.observe(seconds);

@@ -1,4 +1,4 @@
-/** Implements `Disk`, the view that the log and the other files of the core have of `Io`. Every write is durable. */
+/** Implements `Disk` on top of `Io`, for the log and the core's other files. Every write is durable. */
 import { noBytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { type Disk, DiskFailure, type DiskFile, type Done } from '../wire/wal/disk.js';
@@ -56,7 +56,7 @@ export class NodeDisk implements Disk {
     });
   }
 
-  /** The first byte is zero, and each further one equals the one before it. */
+  /** All bytes are zero if the first one is, and each byte equals its predecessor. */
   isZero(bytes: Uint8Array): boolean {
     return bytes[0] === 0 && Buffer.compare(bytes.subarray(0, -1), bytes.subarray(1)) === 0;
   }

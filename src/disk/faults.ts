@@ -23,7 +23,7 @@ const deletedAdvice =
 export interface DamageHandler {
   /** Begins a repair, which closes the storage. Returns false if no repair is possible. */
   tryRepair(damage: DamagedFile): boolean;
-  /** Called when a write gives up its wait for space. Returns whether the server has halted, so that nobody needs it. */
+  /** Called when a write stops waiting for space. Returns true if the server has halted and does not need it. */
   abandonsWrites(): boolean;
   /** Advice for the operator, in case the process has to exit. */
   advice(): string;
@@ -41,7 +41,7 @@ export interface StorageFailure {
 
 export class StorageFailures {
   handler: DamageHandler | undefined;
-  /** Returns true if the directory is no longer the member's own. The member is then being stopped for that. */
+  /** Whether the directory was moved or replaced, in which case the member is already stopping. */
   isLost: () => boolean = () => false;
   readonly #dataDir: string;
   readonly #log: Logger;
@@ -59,7 +59,7 @@ export class StorageFailures {
     return damage !== undefined && !this.isLost() && !this.#isDeleted && this.handler?.tryRepair(damage) === true;
   }
 
-  /** Closing the storage ends the writes that wait for space. After a halt, the next start applies the log again. */
+  /** Whether to ignore a failed write. A halt fails writes that wait for space; the next start replays the log. */
   isAbandoned(cause: unknown): boolean {
     return this.isLost() || (isDiskFull(cause) && this.handler?.abandonsWrites() === true);
   }

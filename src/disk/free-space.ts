@@ -1,6 +1,6 @@
 /**
- * How much of a file system this process may use. `statfs` reports what is left for ordinary users, but ext4 keeps 5 %
- * more for root, as which a member runs under kubeadm and in most containers.
+ * How much of a file system this process may use. `statfs` reports what is left for ordinary users, but ext4 reserves
+ * another 5 % for root. A member runs as root under kubeadm and in most containers.
  *
  * Source: `ext4_has_free_clusters` and `ext4_statfs` in Linux.
  */
@@ -18,7 +18,7 @@ export interface Credentials {
   readonly uidMap: string;
 }
 
-/** `options` are those of the mount, which name the user and the group of the reserved blocks unless that is root. */
+/** `options` are the mount options. They name the user and group that own the reserved blocks, unless that is root. */
 export function mayUseReservedBlocks({ uid, gids, status, uidMap }: Credentials, options: string): boolean {
   // In a user namespace, root is an ordinary user of the host.
   if (!/^\s*0\s+0\s+4294967295\s*$/.test(uidMap)) return false;

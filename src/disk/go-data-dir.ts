@@ -2,15 +2,15 @@
  * Detects the data directory of a Go etcd. We can read its log, but its state is in a database from which our members
  * cannot serve.
  *
- * After a conversion, a folder takes the place of that database. A Go etcd cannot open it, so it never serves
- * stale data. A script that copies the file as a backup fails too, but a copy of the whole directory works, such as the
- * one that `kubeadm upgrade` makes.
+ * After a conversion, a folder takes the place of that database. A Go etcd cannot open it, so it never serves stale
+ * data. A script that copies the file as a backup fails too, but a copy of the entire directory works, such as the one
+ * that `kubeadm upgrade` makes.
  *
- * Releases 0.3.0 and 0.4.0 left a dangling link, and 0.2.0 a short text. They take a folder for a database, so a
- * rollback puts theirs back.
+ * Releases 0.3.0 and 0.4.0 left a dangling link, and 0.2.0 a short text. They mistake a folder for a database, so a
+ * rollback restores their placeholder.
  *
- * No rename turns a file into a folder. While the path is vacant, the folder waits beside it, and the next start moves
- * it in. etcd finds no database then, and so no stale data either.
+ * A rename cannot replace a file with a folder, so the folder is staged next to the path. After a crash in between, the
+ * next start moves it in. Until then etcd finds no database, so it serves no stale data.
  */
 import { basename, dirname, join } from 'node:path';
 import { text, utf8 } from '../base/bytes.js';
@@ -81,8 +81,8 @@ export function renewPlaceholder(dir: string, io = nodeIo): void {
 }
 
 /**
- * Some runbooks restore by copying a backup to the path of the database, which puts it into the folder. A start ignores
- * hidden files, such as a file manager's. A rollback does not, because it deletes the folder.
+ * Throws if the placeholder folder has extra files, as when a runbook has copied a backup to the database's path. A
+ * start ignores hidden files, such as a file manager's. A rollback does not, because it deletes the folder.
  */
 export function requireEmptyPlaceholder(dir: string, io = nodeIo, { ignoresHidden = false } = {}): void {
   const path = databaseIn(dir);

@@ -28,9 +28,7 @@ export function makeFolders(path: string, io = nodeIo): string | undefined {
   }
 }
 
-/**
- * Like `makeFolders`, but also syncs the parents of all new directories. Otherwise a power failure could remove them.
- */
+/** Like `makeFolders`, but also syncs the parents of new directories, so that they survive a power failure. */
 export function makeDurableFolders(dir: string, io = nodeIo): void {
   const topmost = makeFolders(dir, io);
   if (topmost === undefined) return;

@@ -8,7 +8,7 @@ export const valuesFolderOf = (dataDir: string): string => join(snapFolderOf(dat
 export const logFolderOf = ({ dataDir, walDir }: { readonly dataDir: string; readonly walDir: string }): string =>
   walDir || join(dataDir, 'member', 'wal');
 
-/** The folder in `member` with the files over which a restore was copied. */
+/** The folder in `member` that keeps the old files after a restore was copied over them. */
 export const beforeRestoreName = 'before-restore';
 
 /** The file in `member` that names the last request of `quorateutl backup restore-once`. */

@@ -31,10 +31,7 @@ export class MemberValues {
     this.store = openStoredValues(this.path, options);
   }
 
-  /**
-   * Installs the received database of the snapshot at `index` if the values are behind it. Returns false if they are
-   * not.
-   */
+  /** Installs the received snapshot at `index` if the values are behind it. Returns false if they are not. */
   async catchUp(index: number): Promise<boolean> {
     if (readRecordedNumber(this.store, appliedKey) >= index) return false;
     await this.restore(index).catch((cause: unknown) => {

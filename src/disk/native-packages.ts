@@ -30,7 +30,7 @@ export function checkNativePackage(name: NativePackage): string | undefined {
 type Koffi = Pick<typeof import('koffi'), 'load' | 'errno'>;
 
 /**
- * Loads Koffi, for calls into the C library on Linux. Throws if its binary for this platform is not installed. The binary
- * is loaded directly, because the package `koffi` has an install script, which pnpm refuses to skip unless it is told to.
+ * Loads Koffi, for calls into the C library on Linux. Throws if its binary for this platform is not installed. The
+ * binary is loaded directly, because the package `koffi` has an install script, which pnpm refuses to skip by default.
  */
 export const loadKoffi = (): Koffi => createRequire(import.meta.url)(`@koromix/koffi-linux-${process.arch}`);

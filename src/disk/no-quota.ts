@@ -1,7 +1,4 @@
-/**
- * An empty file marks the members of a cluster that was founded without a quota. Such a cluster has no quota unless one
- * is configured.
- */
+/** An empty marker file records that the cluster was founded without a quota, and so has none by default. */
 import { dirname, join } from 'node:path';
 import { nodeIo } from './node-io.js';
 

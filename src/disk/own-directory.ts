@@ -2,10 +2,10 @@
  * Keeps a running member from changing a data directory that is no longer its own.
  *
  * A member creates and deletes files by path. If someone moves its folders away and puts others in their place, as in a
- * hasty restore, those paths lead to the new ones. So the member remembers which inode each of its main paths had, and
- * compares them before every call that changes something by path. Writes to open files need no such check.
+ * hasty restore, those paths lead to the new ones. So the member pins the inode of each of its main paths, and compares
+ * them before every call that changes something by path. Writes to open files need no such check.
  *
- * Rule: once a path leads to someone else's files, or `member` is gone, every further change is refused.
+ * Rule: once a path leads to someone else's files, or `member` is missing, every further change is rejected.
  */
 import { dirname, resolve, sep } from 'node:path';
 import { Unservable } from '../base/unservable.js';
@@ -16,7 +16,7 @@ import type { MemberFolders } from './quarantine-member.js';
 
 export type Ownership =
   | { readonly state: 'intact' }
-  /** Part of the data is gone, and nothing has taken its place. That is damage, which peers can repair. */
+  /** Part of the data is missing, and was not replaced. That is damage, which peers can repair. */
   | { readonly state: 'incomplete'; readonly path: string }
   | { readonly state: 'lost'; readonly path: string };
 
@@ -55,7 +55,7 @@ export class DirectoryGuard {
   #lost: DirectoryLost | undefined;
   #isClosed = false;
 
-  /** The directory must be locked. `onLost` is called once, before the first change is refused. */
+  /** The directory must be locked. `onLost` is called once, before the first change is rejected. */
   constructor(folders: MemberFolders, onLost: (cause: DirectoryLost) => void, io = nodeIo) {
     const { dataDir } = folders;
     this.#member = resolve(dataDir, 'member');
@@ -63,7 +63,7 @@ export class DirectoryGuard {
     this.#folders = [this.#member, this.#log, resolve(snapFolderOf(dataDir)), resolve(valuesFolderOf(dataDir))];
     this.#onLost = onLost;
     this.io = this.#guarded(io);
-    // The values are remembered at their first change, because a conversion from etcd may still replace them.
+    // The values folder is pinned at its first change, because a conversion from etcd may still replace it.
     for (const folder of this.#folders.slice(0, -1)) this.#pin(folder);
   }
 
@@ -78,7 +78,7 @@ export class DirectoryGuard {
     return found;
   }
 
-  /** Refuses all changes from now on, because of what has happened at `path`. */
+  /** Rejects all further changes, because `path` was moved, replaced or deleted. */
   markLost(path: string, whatToDo?: string): void {
     this.#lost = new DirectoryLost(path, this.#inodes.get(path)?.matcherAt(path) ?? (() => false), whatToDo);
     this.#onLost(this.#lost);
@@ -166,7 +166,7 @@ export class DirectoryGuard {
     if (inode !== undefined) this.#inodes.set(path, inode);
   }
 
-  /** Forgets a path and everything below it. */
+  /** Unpins a path and everything below it. */
   #unpin(path: string): void {
     for (const [known, inode] of this.#inodes) {
       if (known !== path && (path === '' || !known.startsWith(path + sep))) continue;

@@ -78,9 +78,7 @@ function tryChown(act: () => void): void {
   }
 }
 
-/**
- * Changes the owner recursively. Each directory comes after its contents, so that nobody else can add files meanwhile.
- */
+/** Changes the owner recursively, contents before their directory, so that nobody else can add files meanwhile. */
 function chownTree(path: string, owner: Owner): void {
   if (lstatSync(path).isDirectory()) for (const name of readdirSync(path)) chownTree(join(path, name), owner);
   lchownSync(path, owner.uid, owner.gid);

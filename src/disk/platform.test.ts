@@ -1,6 +1,6 @@
-// Proves: on macOS each write of the log is followed by a sync, on Windows no folder is synced and a refused rename is
-// repeated, and a folder that cannot be synced stops nothing. No rename on Windows touches an open file. The platform and
-// its refusals are imitated.
+// Proves: on macOS each write of the log is followed by a sync, on Windows no folder is synced and a rejected rename is
+// repeated, and a folder that cannot be synced stops nothing. No rename on Windows touches an open file. The platform
+// and its errors are imitated.
 import { deepEqual, equal, ok, throws } from 'node:assert/strict';
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
@@ -88,7 +88,7 @@ test('only Windows repeats a rename that was refused', (t) => {
 
 const isLinux = process.platform === 'linux';
 
-/** As Windows does, refuses to rename a folder with an open file in it, or to replace an open file. */
+/** Imitates Windows, which cannot rename a folder with an open file in it, or replace an open file. */
 function rejectOpenFiles(t: TestContext): void {
   // Only Linux lists a process's open files.
   if (!isLinux) return;

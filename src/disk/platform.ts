@@ -5,7 +5,7 @@
  * | --- | --- | --- | --- |
  * | durable write | `O_DSYNC` | write, then sync: `O_DSYNC` leaves data in the drive's cache | write, then sync |
  * | durable name | sync the folder | sync the folder | a folder cannot be synced; NTFS journals names |
- * | rename | | | refused while a virus scanner has the file open, so it is retried |
+ * | rename | | | fails while a virus scanner has the file open, so it is retried |
  * | open files | | | their folder cannot be renamed, and no rename can replace them |
  * | lock | `F_OFD_SETLK` | `flock` | `LockFileEx`, on a byte beyond the end, because it keeps readers out |
  *
@@ -174,8 +174,7 @@ export function checkLockSupport(): string | undefined {
 
 /**
  * Locks an open file until it is closed or the process exits. Returns false if it is already locked, and throws if the
- * file system does not support locks. If locking is unavailable (see `checkLockSupport`), this is a no-op that returns
- * true.
+ * file system does not support locks. If locking is unavailable (see `checkLockSupport`), it returns true.
  */
 export function tryLock(descriptor: number, kind: 'exclusive' | 'shared'): boolean {
   lockLibrary ??= loadLockLibrary();

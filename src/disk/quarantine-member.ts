@@ -17,10 +17,7 @@ export interface MemberFolders {
   readonly walDir: string;
 }
 
-/**
- * Entries that stay in place, because they hold no member data. `wal` and `snap` may be mount points, so they are only
- * emptied.
- */
+/** Entries that stay, because they hold no member data. `wal` and `snap` may be mount points, and are only emptied. */
 const exemptNames = new Set([
   'pid',
   'lock',

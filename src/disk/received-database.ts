@@ -42,7 +42,7 @@ export interface ReceivedDatabaseDeps {
   readonly reserve?: DiskReserve;
   /** Called when the database has its final name. */
   readonly onStored?: (snapshot: StoredSnapshot) => void;
-  /** Called if the folder cannot be synced. Unlike a file that has failed, it cannot be discarded. */
+  /** Called if the folder cannot be synced. A file can be discarded after a failed sync, but the folder cannot. */
   readonly diskFailed?: (cause: unknown) => void;
 }
 
@@ -86,7 +86,7 @@ export class ReceivedDatabase implements DatabaseReceiver {
 
   write(piece: Bytes, written: Callback): void {
     this.#step(async () => {
-      // The files of an interrupted transfer may be on their way out, to make room for this database.
+      // Wait for any removal of an interrupted transfer's files, which frees space for this database.
       if (this.#sizeBytes === 0) await IncomingFiles.in(this.#io, this.#directory).settled();
       this.#file ??= await this.#io.open(this.#tempPath, 'replace');
       await this.#append(this.#file, piece);
@@ -208,7 +208,7 @@ export function sampleReceived(io: Io, path: string, revision: number): Snapshot
   }
 }
 
-/** Reads the whole database and throws if it cannot be imported. */
+/** Reads the entire database and throws if it cannot be imported. */
 async function checkDatabase(io: Io, path: string, index: number): Promise<void> {
   const source = new DatabaseFile(path, io);
   try {

@@ -29,9 +29,9 @@ export function isRestoredLog(directory: string): boolean {
 }
 
 /**
- * Describes the first segment of a restored log. Returns undefined for any other log, and if the segment is damaged. It
- * does so too if a member has used the log and that is its only segment, unless `evenIfUsed`. That saves most starts
- * from reading the segment twice.
+ * Describes the first segment of a restored log. Returns undefined for any other log, or if the segment is damaged.
+ * Unless `evenIfUsed`, it also returns undefined for a used log with one segment, so that most starts do not read the
+ * segment twice.
  */
 export function restoredSegmentIn(directory: string, { evenIfUsed = false } = {}): RestoredSegment | undefined {
   const [first, second] = listSegments(disk.list(directory) ?? []).segments;

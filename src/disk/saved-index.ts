@@ -30,9 +30,7 @@ const unusedBytesMax = 8 << 20;
 const revisionBytes = 1024;
 /** Replaying this much at startup takes about a quarter of a second. */
 const replayBytesMin = 96 << 20;
-/**
- * The maximum checkpoint age. Kubernetes compacts revisions after five minutes, which invalidates older checkpoints.
- */
+/** The maximum checkpoint age. Kubernetes compacts after five minutes, which invalidates older checkpoints. */
 const ageMsMax = 4 * 60_000;
 /** The maximum fraction of time spent saving checkpoints. */
 const timeShareMax = 0.125;

@@ -1,6 +1,6 @@
 /**
  * Keeps a few file descriptors in reserve for files. A member that cannot open the next segment of its log or of its
- * values must stop. So when the process has no free descriptor, a spare one is closed to make room.
+ * values must stop. So when the process has no free descriptor, a spare one is closed.
  */
 import { closeSync, openSync } from 'node:fs';
 import { devNull } from 'node:os';
@@ -9,9 +9,7 @@ const sparesMax = 8;
 /** Shared by all members in the process, because the descriptor limit is per process. */
 const spares: number[] = [];
 
-/**
- * Runs `call`, which opens one file or directory. If no descriptor was free, it releases a spare one and tries again.
- */
+/** Runs `call`, which opens one file or directory. If no descriptor was free, releases a spare one and retries. */
 export function withDescriptor<T>(call: () => T): T {
   try {
     return call();

@@ -24,7 +24,7 @@ export function rejectStaleLog(dataDir: string, walDir: string): void {
   if (!logExists(defaultWalDir) || !logExists(walDir)) return;
   const restoredAt = restoredIndexOf(defaultWalDir);
   if (restoredAt === undefined || restoredIndexOf(walDir) !== undefined) return;
-  // After a copy there are two states, and either may be the restored one.
+  // A copied restore leaves both a database and a value store, and either may be the restored one.
   const applied = [
     ...(hasGoDatabase(dataDir) ? [appliedInDatabase(dataDir)] : []),
     ...(isGoDataDir(dataDir) ? [] : [checkCatalog(folderInUse(valuesFolderOf(dataDir)))]),
@@ -36,10 +36,7 @@ export function rejectStaleLog(dataDir: string, walDir: string): void {
   );
 }
 
-/**
- * The snapshot index of a freshly restored log. Undefined for any other log, including one that a member has since
- * used.
- */
+/** The snapshot index of a freshly restored log. Undefined for any other log, and once a member has used it. */
 function restoredIndexOf(directory: string): number | undefined {
   const log = openStoppedLog(directory, undefined, false, withoutPayloads);
   return typeof log !== 'string' && isFromBackup(recoveredOf(log)) ? log.snapshot.index : undefined;

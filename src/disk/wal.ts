@@ -52,11 +52,11 @@ export interface WalOptions {
   /** The volume with the disk reserve. Without one, a full disk is fatal. */
   readonly volume?: Volume | undefined;
   /**
-   * Called if the log's folder, or a file in it, is gone. Nothing more is written. Without this callback, that is
+   * Called if the log's folder, or a file in it, is missing. Nothing more is written. Without this callback, that is
    * fatal.
    */
   readonly missing?: (failure: DiskFailure) => void;
-  /** Whether nobody needs the write that has failed, so that the process goes on. Nothing more is written. */
+  /** Whether the failed write is no longer needed, so that the process can continue. Nothing more is written. */
   readonly isAbandoned?: (failure: DiskFailure) => boolean;
   /** Called instead of ending the process. */
   readonly fatal?: (failure: DiskFailure) => void;

@@ -35,11 +35,11 @@ export async function loadBackups(options: BackupHostOptions): Promise<CreateBac
 }
 
 /**
- * Returns an ID that lasts for as long as each start has `--force-new-cluster`, and is empty without the flag. If its
- * file is lost or cannot be written, the next such start only begins another chain.
+ * Returns an ID that is stable across consecutive starts with `--force-new-cluster`, or '' without the flag. If the
+ * ID's file is lost or cannot be written, the only effect is that the next forced start begins a new chain.
  */
 function forcedIdOf(dataDir: string, isForced: boolean): string {
-  // A rollback refuses unknown files unless they are hidden, and that of 0.4.0 does not know this one.
+  // The file is hidden, because 0.4.0's rollback does not know it and rejects unknown files that are visible.
   const path = join(dataDir, 'member', '.forced-start');
   const newId = randomBytes(6).toString('hex');
   try {

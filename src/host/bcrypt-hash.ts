@@ -1,7 +1,6 @@
 /**
- * Reads a stored bcrypt hash as Go does. Clients may store hashes that other tools have made, and Go accepts more of
- * them than our library: any letter for the variant or none, unused bits in the salt, and anything after the hash, such as
- * a line break.
+ * Reads a stored bcrypt hash as Go does. Clients may store hashes made by other tools, and Go is more lenient than our
+ * library: it accepts any variant letter or none, unused salt bits, and trailing text such as a line break.
  */
 
 /** Source: bcrypt in Go. A cost of 10 takes about 50 ms. */

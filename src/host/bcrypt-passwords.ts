@@ -18,7 +18,7 @@ import { canReserveFreely } from './process/process-stats.js';
 
 /** The queue limit across all hosts. A request counts as one, plus one per KiB. */
 const queueWeightMax = 5000;
-/** A host with fewer queued requests than this is never refused. */
+/** A host with fewer queued requests than this is never rejected. */
 const shareMin = 20;
 /** The number of queued passwords per additional thread. */
 const queuedPerThread = 4;
@@ -68,7 +68,7 @@ export class BcryptPasswords implements Passwords {
     return [...this.#hosts.values()].reduce((count, { queue, running }) => count + queue.length + running, 0);
   }
 
-  /** A failure is ignored, because the member may never see a password. The first one then starts a thread itself. */
+  /** Starts a thread in advance. A failure is ignored, because the first password, if any, starts its own thread. */
   prepare(): void {
     if (this.#isPrepared || this.#threads.size > 0) return;
     this.#isPrepared = true;
@@ -161,8 +161,8 @@ export class BcryptPasswords implements Passwords {
   }
 
   /**
-   * Dequeues the calls that have ended, and those with the `right` password. Only each host's first guess for that hash
-   * counts. Otherwise another client's login would test thousands of guesses for an attacker.
+   * Dequeues canceled calls, and those with the `verified` password. Only a host's first guess per hash counts, or
+   * another client's login would test thousands of an attacker's guesses.
    */
   #dequeueResolved(verified: QueuedTask | undefined): QueuedTask[] {
     const hashOf = ({ task }: QueuedTask) => (task.kind === 'check' ? task.hash : undefined);
@@ -179,8 +179,7 @@ export class BcryptPasswords implements Passwords {
   }
 
   #startThread(): Worker {
-    // This path also works from the bundle, which is in a sibling folder. Node flags are not inherited, because some,
-    // such as --input-type, would make the worker fail.
+    // The path also works from the bundle. Node flags such as --input-type would break the worker, so none is passed.
     const thread = new Worker(new URL('../host/password-worker.js', import.meta.url), { execArgv: [] });
     thread.unref();
     this.#threads.add(thread);

@@ -10,7 +10,7 @@ import { DirectoryGuard, type DirectoryLost } from '../disk/own-directory.js';
 import type { MemberFolders } from '../disk/quarantine-member.js';
 
 const checkEveryMs = 100;
-/** Acknowledged writes rest on the log alone, so the other folders are examined only at every tenth check. */
+/** Acknowledged writes depend only on the WAL, so the other folders are checked only every tenth time. */
 const checksPerRound = 10;
 const lostExitCode = 1;
 const lostMessage = 'the data directory was moved, replaced or deleted; stopping';
@@ -26,7 +26,7 @@ export class DirectoryWatch {
   readonly guard: DirectoryGuard;
   member: WatchedMember | undefined;
   readonly #stopChecking: () => void;
-  /** The missing part that stops the member. It is logged as damage, as it would be if a write had found it. */
+  /** The missing file or folder that stops the member. It is logged as damage, as if a write had found it. */
   #damage: DamagedFile | undefined;
 
   constructor(folders: MemberFolders, { log, isEmbedded }: { readonly log: Logger; readonly isEmbedded: boolean }) {

@@ -43,10 +43,7 @@ export interface MisplacedOption {
 
 export const authAdvice = 'add users and enable authentication through a client';
 
-/**
- * Returns the first security setting in `input` that the `effective` options lack. Settings that are disabled, or also
- * set in the right place, are ignored.
- */
+/** Returns the first enabled security setting in `input` that the `effective` options lack. */
 export function findMisplaced(input: object, effective: object): MisplacedOption | undefined {
   for (const [name, value] of Object.entries(input)) {
     const correctPath = correctPaths.get(normalize(name));

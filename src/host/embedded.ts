@@ -84,7 +84,7 @@ export async function startEmbedded(
   // The directory is unlocked before `left` settles.
   const left = host.left.then(close, async (cause: unknown) => {
     await close();
-    // A program without a log that ignores `left` would otherwise lose its member without a word.
+    // Without this warning, a program that has no log and ignores `left` would lose its member silently.
     if (input.log === undefined) process.emitWarning(`the embedded member has stopped: ${errorText(cause)}`, 'Quorate');
     throw cause;
   });

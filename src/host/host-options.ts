@@ -15,9 +15,9 @@ export interface HostOptions extends Omit<ServerOptions, 'member' | 'hasHttpPort
   readonly member: Omit<MemberOptions, 'memberId' | 'clusterId'>;
   readonly urls: MemberUrls;
   readonly tls: MemberTls;
-  /** The present memory limit. Without it, `member.memoryLimitBytes` holds throughout. */
+  /** Returns the current memory limit. If unset, the limit is fixed at `member.memoryLimitBytes`. */
   readonly memoryLimitBytes?: (() => number) | undefined;
-  /** An embedded member has none, because the memory of its process is not its own. */
+  /** Measures the process's memory. Unset for an embedded member, which shares its process. */
   readonly processMemory?: ProcessMemory | undefined;
   /** The bcrypt cost, from 4 to 31. Each increment doubles the time of a password check. */
   readonly bcryptCost: number;
@@ -41,10 +41,10 @@ export interface HostOptions extends Omit<ServerOptions, 'member' | 'hasHttpPort
   readonly initialCorruptCheck?: boolean;
   /** Continues as a single-member cluster, ignoring the membership in the log. */
   readonly forceNewCluster?: boolean;
-  /** Refuses to found or join a cluster. */
+  /** Fails the start if there is no data, instead of creating or joining a cluster. */
   readonly requireData?: boolean;
   readonly backup?: HostBackup | undefined;
-  /** `--replace-lost-member`. With `rejoins`, a member that finds at its start that it was removed joins again too. */
+  /** `--replace-lost-member`. With `rejoins`, a member also rejoins if it finds at startup that it was removed. */
   readonly replacement?: { readonly credentials: Credentials; readonly rejoins: boolean } | undefined;
   /** Called only if the log contains no membership, or was just restored. */
   cluster(): Pick<BootstrapOptions, 'initialCluster' | 'token' | 'discovery' | 'state'>;

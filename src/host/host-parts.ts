@@ -1,4 +1,4 @@
-/** What a member keeps for as long as it runs, while repairs and replacements give it one server after the other. */
+/** Resources that live as long as the member, and outlast the servers that repairs and replacements recreate. */
 import { performance } from 'node:perf_hooks';
 import type { CreateBackups } from '../backup/member/service.js';
 import type { Counters } from '../base/counters.js';
@@ -74,13 +74,13 @@ export class HostDeps {
   #connectionBytes(): number {
     const { member, memoryLimitBytes } = this.#options;
     const plan = memoryPlanOf({ memoryLimitBytes: memoryLimitBytes?.() ?? member.memoryLimitBytes });
-    // The budget that the member reports lacks what watchers have borrowed. It is 0 until it has been measured.
+    // The reported budget excludes the memory that watchers have borrowed, and is 0 until first measured.
     const { stateBytes, stateBudgetBytes } = this.counters.server;
     const borrowedBytes = stateBudgetBytes > 0 ? Math.max(0, plan.stateBytes - stateBudgetBytes) : 0;
     return connectionBytesOf(plan, stateBytes + borrowedBytes);
   }
 
-  /** The way to the files of the data directory. */
+  /** File access for the data directory. */
   get io(): Io {
     return this.directoryWatch?.guard.io ?? nodeIo;
   }

@@ -1,6 +1,5 @@
 /**
- * Starts a member on this machine, with real files, sockets and clocks. The order is etcd's, and this file has it from
- * top to bottom.
+ * Starts a member on this machine, with real files, sockets and clocks. The numbered steps below follow etcd's order.
  *
  * The program `quorate` begins in `cli/programs.ts`. By the time it calls `startHost`, it has checked its options, opened
  * its log, created and locked the data directory, set its signal handlers, and read its certificates and its memory
@@ -46,8 +45,8 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
   const isEnabled = member.autoRepair && !forceNewCluster;
   const openDirectory = () => disk && repairDirectory({ ...disk, io: deps.io, dir: urls.dataDir, isEnabled, log });
   try {
-    // 1. Bind the ports, so that a busy one stops the start before any data is written. Connections wait until
-    //    their port is served, but a restarted member of a cluster sends clients away while another voter serves.
+    // 1. Bind the ports, so that a busy one stops the start before any data is written. Connections wait until their
+    //    port is served, but a restarted member of a cluster disconnects clients while another voter serves.
     await deps.ports.bind(urls, options.tls);
 
     // 2. Look for a restore that was copied over the data directory, and read what the last process has left
@@ -82,8 +81,8 @@ async function openServer(options: HostOptions, deps: HostDeps, link: LifecycleL
   const { log, dialing, ports } = deps;
   const firstStart = new FirstStart(options, deps);
 
-  // 4. Open the log and the values. A member that has none asks its peers whether the cluster exists already,
-  //    because a new log needs the IDs of the member and the cluster. It answers peers and probes meanwhile.
+  // 4. Open the log and the values. A member that has none asks its peers whether the cluster exists already, because a
+  //    new log needs the IDs of the member and the cluster. It serves peers and probes meanwhile.
   deps.storage = undefined;
   const storage = await openStorage(options, deps, async () => (await firstStart.bootstrap(undefined)).identity);
   deps.storage = storage;
@@ -206,7 +205,7 @@ function withQuota(
   return { ...options, member: { ...member, quotaBytes }, endpoints: { ...endpoints, hasNoQuota } };
 }
 
-/** Rejects if this member must not serve. Its loop does not run yet, so the hashing is driven here. */
+/** Rejects if this member must not serve. The loop is not running yet, so this drives the hashing. */
 async function compareWithPeers(server: Server): Promise<void> {
   let next: NodeJS.Timeout | undefined;
   const error = await new Promise<string | undefined>((resolve, reject) => {

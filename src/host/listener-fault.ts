@@ -1,5 +1,5 @@
 /**
- * The TLS settings or files for clients cannot be used.
+ * Thrown if the TLS settings or files for clients cannot be used.
  *
  * etcd reads them only when it starts to serve clients, and then logs "listener failed" instead of "discovery failed".
  * Here they stop the start before anything is written, with the same log line.

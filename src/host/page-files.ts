@@ -1,6 +1,4 @@
-/**
- * Loads the dashboard's built files, which `npm run build` puts next to the compiled code. Each is cached on first use.
- */
+/** Loads the dashboard's files, which `npm run build` puts next to the compiled code, and caches them. */
 import { readFileSync } from 'node:fs';
 import { extname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';

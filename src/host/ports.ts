@@ -2,7 +2,7 @@
  * The ports of a server: for other members, for clients, for HTTP only, and for metrics.
  *
  * They are bound before anything is written, so that a busy port cannot leave a half-finished start. Connections are
- * held until the server can answer them.
+ * held until the server can serve them.
  */
 import type { Logger } from '../base/logger.js';
 import type { Serve } from '../http/exchange.js';
@@ -59,7 +59,7 @@ export class Ports {
     this.#turn = turn;
     const common = { turn, warnings: tlsWarnings(log, 'client'), reusePort, isBackground };
     this.#peer = new Listener({
-      // After a pause, the peers' new streams wait behind all the requests that they have given up on.
+      // After a pause, the peers' new streams queue behind all their abandoned requests.
       acceptsAtOnce: 128,
       turn,
       connections: others,
@@ -94,10 +94,7 @@ export class Ports {
     for (const url of listenMetricsUrls) await this.#metrics.listen({ url, tls: isSecure(url) ? client : undefined });
   }
 
-  /**
-   * Sets or replaces the peer port's handler. A member without data answers peers with a temporary handler until it has
-   * started.
-   */
+  /** Sets or replaces the peer port's handler. A member without data uses a temporary one until it has started. */
   servePeers(serve: Http1Serve): void {
     const isFirst = this.#servePeers === undefined;
     this.#servePeers = serve;
@@ -107,7 +104,7 @@ export class Ports {
       requestTimeoutMs: peerIdleMs,
       renewsTimeout: true,
       idleMs: peerIdleMs,
-      // A message or snapshot that has arrived is of use even if its sender has left.
+      // A message or snapshot that has arrived is useful even if its sender has disconnected.
       halfCloseMs: undefined,
     };
     // This must not refer to `serve`, which would keep the first server's state in memory after a repair.
@@ -128,9 +125,7 @@ export class Ports {
     this.#clientHttp.serve({ http1: this.#http1(http.client), isForClients: true });
   }
 
-  /**
-   * Serves only HTTP on the client ports until `serveClients` is called, so that gRPC clients choose another member.
-   */
+  /** Serves only HTTP on the client ports until `serveClients`, so that gRPC clients choose another member. */
   standBy(serve: Serve): void {
     for (const listener of [this.#client, this.#clientHttp]) listener.serve({ http1: this.#http1(serve) });
   }

@@ -19,7 +19,7 @@ const fileBytesMax = 256 << 10;
 const tooLarge = 'larger than 256 KiB';
 const lexemesPerSlice = 500;
 
-/** Parses YAML or JSON. It pauses now and then, because a thousand rules would hold up a running member. */
+/** Parses YAML or JSON. It yields between slices, because a thousand rules would block a running member. */
 export function* parseRules(content: string): Work<Parsed<readonly Rule[]>> {
   if (content.length > fileBytesMax) return parseFailure(tooLarge);
   const text = content.replace(/\r\n?/g, '\n');
@@ -68,7 +68,7 @@ export class QuotasFile implements RulesSource {
     setTimeout(() => void this.follow(), pollMs).unref();
   }
 
-  /** Logs the warnings about the present rules, and about all later ones. */
+  /** Logs the warnings about the current rules, and about all later ones. */
   warnWith(warningsOf: (rules: readonly Rule[]) => readonly string[]): void {
     this.#warningsOf = warningsOf;
     this.#warn();
@@ -109,7 +109,7 @@ export class QuotasFile implements RulesSource {
         error: parsed.why,
         'rules-in-force': this.rules.length,
       });
-    // A new comment must not reset the counts of refusals.
+    // A new comment must not reset the rejection counters.
     if (JSON.stringify(parsed.value) !== JSON.stringify(this.rules)) this.rules = parsed.value;
     this.#log.info('loaded the quotas file', { path, rules: this.rules.length, checksum: checksumOf(this.rules) });
     this.#warn();

@@ -98,7 +98,7 @@ export class RunningServer {
     const { server } = this;
     const { ports } = this.#deps;
     this.#lifecycle.closing();
-    // Without a leader, most calls in flight would never be answered.
+    // Without a leader, most calls in flight would never complete.
     const leaderLost = new Promise<void>((resolve) => server.drain(resolve));
     await Promise.race([ports.closeToClients(closeGraceMs), leaderLost]);
     if (transfersLeader) await new Promise<void>((resolve) => server.transferLeadership(resolve));

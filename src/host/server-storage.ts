@@ -1,4 +1,4 @@
-/** The work that storage does by itself beside a running server, and its orderly end. The simulator uses this too. */
+/** Starts the background tasks of a server's storage, and closes it cleanly. The simulator uses this too. */
 
 import { type Io, readFileSize } from '../disk/io.js';
 import { nodeIo } from '../disk/node-io.js';
@@ -42,7 +42,7 @@ export function watchStorage(
       return mode.current === 'halted';
     },
     abandonsWrites() {
-      // The alternative is status 74, which would end the program that has closed its member.
+      // Halt instead of exiting with status 74, which would end the embedding program.
       if (isEmbedded && link?.lifecycle.state === 'stopping') boundary.halt();
       return mode.current === 'halted';
     },
@@ -79,7 +79,7 @@ export function snapshotStoreOf(
   };
 }
 
-/** Call this after `server.stop`. It saves all that the next start would otherwise have to rebuild. */
+/** Saves what the next start would otherwise rebuild, and closes the storage. Call it after `server.stop`. */
 export async function closeStorage(storage: Storage, server: Server): Promise<void> {
   await new Promise<void>((resolve) => server.finish(resolve));
   const store = server.usableStore;

@@ -103,7 +103,7 @@ export class SupervisedHost implements Host, SupervisedMachine {
     this.#supervisor.start(options.forceNewCluster === true);
   }
 
-  /** Without a running server, the files are being opened, repaired or closed. */
+  /** Handles a missing file, unless no server runs: then the files are being opened, repaired or closed. */
   #onMissing(damage: DamagedFile): string | undefined {
     const { member } = this;
     if (member === undefined || member.mode.current === 'halted' || this.#stopping.signal.aborted) return undefined;
@@ -178,7 +178,7 @@ export class SupervisedHost implements Host, SupervisedMachine {
     this.#ready.resolve();
   }
 
-  /** A member that has replaced itself is a learner. It has applied its publication, so it has caught up. */
+  /** Promotes a member that has rejoined as a learner. It has applied its publish entry, so it has caught up. */
   promote(): void {
     // Read once, because there is no server during a repair.
     const { member, members } = this.server.assembled;
@@ -260,7 +260,7 @@ export class SupervisedHost implements Host, SupervisedMachine {
     });
     this.#stopping.abort();
     this.#ticker.stop();
-    // If the data must not be served, all sockets are closed before this returns, so that no further call is answered.
+    // If the data must not be served, all sockets are closed before this returns, so that no further call is served.
     if (failure !== undefined) void ports.close();
     const settle = () => {
       // `left` does not settle when the caller stops the member.

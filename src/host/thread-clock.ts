@@ -1,7 +1,7 @@
 /**
  * The clock behind `World.busyMs`. It stands still while the event loop is idle, and while another member of this
  * process runs queued work. Otherwise each member would count the others' slices as inline work and match them, until
- * all took their longest turns.
+ * every member ran slices of the maximum length.
  */
 import { performance } from 'node:perf_hooks';
 

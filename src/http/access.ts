@@ -1,7 +1,6 @@
 /**
- * Checks that every request on the client port passes first. Old gateway paths are rewritten. Without TLS, requests for
- * unknown host names are refused, because otherwise a web page could reach the store by DNS rebinding. Browsers are
- * told which origins may call.
+ * The first checks on every client port request. Rewrites old gateway paths, and adds CORS headers. Without TLS, it
+ * rejects unknown host names, because otherwise a web page could reach the store by DNS rebinding.
  */
 import { quote } from '../base/go-text.js';
 import type { Logger } from '../base/logger.js';
@@ -34,7 +33,7 @@ export function withAccess(rules: AccessRules, log: Logger, inner: Serve): Serve
     const { origin = '' } = headers;
     const corsHeaders = anyOrigin ? anyOriginHeaders : corsByOrigin.get(origin);
     if (corsHeaders !== undefined) exchange.addHeaders(corsHeaders);
-    // A browser presents its certificate whichever page asks. Only the dashboard's header is proof against prefetches and history.
+    // A browser sends its certificate for any page. Only the dashboard's header rules out prefetches and history.
     const mayBeCrossSite =
       headers['sec-fetch-site'] === undefined ? isCrossSite(exchange.head) : !isFromDashboard(exchange.head);
     if (exchange.head.commonName !== undefined && mayBeCrossSite && !corsByOrigin.has(origin))
@@ -47,7 +46,7 @@ export function withAccess(rules: AccessRules, log: Logger, inner: Serve): Serve
   };
 }
 
-/** The handshake of a WebSocket has only `Origin`. */
+/** Falls back to `Origin`, because a WebSocket handshake has no `Sec-Fetch-Site`. */
 export function isCrossSite({ headers, host }: Pick<HttpHead, 'headers' | 'host'>): boolean {
   const { origin, 'sec-fetch-site': site } = headers;
   if (site !== undefined) return site === 'cross-site' || site === 'same-site';

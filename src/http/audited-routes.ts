@@ -1,4 +1,4 @@
-/** The clients of HTTP requests outside the JSON gateway, and their lines in the audit log. */
+/** Identifies the clients of HTTP requests outside the JSON gateway, and writes their audit log lines. */
 import { utf8 } from '../base/bytes.js';
 import type { Usage } from '../base/usage.js';
 import { textMember } from '../rpc/clients/audit-log.js';

@@ -1,4 +1,4 @@
-/** Backups as others see them: the metrics, and the status by which members decide which of them does the work. */
+/** The backup metrics, and the status route that members use to choose the uploader. */
 import type { BackupCounters } from '../base/backup-counters.js';
 import { type Handler, jsonResponse } from './message.js';
 import type { Rows } from './metrics/metric-rows.js';

@@ -31,7 +31,7 @@ export interface ClientPort {
   vars(): Readonly<Record<string, JsonOut>>;
 }
 
-/** `gateway` serves everything below /v3/; `extra` are routes that this port does not know itself. */
+/** `gateway` serves everything below /v3/; `extra` holds routes that are defined elsewhere. */
 export function clientPort(port: ClientPort, rules: AccessRules, gateway?: Serve, extra: Routes = new Map()): Serve {
   const routes = [...metricsRoutes(port), versionRoute(port), ['/debug/vars', onlyGet(varsHandler(port))] as const];
   const debug = port.debug === undefined ? [] : debugRoutes(port.debug);

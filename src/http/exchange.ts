@@ -1,10 +1,10 @@
 /**
- * One HTTP request and its response, both in pieces. The interface is the same for HTTP/1.1 and HTTP/2.
+ * One HTTP request and its response, both streamed. The interface is the same for HTTP/1.1 and HTTP/2.
  *
  *     Serve(exchange) -> Receiver      called when the request's head has arrived; the receiver gets the rest
  *     begin, write..., end             send the response, over as many turns as it takes
  *
- * Most endpoints do not need this: `whole` turns a function from a request value to a response value into a `Serve`.
+ * Most endpoints do not need this: `buffered` turns a function from a request value to a response value into a `Serve`.
  */
 
 import { thisMember } from '../auth/caller.js';
@@ -14,29 +14,25 @@ import { errorResponse, type Handler, type HttpHead, type HttpResponse } from '.
 
 /** Callbacks for what the client does during an exchange. */
 export interface Receiver {
-  /** The request may go on for as long as its client likes. Others are ended if they take too long. */
+  /** True if the request has no timeout. */
   readonly isLongLived?: boolean;
   /** A piece of the body in `bytes[start, end)`. The receiver must copy what it needs after this call. */
   data?(bytes: Bytes, start: number, end: number): void;
   /** The body is complete. */
   received?(): void;
-  /** The complete body in one piece, as most arrive. Takes the place of `data` and `received`. */
+  /** Called instead of `data` and `received` if the body arrives in one piece, as most do. */
   fullBody?(bytes: Bytes, start: number, end: number): void;
   /**
-   * The client has ended its side of the connection before the body was complete, or the body is malformed. The client
-   * may still read. Without this method, the exchange is aborted.
+   * The body is truncated or malformed, but the client may still read. Without this method, the exchange is aborted.
    */
   bodyFailed?(reason: string): void;
-  /**
-   * The client has ended its side of the connection after its request. It may have left, or still read. Endpoints that
-   * would wait for long should not do that for nobody.
-   */
+  /** The client has half-closed after its request. It may still read, but may have left, so long waits should end. */
   halfClosed?(): void;
-  /** The server stops. An endpoint that only waits for its client to say something should end the exchange. */
+  /** The server is shutting down. An endpoint that is only waiting for client input should end the exchange. */
   stopping?(): void;
   /** `exchange.writable` has become true again. */
   drained?(): void;
-  /** The client left, or the server timed out or closed the connection, before the response was complete. The exchange has ended. */
+  /** The client left, or the server timed out or closed the connection, before the response was complete. */
   canceled?(byServer?: boolean): void;
 }
 
@@ -48,13 +44,13 @@ const always = (): boolean => true;
 export interface ReplyKind {
   readonly status: number;
   readonly headers: ResponseHeaders;
-  /** The name of a further header, whose number differs from one response to the next. */
+  /** The name of an extra numeric header, whose value changes with each response. */
   readonly counter?: string;
 }
 
 export type Serve = (exchange: Exchange) => Receiver;
 
-/** Nearly all exchanges merge the same headers, so the last result is kept. */
+/** Nearly all exchanges merge the same headers, so the last result is cached. */
 let last = { common: noHeaders, headers: noHeaders, result: noHeaders };
 
 function merged(common: ResponseHeaders, headers: ResponseHeaders): ResponseHeaders {
@@ -63,13 +59,13 @@ function merged(common: ResponseHeaders, headers: ResponseHeaders): ResponseHead
 }
 
 export abstract class Exchange implements RequestContext {
-  /** Headers of the response, whichever endpoint sends it. */
+  /** Headers that are added to the response of any endpoint. */
   protected common: ResponseHeaders = noHeaders;
   /** Called once, with the status of the response and the number in its counter header. */
   onStatus: ((status: number, count: number) => void) | undefined = undefined;
-  /** The size of a body that was gathered from pieces, whose head may not have announced it. */
+  /** The size of a body that was buffered from pieces, which may have no `Content-Length`. */
   bufferedBytes = 0;
-  /** The v2 user whose password was sent, and whether it was right. */
+  /** The v2 user whose password was sent, and whether it was correct. */
   login: { readonly user: string; readonly isValid: boolean } | undefined = undefined;
   /** The v2 API sets these two when it admits the request. */
   caller = thisMember;
@@ -79,7 +75,7 @@ export abstract class Exchange implements RequestContext {
 
   constructor(
     public head: HttpHead,
-    /** Limit for endpoints that need the whole body in memory. They refuse a longer one. */
+    /** The size limit for endpoints that buffer the body. They reject a longer one. */
     readonly bodyBytesMax: number,
   ) {}
 
@@ -95,7 +91,7 @@ export abstract class Exchange implements RequestContext {
     return this.isAllowed() ? undefined : 'permissionDenied';
   }
 
-  /** The length of the body as the client has announced it; 0 if it has not. */
+  /** The request's `Content-Length`, or 0 if it has none. */
   get contentLength(): number {
     return 0;
   }
@@ -108,13 +104,13 @@ export abstract class Exchange implements RequestContext {
   sendHead(): void {}
   /** The next `lengthBytes` bytes form one chunk of HTTP/1.1 or one WebSocket frame, however many writes they take. */
   beginChunk(_lengthBytes: number): void {}
-  /** Takes over the bytes: the caller must not change them afterwards. */
+  /** Takes ownership of the bytes: the caller must not change them afterwards. */
   abstract write(bytes: Bytes): void;
   /** Ends the response, optionally with a last piece. */
   abstract end(last?: Bytes): void;
   /** Ends the exchange in the middle of the response, so that the client sees that it is incomplete. */
   abstract abort(): void;
-  /** Receives no more of the body until `resume`, apart from what is already on its way. */
+  /** Receives no more of the body until `resume`, apart from data already in flight. */
   abstract pause(): void;
   abstract resume(): void;
   /** Headers of the endpoint replace common ones of the same name. */
@@ -125,8 +121,8 @@ export abstract class Exchange implements RequestContext {
   }
 
   /**
-   * An endpoint that was chosen by nothing but the head calls this. If the client repeats the head on its connection,
-   * `serve` gets the exchange at once, with the same `head` and common headers as this one.
+   * Caches an endpoint that depends only on the head. If the client repeats the head on its connection, `serve` is
+   * called directly, with the same `head` and common headers as this one.
    */
   cacheRoute(_serve: Serve): void {}
 
@@ -166,10 +162,7 @@ export function buffered(handler: Handler): Serve {
   return (exchange) => new BufferedRequest(exchange, handler, true);
 }
 
-/**
- * The same for endpoints that need no body. It is discarded, because one HTTP/2 client may send thousands of bodies at
- * once.
- */
+/** Like `buffered`, but discards the body, because one HTTP/2 client may send thousands of bodies at once. */
 export function bodiless(handler: Handler): Serve {
   return (exchange) => new BufferedRequest(exchange, handler, false);
 }
@@ -182,7 +175,7 @@ const bodyTooLarge: HttpResponse = {
   headers: { 'Content-Type': 'text/plain; charset=utf-8', Connection: 'close' },
 };
 
-/** Collects the body, and refuses one that is too long. */
+/** Buffers the body, and rejects one that is too long. */
 export abstract class BufferedBody implements Receiver {
   protected readonly exchange: Exchange;
   readonly #keepsBody: boolean;
@@ -198,7 +191,7 @@ export abstract class BufferedBody implements Receiver {
     return this.exchange.bodyBytesMax;
   }
 
-  /** The body is complete. It is empty if it is not kept. Its memory may be reused after this call. */
+  /** Receives the complete body, which is empty unless `keepsBody` is set. Its memory may be reused after this call. */
   protected abstract handle(body: Bytes): void;
 
   data(bytes: Bytes, start: number, end: number): void {

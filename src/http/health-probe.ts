@@ -11,13 +11,10 @@ export interface HealthProbe {
   /** The active alarms of all members, as numbers of `AlarmType`. */
   alarms(): readonly number[];
   hasLeader(): boolean;
-  /** Whether this member refuses clients because it has no vote. */
+  /** Whether this member rejects clients because it has no vote. */
   isLearner(): boolean;
-  /** Tries the way that lease renewals take to the leader. Calls `done` once, with the error if there is one. */
+  /** Probes the route that lease renewals take to the leader. Calls `done` once, with the error if there is one. */
   reachLeader(done: (error: string | undefined) => void): void;
-  /**
-   * Reads one key like a client, within the request timeout. Calls `done` once, with the text of the error if there is
-   * one.
-   */
+  /** Reads one key like a client, within the request timeout. Calls `done` once, with the error if there is one. */
   read(consistency: 'serializable' | 'linearizable', done: (error: string | undefined) => void): void;
 }

@@ -21,7 +21,7 @@ import type { Family, Sample } from './metrics/metrics-text.js';
 type Check = (probe: HealthProbe, done: (error: string | undefined) => void) => void;
 
 const serializableRead: Check = (probe, done) => probe.read('serializable', done);
-/** Covers all that needs the leader, so that a probe which excludes this check stays local to the member. */
+/** Includes every check that needs the leader, so that a probe that excludes it stays local to the member. */
 const linearizableRead: Check = (probe, done) =>
   probe.read('linearizable', (error) => (error === undefined ? probe.reachLeader(done) : done(error)));
 const dataCorruption: Check = (probe, done) => {

@@ -4,7 +4,7 @@ import type { PlainExchange, PlainHandler } from '../wire/grpc/plain.js';
 import { Exchange, pendingReceiver, type Receiver, type ResponseHeaders, type Serve } from './exchange.js';
 import { badRequest, type HttpHead, readTarget } from './message.js';
 
-/** Endpoints that need the whole body refuse one that is longer than `bodyBytesMax`. */
+/** Endpoints that buffer the body reject one that is longer than `bodyBytesMax`. */
 export function plainHandler(serve: Serve, { bodyBytesMax }: { readonly bodyBytesMax: number }): PlainHandler {
   const receiverOf = ({ state }: PlainExchange): Receiver => (state instanceof Http2Exchange ? state.receiver : {});
   return {

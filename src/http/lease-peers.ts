@@ -1,7 +1,7 @@
 /**
  * `/leases` and `/leases/internal` on the peer port: followers renew leases here and ask for their time to live.
- * Requests and responses are those of etcd's `leasehttp`, so that Go members and ours can ask each other.
- * `/leases/batch` is our own, and renews many leases at once.
+ * Requests and responses are those of etcd's `leasehttp`, so that Go members and ours can interoperate. `/leases/batch`
+ * is our own, and renews many leases at once.
  */
 
 import { create, toBinary } from '@bufbuild/protobuf';
@@ -30,7 +30,7 @@ const notAppliedInTime = errorResponse(408, 'waiting for node to catch up its ap
 
 export interface LeasePeerDeps {
   readonly lessor: Pick<Lessor, 'renewHere' | 'renewAllHere' | 'timeToLiveHere'>;
-  /** A Go member passes on what its clients ask about any lease. */
+  /** Hides the internal leases, because a Go member forwards its clients' requests for any lease. */
   readonly internal?: InternalLeases;
 }
 

@@ -9,7 +9,7 @@ export type HttpHead = {
   /** Decoded, without the query. */
   readonly path: string;
   /**
-   * The path with its escaped slashes and dots, if it has any. They are ordinary letters when an endpoint is chosen:
+   * The path with slashes and dots still escaped, if it has such escapes. Routing treats them as ordinary characters:
    * `/v3%2Fkv/put` is not below `/v3/`.
    */
   readonly escapedPath?: string | undefined;

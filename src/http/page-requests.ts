@@ -1,6 +1,6 @@
 /**
- * When the name in a client certificate counts as the user of an HTTP request. A browser presents its certificate whichever
- * page asks, and a proxy presents its own whoever is behind it. So the name counts only for the dashboard, asking directly.
+ * Decides when a client certificate identifies the user of an HTTP request. A browser sends its certificate for any
+ * page, and a proxy sends its own for any client. So the common name counts only for direct dashboard requests.
  *
  * The dashboard marks its requests with a header. A page of another origin can add a header only if the member allows it
  * in `Access-Control-Allow-Headers`, and `access.ts` never allows this one. Forms and WebSockets cannot add any.
@@ -16,7 +16,7 @@ export function isFromDashboard({ headers }: Pick<HttpHead, 'headers'>): boolean
   return headers[dashboardHeader] !== undefined && (headers['sec-fetch-site'] ?? 'same-origin') === 'same-origin';
 }
 
-/** Undefined if the request has no certificate, or if its name must not count. */
+/** The certificate's common name, or undefined if there is none or it must not identify a user. */
 export function trustedCommonName(head: Pick<HttpHead, 'headers' | 'commonName'>): string | undefined {
   return isFromDashboard(head) && !isProxied(head) ? head.commonName || undefined : undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * HTTP endpoints for other members, in addition to raft's own: they list the members, promote a learner, and tell
- * how far the log is replicated and whether a downgrade is in progress.
+ * HTTP endpoints for other members, in addition to raft's own: they list the members, promote a learner, and report
+ * replication progress and whether a downgrade is in progress.
  */
 
 import type { Guard } from '../auth/guard.js';

@@ -1,4 +1,4 @@
-/** The route on the peer port by which a member says whether it is low on memory or disk space. */
+/** The route on the peer port by which a member reports whether it is low on memory or disk space. */
 import { type ClusterId, idToHex } from '../base/ids.js';
 import { spaceStatuses } from '../member/resources/pressure.js';
 import { pressurePrefix } from '../member/resources/pressure-reports.js';

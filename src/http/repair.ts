@@ -1,4 +1,4 @@
-/** Repairs over HTTP: their metrics, the route by which members help each other, and all that a member answers meanwhile. */
+/** HTTP for repairs: their metrics, the routes that peers serve for them, and what a member under repair serves. */
 
 import { text } from '../base/bytes.js';
 import type { ServerCounters } from '../base/counters.js';
@@ -103,7 +103,7 @@ export function revisionsRoute(repair: Pick<Repair, 'describe' | 'revisions'>): 
   return [revisionsPath, handler];
 }
 
-/** For routes that may read values. */
+/** Wraps routes that may read values, so that they respond with 503 if the member halts. */
 export function withinBoundary(
   { mode, boundary }: { readonly mode: Mode; readonly boundary: ErrorBoundary },
   routes: Iterable<Route>,
@@ -124,7 +124,7 @@ export function withinBoundary(
   ]);
 }
 
-/** For routes that cannot answer while a snapshot replaces the store. */
+/** Wraps routes that are unavailable while a snapshot replaces the store. */
 export const requireStore = (mode: Mode, routes: readonly Route[]): Route[] =>
   routes.map(([path, handler]) => [
     path,
@@ -165,7 +165,7 @@ function repairingResponse({ path, query }: HttpHead, report: () => RepairReport
   if (path === '/readyz' || path.startsWith('/readyz/'))
     return plain(503, `[-]repair failed: ${isDiverged ? conflictText : 'in progress'}\n`);
   if (path === '/health') {
-    // Older liveness probes ask like this.
+    // Older liveness probes use this query.
     const isAlive = query.split('&').includes('serializable=true');
     return plain(
       isAlive ? 200 : 503,
@@ -176,7 +176,7 @@ function repairingResponse({ path, query }: HttpHead, report: () => RepairReport
     );
   }
   if (path !== repairPath) return isDiverged ? errorResponse(503, conflictText) : unavailable;
-  // Nobody can log in now, so paths and addresses are left out. The error of the damage has them too.
+  // Nobody can log in now, so omit paths and addresses, and also the damage's error text, which contains them.
   const { repair, ...rest } = report();
   const redacted = repair && { ...repair, path: '', error: repair.failure, setAside: '' };
   return jsonResponse(jsonText(reportJson({ ...rest, members: [], connected: [], repair: redacted })));

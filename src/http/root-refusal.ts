@@ -6,16 +6,13 @@ import { isProxied } from './page-requests.js';
 
 type Sender = Pick<HttpHead, 'headers' | 'peer' | 'commonName'>;
 
-/**
- * Why the sender of an HTTP request may not do what only root may; undefined if it may. The header `Authorization` holds
- * its token.
- */
+/** Returns an error unless the sender of an HTTP request is root. The `Authorization` header holds its token. */
 export function checkRootAccess(guard: Guard, sender: Sender): AuthError {
   const caller = rootCaller(guard, sender);
   return typeof caller === 'string' ? caller : undefined;
 }
 
-/** The sender of a request that only root may make, or why it may not. A proxy's certificate says nothing about it. */
+/** Identifies the sender, or returns an error if it is not root. By default, a proxy's certificate is ignored. */
 export function rootCaller(guard: Guard, sender: Sender, trustsProxy = false): Caller | ErrorName {
   const caller = guard.identify(
     credentialsOf(trustsProxy || !isProxied(sender) ? sender : { ...sender, commonName: undefined }),

@@ -24,7 +24,7 @@ export function router(routes: Routes): Serve {
   return (exchange) => {
     const { method } = exchange.head;
     const isOld = oldApi.test(exchange.head.path);
-    // In the Go of etcd 3.4, escaped slashes and dots meant the same as others.
+    // In etcd 3.4's version of Go, escaped slashes and dots were treated like unescaped ones.
     const path = isOld ? exchange.head.path : (exchange.head.escapedPath ?? exchange.head.path);
     const cleaned = method === 'CONNECT' ? path : cleanUrlPath(path);
     const canonical = lackingSlash.has(cleaned) ? `${cleaned}/` : cleaned;
@@ -34,11 +34,11 @@ export function router(routes: Routes): Serve {
   };
 }
 
-/** Few folders end where the path has a slash, so that is checked first. */
+/** Checks the position of the slash first, because that rules out most subtrees. */
 const isBelow = (path: string, subtree: string): boolean =>
   path.length >= subtree.length && path.charCodeAt(subtree.length - 1) === slashCode && path.startsWith(subtree);
 
-/** The routes of one port of the server. Each must have a demand on its caller. */
+/** The routes of one port of the server. Each must declare the permission that it requires. */
 export function portRouter(port: Port, routes: Routes): Serve {
   for (const path of routes.keys()) {
     check(Object.hasOwn(routeDemands[port], path), 'every route has its row in auth/demands.ts');
@@ -48,7 +48,6 @@ export function portRouter(port: Port, routes: Routes): Serve {
 
 type ValueRoutes = Iterable<readonly [path: string, handler: Handler]>;
 
-/** Routes whose handlers take the whole request as a value. */
 export function bufferedRoutes(routes: ValueRoutes): Routes {
   return new Map([...routes].map(([path, handler]) => [path, buffered(handler)]));
 }
@@ -57,7 +56,7 @@ export function bodilessRoutes(routes: ValueRoutes): Routes {
   return new Map([...routes].map(([path, handler]) => [path, bodiless(handler)]));
 }
 
-/** Refuses all methods except GET. As in etcd, that includes HEAD. */
+/** Rejects all methods except GET. As in etcd, that includes HEAD. */
 export function onlyGet(handler: Handler): Handler {
   return (request, respond) => (request.method === 'GET' ? handler(request, respond) : respond(methodNotAllowed));
 }

@@ -12,7 +12,7 @@ const simple: Readonly<Record<number, Tree>> = { 20: false, 21: true, 22: null, 
 /** Throws `MalformedError`. */
 export function decodeCbor(bytes: Uint8Array): Tree {
   let at = 0;
-  /** Each item takes a byte at least, so no count may be larger than the rest. */
+  /** Rejects a count larger than the remaining input, because each item takes at least one byte. */
   const checkedCount = (count: bigint) => {
     if (count > bytes.length - at) throw new MalformedError('it ends in the middle of an item');
     return Number(count);

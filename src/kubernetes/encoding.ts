@@ -1,8 +1,8 @@
-/** Tells how kube-apiserver has stored a value. It is apart from the decoders, so that they are loaded only when needed. */
+/** Detects how kube-apiserver encoded a value. It is separate from the decoders, so that they can load lazily. */
 
 export type Encoding = 'protobuf' | 'json' | 'cbor' | 'encrypted';
 
-/** A letter for each byte. That of CBOR is its "self-described" tag. */
+/** The magic prefix of each encoding, one character per byte. CBOR's is its "self-described" tag. */
 export const prefixes = { protobuf: 'k8s\0', encrypted: 'k8s:enc:', cbor: '\xd9\xd9\xf7' } as const;
 
 const startsWith = (value: Uint8Array, prefix: string): boolean =>
@@ -11,7 +11,7 @@ const startsWith = (value: Uint8Array, prefix: string): boolean =>
 const lenientDecoder = new TextDecoder();
 const spaceBytesMax = 64;
 
-/** Undefined if it is certainly no object of Kubernetes. JSON and CBOR may still turn out to be something else. */
+/** Returns undefined if the value is not a Kubernetes object. A JSON or CBOR match may be a false positive. */
 export function encodingOf(value: Uint8Array): Encoding | undefined {
   for (const encoding of ['protobuf', 'encrypted', 'cbor'] as const)
     if (startsWith(value, prefixes[encoding])) return encoding;
@@ -20,5 +20,5 @@ export function encodingOf(value: Uint8Array): Encoding | undefined {
   return text.includes('"apiVersion"') && text.includes('"kind"') ? 'json' : undefined;
 }
 
-/** Where kube-apiserver keeps Secrets, by default and in OpenShift. What is there is hidden even if it cannot be read. */
+/** Whether a key is under the Secrets prefix of Kubernetes or OpenShift. Such values are hidden even if malformed. */
 export const isSecretKey = (key: string): boolean => /^\/(registry|kubernetes\.io)\/secrets\//.test(key);

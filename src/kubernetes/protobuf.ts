@@ -34,7 +34,7 @@ function tryDecode<T>(decode: () => T): T | undefined {
 }
 
 interface Field {
-  /** Empty if its fields stand among those of the message around it. */
+  /** Empty for an inlined message, whose fields are merged into its parent. */
   readonly name: string;
   readonly shape: string;
   readonly type: string;
@@ -68,7 +68,7 @@ function messageOf(name: string, bytes: Uint8Array, depth: number): Fields {
     }
     const value = fieldValue(field, values, depth + 1);
     if (field.name === '' && isFields(value)) return Object.entries(value);
-    // Protobuf has most fields even if they are not set, where JSON leaves them out.
+    // The protobuf encoding includes most unset fields, but the JSON form omits them.
     return value === null || (!value && !field.showsZero) ? [] : [[field.name, value]];
   });
   return Object.fromEntries(entries);
@@ -130,11 +130,11 @@ function timeOf(fields: WireFields, fraction: string): string | null {
   return `${date.join('-')}T${[div(secondOfDay, 3600), div(secondOfDay, 60) % 60, secondOfDay % 60].map(pad2).join(':')}${fraction}Z`;
 }
 
-/** Text if it looks like text, else a message if it is one, else base64. */
+/** Decodes a field of unknown type: as text if it looks like text, otherwise as a message, or else as base64. */
 function guessValue(value: WireValue, depth: number): Tree {
   if (typeof value === 'bigint') return integerOf(value);
   const text = tryDecodeUtf8(value);
-  // A message that begins with field 1 begins with a line feed, so that is a sign of a message here.
+  // The tag of field 1 is a line feed, so a leading line feed suggests a message.
   const isText = text !== undefined && !/[^\P{Cc}\t\r\n]/u.test(text);
   if (isText && !text.startsWith('\n')) return text;
   return tryDecode(() => messageOf('', value, depth)) ?? (isText ? text : base64Of(value));

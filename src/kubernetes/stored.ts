@@ -1,4 +1,4 @@
-/** Makes a value that kube-apiserver has stored readable, for the dashboard and `quoratectl`. */
+/** Decodes a value that kube-apiserver has stored, for the dashboard and `quoratectl`. */
 import { tryDecodeUtf8 } from '../base/go-text.js';
 import { parseJson } from '../base/json.js';
 import { decodeCbor } from './cbor.js';
@@ -14,17 +14,17 @@ export interface StoredObject {
   /** `namespace/name`, or the name alone. */
   readonly name: string;
   readonly isSecret: boolean;
-  /** With the data of a Secret. To show them, use `shownFields`. */
+  /** All fields, including a Secret's data. Use `shownFields` to display them. */
   readonly fields: Fields;
 }
 
 export type StoredValue =
   | StoredObject
-  /** Only kube-apiserver has the key. `keyName` is that in its configuration. */
+  /** Only kube-apiserver has the encryption key. `keyName` is the key's name in its configuration. */
   | { readonly state: 'encrypted'; readonly isSecret: false; readonly provider: string; readonly keyName: string }
   | { readonly state: 'malformed'; readonly isSecret: boolean; readonly reason: string };
 
-/** Undefined if the value is not one of Kubernetes. */
+/** Returns undefined if the value was not written by Kubernetes. */
 export function readStored(key: string, value: Uint8Array): StoredValue | undefined {
   const encoding = encodingOf(value);
   if (encoding === 'encrypted') return encrypted(value);
@@ -37,7 +37,7 @@ export function readStored(key: string, value: Uint8Array): StoredValue | undefi
     if (!(cause instanceof MalformedError)) throw cause;
     reason = cause.message;
   }
-  // The envelope names the kind first, so that can be seen even if the rest is damaged.
+  // The envelope names the kind first, so the kind is readable even if the rest is damaged.
   const isSecret = isSecretKey(key) || (encoding === 'protobuf' && headOf(value).includes('\x06Secret'));
   return value.length > 0 && (isSecret || encoding === 'protobuf')
     ? { state: 'malformed', isSecret, reason }
@@ -64,25 +64,25 @@ function objectOf(key: string, encoding: Encoding, all: Fields): StoredObject | 
   const parts = isFields(metadata) ? [metadata.namespace, metadata.name] : [];
   const name = parts.filter((part) => typeof part === 'string' && part !== '').join('/');
   const isSecret = isSecretKey(key) || (kind === 'Secret' && apiVersion === 'v1');
-  // CBOR has its fields in any order.
+  // Put these fields first, because CBOR stores fields in any order.
   const fields = { apiVersion, kind, ...(metadata !== undefined && { metadata }), ...all };
   return { state: 'object', encoding, apiVersion, kind, name, isSecret, fields };
 }
 
 export interface ShowOptions {
   readonly secrets: boolean;
-  /** `managedFields` and the last applied configuration. They are long, and change with everything else. */
+  /** Shows `managedFields` and the last applied configuration, which are long and change with every update. */
   readonly managedFields: boolean;
 }
 
 export const hiddenText = '(hidden)';
 
-/** A hidden Secret keeps its names, so each value has the same path whether it is hidden or not. */
+/** Returns the fields to display. A hidden Secret keeps its field names, so paths are the same when it is shown. */
 export function shownFields({ fields, isSecret }: StoredObject, options: ShowOptions): Fields {
   const hides = isSecret && !options.secrets;
   return mapFields(fields, (value, name) => {
     if (name !== 'metadata' || !isFields(value)) return hides && !publicFields.has(name) ? redact(value) : value;
-    // `kubectl apply` and other tools keep a copy of the whole object in an annotation, each under a name of its own.
+    // `kubectl apply` and other tools keep a full copy of the object in an annotation, each under its own name.
     const isHidden = (part: string) => hides && (part === 'annotations' || part.startsWith('#'));
     return mapFields(options.managedFields ? value : withoutManaged(value), (each, part) =>
       isHidden(part) ? redact(each) : each,
@@ -112,7 +112,7 @@ export interface FieldChange {
   readonly is: string | undefined;
 }
 
-/** A hidden value that has changed is among them, and stays hidden. */
+/** Lists the fields that differ between two versions. A changed secret value is listed, but stays hidden. */
 export function changedFields(old: StoredObject, next: StoredObject, options: ShowOptions): readonly FieldChange[] {
   const leaves = (object: StoredObject, secrets: boolean) => leavesOf(shownFields(object, { ...options, secrets }));
   const [before, after] = [leaves(old, true), leaves(next, true)];

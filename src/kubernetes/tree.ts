@@ -4,14 +4,14 @@ import { visibleJson } from '../base/visible-text.js';
 export type Tree = string | number | bigint | boolean | null | readonly Tree[] | Fields;
 export type Fields = { readonly [name: string]: Tree };
 
-/** Real objects are far less deep. Values come from anybody, and the functions here recurse. */
+/** Limits the recursion on untrusted values. Real objects are far shallower. */
 export const depthMax = 90;
 
 export const isList = (tree: Tree | undefined): tree is readonly Tree[] => Array.isArray(tree);
 export const isFields = (tree: Tree | undefined): tree is Fields =>
   typeof tree === 'object' && tree !== null && !isList(tree);
 
-/** The bytes are not what they should be. */
+/** Thrown when a value cannot be decoded. */
 export class MalformedError extends Error {}
 
 export function isShallow(tree: Tree, depth = 0): boolean {
@@ -31,7 +31,7 @@ export function jsonOf(tree: Tree, indent = ''): string {
   return lines.length === 0 ? `${open}${close}` : `${open}\n${lines.join(',\n')}\n${indent}${close}`;
 }
 
-/** Each value as JSON, by its path: `spec.containers.0.image`. */
+/** Maps the path of each leaf, such as `spec.containers.0.image`, to its value as JSON. */
 export function leavesOf(tree: Tree, path = '', leaves = new Map<string, string>()): ReadonlyMap<string, string> {
   const children = typeof tree === 'object' && tree !== null ? Object.entries(tree) : [];
   if (children.length === 0) leaves.set(path, jsonOf(tree));

@@ -1,9 +1,9 @@
 /** Splits a protobuf message into its fields, without knowing their types. */
 import { MalformedError } from './tree.js';
 
-/** A number for varints and fixed-width fields, and bytes for all that have a length. */
+/** A number for varints and fixed-width fields, and bytes for length-delimited fields. */
 export type WireValue = bigint | Uint8Array;
-/** By field number, in the order of their first appearance. */
+/** The values of each field by its number, in order of first appearance. */
 export type WireFields = ReadonlyMap<number, readonly WireValue[]>;
 
 const wireType = { varint: 0, fixed64: 1, bytes: 2, fixed32: 5 } as const;

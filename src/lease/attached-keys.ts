@@ -129,7 +129,7 @@ export class AttachedKeys {
   }
 
   /**
-   * Returns an entry of the lease whose key is `matches`, or -1. Looks only at keys that were attached after the serial
+   * Returns an entry of the lease whose key `matches`, or -1. Checks only keys that were attached after the serial
    * `after`, over as many turns as the budget requires. Anything may change meanwhile; no key that stays is missed.
    */
   *findAfter(lease: number, after: number, matches: (key: Bytes) => boolean, budget: Budget): Work<number> {

@@ -1,6 +1,6 @@
 /**
  * Records the remaining time of long leases, on the leader, if the feature gate LeaseCheckpoint is on. The next leader
- * then begins with that time instead of the full time to live.
+ * then starts with that time instead of the full time to live.
  *
  * Each lease is recorded once per interval. Twice a second, all leases are scanned for those that are due, which takes
  * a tenth of a millisecond for a hundred thousand.
@@ -53,7 +53,7 @@ export class Checkpointer implements LeaseListener {
     if (batch.length > 0) propose(batch);
   }
 
-  /** Only leases with more time left than one interval are recorded. A renewal can give that to a lease again. */
+  /** Only leases with more time left than one interval are recorded. A renewal can make a lease eligible again. */
   #isDue(slot: LeaseSlot, nowMs: number): boolean {
     const dueMs = this.#dueMs[slot] as number;
     if (dueMs > nowMs) return false;

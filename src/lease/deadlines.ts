@@ -26,7 +26,7 @@ export class Deadlines implements LeaseListener {
   /** Indexed by slot. */
   #deadlineMs = new Float64Array(16).fill(Number.POSITIVE_INFINITY);
   #checkMs = new Float64Array(16);
-  /** The place of each slot in the heap, or -1. */
+  /** The index of each slot in the heap, or -1. */
   #heapIndex = new Int32Array(16).fill(notInHeap);
   #heap = new Int32Array(16);
   #size = 0;
@@ -45,9 +45,7 @@ export class Deadlines implements LeaseListener {
     return this.#leading;
   }
 
-  /**
-   * This member now leads. Every lease gets a fresh time to live, plus `extendMs` for the time that the election took.
-   */
+  /** Called on becoming leader. Every lease gets a fresh time to live, plus `extendMs` for the election's duration. */
   promote(extendMs: number): void {
     this.#leading = true;
     this.#rebuild(extendMs);
@@ -61,7 +59,7 @@ export class Deadlines implements LeaseListener {
     this.#onDemoted();
   }
 
-  /** Registers a callback for when this member stops leading, and all deadlines become void. */
+  /** Registers a callback for when this member stops leading, and all deadlines become invalid. */
   onDemoted(listener: () => void): void {
     this.#onDemoted = listener;
   }
@@ -113,7 +111,7 @@ export class Deadlines implements LeaseListener {
     return due;
   }
 
-  /** Returns the ids of the leases that exist when it begins, sorted by their remaining time then. */
+  /** Returns the ids of the leases that exist at the start, sorted by their remaining time at that moment. */
   *sortedByExpiry(budget: Budget): Work<BigInt64Array> {
     const ids = this.#store.copyIds();
     const dueMs = this.#leading ? this.#deadlineMs.slice(0, ids.length) : undefined;

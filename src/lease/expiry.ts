@@ -11,15 +11,12 @@ const scanIntervalMs = 500;
 const duePerScanMax = 500;
 /** The scans keep their rate while a commit takes no longer than one of them. etcd's scans overlap instead. */
 const inFlightMax = duePerScanMax;
-/** Clients' writes queue behind the revocations in flight. Beyond etcd's 16, these may have only a few slices of keys. */
+/** Clients' writes queue behind revocations, so beyond etcd's 16 in flight, their total of keys is limited too. */
 const inFlightMin = 16;
 const keysInFlightMax = 2000;
 
 export interface Revoker {
-  /**
-   * Proposes to revoke the lease, as root. `Expiry.revocationDone` must be called once, when that was applied or has
-   * failed.
-   */
+  /** Proposes a revocation as root. Must call `Expiry.revocationDone` once, when it is applied or has failed. */
   revoke(id: LeaseId): void;
   keyCountOf(id: LeaseId): number;
 }
@@ -29,7 +26,7 @@ export class Expiry {
   readonly #revoker: Revoker;
   #scanMs = 0;
   #dueMs = Number.NEGATIVE_INFINITY;
-  /** How many more leases the present scan may revoke. */
+  /** How many more leases the current scan may revoke. */
   #revokesLeft = 0;
   /** The number of keys of each revocation in flight, oldest first, and their sum. */
   readonly #inFlight: number[] = [];
@@ -64,11 +61,11 @@ export class Expiry {
   }
 
   #revoke(): void {
-    // A proposal that is refused at once calls `revocationDone` while the loop below is still running.
+    // A proposal that is rejected at once calls `revocationDone` while the loop below is still running.
     if (this.#revoking) return;
     this.#revoking = true;
     while (this.#hasCapacity && this.#revokesLeft > 0) {
-      // A lease is chosen only when its turn has come. By then its ID or the leadership may have changed hands.
+      // Pick each lease just before its proposal, because its ID may be reused, or the leader may change, meanwhile.
       const [id] = this.#deadlines.takeDue(1, this.#scanMs);
       if (id === undefined) break;
       this.#revokesLeft--;

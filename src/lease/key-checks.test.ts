@@ -8,7 +8,7 @@ import { Budget, finish } from '../base/work.js';
 import { AttachedKeys } from './attached-keys.js';
 import { KeyChecks } from './key-checks.js';
 
-/** Refuses keys that begin with `letter`, and counts the keys that it sees. */
+/** Rejects keys that begin with `letter`, and counts the keys that it sees. */
 function rejecting(letter: string, { name = letter, revision = 1 } = {}) {
   const check = {
     name,

@@ -1,9 +1,9 @@
 /**
  * Checks all keys of a lease, such as whether a user may write them. Each put with a lease and each keep-alive needs
- * that. Results are remembered, so that only the keys attached since the last time are checked. Otherwise attaching n
- * keys would take n² steps.
+ * that. Results are cached, so that only the keys attached since the last time are checked. Otherwise attaching n keys
+ * would take n² steps.
  *
- * What is remembered never changes a result, so it is not replicated state.
+ * The cache never changes a result, so it is not replicated state.
  */
 
 import type { Bytes } from '../base/bytes.js';
@@ -12,7 +12,7 @@ import { workSizes } from '../base/work-sizes.js';
 import type { AttachedKeys } from './attached-keys.js';
 
 export interface KeyCheck<Failure> {
-  /** Checks with the same name and revision refuse the same keys, unless one of them refuses every key. */
+  /** Checks with the same name and revision reject the same keys, unless one of them rejects every key. */
   readonly name: string;
   readonly revision: number;
   checkKey(key: Bytes): Failure | undefined;
@@ -21,7 +21,7 @@ export interface KeyCheck<Failure> {
 interface Progress {
   /** All keys that were attached up to this serial have passed. */
   passedSerial: number;
-  /** The entry of the key that was refused last, or -1. */
+  /** The entry of the key that was rejected last, or -1. */
   failedEntry: number;
 }
 
@@ -38,14 +38,14 @@ export class KeyChecks {
     this.#keys = keys;
   }
 
-  /** Returns the refusal of one of the lease's keys, or undefined if all pass. The lease may change between turns. */
+  /** Returns the error for one of the lease's keys, or undefined if all pass. The lease may change between turns. */
   *run<Failure>(lease: number, check: KeyCheck<Failure>, budget: Budget): Work<Failure | undefined> {
     const keys = this.#keys;
     const count = keys.countOf(lease);
     if (count === 0) return undefined;
     const progress =
       count > workSizes.recheckedLeaseKeys ? this.#progressOf(lease, check) : { passedSerial: 0, failedEntry: -1 };
-    // One key is always checked, because this check may be one that refuses every key.
+    // One key is always checked, because this check may be one that rejects every key.
     const first = keys.leaseAt(progress.failedEntry) === lease ? progress.failedEntry : keys.newestOf(lease);
     let error = check.checkKey(keys.keyAt(first));
     if (error !== undefined) {

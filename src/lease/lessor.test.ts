@@ -1,4 +1,4 @@
-// Proves: a stopped leader refuses to renew a lease. It must not ask the leader that it knows, because that is itself.
+// Proves: a stopped leader rejects a renewal. It must not ask the leader that it knows, because that is itself.
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { LeaseId } from '../base/ids.js';

@@ -1,12 +1,12 @@
 /**
- * Renews leases and tells their remaining time: on this member if it leads, otherwise by asking the leader.
+ * Renews leases and reports their remaining time. A follower forwards both to the leader.
  *
  * Only the leader knows when leases expire. A lease that has expired but is not revoked yet can no longer be renewed.
  * The caller waits until it is revoked, and then learns that it is gone. If this member stops leading in the meantime,
- * the next leader is asked.
+ * the renewal is forwarded to the next leader.
  *
  * Invariant: a renewal that begins after a revocation was committed never succeeds. Apart from that, the renewal of a
- * known lease waits for no entry, so a slow disk costs no lease.
+ * known lease waits for no entry, so a slow disk does not make leases expire.
  */
 import { type Bytes, noBytes } from '../base/bytes.js';
 import type { LeaseId } from '../base/ids.js';
@@ -28,7 +28,7 @@ export interface BatchWaiter {
 }
 
 export type TimeToLive = {
-  /** The remaining whole seconds; -1 if the lease does not exist. */
+  /** The remaining seconds, truncated; -1 if the lease does not exist. */
   readonly ttlSeconds: number;
   readonly grantedSeconds: number;
   /** Encoded fields of the response. See `wire/messages/lease-time-to-live.ts`. */
@@ -42,7 +42,7 @@ export interface TimeToLiveWaiter {
   failed(error: ErrorName): void;
 }
 
-/** The leader's lessor, asked over the network, with retries until it answers or the request times out. */
+/** The leader's lessor, called over the network, with retries until it responds or the request times out. */
 export interface LeaderLessor {
   /** Each renewal needs a request of its own, because the leader takes no batches. */
   readonly renewsSingly?: boolean;
@@ -63,9 +63,8 @@ export interface LeadershipCheck {
 }
 
 /**
- * `mayForward`: if this member turns out not to lead, the renewal goes on to the leader. Renewals from another member
- * fail instead, and that member tries again. `checkpointCleared`: the remaining time that was recorded before it is
- * gone.
+ * `mayForward`: if this member turns out not to lead, the renewal goes to the leader. Renewals from another member fail
+ * instead, and that member retries. `checkpointCleared`: the lease's earlier checkpoint has been cleared.
  */
 type Renewal = {
   readonly id: LeaseId;
@@ -124,8 +123,8 @@ export class Lessor implements LeaseListener {
   }
 
   /**
-   * Renews many leases for another member. The result is undefined for each lease whose renewal has to wait. That member
-   * asks again for it, with `renewHere`.
+   * Renews many leases for another member. The result is undefined for each lease whose renewal has to wait. That
+   * member retries it with `renewHere`.
    */
   renewAllHere(ids: readonly LeaseId[], waiter: BatchWaiter): void {
     const { leadership, deadlines } = this.#deps;
@@ -159,7 +158,7 @@ export class Lessor implements LeaseListener {
     if (!deadlines.leading) return this.#forwardOrFail(renewal);
     const slot = store.slotOf(renewal.id);
     if (slot >= 0 && !alwaysCatchUp && !revocations.has(renewal.id)) return this.#renewSlot(renewal, slot);
-    // An unknown lease may have been granted already. A revocation may still be refused when it is applied.
+    // An unknown lease may have been granted already. A revocation may still be rejected when it is applied.
     catchUp.whenApplied({
       confirmed: () => this.#renewSlot(renewal, store.slotOf(renewal.id)),
       failed: (error) => renewal.waiter.failed(error),
@@ -205,7 +204,7 @@ export class Lessor implements LeaseListener {
     else this.#deps.leader.timeToLive(id, withKeys, waiter);
   }
 
-  /** Answers another member. Fails if this member does not lead. */
+  /** Looks up a lease for another member. Fails if this member does not lead. */
   timeToLiveHere(id: LeaseId, withKeys: boolean, waiter: TimeToLiveWaiter): void {
     this.#deps.leadership.whenConfirmed({
       confirmed: () => this.#timeToLiveConfirmed(id, withKeys, waiter),

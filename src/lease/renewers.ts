@@ -11,7 +11,7 @@ export interface Renewer {
   readonly address: string;
 }
 
-/** The leases of one connection share an object. This bounds the table that finds it. */
+/** The leases of one connection share an object. This bounds the cache of those objects. */
 const sharedMax = 1024;
 
 export class Renewers {

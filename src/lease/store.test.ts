@@ -1,5 +1,5 @@
 // Proves: for any order of grants, revocations, attachments and restarts, the store agrees with a plain list of leases
-// and their keys. A refused grant returns the reason.
+// and their keys. A rejected grant returns the reason.
 import { deepEqual, equal, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, compareBytes, utf8 } from '../base/bytes.js';

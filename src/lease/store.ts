@@ -2,8 +2,8 @@
  * Lease store: all leases, the time to live that each was granted, and the keys attached to them.
  *
  * This is replicated state. All members have the same store, because it changes only as entries are applied. The store
- * does not say when a lease expires. Only the leader tracks that, in `deadlines.ts`, which follows the changes of the
- * store.
+ * does not say when a lease expires. Only the leader tracks that, in `deadlines.ts`, which listens to the changes of
+ * the store.
  *
  * A lease is a slot number in typed arrays, and needs no object. Each lease is also a record `lease`/id in the value
  * store, so that it is committed together with its attached keys.
@@ -27,7 +27,7 @@ import { decodeLease, encodeLease, leaseKey } from './record.js';
 
 /** About 285 years. Source: etcd `MaxLeaseTTL`. */
 export const ttlSecondsMax = 9_000_000_000;
-/** The memory of a lease, with its deadline, and with room for the columns to double. */
+/** The memory of a lease, with its deadline, including the spare capacity of columns that double. */
 export const leaseBytes = 200;
 
 export type LeaseSlot = number;
@@ -39,13 +39,11 @@ export type GrantResult =
 export interface LeaseListener {
   granted(slot: LeaseSlot): void;
   revoked(slot: LeaseSlot): void;
-  /** The store was loaded again, and all earlier slots are void. */
+  /** The store was loaded again, and all earlier slots are invalid. */
   restored(): void;
 }
 
-/**
- * The shortest time to live that is granted. A shorter lease would expire while the next leader is still being elected.
- */
+/** The shortest time to live that is granted. A shorter lease would expire during a leader election. */
 export function ttlSecondsMin(electionTicks: number, tickMs: number): number {
   return Math.ceil((3 * electionTicks * tickMs) / 2 / 1000);
 }
@@ -98,7 +96,7 @@ export class LeaseStore implements LeaseAttachments {
 
   grant(id: LeaseId, ttlSeconds: number): GrantResult {
     // A member chooses an id before it proposes a grant. If another implementation proposes one without an id, it is
-    // refused with the same error as in etcd's lessor.
+    // rejected with the same error as in etcd's lessor.
     if (id === noLease) return { ok: false, error: 'leaseNotFound' };
     if (ttlSeconds > ttlSecondsMax) return { ok: false, error: 'leaseTtlTooLarge' };
     if (this.slotOf(id) >= 0) return { ok: false, error: 'leaseExists' };
@@ -129,10 +127,7 @@ export class LeaseStore implements LeaseAttachments {
     return true;
   }
 
-  /**
-   * Records the remaining time of a lease, with which the next leader begins. `persist` depends on the cluster's
-   * version.
-   */
+  /** Records a lease's remaining time for the next leader. `persist` depends on the cluster's version. */
   checkpoint(id: LeaseId, remainingSeconds: number, persist: boolean): void {
     const slot = this.slotOf(id);
     if (slot < 0) return;
@@ -164,9 +159,7 @@ export class LeaseStore implements LeaseAttachments {
     return this.#ttlSeconds[slot] as number;
   }
 
-  /**
-   * The time to live with which a new leader begins: what was left at the last checkpoint, or else what was granted.
-   */
+  /** The time to live under a new leader: what was left at the last checkpoint, or else what was granted. */
   initialSecondsOf(slot: LeaseSlot): number {
     const remaining = this.#remainingSeconds[slot] as number;
     return remaining > 0 ? remaining : this.ttlSecondsOf(slot);
@@ -228,8 +221,8 @@ export class LeaseStore implements LeaseAttachments {
   }
 
   /**
-   * Loads up to `max` more leases from the records in the value store. Returns true when all are loaded. The store
-   * attaches their keys when it is loaded itself.
+   * Loads up to `max` more leases from the records in the value store. Returns true when all are loaded. The MVCC store
+   * attaches their keys when it loads.
    */
   load(max: number): boolean {
     let left = max;

@@ -29,7 +29,7 @@ import { type AutoCompactionDeps, AutoCompactionTask } from './state/auto-compac
 
 const quotaWarningMs = 60_000;
 
-/** What the tasks that are created here need, and what this class uses itself. */
+/** The dependencies of this class and of the tasks that it creates. */
 export type BackgroundTaskDeps = Omit<PreferredLeaderDeps & ElectionAdvanceDeps, 'peers'> &
   Omit<PublicationDeps, 'mayStart'> &
   AutoCompactionDeps &
@@ -71,7 +71,7 @@ export class BackgroundTasks implements MemberListener {
     this.autoCompaction =
       options.autoCompaction && new AutoCompactionTask(options.autoCompaction, { member, store, committer, log });
     this.readReplica = new ReadReplica(options, { member, node, loop, members, events, v2 });
-    // Once the cluster knows that a member has run, it takes one with an unused log for one that has lost its data.
+    // Once a member has published, its peers treat an unused log as data loss, so a term must be stored first.
     const mayStart = () => logWriter.storedTerm > 1 && this.readReplica.mayPublish;
     this.publication = new Publication(options, { member, mode, log, mayStart });
     deps.restorer.addListener(this.publication);
@@ -95,10 +95,7 @@ export class BackgroundTasks implements MemberListener {
     this.publication.tick();
   }
 
-  /**
-   * All entries of earlier terms are applied, so this leader's state is complete, and it can calculate deadlines from
-   * it.
-   */
+  /** Starts the leases' deadlines, now that this leader has applied all entries of earlier terms. */
   termOpened(): void {
     this.#deps.deadlines.promote(this.#options.electionMs);
     this.versions.termOpened();
@@ -109,7 +106,7 @@ export class BackgroundTasks implements MemberListener {
     this.v2.updatePeerMarkers();
   }
 
-  /** Raises the NOSPACE alarm for this member's quota. A read replica only refuses its own clients' writes. */
+  /** Raises the NOSPACE alarm for this member's quota. A read replica only rejects its own clients' writes. */
   quotaExceeded(): void {
     const { member, log, alarms, events } = this.#deps;
     const { quotaBytes } = this.#options;
@@ -130,10 +127,7 @@ export class BackgroundTasks implements MemberListener {
     });
   }
 
-  /**
-   * Requests in flight at the same time may exceed the quota together, although each of them would fit. One active
-   * alarm is enough.
-   */
+  /** Concurrent requests may exceed the quota together, although each would fit. One active alarm is enough. */
   appliedWithoutSpace(): void {
     if (!this.#deps.alarms.noSpace) this.quotaExceeded();
   }

@@ -1,9 +1,9 @@
 /**
- * Ends a member that waits for disk space, once the other members can do without it. etcd exits on a full disk too, so
+ * Stops a member that waits for disk space, once the other members can do without it. etcd exits on a full disk too, so
  * every client, proxy and tool knows what to do then.
  *
- * A single member, or one that the quorum needs, stays up and serves reads. So does a member that is in doubt, or under
- * repair. Nothing is recorded, so each start decides afresh.
+ * A single member, or one that the quorum needs, stays up and serves reads. So does a member that is under repair, or
+ * cannot confirm that the others work. Nothing is recorded, so each start decides afresh.
  */
 import type { DiskSpace } from '../base/disk-space.js';
 import { type MemberId, noMember } from '../base/ids.js';
@@ -27,7 +27,7 @@ export interface ExitInputs {
   readonly own: MemberId;
   readonly leader: MemberId;
   readonly members: readonly Member[];
-  /** What the other members have just said about themselves. */
+  /** The state that the other members have just reported. */
   readonly survey: Survey;
 }
 
@@ -55,7 +55,7 @@ export interface FullDiskExitDeps {
 export class FullDiskExit {
   readonly #times: Pick<MemberOptions, 'electionMs' | 'heartbeatMs'>;
   readonly #deps: FullDiskExitDeps;
-  /** Waits that follow each other closely add up, because a few free blocks let one write pass and stop the next. */
+  /** The total of closely spaced waits, because a few free blocks let one write through and stall the next. */
   #waitedMs = 0;
   #lastWaitMs = Number.NEGATIVE_INFINITY;
   #nextSurveyMs = 0;
@@ -77,7 +77,7 @@ export class FullDiskExit {
     repair.survey((survey) => boundary.run(() => this.#onSurvey(survey)));
   }
 
-  /** Version 0.4.0 says that it waits for space only in its reports, and not in a survey. */
+  /** Also consults the pressure reports, because version 0.4.0 does not report a full disk in a survey. */
   get #mayExit(): boolean {
     const { values, resources, repair } = this.#deps;
     return values.space?.isWaiting === true && resources.canOthersCommit && !repair.isActive;

@@ -1,6 +1,6 @@
 /**
  * Observes the voters whose `--leader-priority` is above that of this member while it leads, and carries out what
- * `leadership/preference.ts` decides. While there is no such voter, it asks nobody.
+ * `leadership/preference.ts` decides. While there is no such voter, it sends no requests.
  */
 import type { AlarmStore } from '../apply/alarm-store.js';
 import { printDuration } from '../base/go-text.js';
@@ -35,7 +35,7 @@ export interface PreferredLeaderDeps {
   readonly members: Pick<MembershipStore, 'list'>;
   readonly peers: Pick<Peers, 'activeSinceMs' | 'priorityOf' | 'request'>;
   readonly transfer: Pick<LeaderTransfer, 'move'>;
-  /** A leader's data goes to every member that needs a snapshot, so no priority counts while any may be wrong. */
+  /** A leader's data goes to every member that needs a snapshot, so priorities are ignored under a CORRUPT alarm. */
   readonly alarms: Pick<AlarmStore, 'corrupt'>;
   readonly log: Logger;
 }
@@ -43,7 +43,7 @@ export interface PreferredLeaderDeps {
 type PreferredLeaderOptions = Pick<MemberOptions, 'electionMs' | 'leaderPriority' | 'handOverWaitMs'>;
 
 export class PreferredLeader {
-  /** How many transfers it has begun. */
+  /** The number of transfers started. */
   transfers = 0;
   readonly #options: PreferredLeaderOptions;
   readonly #deps: PreferredLeaderDeps;

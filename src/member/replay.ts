@@ -1,6 +1,6 @@
 /**
- * Applies what the log of a stopped member has beyond its values, as the member's next start would. A tool can then save
- * the state that clients were told of.
+ * Applies a stopped member's unapplied log entries, as its next start would. A tool can then save a state that has
+ * every acknowledged write.
  *
  * This is the real member, but its log is not written and it has no peers. A sole voter elects itself, and so commits all
  * of its log. Any other member applies only what it knows to be committed.
@@ -28,7 +28,7 @@ export interface ReplayDeps {
   readonly log: Logger;
 }
 
-/** Nothing is left out, and no snapshot is taken on the way. */
+/** Disables the quota and snapshots during the replay. */
 const limits = {
   quotaBytes: Number.POSITIVE_INFINITY,
   snapshotCount: Number.MAX_SAFE_INTEGER,
@@ -37,7 +37,7 @@ const limits = {
 
 export class Replay {
   readonly #assembly;
-  /** Batches that the member has written and not been told about. */
+  /** The number of written batches that have not been reported as persisted yet. */
   #unconfirmed = 0;
   #isStarted = false;
   /** Why an entry could not be applied. The state is then that before this entry. */

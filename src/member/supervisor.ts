@@ -1,5 +1,5 @@
 /**
- * Holds a member's lifecycle for as long as its process lives, and carries out the effects, one after the other. It
+ * Runs a member's lifecycle state machine for the life of the process, and executes its effects one at a time. It
  * decides nothing. `host/` and `sim/` supply the machine.
  */
 
@@ -40,7 +40,7 @@ export interface MemberStorage {
   readonly files: StoppedFiles;
 }
 
-/** An earlier start has created a log for another member than this one now is. The log has no entries. */
+/** The data directory has an empty log that an earlier start created under a different member ID. */
 export class ForeignLogError extends Error {}
 
 export interface SupervisedMachine {
@@ -51,13 +51,13 @@ export interface SupervisedMachine {
   /** Opens the files and starts a server. After a failure, nothing is left open. */
   open(done: (failure?: { readonly cause: unknown }) => void): void;
   serveClients(): void;
-  /** Turns clients away, and answers probes and peers from `Supervisor.describe`. */
+  /** Rejects clients, and responds to probes and peers from `Supervisor.describe`. */
   standBy(): void;
   /** Connects to peers without a server. Their messages go to `Supervisor.received`. */
   connect(): PeerConnection;
   /** Closes the halted server or that connection, if there is one. */
   close(done: () => void): void;
-  /** Sets the log and the values aside. `storage` is the directory without them. */
+  /** Quarantines the log and the values. `storage` is the directory without them. */
   quarantine(wasRemoved: boolean, done: (storage: MemberStorage | undefined) => void): void;
   /** Asks the cluster to make this member a voter, if it is a learner. */
   promote(): void;
@@ -131,7 +131,7 @@ export class Supervisor implements LifecycleLink {
     if (this.#task instanceof Rebuild) this.#task.received(message);
   }
 
-  /** What the member says about itself while it serves no clients. */
+  /** The member's report about itself while it serves no clients. */
   describe(): RepairReport {
     const { member } = this.#deps.machine;
     const isRunning = member !== undefined && member.mode.current !== 'halted';
@@ -142,7 +142,7 @@ export class Supervisor implements LifecycleLink {
     return { ...report, revision, mayBeIntact: !isRunning && !isProven, repair: this.#status() };
   }
 
-  /** A member with damaged files still has most of what a peer may lack. One whose data differs is no witness. */
+  /** Serves the readable revisions of damaged files to peers, unless this member's hash differs. */
   revisions(range: RevisionRange): Revisions | undefined {
     const current = this.#lifecycle;
     return 'damage' in current && current.damage.cause !== 'hash'
@@ -182,11 +182,11 @@ export class Supervisor implements LifecycleLink {
     if (next.state !== before.state) {
       this.#task?.stop();
       this.#task = undefined;
-      // Only what frees resources is still of use in another state.
+      // Only the effects that clean up still apply in the new state.
       this.#effects = this.#effects.filter((effect) => ['halt', 'close', 'abstain'].includes(effect.do));
       this.#log(before, next);
     }
-    // This cannot wait for its turn.
+    // A halt must not wait in the queue.
     if (effects[0]?.do === 'halt') this.#deps.machine.member?.boundary.halt();
     this.#effects.push(...effects);
     this.#runNext();

@@ -1,14 +1,14 @@
 /**
  * Decides when to compact automatically, and to which revision, in etcd's two modes.
  *
- * This module only plans. Its owner has the clock: it calls `tick` often, proposes the revision that `tick` returns,
- * and reports the result with `reportResult`. Until then, `tick` returns nothing more.
+ * This module has no clock. The caller calls `tick` often, proposes the revision that `tick` returns, and reports the
+ * result with `reportResult`. Until then, `tick` returns nothing more.
  *
  *     periodic   keeps the changes of the retention period. It samples the revision ten times per period (at least
  *                every 6 minutes), and each period (at least every hour) compacts to the sample of one retention ago
  *     revision   keeps a number of revisions. It checks every 5 minutes
  *
- * Only time in which the member runs counts, and the samples can be carried over a restart.
+ * Only the member's uptime counts. The samples can be saved across a restart.
  *
  * A follower may call `tick` with `isLeader` false, so that it already has samples when it becomes the leader.
  */
@@ -19,7 +19,7 @@ import { workSizes } from '../base/work-sizes.js';
 export interface AutoCompactor {
   /** The revision to compact to, if a compaction is due. */
   tick(nowMs: number, revision: number, isLeader?: boolean): number | undefined;
-  /** Reports whether the proposal succeeded. A refusal because the revision is already compacted counts as success. */
+  /** Reports whether the proposal succeeded. An "already compacted" error counts as success. */
   reportResult(succeeded: boolean): void;
 }
 
@@ -63,7 +63,7 @@ export class PeriodicCompactor implements AutoCompactor {
   #lastRevision = 0;
   #proposal: Proposal | undefined;
 
-  /** `savedSamples` are the samples from before a restart, oldest first. They continue to age with the first `tick`. */
+  /** `savedSamples` are the samples from before a restart, oldest first. They resume aging at the first `tick`. */
   constructor(retentionMs: number, savedSamples: readonly Sample[] = []) {
     check(retentionMs > 0, 'automatic compaction has a retention above 0');
     this.#retentionMs = retentionMs;
@@ -80,7 +80,7 @@ export class PeriodicCompactor implements AutoCompactor {
     if (this.#samples.length === 0) {
       this.#samples = this.#savedSamples.map(({ ageMs, revision }) => ({ atMs: nowMs - ageMs, revision }));
       this.#sample(nowMs, revision);
-      // The member may not run until the next sample.
+      // Check immediately, because the member might stop again before the next sample.
       if (this.#savedSamples.length > 0) this.#nextAtMs = nowMs;
     } else if (this.#proposal !== undefined) this.#finishProposal(this.#proposal, nowMs, revision);
     else if (nowMs >= this.#nextAtMs) return this.#proposeIfDue(nowMs, revision, isLeader);
@@ -97,10 +97,7 @@ export class PeriodicCompactor implements AutoCompactor {
     return nowMs - (this.#samples[sample]?.atMs ?? nowMs) >= this.#retentionMs;
   }
 
-  /**
-   * etcd compacts before it takes the next sample, so the oldest sample is up to a tenth of a period older than the
-   * retention.
-   */
+  /** As in etcd, this compacts before sampling, so it keeps up to a tenth of a period beyond the retention. */
   #proposeIfDue(nowMs: number, revision: number, isLeader: boolean): number | undefined {
     const oldest = this.#samples[0]?.revision ?? 0;
     const isDue = this.#hasExpired(0, nowMs) && nowMs - this.#lastSuccessMs >= this.#periodMs;

@@ -1,5 +1,5 @@
 /**
- * The interfaces between the store and its followers. The watch hub is notified of each change through
+ * The interfaces between the store and its observers. The watch hub is notified of each change through
  * `ChangeListener`, and reads the history that a watcher missed through `History`.
  */
 import type { Bytes } from '../base/bytes.js';
@@ -13,22 +13,19 @@ export interface ChangeListener {
    * the key. `key` and `value` are valid only during the call.
    */
   changed(main: number, sub: number, tombstone: boolean, key: Bytes, value: Bytes): void;
-  /**
-   * The current transaction will continue in a later turn. Other requests may read in the meantime, but see none of its
-   * changes.
-   */
+  /** The transaction will continue in a later turn. Reads may run meanwhile, but see none of its changes. */
   suspended(): void;
   /** The transaction has ended. All changes of `main` can now be read, and `main` is the newest revision. */
   committed(main: number): void;
 }
 
-/** Follows the stored size of each live key. */
+/** Tracks the stored size of each live key. */
 export interface SizeListener {
   /** The index already has the change. A size of 0 means that the key does not exist. */
   resized(key: Bytes, beforeBytes: number, afterBytes: number): void;
 }
 
-/** The part of the store that a follower may use. */
+/** The part of the store that an observer may use. */
 export interface History {
   /** The newest revision. */
   readonly revision: number;

@@ -1,18 +1,18 @@
 /**
- * The work that compaction owes for what was written while it was unfinished.
+ * Paces a running compaction: every write adds to the work that the compaction must do without pausing.
  *
  * A compaction reads all stored revisions up to its target. If it reads `pace` bytes for each byte that is written, at
  * most `1 / pace` of the store's size is added before it finishes, however fast the clients write and however slow the
- * machine is. The pace rises with the number of unfinished requests. Writers are never held back.
+ * machine is. The pace rises with the number of unfinished requests. Writers are never throttled.
  *
- * Work is counted in bytes and never in time, so a seed replays it.
+ * Work is counted in bytes and never in time, so simulations are deterministic.
  */
 
 /** Visiting a revision or a key costs as much as reading this many bytes. */
 export const rowBytes = 224;
 const paceMin = 2;
 const paceMax = 16;
-/** A smaller debt waits for the next regular slice, so that light writes leave the pauses between batches alone. */
+/** A smaller debt waits for the next regular slice, so that a light write load keeps the pauses between batches. */
 const thresholdBatches = 16;
 
 export class CompactionDebt {
@@ -27,7 +27,7 @@ export class CompactionDebt {
     return this.#bytes > this.#thresholdBytes;
   }
 
-  /** A value of this length was written while so many requests for a compaction were unfinished. */
+  /** Adds the debt for writing a value of `bytes` while `requests` compaction requests are unfinished. */
   recordWrite(bytes: number, requests: number): void {
     this.#bytes += Math.min(paceMax, paceMin * requests ** 2) * (bytes + rowBytes);
   }

@@ -1,4 +1,4 @@
-/** Hashes that finished compactions computed. `HashKV` at such a revision returns the remembered hash. */
+/** Hashes that finished compactions computed. `HashKV` at such a revision returns the cached hash. */
 export interface KvHash {
   readonly hash: number;
   /** The hash covers all history after this compacted revision. -1 if nothing was compacted yet. */

@@ -1,8 +1,8 @@
 /**
  * Compaction: dropping the history below a revision.
  *
- * It is decided at once: `schedule` records it, and from then on older reads are refused. The work follows in slices,
- * which the caller drives with `step`:
+ * A compaction takes effect immediately: `schedule` records it, and reads of older revisions then fail. The work
+ * follows in slices, which the caller drives with `step`:
  *
  *     wait for readers pinned below      until they finish, or continue from a view (`pins.ts`)
  *     walk the index                     it drops old revisions and reports them
@@ -14,7 +14,7 @@
  * do. The two records need not be durable at once, because the value store commits in order.
  *
  * Compaction keeps up with writes in two ways. Requests that arrive while one compaction runs are merged into a single
- * one, so at most two are unfinished. And every write adds to the work that is owed, see `CompactionDebt`.
+ * one, so at most two are unfinished. And every write adds to its debt, see `CompactionDebt`.
  *
  * `index/compaction.ts` decides which revisions a key keeps, and shows it by an example. The rule is etcd's, except in
  * one case: when a transaction at the target deletes a key and puts it again, etcd 3.7.5 drops the new value although
@@ -38,7 +38,7 @@ import { isAnyAlive } from './sliced-scans.js';
 import type { Store, StoreOptions } from './store.js';
 import type { PackedValue, ValueStore, ValueVisitor } from './value-store.js';
 
-/** A slice ends after this many bytes of values, even if they are only a few: half a millisecond of unpacking. */
+/** A slice ends after this many bytes, even within a batch. Decompressing them takes half a millisecond. */
 const sliceBytesMax = 224 << 10;
 
 export interface CompactionWaiter {
@@ -57,8 +57,8 @@ interface Job {
 }
 
 /**
- * The hash of a resumed compaction would lack what it has already dropped. That of a merged one would include what
- * other members dropped in between. A wrong hash makes etcd raise CORRUPT, so neither has one.
+ * Resumed and merged compactions store no hash, because a wrong hash makes etcd raise CORRUPT. A resumed one would miss
+ * the revisions already dropped, and a merged one would include revisions that other members have dropped.
  */
 const hasHash = ({ isResumed, merged }: Job): boolean => !isResumed && merged.length === 0;
 
@@ -76,7 +76,7 @@ export class Compactor {
 
   /** Time of the next call to `step`. Infinite when there is nothing to do. */
   nextStepAtMs = Number.POSITIVE_INFINITY;
-  /** Number of slices since the start that walked the values. */
+  /** Number of slices that have scanned values since startup. */
   slices = 0;
   /** Number of revisions dropped since the start. etcd's metrics and log lines call them keys. */
   droppedTotal = 0;
@@ -116,7 +116,7 @@ export class Compactor {
     return this.#phase === 'wait' && !job.isResumed ? job.previous : job.revision;
   }
 
-  /** True when writes have outrun the work. The next slice is then due at once, whatever `nextStepAtMs` says. */
+  /** True when the compaction lags behind the writes. The next slice is then due regardless of `nextStepAtMs`. */
   get isBehind(): boolean {
     return this.#debt.isDue && !this.#isWaiting;
   }
@@ -128,7 +128,7 @@ export class Compactor {
     this.#debt.recordWrite(bytes, next === undefined ? 1 : 2 + next.merged.length);
   }
 
-  /** Decides a compaction to `revision`. The work begins with the next step. */
+  /** Schedules a compaction to `revision`. The work begins with the next step. */
   schedule(revision: number, nowMs = 0): ErrorName | undefined {
     const store = this.#store;
     if (revision <= store.compactedRevision) return 'compacted';
@@ -217,7 +217,7 @@ export class Compactor {
 
   /**
    * When no key is alive, a compaction can only keep a tombstone exactly at `revision`. etcd's hash skips dropped
-   * revisions only if the compaction keeps anything, so this has to be known.
+   * revisions only if the compaction keeps anything, so check for such a tombstone.
    */
   #keepsTombstone(revision: number): boolean {
     let any = false;
@@ -298,10 +298,7 @@ export class Compactor {
     else if (isResumed) log.info('previous compaction was interrupted, skip storing compaction hash value');
   }
 
-  /**
-   * Drops all work, because the store is loaded again. Waiters are kept until `restored`, since the store is incomplete
-   * before.
-   */
+  /** Discards all jobs before the store is reloaded. Their waiters are kept until `restored`. */
   reset(): void {
     for (const { waiters } of this.#jobs.splice(0)) this.#orphanedWaiters.push(...waiters);
     this.#debt.clear();
@@ -312,18 +309,13 @@ export class Compactor {
     this.nextStepAtMs = Number.POSITIVE_INFINITY;
   }
 
-  /**
-   * The store is complete again. Notifies those who waited when it was reset: now, or when the compaction that the new
-   * values had left unfinished is done.
-   */
+  /** Called after a reload. Notifies the orphaned waiters, once any resumed compaction has finished. */
   restored(): void {
     for (const waiter of this.#orphanedWaiters.splice(0)) this.whenDone(waiter);
   }
 }
 
-/**
- * Records that everything before `revision` has to go. The compaction starts when these values are next loaded.
- */
+/** Records a compaction to `revision`, which starts when these values are next loaded. */
 export function scheduleCompaction(values: Pick<ValueStore, 'setRecord'>, revision: number): void {
   values.setRecord(buckets.meta, scheduledCompactionKey, encodeRevision(revision));
 }

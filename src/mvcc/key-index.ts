@@ -1,6 +1,6 @@
 /**
- * The interface between the store and its key index: which revisions each key has, and the facts that ranges are
- * planned with. The index holds no values. They are in the value store, under (main, sub).
+ * The interface between the store and its key index: which revisions each key has, and the metadata needed to plan a
+ * range. The index holds no values. They are in the value store, under (main, sub).
  *
  * A key's life is a sequence of generations. Each begins with the put that creates the key and ends with a tombstone.
  *
@@ -12,10 +12,7 @@
 import type { Bytes } from '../base/bytes.js';
 import { type LeaseId, noLease } from '../base/ids.js';
 
-/**
- * One revision of one key, as the index knows it. Callers reuse one object for many results: read it before the next
- * call.
- */
+/** One revision of one key in the index. Callers reuse one object, so read it before the next call. */
 export class KeyState {
   /** The revision of this change: (main, sub). */
   main = 0;
@@ -25,13 +22,11 @@ export class KeyState {
   /** Number of puts in this generation so far, counting from 1. */
   version = 0;
   lease: LeaseId = noLease;
-  /** Length of the stored `KeyValue`. It tells the length of a response before any value is read. */
+  /** Length of the stored `KeyValue`. It gives the length of a response before any value is read. */
   storedBytes = 0;
 }
 
-/**
- * Called for each key of a scan, in key order. `key` and `state` are valid only during the call. Return false to stop.
- */
+/** Called for each key of a scan, in order. The arguments are valid only during the call. Return false to stop. */
 export type KeyVisitor = (key: Bytes, state: KeyState) => boolean;
 
 /** Called for each revision that a compaction drops. */
@@ -49,7 +44,7 @@ export const tombstoneBytesOf = (key: Bytes): number => key.length + 2;
 export interface KeyIndex {
   /** Number of live keys at the newest revision. */
   readonly liveKeys: number;
-  /** The memory in use, with what deleting all keys would add. Undefined if it is not known. */
+  /** The memory in use, plus the memory that deleting all keys would take. Undefined if it is not known. */
   readonly memoryBytes?: number;
   /** Memory of the index in bytes, including older revisions. */
   readonly sizeBytes: number;
@@ -90,10 +85,7 @@ export interface KeyIndex {
    * Looks at no more than `keysMax` keys, including dead ones. If that ends the scan, returns the key to continue from.
    */
   scan(key: Bytes, end: Bytes | undefined, revision: number, visit: KeyVisitor, keysMax?: number): Bytes | undefined;
-  /**
-   * Number of keys in [key, end) that are alive at `revision`. O(log n) at the newest revision, O(keys in the range)
-   * before it.
-   */
+  /** Counts the keys in [key, end) alive at `revision`: O(log n) at the newest revision, otherwise O(range size). */
   count(key: Bytes, end: Bytes | undefined, revision: number): number;
 
   /** Visits all keys before `end` that have a revision, in order. Stops after about `revisionsMax` revisions. */

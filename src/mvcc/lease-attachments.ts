@@ -1,7 +1,4 @@
-/**
- * The interface through which the store tells the lease store which keys are attached to which lease. `lease/`
- * implements it.
- */
+/** How the store attaches keys to leases. `lease/` implements this interface. */
 import type { Bytes } from '../base/bytes.js';
 import type { LeaseId } from '../base/ids.js';
 

@@ -18,13 +18,10 @@ import { KeyState, type KeyVisitor } from './key-index.js';
 import { scanValues } from './sliced-scans.js';
 import type { Store } from './store.js';
 
-/** The budget counts revisions and attached keys. Each 4 KiB count as one more. */
+/** The budget counts revisions and attached keys. Every 4 KiB of their size costs one more step. */
 const bytesPerStepLog2 = 12;
 
-/**
- * The store's index must be empty, or in its state at revision `indexedRevision`. In that case only later revisions are
- * read.
- */
+/** The store's index must be empty, or current up to `indexedRevision`. Only later revisions are read. */
 export function* loadStore(store: Store, budget = new Budget(), indexedRevision = 0): Work<void> {
   check(indexedRevision > 0 || store.index.liveKeys === 0, 'a store is loaded into an empty index');
   const newest = yield* indexValues(store, budget, indexedRevision);

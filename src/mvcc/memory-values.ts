@@ -100,7 +100,7 @@ export class MemoryValues implements ValueStore {
     return this.sizeBytes() < bytes;
   }
 
-  /** Replaces the whole content by a copy of what `other` holds. */
+  /** Replaces the content with a copy of `other`. */
   replace(other: MemoryValues): void {
     this.#copyFrom(other);
   }

@@ -1,11 +1,11 @@
-/** The rule for a read that takes several turns and has sent nothing before its end: it sees one revision. */
+/** Gives a multi-turn read a consistent revision. The read may be restarted, so it must send nothing until it ends. */
 import { restartIfStale, type Work } from '../base/work.js';
 import { Pin } from './pins.js';
 import type { Store } from './store.js';
 
 /**
- * Runs `read` at the store's present revision, which no compaction takes meanwhile. If a snapshot replaces the store,
- * it begins again at the revision of that. `oldest` is for a read that also looks at earlier revisions.
+ * Runs `read` at the current revision, pinned against compaction. If a snapshot replaces the store, the read restarts
+ * at the new revision. Pass `oldest` if it also reads earlier revisions.
  */
 export function atOneRevision<T>(
   store: Store,

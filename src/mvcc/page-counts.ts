@@ -1,15 +1,15 @@
 /**
- * How many keys the recent pages of lists have left over.
+ * Caches the number of keys that remain after each recent page of a paginated range.
  *
  * Each page reports the number of keys up to the end of its range. At an older revision, the index can count them only
- * by a walk, which would make a whole list quadratic. So a page leaves that number for the next one. It is filed under
- * the first key that was not returned, because clients differ in how they spell the start of the next page.
+ * by a walk, which would make a full listing quadratic. So each page caches the count for the next page. The cache key
+ * is the first key that was not returned, because clients differ in the start key that they send.
  *
  * Invariant: every revision here is finished, so its keys never change.
  */
 import { type Bytes, compareBytes } from '../base/bytes.js';
 
-/** Each list that is under way has one entry. */
+/** Each listing in progress has one entry. */
 const entriesMax = 128;
 const keyBytesMax = 4096;
 
@@ -31,7 +31,7 @@ export class PageCounts {
     this.#entries.push({ revision, key: key.slice(), end: end.slice(), count });
   }
 
-  /** Returns a count and forgets it. */
+  /** Removes and returns a count. */
   take(revision: number, key: Bytes, end: Bytes): number | undefined {
     const at = this.#entries.findLastIndex(
       (entry) =>

@@ -1,42 +1,42 @@
 /**
  * Revisions that long-running readers still need: large ranges, hashes, and watchers that are behind.
  *
- * A compaction is decided at once: `compactedRevision` moves, and new reads below it are refused. Before it drops
- * anything, the readers below its target get out of its way:
+ * A compaction takes effect immediately: `compactedRevision` advances, and new reads below it fail. It drops nothing
+ * until the readers below its target have finished or detached:
  *
- * - One that runs at the member's own pace, such as a hash, finishes first.
- * - One that runs at its client's pace takes what it needs from the index, and reads on from a view of the values. That
- *   view is closed when a write needs its share of the quota, or when the disk is getting full.
+ * - An internal reader, such as a hash, finishes first.
+ * - A reader that is paced by its client detaches: it copies what it needs from the index, and continues from a view.
+ *   That view is closed when a write needs its share of the quota, or when the disk is getting full.
  *
- * A reader in the way of a compaction, or on a view, loses its revision once it has not advanced for `stalledMsMax`.
+ * A reader that blocks a compaction or holds a view is invalidated once it has stalled for `stalledMsMax`.
  */
 import type { ValueStore, ValuesView } from './value-store.js';
 
 export const stalledMsMax = 30_000;
-/** Each compaction opens at most one view. Beyond this many, the readers of the oldest one lose it. */
+/** Each compaction opens at most one view. Beyond this many, the oldest is closed and its readers are invalidated. */
 export const viewsMax = 16;
-/** In the units of `DiskSpace.headroom`. New keys are refused below 1. */
+/** In the units of `DiskSpace.headroom`. New keys are rejected below 1. */
 const headroomMin = 2;
 
-/** `working`: the next call continues at once. `waiting`: it should come after a pause. */
+/** `working`: call again immediately. `waiting`: call again after a pause. */
 export type DetachStatus = 'done' | 'working' | 'waiting';
 
 export interface PinnedReader {
-  /** The reader needs this revision, so it is in the way of a compaction to a higher one. */
+  /** The reader needs this revision, so it blocks a compaction to a higher one. */
   readonly pinnedRevision: number;
-  /** Its memory, if that grows with the number of keys. */
+  /** The reader's memory use, if that grows with the number of keys. */
   readonly heldBytes?: number;
   /** Changes whenever the reader advances. */
   readonly progress?: number;
-  /** Does one slice of the work after which the reader needs only `viewAt`, and no longer the index. */
+  /** Does one slice of detaching. A detached reader needs only a view, and no longer the index. */
   detach?(waitedMs: number): DetachStatus;
-  /** Called when the revision may be gone. The reader must not read any further. */
+  /** Called when the revision may have been dropped. The reader must not read any further. */
   invalidate(): void;
 }
 
-/** The pin of a reader that runs at the member's own pace. */
+/** The pin of an internal reader, which never detaches. */
 export class Pin implements PinnedReader {
-  /** Unless the reader raises this, a compaction waits for it for `stalledMsMax` at most. */
+  /** Unless the reader increments this, a compaction waits for it for `stalledMsMax` at most. */
   progress = 0;
   isInvalid = false;
 
@@ -59,7 +59,7 @@ interface RetainedView extends RetainedValues {
 }
 
 export class Pins {
-  /** Returns the watchers in the way of a compaction. They are too many to add and remove as they fall behind. */
+  /** Returns the watchers that block a compaction. There are too many to pin each one as it falls behind. */
   watchersBelow: (revision: number) => readonly PinnedReader[] = () => [];
   /** The time of the last tick. */
   nowMs = 0;
@@ -156,7 +156,7 @@ export class Pins {
     }
   }
 
-  /** Takes the revision away from all readers, because the store's content is replaced. */
+  /** Invalidates all readers, because the store's content is replaced. */
   invalidateAll(): void {
     for (const retained of this.#retained) this.#close(retained);
     for (const reader of this.#readers) this.#invalidate(reader);

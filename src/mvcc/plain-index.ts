@@ -61,9 +61,7 @@ class Entries {
     }
   }
 
-  /**
-   * Number of keys in [key, end) that are alive now. Every range request needs it, so it reads nothing but `isAlive`.
-   */
+  /** Counts the live keys in [key, end). Every range request needs this, so it reads only `isAlive`. */
   countAlive(key: Bytes, end: Bytes | undefined): number {
     const first = this.#blockOf(key);
     const last = end === undefined ? this.#blocks.length - 1 : this.#blockOf(end);

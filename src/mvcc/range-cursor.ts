@@ -1,10 +1,10 @@
 /**
- * The response to a range request, produced without ever being in memory as a whole.
+ * Streams the response to a range request, without holding all of it in memory.
  *
  * `plan` walks only the index. Afterwards `count`, `more` and the exact length `bodyBytes` are known. `fill` then
- * copies the stored values into the caller's buffer, as far as there is room. Both stop when their budget is spent and
- * continue later, so a response of a gigabyte leaves in slices while writes go on. An unfinished cursor pins its
- * revision (`pins.ts`) until it is done or closed. If a compaction comes, the window grows to hold all remaining keys.
+ * copies the stored values into the caller's buffer, until it is full. Both stop when their budget is spent and
+ * continue later, so a response of a gigabyte is sent in slices while writes continue. An unfinished cursor pins its
+ * revision (`pins.ts`) until it is done or closed. If a compaction starts, the window grows to hold all remaining keys.
  *
  *     index   a b c d e f g h i j ...            plan: the lengths of all keys; remembers only the first window
  *             [ window ][ window ][ ...          fill: the values of a window, then the next window from the index
@@ -50,18 +50,15 @@ export class RangeCursor implements PinnedReader {
   planned = true;
   /** True when everything is written. */
   done = true;
-  /** True when a compaction took the pinned revision, because the reader had stalled or took too much space. Nothing more is written. */
+  /** True when the pinned revision was dropped, because the reader stalled or used too much space. Writing stops. */
   isInvalid = false;
 
-  /**
-   * For a part of a larger response: writes only key-values, without `more` and `count`, and counts nothing beyond the
-   * limit.
-   */
+  /** For a part of a larger response: omits `more` and `count`, and counts nothing beyond the limit. */
   kvsOnly = false;
   /** For the previous values in the response to a write: the tag of each stored key-value. */
   kvTag: number | undefined;
 
-  /** What pins the revision. If it is not the cursor itself, it calls `detach`. */
+  /** The reader that pins the revision. An owner other than the cursor must forward `detach` to it. */
   owner: PinnedReader = this;
   progress = 0;
 
@@ -87,18 +84,18 @@ export class RangeCursor implements PinnedReader {
   readonly #budget: Budget;
   #countKnown = false;
   #counted = 0;
-  /** True when enough keys were found. The remaining ones are at most counted. */
+  /** Once this is true, the remaining keys are at most counted. */
   #isLimitReached = false;
   /** The key where the walk continues. */
   #next: Bytes = noBytes;
-  /** The first key after the remembered window, if there is one. */
+  /** The first key after the current window, if there is one. */
   #nextWindowKey: Bytes | undefined;
   #kvsBytes = 0;
   /** Set for a page at an older revision, along with the first key that its limit cuts off. */
   #pageCounts: PageCounts | undefined;
   #nextPageKey: Bytes = noBytes;
 
-  // Progress of the writing.
+  // Progress of `fill`.
   /** Small pieces to write next: a prefix, the tail, or a window that is made from the index alone. */
   readonly #staged = new Writer(64);
   #stagedAt = 0;
@@ -383,7 +380,7 @@ export class RangeCursor implements PinnedReader {
 
   /**
    * Writes the next part of the response body into `target[at, end)` and returns where it stopped. That is `end`,
-   * unless the body is `done`, its revision is `isInvalid`, or the slice has reached its cost limit.
+   * unless the body is `done`, the cursor is invalidated, or the slice has reached its cost limit.
    */
   fill(target: Bytes, at: number, end: number): number {
     check(this.planned, 'a range is planned before it is written');
@@ -408,7 +405,7 @@ export class RangeCursor implements PinnedReader {
     if (this.#isSelected) this.#selection.release();
   }
 
-  /** Appends the whole body to `to`. */
+  /** Appends the entire body to `to`. */
   write(to: Writer): void {
     to.reserve(this.bodyBytes);
     const end = to.at + this.bodyBytes;

@@ -1,7 +1,4 @@
-/**
- * Keys of a range, stored as columns: the revision of each key, and what sorting needs. Objects would take ten times
- * the memory.
- */
+/** The revisions and sort keys of a range, stored as columns. Objects would take ten times the memory. */
 import type { KeyState } from './key-index.js';
 
 export class RangeEntries {
@@ -34,7 +31,7 @@ export class RangeEntries {
     this.ranks[to] = ranks[from] as number;
   }
 
-  /** Makes room for `count` entries. */
+  /** Ensures capacity for `count` entries. */
   reserve(count: number): void {
     if (count <= this.mains.length) return;
     const [mains, subs, lengths, ranks] = [this.mains, this.subs, this.lengths, this.ranks];

@@ -1,11 +1,11 @@
 /**
- * A range request in the terms of the walk that answers it. etcd's special cases are resolved here, once:
+ * A range request, translated into the parameters of an index scan. etcd's special cases are resolved here, once:
  *
  * - A sort target without an order sorts ascending. The walk still ends at the limit, so only the keys up to there are
  *   sorted.
  * - With keys only, key-values keep their lease, as before etcd 3.7, because Vitess recognizes locks by it. They are
  *   made from the index, or from the stored bytes if they are sorted or filtered.
- * - Filters apply after counting: `count` covers the whole range.
+ * - Filters apply after counting: `count` covers the entire range.
  */
 import { type RangeRequest, sortOrder, sortTarget } from '../wire/messages/kv-requests.js';
 import type { KeyState } from './key-index.js';

@@ -5,8 +5,8 @@
  *                              reads the values to sort by, each once; with a limit,
  *                              drops the keys that can no longer be among the first
  *
- * Equal keys stay in key order, whether the sort is ascending or descending. etcd guarantees no order here, but sorts
- * small ranges this way.
+ * Keys that tie stay in key order, whether the sort is ascending or descending. etcd guarantees no order here, but
+ * sorts small ranges this way.
  */
 
 import { compareBytes } from '../base/bytes.js';
@@ -24,7 +24,7 @@ import { prefixBytesMax, ValuePrefixes } from './value-heads.js';
 /** Columns larger than this are not kept for the next range. */
 const reusedEntriesMax = 4096;
 
-/** With the copies that growing and sorting make. */
+/** The memory per entry, including the copies made by growing and sorting. */
 const entryBytes = 64;
 
 export class RangeSelection {
@@ -53,7 +53,7 @@ export class RangeSelection {
     this.#budget = budget;
   }
 
-  /** Starts again for the current content of the query. */
+  /** Resets the selection for the current query. */
   begin(): void {
     const { limit, byValue } = this.#query;
     this.#limit = limit > 0 ? limit : Number.POSITIVE_INFINITY;

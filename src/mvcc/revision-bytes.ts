@@ -40,10 +40,7 @@ export function decodeRevision(bytes: Bytes): number {
   return main;
 }
 
-/**
- * Reads the keys of a `key` bucket one after the other. The bucket may come from any program, so errors are returned
- * and not thrown.
- */
+/** Parses the keys of a `key` bucket in order. The input is untrusted, so errors are returned and not thrown. */
 export class RevisionKey {
   main = 0;
   sub = -1;

@@ -49,9 +49,7 @@ interface Chunk {
   rows: BitRows | undefined;
 }
 
-/**
- * Rows of bits in one array. The length of a row is a power of two, in words. A row that has to grow moves to the end.
- */
+/** Rows of bits in one array. A row's length in words is a power of two. A row that grows moves to the end. */
 class BitRows {
   /** Start of each row in `#words`, times 32, plus the exponent of its length. 0 if the row does not exist. */
   readonly #locations = new Uint32Array(chunkMains);
@@ -78,10 +76,7 @@ class BitRows {
     );
   }
 
-  /**
-   * Allocates a row that is long enough for `word` and copies the bits of the row at `location` into it. Returns the
-   * new place.
-   */
+  /** Moves the row at `location` to a new row that is long enough for `word`. Returns the new location. */
   #growRow(location: number, word: number): number {
     const power = 32 - Math.clz32(word);
     const start = this.#used;

@@ -56,8 +56,8 @@ export function* scanRecords(
 }
 
 /**
- * Finds out whether any key was alive at a revision, and looks at `keysMax` keys per slice. Usually the first key is,
- * but there may be millions that were deleted before or created later.
+ * Returns whether any key was alive at `revision`, checking `keysMax` keys per slice. Usually the first key was, but
+ * millions may have been deleted earlier or created later.
  */
 export function* isAnyAlive(index: KeyIndex, revision: number, keysMax: number): Work<boolean> {
   if (revision <= 0) return false;

@@ -4,7 +4,7 @@
  * `HashKV(revision)` covers all history between the compacted revision and `revision`, plus those older revisions that
  * are still current at `revision`. Members therefore agree even when their compactions have progressed differently.
  *
- * etcd first collects the revisions to keep in a map (its `Keep`). Here the index is asked for each key instead.
+ * etcd first collects the revisions to keep in a map (its `Keep`). Here each key is looked up in the index instead.
  */
 
 import { type Bytes, equalBytes, utf8 } from '../base/bytes.js';
@@ -25,7 +25,7 @@ const visitBytes = 1000;
 
 /**
  * Hashes the history up to `revision`; 0 means the newest revision. A negative one hashes nothing, as in etcd. Returns
- * undefined if a compaction did not wait any longer, and the caller has to start again.
+ * undefined if its pin was invalidated. The caller must then retry.
  */
 export function* hashKv(
   store: Store,
@@ -57,7 +57,7 @@ function* hashHistory(store: Store, revision: number, budget: Budget): Work<KvHa
   hasher.begin(compactedRevision, revision, anyAlive);
   yield* scanValues(values, { endMain: revision + 1 }, budget, (main, sub, tombstone, value, skippedBytes) => {
     budget.left -= value.length + skippedBytes + visitBytes;
-    // When no key is alive, etcd skips nothing, because it takes its empty set of revisions to keep for a missing one.
+    // When no key is alive, etcd skips nothing, because it treats an empty set of revisions to keep as no filter.
     if (main > compactedRevision || !anyAlive || (!tombstone && isAlive(main, sub, value)))
       hasher.add(main, sub, tombstone, value);
   });
@@ -67,9 +67,7 @@ function* hashHistory(store: Store, revision: number, budget: Budget): Work<KvHa
 /** Records that may legitimately differ between members, so they are left out. */
 const memberLocalKeys = [appliedKey, termKey, storageVersionKey];
 
-/**
- * `Hash`: everything that is stored, at any revision. Writes during the hash may or may not be included, as in etcd.
- */
+/** The `Hash` RPC: hashes everything stored. As in etcd, concurrent writes may or may not be included. */
 export function hashAll(store: Store, budget = new Budget()): Work<number> {
   let { resets } = store;
   const attempt = () => {

@@ -52,7 +52,7 @@ export class Store implements History {
   index: KeyIndex;
   readonly values: ValueStore;
   readonly leases: LeaseAttachments;
-  /** Undefined while nothing follows the store. */
+  /** Undefined while nothing observes the store. */
   listener: ChangeListener | undefined;
   /** Undefined unless a prefix has a quota. */
   sizes: SizeListener | undefined;
@@ -67,10 +67,10 @@ export class Store implements History {
   /** Target of the last requested compaction, -1 if there was none. This revision can be read, older ones cannot. */
   compactedRevision = -1;
 
-  /** Number of times the whole content was replaced. Sliced work that pins nothing starts again when this changes. */
+  /** Number of times the content was replaced. Sliced work that pins nothing starts again when this changes. */
   resets = 0;
 
-  /** It is replaced with the content, so that a reader of the old content cannot add to the new one's. */
+  /** `reset` creates a new cache, so that a reader of the old content cannot add stale counts. */
   pageCounts = new PageCounts();
 
   readonly counters: MvccCounters;
@@ -95,8 +95,8 @@ export class Store implements History {
   }
 
   /**
-   * Clears the store because a snapshot has replaced the values. `loadStore` then fills it again. Readers lose
-   * their revision. `index` is a new, empty index.
+   * Clears the store because a snapshot has replaced the values. `loadStore` then fills it again. Pinned readers are
+   * invalidated. `index` is a new, empty index.
    */
   reset(index: KeyIndex): void {
     this.resets++;
@@ -125,9 +125,7 @@ export class Store implements History {
     if (this.isChanging) this.listener?.suspended();
   }
 
-  /**
-   * The revision as the index expects it: 0 if `revision` is the newest in the index, because that lookup is faster.
-   */
+  /** The revision to pass to the index: 0 if `revision` is the newest there, because that lookup is faster. */
   indexRevisionOf(revision: number): number {
     return revision < this.revision || (this.isChanging && revision === this.revision) ? revision : 0;
   }
@@ -182,10 +180,7 @@ export class Store implements History {
     return value;
   }
 
-  /**
-   * The current encoded `KeyValue` of `key`, or undefined when the key is not alive. Valid until the next call to the
-   * store.
-   */
+  /** The encoded `KeyValue` of `key`, or undefined if it is not alive. Valid until the next call to the store. */
   get(key: Bytes): Bytes | undefined {
     const state = this.#state;
     const exists = this.isChanging ? this.index.findAt(key, this.revision, state) : this.index.find(key, state);

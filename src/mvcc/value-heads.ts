@@ -1,6 +1,6 @@
 /**
  * The first bytes of values, kept so that sorting reads each value only once. They are kept in off-heap chunks, because
- * a million small objects would make the garbage collector stop everything.
+ * a million small objects would cause long garbage collection pauses.
  */
 import type { Bytes } from '../base/bytes.js';
 
@@ -13,7 +13,7 @@ export class ValuePrefixes {
   #end = chunkBytes;
   #count = 0;
   #offsets = new Float64Array(32);
-  /** Lengths of the whole values. */
+  /** Full lengths of the values. */
   #lengths = new Uint32Array(32);
 
   /** Stores `value`, or its first bytes, as the next entry. */
@@ -40,7 +40,7 @@ export class ValuePrefixes {
     return this.isEitherComplete(a, b) ? lengthA - lengthB : 0;
   }
 
-  /** True when at least one of the two values is kept whole, so that they can be compared without a read. */
+  /** True when at least one of the two values is stored in full, so that they can be compared without a read. */
   isEitherComplete(a: number, b: number): boolean {
     return Math.min(this.#lengths[a] as number, this.#lengths[b] as number) <= prefixBytesMax;
   }

@@ -2,7 +2,7 @@
  * The interface to the stored revisions. `disk/values/` implements it on disk; many tests use memory.
  *
  * A value is the encoded `mvccpb.KeyValue` of one revision. For a tombstone, it is a `KeyValue` with only the key.
- * Beside the values, the store keeps named records: applied index, compaction marks, leases, alarms, members.
+ * Beside the values, the store keeps named records: applied index, compaction revisions, leases, alarms, members.
  *
  * Rules:
  * - Everything written since the last `commit` becomes durable together or not at all, and commits become durable in
@@ -19,7 +19,7 @@ import type { Checksum } from '../wire/wal/format.js';
  * Called for each value of a scan, with the `tombstone` flag it was appended with. The bytes are valid only during the
  * call. Return false to stop.
  *
- * `skippedBytes` is what it cost to pass the dropped revisions before this one. A scan that runs in slices must charge
+ * `skippedBytes` is the cost of skipping the dropped revisions before this one. A scan that runs in slices must charge
  * it along with the value, because a few small values may lie among gigabytes of dropped ones.
  */
 export type ValueVisitor<Value = Bytes> = (
@@ -48,7 +48,7 @@ export type RecordVisitor = (key: Bytes, value: Bytes) => unknown;
  * replacements do not affect it. An open view keeps disk space from being freed, so close it as soon as possible.
  */
 export interface ValuesView {
-  /** Like `ValueStore.scan`. With `lengthsOnly`, the values may have any content, which saves unpacking them. */
+  /** Like `ValueStore.scan`. With `lengthsOnly`, the values may have any content, which saves decompressing them. */
   scan(main: number, sub: number, endMain: number, visit: ValueVisitor, lengthsOnly?: boolean): void;
   /** Like `ValueStore.scanRecords`. */
   scanRecords(bucket: string, visit: RecordVisitor, from?: Bytes): void;
@@ -60,7 +60,7 @@ export interface ValuesView {
 export interface ValueStore {
   /** The disks that the values and their log are on. A store in memory has none. */
   readonly space?: DiskSpace | undefined;
-  /** The memory that it takes to find the values on disk. */
+  /** The memory used to locate the values on disk. */
   readonly memoryBytes?: number;
   /** The size of the files as they are stored. `sizeBytes` counts uncompressed bytes. */
   readonly diskBytes?: number;
@@ -70,14 +70,9 @@ export interface ValueStore {
   readonly checksum?: Checksum;
   /** Adds a revision, and copies its value. Revisions arrive in ascending order. */
   append(main: number, sub: number, tombstone: boolean, value: Bytes): void;
-  /**
-   * The value of one revision, or undefined if it was dropped or never existed. Valid until the next call to the store.
-   */
+  /** The value of a revision, or undefined if the store does not have it. Valid until the next call to the store. */
   get(main: number, sub: number): Bytes | undefined;
-  /**
-   * Visits revisions from (main, sub) on, in order, until the visitor returns false or `endMain` (exclusive) is
-   * reached.
-   */
+  /** Visits revisions in order from (main, sub) up to `endMain` (exclusive), until the visitor returns false. */
   scan(main: number, sub: number, endMain: number, visit: ValueVisitor): void;
   /** Like `scan`, and checks the same stored bytes, but leaves values compressed where that saves work. */
   scanPacked?(main: number, sub: number, endMain: number, visit: ValueVisitor<Bytes | PackedValue>): void;
@@ -104,9 +99,7 @@ export interface ValueStore {
 
   /** Starts to make everything written so far durable. `done` is called in a later turn. Commits finish in order. */
   commit(done: () => void): void;
-  /**
-   * Size on disk including what only views hold back, and the part of it that is in use: etcd's dbSize and dbSizeInUse.
-   */
+  /** etcd's dbSize and dbSizeInUse. `sizeBytes` includes the space that only views hold back. */
   sizeBytes(): number;
   sizeInUseBytes(): number;
 }

@@ -82,7 +82,7 @@ export class WriteTxn {
     store.sizes?.resized(key, beforeBytes, stored.length);
   }
 
-  /** The key's stored size. It takes a lookup, so it is 0 while nothing follows sizes. */
+  /** The key's stored size. Returns 0 without a size listener, to save the lookup. */
   #trackedBytes(key: Bytes): number {
     const { sizes, index } = this.#store;
     return sizes !== undefined && index.find(key, this.#state) ? this.#state.storedBytes : 0;
@@ -97,10 +97,7 @@ export class WriteTxn {
     return 1;
   }
 
-  /**
-   * Deletes the keys of [key, end), or all keys from `key` on if `end` is undefined. Returns the number of deleted
-   * keys.
-   */
+  /** Deletes the keys of [key, end), or all from `key` on if `end` is undefined. Returns how many it deleted. */
   deleteRange(key: Bytes, end: Bytes | undefined): number {
     const changes = this.#changes;
     this.countDelete();
@@ -110,7 +107,7 @@ export class WriteTxn {
   }
 
   /**
-   * Deletes keys of a range until the budget is spent. The caller has called `countDelete` once for the whole range.
+   * Deletes keys of a range until the budget is spent. The caller has called `countDelete` once for the entire range.
    * `beforeDelete` is called with each key's state before the key is deleted. Returns the key to continue from, or
    * undefined at the end.
    */

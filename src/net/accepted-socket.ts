@@ -56,10 +56,7 @@ export function readChunks(socket: Duplex, onChunk: OnChunk): void {
   if (reader !== undefined) reader.onChunk = onChunk;
 }
 
-/**
- * Sends the chunks in one write. A single chunk bypasses the stream if nothing is queued. The chunks may point into
- * `memory`.
- */
+/** Sends chunks, which may point into `memory`, in one write. A single chunk bypasses an empty stream. */
 export function writeChunks(socket: Duplex, chunks: readonly Uint8Array[], memory: TurnMemory): void {
   const first = chunks[0];
   if (first !== undefined && chunks.length === 1) {

@@ -49,10 +49,7 @@ export async function resolveAddress(address: NetAddress): Promise<NetAddress> {
   }
 }
 
-/**
- * Removes the socket file of a process that was killed, because it would keep the next process from listening. etcd
- * does the same.
- */
+/** Removes a killed process's socket file, as etcd does, because it would keep the next one from listening. */
 export function removeStaleSocket({ path }: NetAddress): void {
   if (path !== '' && statSync(path, { throwIfNoEntry: false })?.isSocket() === true) unlinkSync(path);
 }

@@ -17,13 +17,13 @@ let accept: Accept | undefined;
 export interface BacklogOptions {
   readonly acceptsAtOnce: number;
   readonly allowHalfOpen: boolean;
-  /** Without room, each new connection displaces one that has not been read yet, so they must come one at a time. */
+  /** At the limit, each new connection evicts one that is still unread, so accept only one at a time. */
   readonly connections: { readonly hasCapacity: boolean } | undefined;
 }
 
 /**
  * Passes the waiting connections to `onAccept` whenever Node has accepted two without the process sleeping in between.
- * With Node's own, they are at most `acceptsAtOnce`.
+ * It accepts at most `acceptsAtOnce`, including Node's own.
  */
 export function drainBacklog(
   server: Server,

@@ -3,12 +3,12 @@
  * member that cannot open the next segment of its log stops.
  *
  *     reserved    100 for files, plus one for each file whose number grows with the data;
- *                 34 for peers and metrics; 16 for visitors
+ *                 34 for peers and metrics; 16 for health probes
  *     the rest    as many as fit into memory: 7/8 for clients, 1/8 for peers and metrics
  *
  * When a port exceeds its share, it closes the oldest connection that has never sent anything. If there is none, it
- * closes the newest connection of the host that has the most. Client ports accept a few short-lived connections
- * ("visitors") beyond their share, so that health probes are always answered. gRPC clients cannot use these slots.
+ * closes the newest connection of the host that has the most. Client ports accept a few short-lived connections beyond
+ * their share, so that health probes are always served. gRPC clients cannot use these slots.
  *
  * Source: etcd reserves 150 descriptors (`reservedInternalFDNum`) and leaves all further connections, including probes,
  * in the kernel's queue.
@@ -70,7 +70,7 @@ export class ConnectionLimiter {
     return this.#open.size < this.#max();
   }
 
-  /** Registers a new connection. Destroys it if there is no room. */
+  /** Registers a new connection. Destroys it if the limit is reached. */
   admit(socket: TrackedSocket): void {
     const host = socket.remoteAddress ?? '';
     this.#open.set(socket, host);
@@ -196,7 +196,7 @@ export function createLimiters(budget: ConnectionBudget) {
   const clients = new ConnectionLimiter(clientsMax, probeSlots, closed, buffers);
   const others = new ConnectionLimiter(() => othersReserved + Math.floor(left() * othersFraction), 0, closed);
   let lastMaxByMemory = maxByMemory();
-  /** Closes the connections whose memory is needed for something else by now. Call it regularly if `memoryBytes` changes. */
+  /** Closes the connections that no longer fit the memory budget. Call it regularly if `memoryBytes` changes. */
   const enforceMemoryLimit = () => {
     const before = lastMaxByMemory;
     lastMaxByMemory = maxByMemory();

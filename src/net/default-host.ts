@@ -1,6 +1,4 @@
-/**
- * Finds the IPv4 address of the interface that the default route uses. Works on Linux only, and is undefined elsewhere.
- */
+/** Finds the IPv4 address of the default route's interface. Undefined on systems other than Linux. */
 import { readFileSync } from 'node:fs';
 import { localAddresses } from './local-addresses.js';
 

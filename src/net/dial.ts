@@ -150,7 +150,7 @@ async function waitForConnect(socket: Socket, options: DialOptions): Promise<Soc
   return socket;
 }
 
-/** Waits for one step of dialling. The socket is closed if that fails, or if the caller gives up. */
+/** Waits for one step of dialling. The socket is closed if that fails, or if the caller aborts. */
 async function awaitStep(socket: Socket, { signal }: DialOptions, done: Promise<void>): Promise<void> {
   const abort = () => socket.destroy();
   if (signal?.aborted === true) abort();

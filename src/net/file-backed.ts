@@ -18,7 +18,7 @@ export class FileBacked<T> {
   #value: T;
 
   /**
-   * Throws if the value cannot be made. Later failures are passed to `onError`, once for each change of the files.
+   * Throws if the value cannot be loaded. Later failures are passed to `onError`, once for each change of the files.
    * `load` gets the contents in the order of `files`.
    */
   constructor(

@@ -40,7 +40,7 @@ export class ProtocolSniffer {
     socket.on('data', sniff);
   }
 
-  /** Closes connections that have been undecided for `timeoutMs` or longer. */
+  /** Closes connections whose protocol has been unknown for `timeoutMs` or longer. */
   expire(nowMs: number, timeoutMs: number): void {
     for (const [socket, sinceMs] of this.#sinceMs) if (nowMs - sinceMs >= timeoutMs) socket.destroy();
   }

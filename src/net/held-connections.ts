@@ -1,10 +1,11 @@
 /**
- * Connections that wait until their port is served. A write that has waited for long is never run, because its client has
- * probably given up and made newer ones elsewhere. Clients that wait for the server's greeting, as Go's does, stay.
+ * Connections that wait until their port is served. A write that has waited for long is never run, because its client
+ * has probably given up and made newer ones elsewhere. Clients that wait for the server's preface, as Go's does, stay
+ * connected.
  */
 import type { Socket } from 'node:net';
 
-/** The default request timeout, for which any write can be under way. */
+/** The default request timeout: any write may be in flight this long. */
 const staleMs = 7_000;
 const [tlsHandshake, prefaceBytes, frameHeadBytes, headersFrame] = [0x16, 24, 9, 1];
 
@@ -35,7 +36,7 @@ export class HeldConnections {
       if (received !== null) socket.unshift(received);
       serve();
     };
-    // What the kernel has is read in the poll phase, which lies between two rounds of immediates.
+    // Data buffered in the kernel is read in the poll phase, which lies between two rounds of immediates.
     socket.read(0);
     setImmediate(() => setImmediate(decide));
   }

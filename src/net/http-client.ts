@@ -1,6 +1,6 @@
 /**
- * The HTTP client for single requests: each has its own connection, and its response is read whole. Callers that stream
- * bodies or keep connections (peers, S3) use the layer below, `route-agent.ts`.
+ * The HTTP client for single requests: each has its own connection, and its response is buffered in full. Callers that
+ * stream bodies or keep connections (peers, S3) use the layer below, `route-agent.ts`.
  */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { anySignal } from '../base/any-of.js';
@@ -11,7 +11,7 @@ import type { RequestHead } from './route-agent.js';
 import { dialErrorText } from './tls/tls-errors.js';
 
 export interface RequestOptions extends RouteOptions, Pick<RequestHead, 'signal'> {
-  /** The timeout for the whole request and response. Default: none. */
+  /** The timeout for the entire request and response. Default: none. */
   readonly timeoutMs?: number | undefined;
   /** The timeout for connecting, with the TLS handshake. Default: 30 s. */
   readonly dialTimeoutMs?: number | undefined;
@@ -31,7 +31,7 @@ export interface HttpClientResponse {
   readonly body: string;
 }
 
-/** Rejects with Go's error text unless the whole response arrives. The original error is the `cause`. */
+/** Rejects with Go's error text unless the complete response arrives. The original error is the `cause`. */
 export async function request(origin: string, options: HttpRequest): Promise<HttpClientResponse> {
   const { method, path, headers = {}, body, timeoutMs, dialTimeoutMs, responseBytesMax = 4 << 20 } = options;
   const timeout = timeoutMs === undefined ? undefined : AbortSignal.timeout(timerDelayMs(timeoutMs));

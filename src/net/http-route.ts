@@ -1,7 +1,7 @@
 /**
  * How HTTP requests reach a server: directly or through a proxy, with or without TLS.
  *
- * As in Go, a request without TLS is handed to an HTTP proxy with its whole URL. All others use a tunnel.
+ * As in Go, a request without TLS is handed to an HTTP proxy with its absolute URL. All others use a tunnel.
  */
 import type { OnReadOpts, Socket } from 'node:net';
 import type { NetAddress } from './address.js';

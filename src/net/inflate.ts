@@ -4,10 +4,7 @@ import { gunzipSync } from 'node:zlib';
 import { plainBytes } from '../base/bytes.js';
 import type { Inflate } from '../wire/grpc/decompression.js';
 
-/**
- * Length of the header and trailer of a gzip member (RFC 1952). The trailer ends with the uncompressed size, `ISIZE`,
- * in little-endian.
- */
+/** A gzip member's header and trailer (RFC 1952). The trailer ends with `ISIZE`, the uncompressed size. */
 const gzipBytesMin = 18;
 const gzipMagic = 0x8b1f;
 const isizeBytes = 4;

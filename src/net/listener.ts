@@ -9,8 +9,8 @@
  *     ...
  *     await listener.close(5_000);
  *
- * Connections that arrive before `serve` are accepted and held: nothing is read from them until then. Replies may be
- * given at any time. All output that a connection gets in one turn of the event loop leaves in one write.
+ * Connections that arrive before `serve` are accepted and held: nothing is read from them until then. Responses may be
+ * written at any time. All output that a connection gets in one turn of the event loop leaves in one write.
  */
 import type { Server, Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
@@ -61,15 +61,13 @@ export interface ListenOptions {
   readonly tls?: TlsSettings | undefined;
 }
 
-/**
- * The servers behind a listener: `grpc` gets HTTP/2 connections, and `http1` gets the others. If only one is given, it gets all connections.
- */
+/** `grpc` gets the HTTP/2 connections, and `http1` the others. If only one is given, it gets all connections. */
 export type Servers =
   | { readonly grpc: GrpcServer; readonly http1?: Http1Server }
   /** `isForClients` marks a port for HTTP only, as opposed to a port whose member cannot serve. */
   | { readonly grpc?: undefined; readonly http1: Http1Server; readonly isForClients?: boolean };
 
-/** Such a port accepts this protocol in a TLS handshake, which tells the TCP gateway that its member serves. */
+/** An HTTP-only client port accepts this ALPN protocol, which tells the TCP gateway that its member is serving. */
 export const servingProtocol = 'quorate-serving';
 
 /** A listening address. If a plaintext and a TLS URL share it, each connection's first byte selects between them. */
@@ -113,10 +111,7 @@ export class Listener {
     this.#turn = options.turn ?? new Turn();
   }
 
-  /**
-   * Starts serving the held connections and all later ones. If it replaces a server, that server's connections are
-   * closed.
-   */
+  /** Serves the held connections and all later ones. The connections of any previous server are closed. */
   serve(servers: Servers): void {
     if (this.#protocolServers !== undefined) this.#retire(this.#protocolServers);
     this.#protocolServers = servers;
@@ -131,7 +126,7 @@ export class Listener {
 
   #drain(sockets: Iterable<Http2Socket<ServerCall>> = this.#sockets): void {
     for (const { machine } of sockets) {
-      // The time that a quiet connection last saw is too old to count its grace period from.
+      // An idle connection's clock is stale, and its grace period must start now.
       machine?.http2.resumeClock(this.nowMs());
       machine?.drain();
     }
@@ -297,10 +292,7 @@ export class Listener {
     return isBusy;
   }
 
-  /**
-   * Stops accepting connections, serves calls and HTTP/1.1 requests in flight for up to `graceMs`, then closes all
-   * sockets.
-   */
+  /** Stops accepting connections, serves requests in flight for up to `graceMs`, then closes all sockets. */
   async close(graceMs: number): Promise<void> {
     for (const server of this.#servers) server.close();
     this.#servers.clear();

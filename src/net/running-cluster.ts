@@ -12,8 +12,8 @@ import { get, type HttpClientResponse, type RequestOptions } from './http-client
 export const membersTimeoutMs = 10_000;
 
 /**
- * Asks the URLs one after the other, and uses the first answer of a peer that lists itself as a voter. Any other list
- * counts only if there is no such answer, because a read replica may be far behind for a long time.
+ * Queries the URLs in order, and uses the first response from a peer that lists itself as a voter. Any other list is
+ * only a fallback, because a read replica may be far behind for a long time.
  */
 export async function fetchMembers(
   urls: readonly string[],
@@ -37,12 +37,12 @@ export async function fetchMembers(
   return fallback ?? parseFailure('could not retrieve cluster information from the given URLs');
 }
 
-/** Rejects if the member does not answer. */
+/** Rejects if the member does not respond. */
 export async function fetchCluster(url: string, options: RequestOptions): Promise<Parsed<RunningCluster>> {
   return parseCluster(await get(url, '/members', options));
 }
 
-/** Reads an answer to `GET /members`. */
+/** Parses a response to `GET /members`. */
 export function parseCluster({ headers, body }: HttpClientResponse): Parsed<RunningCluster> {
   const members = membersOfJson(parseJson(body));
   const id = idFromHex(String(headers['x-etcd-cluster-id'] ?? ''));

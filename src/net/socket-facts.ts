@@ -1,6 +1,4 @@
-/**
- * Address and TLS identity of a connection. They are read once and kept, because a closed socket no longer has them.
- */
+/** Address and TLS identity of a connection. They are cached, because a closed socket no longer has them. */
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';

@@ -13,21 +13,12 @@ import { readChunks, writeChunk } from './accepted-socket.js';
 import { isEncrypted } from './socket-facts.js';
 import type { Flushable, Turn } from './turn.js';
 
-/**
- * With more bytes than this in the socket's queue, the connection is blocked. Beyond `unreadBytesMax`, it is not read
- * either.
- */
+/** A longer socket queue blocks the connection's output. Beyond `unreadBytesMax`, reading stops too. */
 const socketQueueBytesMax = 131_072;
 const unreadBytesMax = 1_048_576;
-/**
- * If a chunk takes longer than this to process, the connection is not read again in this turn, so that other clients
- * are not starved.
- */
+/** After a chunk that takes longer than this, the connection is not read again in this turn, for fairness. */
 const chunkMsMax = 2;
-/**
- * How long a socket may stay open after we have ended it. Destroying it while the peer still sends would lose our last
- * bytes.
- */
+/** The delay before an ended socket is destroyed. Doing so while the peer still sends would lose our last bytes. */
 const lingerMs = 1_000;
 /** Like `lingerMs`, for a peer that violated the protocol. Its socket is no longer read. */
 const failedLingerMs = 300;
@@ -49,8 +40,8 @@ export interface Http2Machine<S extends Stream> {
 }
 
 /**
- * Whether the other side has closed the connection, or the kernel has found it gone. etcd takes both for a cancellation.
- * If this side has closed it, its client may repeat its calls elsewhere.
+ * Whether the other side has closed the connection, or the kernel has found it dead. etcd treats both as a
+ * cancellation. If this side has closed it, the client may retry its calls elsewhere.
  */
 export const hasPeerClosed = ({ readableEnded, errored }: Pick<Socket, 'readableEnded' | 'errored'>): boolean =>
   readableEnded || errored !== null;
@@ -59,7 +50,7 @@ export class Http2Socket<S extends Stream> implements Flushable {
   /** Called when input has made the machine urgent. */
   onUrgent: (() => void) | undefined;
   /**
-   * The TCP socket to reset if the peer stops answering. After a normal close, the kernel would go on retransmitting
+   * The TCP socket to reset if the peer stops responding. After a normal close, the kernel would go on retransmitting
    * requests, which could then be applied after the caller's later ones.
    */
   resettable: Socket | undefined;
@@ -95,10 +86,7 @@ export class Http2Socket<S extends Stream> implements Flushable {
     });
   }
 
-  /**
-   * Processes bytes from the socket. Callers that read into their own buffer call this directly, and may reuse it
-   * afterwards.
-   */
+  /** Processes bytes from the socket. Callers with their own read buffer call this directly, and may reuse it. */
   readonly received = (chunk: Bytes): void => {
     const machine = this.#machine;
     if (machine === undefined) return;
@@ -122,10 +110,7 @@ export class Http2Socket<S extends Stream> implements Flushable {
     return isServer && sender.blocked && this.socket.writableLength > unreadBytesMax;
   }
 
-  /**
-   * Pauses the socket until the other sockets have been read. Otherwise the kernel could deliver megabytes from this
-   * one first.
-   */
+  /** Pauses the socket until the others have been read, because it could otherwise deliver megabytes first. */
   #yieldToOthers(machine: Http2Machine<S>): void {
     this.socket.pause();
     setImmediate(() => {

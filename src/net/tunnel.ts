@@ -17,7 +17,7 @@ export async function openTunnel(socket: Socket, proxy: ProxyServer, { host, por
   if (error !== undefined) throw new Error(`${error} (from the proxy ${joinHostPort(proxy.host, proxy.port)})`);
 }
 
-/** Resolves to the reason if the proxy refuses. */
+/** Resolves to the reason if the proxy rejects the request. */
 async function httpConnect(socket: Socket, proxy: ProxyServer, { host, port }: HostPort): Promise<string | undefined> {
   const authority = joinHostPort(host.replace('%', '%25'), port);
   const headers = Object.entries({ Host: authority, ...proxyAuthHeader(proxy) }).map((header) => header.join(': '));

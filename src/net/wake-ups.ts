@@ -30,8 +30,8 @@ export class Ticker {
   #isBackground = false;
 
   /**
-   * A member's heartbeat `setsPace`: it counts from now, and the other timers follow it. Members in one process must not
-   * tick together, or their elections would often tie.
+   * With `setsPace`, which a member's heartbeat uses, the timer starts now and the other timers align to it. Members in
+   * one process must not tick together, or their elections would often tie.
    */
   constructor(intervalMs: number, tick: () => void, { setsPace = false } = {}) {
     this.#intervalMs = intervalMs;

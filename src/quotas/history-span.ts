@@ -1,4 +1,4 @@
-/** How long history stays before a compaction drops it: by the flags, and as a member observes it. */
+/** Estimates how long history is retained before a compaction drops it, from the flags and from observation. */
 import type { AutoCompaction } from '../mvcc/auto-compaction.js';
 
 const hourMs = 3_600_000;
@@ -6,7 +6,7 @@ const hourMs = 3_600_000;
 const kubernetesMs = 600_000;
 const samplesPerAge = 128;
 
-/** The retention plus one interval. A number of revisions can last any time, because large writes are few. */
+/** The retention plus one interval. A retention in revisions has no time bound, because large writes are few. */
 export const configuredSpanMs = (config: AutoCompaction): number =>
   config.mode === 'revision' ? Infinity : config.retentionMs + Math.min(config.retentionMs, hourMs);
 
@@ -20,7 +20,7 @@ export class HistorySpan {
   #peaksMs: number[] = [];
   /** When the last three compactions were seen, newest first. */
   #compactedMs: number[] = [];
-  /** Whether there were three, and the next is not overdue. A few by hand promise no more. */
+  /** Whether three compactions were seen, and the next is not overdue. A few manual ones do not imply more. */
   #isRegular = false;
 
   constructor(config: AutoCompaction | undefined) {
@@ -43,7 +43,7 @@ export class HistorySpan {
       this.#samples.push({ atMs: nowMs, revision });
   }
 
-  /** Unless clients compact regularly, it goes by the flags, or else expects the compactions of Kubernetes. */
+  /** The observed span if clients compact regularly, else the configured one, else at least that of Kubernetes. */
   get ms(): number {
     const config = this.#config;
     const observedMs = Math.max(this.#ageMs, ...this.#peaksMs);

@@ -9,7 +9,7 @@ import type { User } from './tenant.js';
 export class LeaseOwners {
   readonly #slotOf: (id: LeaseId) => number;
   #users: (User | undefined)[] = [];
-  /** A snapshot gives the leases other slots, which their IDs find. */
+  /** Needed to find the leases again after a snapshot has changed their slots. */
   #ids = new BigInt64Array(0);
 
   /** `slotOf` returns -1 for a lease that does not exist. */

@@ -1,8 +1,8 @@
 /**
  * Counts the keys and live bytes of every prefix that has a rule, and of the children of such prefixes.
  *
- * A tenant is first counted from the key index, in slices, and follows the store's changes to the keys that it has counted.
- * The table of children is a bounded cache. A child that was dropped from it is counted again when it is next written to.
+ * A tenant is first counted from the key index, in slices, and then tracks the store's changes to the counted keys. The
+ * table of children is a bounded cache. An evicted child is counted again when it is next written to.
  *
  * Invariant: a tenant's counts are those of its live keys before `uncountedFrom`, also in the middle of a transaction.
  */
@@ -19,7 +19,7 @@ const childNameBytesMax = 256;
 /** A new child with no more keys than this is counted at once. */
 const inlineKeysMax = 16;
 const keysPerStep = 64;
-/** A full table drops the emptiest of this many children. */
+/** A full table evicts the emptiest of this many children. */
 const evictionSample = 8;
 
 /** A prefix that rules name. */
@@ -57,7 +57,7 @@ export interface PrefixUsageDeps {
   readonly index: KeyIndex;
   readonly taskQueue: TaskQueue;
   readonly childrenMax: number;
-  /** Each step looks at up to 64 keys. */
+  /** Each step visits up to 64 keys. */
   readonly stepsPerSlice: number;
   nowMs(): number;
 }
@@ -79,7 +79,7 @@ export class PrefixUsage implements SizeListener {
     this.setRules(rules);
   }
 
-  /** A tenant that the old rules had too keeps its counts, even if its limits change. */
+  /** A tenant that exists under the old and new rules keeps its counts, even if its limits change. */
   setRules(rules: readonly Rule[]): void {
     const old = new Map(this.#scopes.splice(0).map((scope) => [scope.name, scope]));
     const byName = new Map<string, Rule[]>();
@@ -198,7 +198,7 @@ export class PrefixUsage implements SizeListener {
     return child;
   }
 
-  /** Returns the place that it has freed. */
+  /** Returns the index that it has freed. */
   #evictChild(): number {
     const nowMs = this.#deps.nowMs();
     let [index, lowest] = [0, Infinity];
@@ -224,7 +224,7 @@ export class PrefixUsage implements SizeListener {
     }
   }
 
-  /** Begins or continues a tenant's count. */
+  /** Starts or continues a tenant's count. */
   #count(tenant: Tenant, keysMax: number): void {
     const add: KeyVisitor = (_, { storedBytes }) => {
       tenant.keys++;

@@ -1,8 +1,8 @@
 /**
- * A member's quotas: the present rules, what their tenants use, and which limit a request exceeds.
+ * A member's quotas: the current rules, what their tenants use, and which limit a request exceeds.
  *
- * Requests are judged before they are proposed, by `rpc/clients/quota-gate.ts`. Applying an entry only updates counters, so
- * members with other rules, or with none, reach the same state.
+ * Requests are checked before they are proposed, by `rpc/clients/quota-gate.ts`. Applying an entry only updates
+ * counters, so members with other rules, or with none, reach the same state.
  */
 import { utf8 } from '../base/bytes.js';
 import type { Logger } from '../base/logger.js';
@@ -44,10 +44,10 @@ export class Quotas {
   bytesPerSecondMax = 0;
   /** The number of a rule that leaves a tenant without a rate, or 0. */
   unratedRule = 0;
-  /** Whether there are rules for users, but clients have none. */
+  /** Whether there are rules for users, but clients are not identified as users. */
   lacksUsers = false;
   readonly #history: HistorySpan;
-  /** How many requests each rule has refused or warned of. */
+  /** How many requests each rule has rejected or warned of. */
   readonly excesses = new Map<Rule, { count: number; loggedMs: number }>();
   readonly #deps: QuotasDeps;
   /** Undefined while a snapshot replaces the store. */
@@ -136,7 +136,7 @@ export class Quotas {
     return user;
   }
 
-  /** The first limit that refuses one more lease or watch. */
+  /** The first limit that rejects one more lease or watch. */
   exceededCount(tenant: User, limit: 'leases' | 'watches'): TenantLimit | undefined {
     for (const rule of tenant.rules) {
       if (tenant.used(limit, 0) < rule[limit]) continue;
@@ -158,7 +158,7 @@ export class Quotas {
     );
   }
 
-  /** The first limit on size that refuses the write. */
+  /** The first limit on size that rejects the write. */
   exceededSize({ byTenant }: WriteGrowth): TenantLimit | undefined {
     for (const [tenant, growth] of byTenant)
       for (const rule of tenant.rules) {
@@ -198,7 +198,7 @@ export class Quotas {
     return longestMs;
   }
 
-  /** Counts a refusal or a warning, and logs one a minute for each rule. */
+  /** Counts a rejection or a warning, and logs at most one per rule per minute. */
   recordExcess(exceeded: TenantLimit): void {
     const excess = this.excesses.get(exceeded.rule) ?? { count: 0, loggedMs: -Infinity };
     this.excesses.set(exceeded.rule, excess);

@@ -8,13 +8,13 @@ const subjects = ['prefix', 'eachChildOf', 'user', 'eachUser'] as const;
 
 /** A limit that is not set is `Infinity`. */
 export interface Rule extends Readonly<Record<LimitName, number>> {
-  /** Its place in the file, from 1. */
+  /** Its position in the file, from 1. */
   readonly number: number;
   readonly subject: (typeof subjects)[number];
   /** The prefix or the user. Empty for `eachUser`. */
   readonly name: string;
   readonly warnOnly: boolean;
-  /** Prefixes whose updates no rate holds back. In a rule for prefixes, they follow the tenant's own. */
+  /** Prefixes whose updates are not rate-limited. In a rule for prefixes, they are relative to the tenant's prefix. */
   readonly exemptUpdates: readonly Bytes[];
   /** The children or users that the rule leaves out. A child's name has no separator. */
   readonly except?: readonly string[];
@@ -41,7 +41,7 @@ export const noLimits: Readonly<Record<LimitName, number>> = {
   watches: Infinity,
 };
 
-/** The whole prefixes of the children that an `eachChildOf` rule leaves out. */
+/** The full prefixes of the children that an `eachChildOf` rule leaves out. */
 export const exceptedPrefixes = ({ name, except = [] }: Rule): string[] =>
   except.map((child) => name + child + name.slice(-1));
 
@@ -78,7 +78,7 @@ export function rulesOf(document: unknown): Parsed<readonly Rule[]> {
 const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
-/** Returns the rule, or what is wrong with it. */
+/** Returns the rule, or an error text. */
 function ruleOf(entry: unknown, number: number): Rule | string {
   if (!isObject(entry)) return 'expected fields such as "prefix" and "liveBytes"';
   const texts = new Map<string, string>();
@@ -164,7 +164,7 @@ function booleanOf(text: string): boolean | undefined {
   return /^(false|no|off)$/i.test(text) ? false : undefined;
 }
 
-/** Helm writes a million as `1e+06`. `10.000` is refused, because it means ten thousand in many countries. */
+/** Helm writes a million as `1e+06`. `10.000` is rejected, because it means ten thousand in many countries. */
 const numberOf = (text: string): number =>
   /^(\d[\d_]*|\d(\.\d+)?e\+?\d+)$/i.test(text) ? Number(text.replaceAll('_', '')) : Number.NaN;
 

@@ -1,4 +1,4 @@
-/** What one prefix or user holds and sends, and whether a rule leaves room for more. */
+/** What one prefix or user holds and sends, and whether a rule allows more. */
 import { type Bytes, startsWith } from '../base/bytes.js';
 import { type LimitName, limitNames } from '../diagnosis/quotas.js';
 import { isForUsers, type Rule } from './rules.js';
@@ -19,22 +19,22 @@ export interface Growth {
 type SizeLimit = 'keys' | 'liveBytes';
 
 /**
- * A new rule or writes in flight can leave a tenant far above its limit, and it must still be able to clean up. So small
- * updates, and writes that add nothing on balance, get a second margin. It is granted once, until the tenant is back within
- * its limit.
+ * A new rule or writes in flight can leave a tenant far above its limit, and it must still be able to clean up. So
+ * small updates, and writes that add nothing in total, get a second margin. It is granted once, until the tenant is
+ * back within its limit.
  */
 interface Excess {
   readonly rule: Rule;
   readonly limit: SizeLimit;
-  /** The usage when the first of these writes needed it. */
+  /** The usage when the first such write needed the second margin. */
   readonly from: number;
-  /** What they were granted since. This keeps their margin from writes that were still in flight then. */
+  /** What such writes were granted since, so that other writes that were then in flight cannot use up the margin. */
   granted: number;
 }
 
 /**
- * The budgets of a rate. Every request first uses `usual`. Updates that find it spent have a reserve for their kind, so a
- * flood holds back only the updates that look like it.
+ * The budgets of a rate. Every request first uses `usual`. When that is spent, each kind of update has its own reserve,
+ * so a flood throttles only the updates that resemble it.
  */
 export const budgets = { usual: 0, smallPut: 1, smallCompareAndSwap: 2, compareAndSwap: 3 } as const;
 export type RateBudget = (typeof budgets)[keyof typeof budgets];
@@ -75,7 +75,7 @@ export abstract class Tenant {
 
   constructor(public rules: readonly Rule[]) {}
 
-  /** Keeps what it has spent of the margins and rates that stay the same. */
+  /** Replaces the rules. Margins and rates that have not changed keep their usage. */
   setRules(rules: readonly Rule[]): void {
     const [old, paidUntilMs] = [this.rules, this.#paidUntilMs];
     this.rules = rules;
@@ -117,7 +117,7 @@ export abstract class Tenant {
     const { keys, liveBytes, stepBytes, createsKey, claimsKey, deletesKey } = growth;
     const after = this[limit] + growth[limit];
     if (createsKey && !claimsKey && !deletesKey) return after <= rule[limit];
-    // A queue that is full of items needs room for a small key beside each, such as its count of attempts.
+    // A queue that is full of items needs space for a small key beside each, such as its count of attempts.
     const factor = deletesKey && keys <= 1 && liveBytes <= smallBytes ? 2 : 1;
     const margin = marginOf(limit, rule[limit]);
     if (after <= factor * (rule[limit] + margin)) return true;
@@ -151,7 +151,7 @@ export abstract class Tenant {
     this.#paidUntilMs ??= this.rules.map(() => nowMs);
     for (let at = 0; at < this.rules.length; at++) {
       const rule = this.rules[at] as Rule;
-      // Such a rule stops nothing, so its debt would outlast the excess.
+      // A warn-only rule throttles nothing, so its charges would keep piling up and outlast the excess.
       if (rule.warnOnly && this.waitMs(at, budget, nowMs) > 0) continue;
       const perSecond = budget === budgets.usual ? rateOf(rule) : reserveOf(rule);
       const index = budget * this.rules.length + at;

@@ -63,7 +63,7 @@ export function fastestRule(rules: readonly Rule[]): Rule | undefined {
     .find((rule) => enclosingRules(rule, rules).every((outer) => outer.bytesPerSecond >= rule.bytesPerSecond));
 }
 
-/** A rule whose tenants have no `bytesPerSecond`, or such a child under its `except` as a rule with the same number. */
+/** Finds a rule whose tenants have no `bytesPerSecond`. An excepted child is returned with its rule's number. */
 export function unratedTenant(rules: readonly Rule[]): Rule | undefined {
   const ofPrefixes = rules.filter((rule) => !rule.warnOnly && !isForUsers(rule));
   const rated = ofPrefixes.filter((rule) => rule.bytesPerSecond < Infinity);
@@ -82,7 +82,7 @@ export interface HistoryLimits {
   /** Undefined without automatic compaction, and infinite if that keeps a number of revisions. */
   readonly spanMs: number | undefined;
   readonly quotaBytes: number;
-  /** The memory that the data may take before new keys are refused. */
+  /** The memory that the data may take before new keys are rejected. */
   readonly memoryBytes: number;
 }
 

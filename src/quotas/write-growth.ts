@@ -72,7 +72,7 @@ export class WriteGrowth {
     return this.#compares && this.#writtenBytes <= reservedBytesMax ? budgets.compareAndSwap : undefined;
   }
 
-  /** Whether it is such an update of one key, which no rate applies to. */
+  /** Whether the write is such an update of a single key, and that key is exempt from rate limits. */
   isExempt(user: Tenant | undefined): boolean {
     const key = this.firstKey;
     if (this.#putsOtherKeys || this.reserve === undefined) return false;
@@ -129,7 +129,7 @@ export class WriteGrowth {
   #growthOfPut(put: PutRequest, key: Bytes, conflicts: Conflicts): Growth {
     const old = this.#store.index.find(key, state) ? state : undefined;
     const writtenBytes = old !== undefined && put.ignoreValue ? old.storedBytes : this.#storedBytes(put, old);
-    // A put that cannot run must get its usual answer, such as a conflict, and not a refusal.
+    // A put that cannot run must get its usual response, such as a conflict, and not a quota error.
     const isFree =
       (old === undefined && (put.ignoreValue || put.ignoreLease)) ||
       conflicts?.has(latin1.decode(key)) ||

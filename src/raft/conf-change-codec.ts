@@ -11,7 +11,7 @@ import { type AnyConfChange, isV2 } from './conf-change.js';
 
 /**
  * Encodes a change as a log entry. An undefined change becomes an entry without bytes, which decodes as the empty
- * change: leave the joint configuration. No size limit refuses such an entry.
+ * change: leave the joint configuration. No size limit rejects such an entry.
  */
 export function encodeConfChange(change: AnyConfChange | undefined): { type: EntryType; data: Uint8Array } {
   if (change === undefined) return { type: entryType.confChangeV2, data: noBytes };

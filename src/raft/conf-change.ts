@@ -1,5 +1,5 @@
 /**
- * Membership changes as arithmetic on configurations. Thesis 4.
+ * Membership changes as pure functions on configurations. Thesis 4.
  *
  *   simple      C      -> C'          at most one voter differs: every majority of C intersects every majority of C'
  *   enterJoint  C      -> C' & C      any number of changes
@@ -125,7 +125,7 @@ class Draft {
     this.#learnersNext = new Set(from.learnersNext);
   }
 
-  /** Returns the reason if the changes are refused. */
+  /** Returns the reason if the changes are rejected. */
   apply(changes: readonly ConfChangeSingle[]): string | undefined {
     for (const { type, nodeId } of changes) {
       if (nodeId === noMember) continue; // etcd sets the id of a change that it decided not to apply to 0.

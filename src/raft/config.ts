@@ -9,7 +9,7 @@ import { isLocalTarget } from './message.js';
 import type { Storage } from './storage.js';
 
 /**
- * How a leader confirms that it still leads before it answers a linearizable read. `safe`: with a round of heartbeats.
+ * How a leader confirms that it still leads before it serves a linearizable read. `safe`: with a round of heartbeats.
  * `leaseBased`: by the clock. That costs nothing, but is wrong if clocks drift without bound.
  */
 export type ReadOnlyOption = 'safe' | 'leaseBased';
@@ -27,22 +27,22 @@ export interface Config {
   readonly random: (below: number) => number;
   /** On a restart: the last index that the application has applied. Entries up to it are not handed out again. */
   readonly applied: number;
-  /** Storage receives and answers messages, so that writes overlap with other work; see `Ready`. */
+  /** Storage is driven by messages and their responses, so that writes overlap with other work; see `Ready`. */
   readonly asyncStorageWrites: boolean;
   /** Limit on the encoded bytes of an append message. 0: one entry per message. */
   readonly maxMessageBytes: number;
   /** Limit on the encoded bytes handed out to be applied and not yet acknowledged. 0: same as `maxMessageBytes`. */
   readonly maxApplyingBytes: number;
-  /** Limit on the payload bytes of a leader's uncommitted entries; 0: no limit. Proposals beyond it are refused. */
+  /** Limit on the payload bytes of a leader's uncommitted entries; 0: no limit. Proposals beyond it are dropped. */
   readonly maxUncommittedBytes: number;
   /** Limit on the append messages in flight to one follower. */
   readonly maxInflightMessages: number;
   /** Limit on the payload bytes in flight to one follower; 0: no limit. */
   readonly maxInflightBytes: number;
   /**
-   * Repeat an unanswered probe at most once per heartbeat interval, instead of at every heartbeat response. Each round
-   * of reads causes a response, and a follower that has stalled sends thousands of them at once. The repeated probe has
-   * no entries unless their number has doubled, because a follower that cannot store them would be sent the same ones for as long as that lasts.
+   * Resend a pending probe at most once per heartbeat interval, instead of at every heartbeat response. Each round of
+   * reads causes a response, and a follower that has stalled sends thousands at once. A resent probe carries entries
+   * only if their number has doubled, so that a follower that cannot store them is not sent the same ones repeatedly.
    */
   readonly paceProbes?: boolean;
   /** The heartbeats that confirm a read go only to voters, because the responses of learners do not count. */
@@ -55,7 +55,7 @@ export interface Config {
   /** Check whether an election could be won before incrementing the term. Thesis 9.6. */
   readonly preVote: boolean;
   readonly readOnly: ReadOnlyOption;
-  /** A follower refuses proposals instead of forwarding them to the leader. */
+  /** A follower drops proposals instead of forwarding them to the leader. */
   readonly disableProposalForwarding: boolean;
   /**
    * Accept every membership change into the log, valid or not. Safe only if the application above raft serializes them.

@@ -43,7 +43,7 @@ export function allVoters(configuration: Configuration): readonly MemberId[] {
   return [...new Set([...voters, ...outgoing])].sort(byId);
 }
 
-/** Returns the first rule that the configuration breaks, if any. */
+/** Describes the first invariant that the configuration violates, if any. */
 export function validateConfiguration(configuration: Configuration): string | undefined {
   const { voters, outgoing, learners, learnersNext, autoLeave } = configuration;
   for (const id of learnersNext) {

@@ -89,14 +89,14 @@ export function describeCandidate({ from, logTerm, index }: Message): string {
   return `${idToHex(from)} [logterm: ${logTerm}, index: ${index}]`;
 }
 
-/** Answers a vote request for the current term, or a pre-vote request, which may concern a later term. */
+/** Handles a vote request for the current term, or a pre-vote request, which may concern a later term. */
 export function handleVoteRequest(raft: Raft, request: Message): void {
   const { log, logger } = raft;
   const isPreVote = request.type === messageType.preVote;
   const mayVote =
     raft.vote === request.from || // The same vote again.
     (raft.vote === noMember && raft.lead === noMember) ||
-    (isPreVote && request.term > raft.term); // A pre-vote is a question, not yet a vote.
+    (isPreVote && request.term > raft.term); // A pre-vote is not binding.
   // A learner votes too: it may have been promoted without knowing it yet, and its vote may be needed.
   const granted = mayVote && !raft.abstains && log.isUpToDate(request.index, request.logTerm);
   const what = isPreVote ? 'MsgPreVote' : 'MsgVote';

@@ -1,6 +1,5 @@
 /**
- * A follower accepts what its leader sends, forwards requests that only a leader can answer, and campaigns when told
- * to.
+ * A follower accepts what its leader sends, forwards requests that only a leader can serve, and campaigns when told to.
  *
  * A node that sends an append, a heartbeat or a snapshot in this term is its leader, because a term has at most one.
  */
@@ -80,7 +79,7 @@ export function stepFollower(raft: Raft, message: Message): Refusal | undefined 
   }
 }
 
-/** Forwards a message to the leader. `from` stays the original sender, because the leader answers that node. */
+/** Forwards a message to the leader. `from` stays the original sender, because the leader responds to that node. */
 function forward(raft: Raft, message: Message): void {
   raft.send({ ...message, to: raft.lead, term: 0 });
 }

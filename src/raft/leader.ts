@@ -180,7 +180,7 @@ function appendRejected(raft: Raft, from: Progress, rejection: Message): void {
 /** The member has stored everything up to `index`. For the leader itself, its own disk sends this acknowledgement. */
 function appendAccepted(raft: Raft, from: Progress, index: number): void {
   const { log, logger, name } = raft;
-  // The answer to a probe may confirm an index that was already known. That ends the probing too.
+  // The response to a probe may confirm an index that was already known. That ends the probing too.
   const endsProbe = from.state === 'probe' && from.match === index;
   if (!from.acknowledged(index) && !endsProbe) return;
   if (from.state === 'probe') {
@@ -206,7 +206,7 @@ function appendAccepted(raft: Raft, from: Progress, index: number): void {
     sendAppend(raft, from, true);
   }
   if (isSelf) return;
-  // The acknowledgement may have made room for several messages.
+  // The acknowledgement may have freed the window for several messages.
   while (sendAppend(raft, from, false)) {}
   if (from.id === raft.leadTransferee && from.match === log.lastIndex()) {
     logger.info(`${name} sent MsgTimeoutNow to ${idToHex(from.id)} after received MsgAppResp`);

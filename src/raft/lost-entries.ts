@@ -1,8 +1,8 @@
 /**
- * A follower whose log has lost entries that it had acknowledged. Raft does not allow for that: a leader would never
- * send them again. So a follower that abstains marks its rejections, and the leader then forgets what it knew about it.
+ * Handles a follower that has lost entries which it had acknowledged. In plain Raft, the leader would never resend
+ * them. An abstaining follower therefore flags its rejections, and the leader then resets that follower's progress.
  *
- * Go's library ignores the mark. Its leader forgets only when its term ends.
+ * Go's library ignores the flag. Its leader resets the progress only when its term ends.
  */
 import { equalBytes, utf8 } from '../base/bytes.js';
 import { idToHex, type MemberId } from '../base/ids.js';
@@ -14,7 +14,7 @@ import { sendAppend } from './replication.js';
 
 export const lostEntriesContext = utf8('LostEntries');
 
-/** Tells the leader where the log ends now. No append has index 0 after a match, so Go's library finds this stale. */
+/** Reports the log's last index to the leader. The rejected index is 0, so Go's library ignores it as stale. */
 export function reportLostEntries(raft: Raft, leader: MemberId): void {
   const report = newMessage(messageType.appResp, leader);
   report.reject = true;
@@ -24,8 +24,8 @@ export function reportLostEntries(raft: Raft, leader: MemberId): void {
 }
 
 /**
- * Returns true if a rejection shows that the follower has lost entries, and probes it anew. Forgetting a match is always
- * safe, because the commit index never falls.
+ * Returns true if a rejection shows that the follower has lost entries, and probes it again. Resetting `match` is
+ * always safe, because the commit index never decreases.
  */
 export function forgetLostEntries(raft: Raft, from: Progress, { context, rejectHint }: Message): boolean {
   if (context === undefined || !equalBytes(context, lostEntriesContext)) return false;

@@ -5,7 +5,7 @@
 import { type MemberId, noMember } from '../base/ids.js';
 import { type Entry, type Message, type MessageType, messageType } from '../wire/raftpb/types.js';
 
-/** The local log writer as a message target. It answers when it has written the entries. */
+/** The local log writer as a message target. It responds when it has written the entries. */
 export const localAppendThread = 0xffff_ffff_ffff_ffffn as MemberId;
 /** The local state machine as a message target. */
 export const localApplyThread = 0xffff_ffff_ffff_fffen as MemberId;
@@ -41,9 +41,7 @@ export function isKnownType(type: MessageType): boolean {
   return type >= messageType.hup && type <= messageType.forgetLeader;
 }
 
-/**
- * Whether a message never crosses the network. A node, its application or its storage sends these to the node itself.
- */
+/** Whether a message never crosses the network, because it comes from the node, its application or its storage. */
 export function isLocalMessage(type: MessageType): boolean {
   switch (type) {
     case messageType.hup:

@@ -21,7 +21,7 @@ export class PackedEntries {
   #ends: number[] = [];
   #start = 0;
   #chunks: Bytes[] = [];
-  /** The chunks that the last removal has freed, and some of those before. */
+  /** Free chunks for reuse: all that the last removal freed, and up to `spareChunksMax` older ones. */
   #spare: Bytes[] = [];
 
   get count(): number {

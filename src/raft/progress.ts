@@ -26,13 +26,13 @@ export class Progress {
   /** Whether the member has been active since the last quorum check. The leader itself always counts as active. */
   recentActive = false;
   /**
-   * Appends are paused until the follower answers a heartbeat. Set while a probe is out, and while the window of
+   * Appends are paused until the follower responds to a heartbeat. Set while a probe is out, and while the window of
    * messages in flight is full.
    */
   flowPaused = false;
   /** Whether a probe with entries was sent in this heartbeat interval. */
   wasProbed = false;
-  /** While a probe is unanswered, the next one has entries only if the log has reached this index. Otherwise 0. */
+  /** While a probe is pending, the next one has entries only if the log has reached this index. Otherwise 0. */
   nextFullProbeAt = 0;
   readonly inflights: Inflights;
 
@@ -116,7 +116,7 @@ export class Progress {
       this.#sendFrom(this.match + 1);
       return true;
     }
-    // Only one append is in flight while probing, so a current rejection must answer that one.
+    // Only one append is in flight while probing, so a current rejection must refer to that one.
     if (rejected !== this.next - 1) return false;
     this.#sendFrom(Math.max(Math.min(rejected, hint + 1), this.match + 1));
     this.flowPaused = false;

@@ -143,9 +143,7 @@ export class RaftLog {
     this.committed = index;
   }
 
-  /**
-   * Commits up to `index` if the entry there has this term. A leader only counts entries of its own term. Thesis 3.6.2.
-   */
+  /** Commits up to `index` if that entry has this term, because a leader counts only its own term. Thesis 3.6.2. */
   maybeCommit(index: number, term: number): boolean {
     if (index <= this.committed || term === 0 || !this.matches(index, term)) return false;
     this.commitTo(index);

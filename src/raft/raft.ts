@@ -33,7 +33,7 @@ export class Raft {
   readonly log: RaftLog;
   readonly tracker: Tracker;
 
-  /** The highest term seen. It never decreases, and is stored before any promise made in it is sent. */
+  /** The highest term seen. It never decreases, and is stored before any vote or acknowledgement in it is sent. */
   term = 0;
   /** The member that got this node's vote in `term`. A node votes for at most one member per term. */
   vote: MemberId = noMember;
@@ -50,15 +50,12 @@ export class Raft {
 
   /** Messages that may be sent at once. Invariant: none is addressed to this node. */
   messages: Message[] = [];
-  /** Messages that make a promise. They are sent only after everything that is unstable now has been stored. */
+  /** Votes and acknowledgements. They are sent only after everything that is unstable now has been stored. */
   messagesAfterAppend: Message[] = [];
   readStates: ReadState[] = [];
 
   readonly readOnly = new ReadOnly();
-  /**
-   * Reads that arrived before this leader has committed an entry in its term. Until then it cannot know the commit
-   * index.
-   */
+  /** Reads that wait for this leader's first commit in its term. Until then it cannot know the commit index. */
   pendingReads: Message[] = [];
 
   /**
@@ -84,7 +81,7 @@ export class Raft {
     this.tracker = new Tracker(config.maxInflightMessages, config.maxInflightBytes);
   }
 
-  /** The leader has committed entries beyond the end of the log, which this node had acknowledged. */
+  /** Whether the leader has committed entries that this node acknowledged, but that are now missing from its log. */
   get missesAcknowledged(): boolean {
     return this.announcedCommit > this.log.lastIndex();
   }
@@ -185,8 +182,8 @@ export class Raft {
     // The tail of the log may contain a membership change. Instead of searching for one, the leader accepts no new
     // change until it has applied the whole tail.
     this.pendingConfIndex = this.log.lastIndex();
-    // Committing an entry of its own term tells the leader which entries are committed, and so which index answers
-    // reads. Thesis 3.6.2, 6.4.
+    // Committing an entry of its own term tells the leader which entries are committed, and therefore the read index.
+    // Thesis 3.6.2, 6.4.
     const appended = this.appendEntries([{ type: 0, term: 0, index: 0, data: noBytes }]);
     check(appended, 'an empty entry is never too large');
     this.logger.info(`${this.name} became leader at term ${this.term}`);

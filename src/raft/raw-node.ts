@@ -124,7 +124,7 @@ export class RawNode {
   }
 
   /**
-   * Must be called for each membership change that is applied. If the application refuses a change, it passes the
+   * Must be called for each membership change that is applied. If the application rejects a change, it passes the
    * change with all ids set to 0.
    */
   applyConfChange(change: AnyConfChange): ConfState {
@@ -142,7 +142,7 @@ export class RawNode {
   }
 
   /**
-   * Requests an index at which a read is linearizable. The answer arrives in `Ready.readStates` with the same
+   * Requests an index at which a read is linearizable. The result arrives in `Ready.readStates` with the same
    * `context`, but may never come.
    */
   readIndex(context: Uint8Array): void {
@@ -177,7 +177,7 @@ export class RawNode {
     step(this.raft, report);
   }
 
-  /** Sends followers the entries that storage did not have at hand before. */
+  /** Resumes replication once storage has loaded entries that it could not return before. */
   resumeAppends(): void {
     const { raft } = this;
     if (raft.role !== 'leader') return;
@@ -232,8 +232,8 @@ export class RawNode {
   }
 
   /**
-   * With synchronous storage, promises to other members are sent after the write anyway, so they join the other
-   * messages. Promises to this node wait for `advance`.
+   * With synchronous storage, votes and acknowledgements for other members are sent after the write anyway, so they
+   * join the other messages. Those for this node wait for `advance`.
    */
   #expectAdvance(ready: Ready): void {
     const { raft } = this;

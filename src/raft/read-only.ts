@@ -8,9 +8,7 @@ import type { MemberId } from '../base/ids.js';
 import type { Message } from '../wire/raftpb/types.js';
 import type { Tracker } from './tracker.js';
 
-/**
- * A read that may be answered once all entries up to `index` are applied. `context` identifies the read to its caller.
- */
+/** A read that may be served once all entries up to `index` are applied. `context` identifies it to its caller. */
 export interface ReadState {
   readonly index: number;
   readonly context: Uint8Array;

@@ -1,4 +1,4 @@
-/** Reads on a leader: which index answers them, and when. Thesis 6.4. */
+/** ReadIndex on a leader: which index a linearizable read gets, and when. Thesis 6.4. */
 import { type MemberId, noMember } from '../base/ids.js';
 import { type Message, messageType } from '../wire/raftpb/types.js';
 import { newMessage } from './message.js';
@@ -15,7 +15,7 @@ export function readAtLeader(raft: Raft, request: Message): void {
 
 function serve(raft: Raft, request: Message): void {
   // The only voter has no other member to ask. The leader must be that voter itself: a removed leader that still leads
-  // has to ask the remaining voter. (Go's library answers at once in that case, and also before its first commit, and
+  // has to ask the remaining voter. (Go's library responds at once in that case, and also before its first commit, and
   // can miss a write.)
   if (raft.config.readOnly === 'leaseBased' || raft.tracker.isOnlyVoter(raft.id)) {
     sendReadIndex(raft, request, raft.log.committed);

@@ -22,7 +22,7 @@ export interface Ready {
   readonly softState: SoftState | undefined;
   /** Undefined when unchanged. */
   readonly hardState: HardState | undefined;
-  /** Reads that may be answered once their index is applied. */
+  /** Reads that may be served once their index is applied. */
   readonly readStates: readonly ReadState[];
   readonly entries: readonly Entry[];
   readonly snapshot: Snapshot | undefined;
@@ -32,9 +32,7 @@ export interface Ready {
   readonly mustSync: boolean;
 }
 
-/**
- * The message to the log writer, with all promises that wait for it. Undefined if there is nothing to store or promise.
- */
+/** The message to the log writer, with the responses that wait for the write. Undefined if there is nothing to do. */
 export function storageAppend(raft: Raft, ready: Ready): Message | undefined {
   const { hardState, entries, snapshot } = ready;
   const responses = raft.messagesAfterAppend;

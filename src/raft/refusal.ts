@@ -1,4 +1,4 @@
-/** Refusals that a caller may get. Their texts are those of etcd's library. */
+/** The errors that a node returns to its caller. Their texts are those of etcd's library. */
 export const refusals = {
   /**
    * There is no leader, a leadership transfer is in progress, too much is uncommitted, or forwarding is disabled. The

@@ -31,8 +31,8 @@ export function sendAppend(raft: Raft, to: Progress, sendIfEmpty: boolean): bool
   raft.send(message);
   to.sentEntries(entries.length, payloadSizeOf(entries));
   if (to.state === 'probe' && entries.length > 0 && raft.config.paceProbes === true) {
-    // A probe is repeated with entries only if it would have twice as many. A follower finds by them whether its log
-    // belongs to another history, and the first probe of a term may have no more than the empty entry.
+    // Resend a probe with entries only if it would have twice as many. A follower needs them to detect that its log
+    // belongs to another history, and a term's first probe may hold only the empty entry.
     const isCapped = prevIndex + entries.length < log.lastIndex();
     to.nextFullProbeAt = isCapped ? Number.POSITIVE_INFINITY : prevIndex + 2 * entries.length;
   }

@@ -57,10 +57,7 @@ export function step(raft: Raft, message: Message): Refusal | undefined {
   }
 }
 
-/**
- * Handles a message with a later term. Usually this node enters that term. Returns false if the message must be
- * ignored.
- */
+/** Handles a message with a later term, which this node usually enters. Returns false to ignore the message. */
 function enterTerm(raft: Raft, message: Message): boolean {
   const { logger, name } = raft;
   const { type } = message;
@@ -74,7 +71,7 @@ function enterTerm(raft: Raft, message: Message): boolean {
     );
     return false;
   }
-  // A pre-vote only asks about a term, and a granted one only answers it. No node has entered that term yet.
+  // A pre-vote request and its grant carry a future term, which no node has entered yet.
   if (type === messageType.preVote || (type === messageType.preVoteResp && !message.reject)) return true;
   logger.info(
     `${name} [term: ${raft.term}] received a ${describeMessageType(type)} message with higher term from ${idToHex(message.from)} [term: ${message.term}]`,
@@ -138,7 +135,7 @@ function appliedTo(raft: Raft, index: number, bytes: number): void {
   if (!tracker.configuration.autoLeave || raft.role !== 'leader' || applied < raft.pendingConfIndex) return;
   const leave = newMessage(messageType.prop, noMember);
   leave.entries = [{ ...encodeConfChange(undefined), term: 0, index: 0 }];
-  // If the proposal is refused, this leader or the next one tries again when it has applied another entry.
+  // If the proposal is dropped, this leader or the next one tries again when it has applied another entry.
   const configuration = describeConfiguration(tracker.configuration);
   const error = step(raft, leave);
   if (error === undefined) {

@@ -68,7 +68,7 @@ export class Tracker {
 
   /**
    * Probing begins at the leader's last entry. A new member counts as active, because a quorum check could otherwise
-   * fail before it has had a chance to answer.
+   * fail before it has had a chance to respond.
    */
   #newProgress(id: MemberId, lastIndex: number): Progress {
     const inflights = new Inflights(this.maxInflightMessages, this.maxInflightBytes);

@@ -20,8 +20,8 @@ export interface Barrier {
    * nothing. If you pass a lease, the barrier is released automatically when that lease ends, for example because this
    * process died.
    *
-   * The call waits for the cluster. If its write then gets no answer, it rejects with `outcomeUnknown`, and the barrier
-   * may be held now or later. With a lease, revoke that to be sure that it is not.
+   * The call waits for the cluster. If its write then gets no response, it rejects with `outcomeUnknown`, and the
+   * barrier may be held now or later. If you passed a lease, revoke it to be sure that the barrier is not held.
    */
   hold(options?: { readonly lease?: Lease } & CallOptions): Promise<void>;
   /** Releases the barrier, so that all waiters proceed. */
@@ -58,9 +58,9 @@ export function barrier(etcd: Namespace, name: string): Barrier {
       const txn = etcd.txn().if(ref.version.equals(0)).then(ref.put('', { lease }));
       const signal = signalOf(options);
       const callOptions = { ...options, signal, timeoutMs: undefined };
-      // No condition can tell a released barrier from one that was never held, so a late copy of the write would hold it
-      // again. A read finds a member that serves, and the write is repeated only if it was certainly not applied.
-      // The read is a transaction, so that it goes where the write will.
+      // No condition can distinguish a released barrier from one that was never held, so a delayed duplicate of the
+      // write would hold it again. The write is therefore retried only if it was certainly not applied. A read first
+      // finds a healthy member. That read is a transaction, so that it is routed like the write.
       const probe = () => etcd.txn().then(ref.get()).commit(callOptions);
       const commit = () =>
         txn.commit(callOptions).catch((cause: unknown) => {

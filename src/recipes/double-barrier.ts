@@ -109,7 +109,7 @@ class Group {
       : this.#untilOpened(entry.revision, signal));
   }
 
-  /** The conditions keep a late copy of the write from opening the barrier for the next group. */
+  /** Opens the barrier. The conditions stop a delayed duplicate of this write from opening it for the next group. */
   async #open(entry: WaitQueueEntry, signal: AbortSignal): Promise<number> {
     const ready = this.etcd.at(this.#readyKey);
     const isClosed = ready.modRevision.lessThan(entry.revision);

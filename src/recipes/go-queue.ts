@@ -31,17 +31,17 @@ export interface GoQueue {
    */
   add(value: string | Uint8Array, limits?: Limits): Promise<void>;
   /**
-   * Removes and returns the first item, waiting if the queue is empty. If the call rejects with `outcomeUnknown`,
-   * an item may be lost: the cluster may have removed it, although you never received it. If you abort
-   * the call just as it removes an item, it first puts that back, and returns it if there is no room. If the cluster
-   * is slow, the call rejects after a second, and the client puts the item back before it closes.
+   * Removes and returns the first item, waiting if the queue is empty. If the call rejects with `outcomeUnknown`, an
+   * item may be lost: the cluster may have removed it, although you never received it. If you abort the call just as it
+   * removes an item, it puts the item back, or returns it to you if a quota or a lack of space prevents that. If the
+   * cluster is slow, the call rejects after a second, and the client puts the item back before it closes.
    */
   take(options?: LockOptions): Promise<Pair>;
 }
 
 /** Under contention, a worker picks from up to this many items. */
 const candidatesMax = 32;
-/** How long an aborted caller waits to learn whether it has removed an item, so that an outage does not hold it. */
+/** How long an aborted caller waits to learn whether it has removed an item, so that an outage does not block it. */
 const removalMsMax = 1000;
 
 /**
@@ -81,7 +81,7 @@ export async function takeFirst(etcd: Namespace, name: string, options: LockOpti
     try {
       return await waitAndTake(etcd, name, { ...options, signal });
     } catch (cause) {
-      // Nothing is held yet, so the wait can begin again with another lease.
+      // Nothing is held yet, so the wait can restart with another lease.
       if (options.lease !== undefined || !(cause instanceof LeaseEndedError && cause.reason === 'lost')) throw cause;
     }
   }
@@ -93,7 +93,7 @@ async function waitAndTake(etcd: Namespace, name: string, options: LockOptions):
   const idle = `__${name}/idle`;
   const waiters = new WaitQueue(etcd, idle, { key: `${idle}/${randomUUID()}`, filter: childOf(`${idle}/`) });
   const acquired = await waiters.wait('', options).catch((cause: unknown) => {
-    // Without room for a place in the line, the worker watches the queue by itself.
+    // If a quota rejects the waiter's key, this worker watches the queue itself.
     if (!(cause instanceof QuotaExceededError)) throw cause;
   });
   const lease = acquired?.entry.lease ?? options.lease;
@@ -136,8 +136,8 @@ async function takeNow(etcd: Namespace, name: string, signal: AbortSignal | unde
 
 /**
  * Deletes an item, or resolves to false if another worker took it first. If the caller aborts meanwhile, the item is
- * put back. If there is no room for that, the caller gets it after all, because its process may be about to end.
- * So it does if the key is in use again: Go numbers the items of an emptied priority from 0.
+ * put back. The caller gets the item after all if there is no capacity for that, because its process may be about to
+ * exit, or if the key is in use again, because Go restarts the numbering of an emptied priority at 0.
  */
 async function remove(etcd: Namespace, pair: Pair, signal: AbortSignal | undefined): Promise<boolean> {
   const item = etcd.at(pair.keyBytes);

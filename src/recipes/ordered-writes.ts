@@ -1,6 +1,6 @@
 /**
- * Overwrites one key so that a write can be repeated safely. Each write requires the key to be unchanged since this
- * writer last saw it, so a copy that arrives after a later write does nothing.
+ * Overwrites one key so that a write can be retried safely. Each write requires the key to be unchanged since this
+ * writer last saw it, so a duplicate that arrives after a later write does nothing.
  */
 import type { Comparison, Limits, Namespace } from '../client/index.js';
 

@@ -1,6 +1,6 @@
 /**
- * Like `retry`, but it also outlasts a full quota. It is for the writes that recipes make in the background, where an
- * error would end a worker or lose finished work. A caller who adds something new gets the refusal instead.
+ * Like `retry`, but also retries while a quota is exceeded. Recipes use it for background writes, where an error would
+ * stop a worker or lose finished work. A caller that adds something new gets the error instead.
  */
 import { EtcdError, QuotaExceededError, retry } from '../client/index.js';
 

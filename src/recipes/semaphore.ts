@@ -74,7 +74,7 @@ async function untilAdmitted(etcd: Namespace, waiter: Waiter, signal: AbortSigna
     const { ahead, predecessor, isLast, revision } = await positionOf(etcd, waiter, signal);
     if (ahead < size) return isLast ? undefined : notifyNext(etcd, entry, signal);
     const next = { revision: revision + 1, signal };
-    // Nobody rewrites a key that is not a semaphore's.
+    // Watch the predecessor only if it is a semaphore's key, because other keys are never rewritten.
     if (ahead > size && predecessor !== undefined && endsWithUuid.test(predecessor.key))
       await untilChanged(etcd, predecessor.keyBytes, next);
     else await untilChanged(etcd, all, { ...next, only: 'delete' });

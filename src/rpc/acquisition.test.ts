@@ -1,5 +1,5 @@
 // Proves: the oldest key holds a lock or an election, the next one takes over when that key is deleted, a client that
-// gives up waiting leaves no key behind, and refusals use etcd's texts.
+// gives up waiting leaves no key behind, and rejections use etcd's texts.
 
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,7 +1,7 @@
 /**
- * What Lock and Election have in common: a caller acquires a name by creating the oldest key below it.
+ * What Lock and Election have in common: a caller acquires a name by owning the oldest key under it.
  *
- * Each caller puts a key below the name. The key is named after the caller's lease, and the key that was created first
+ * Each caller puts a key under the name. The key is named after the caller's lease, and the key that was created first
  * holds the name. Every other caller waits for the deletion of the key that was created just before its own, so a
  * release wakes only one of them. In etcd, a client inside the server takes these steps.
  *
@@ -9,7 +9,7 @@
  *     name/694d7a31   created at 8   waits for the key above
  *     name/694d7a2c   created at 9   waits for the key above
  *
- * Rule: as in etcd, a key is deleted only if its caller gives up while it waits for older keys. In any other case, a
+ * Rule: as in etcd, a key is deleted only if its caller cancels while it waits for older keys. In any other case, a
  * retry with the same lease may already hold that key, and a late deletion would let a second caller hold the name.
  */
 
@@ -49,9 +49,7 @@ import { CallContext } from './call-context.js';
 import { type UserLimits, WatchCount } from './clients/user-limits.js';
 import { readFullBody } from './deferred-ranges.js';
 
-/**
- * TTL of a lease that the server grants itself: the default of `concurrency.NewSession`. Nothing renews such a lease.
- */
+/** The TTL of a lease that the server grants itself and never renews: the default of `concurrency.NewSession`. */
 const sessionTtlSeconds = 60n;
 
 export interface AcquisitionDeps {
@@ -101,7 +99,7 @@ export function createdAt(key: Bytes, revision: number | bigint): MessageInitSha
   return { key, target: CompareTarget.CREATE, result: CompareResult.EQUAL, targetUnion };
 }
 
-/** The first key found by the range at index `index` of a transaction. */
+/** The first key found by the range at `index` of a transaction. */
 export function firstKvAt(response: TxnResponse, index: number): { create: number; value: Bytes } | undefined {
   const result = response.responses[index]?.response;
   check(result?.case === 'responseRange', 'a range in a transaction has a range as its response');
@@ -112,7 +110,7 @@ export function firstKvAt(response: TxnResponse, index: number): { create: numbe
 /** The steps of one call. The guard checks them as if the caller had sent the requests itself. */
 export class Acquisition {
   readonly deps: AcquisitionDeps;
-  /** The caller when the call began. A step may come hours later, when users and permissions have changed. */
+  /** The caller when the call started. A step may come hours later, when users and permissions have changed. */
   readonly #caller: Caller;
   readonly #call: Call;
   readonly #count = new WatchCount();
@@ -131,8 +129,8 @@ export class Acquisition {
   }
 
   /**
-   * Counts the call as a watch until `releaseWatch`, or refuses it and returns false. A lock asks before it puts its
-   * key, since a later refusal could neither leave the key nor safely delete it.
+   * Counts the call as a watch until `releaseWatch`, or rejects it and returns false. A lock checks this before it puts
+   * its key, because after a later rejection the key could neither stay nor be safely deleted.
    */
   countAsWatch(): boolean {
     const error = this.deps.userLimits?.checkWatchLimit(this.#call, this.#caller, this.#count);
@@ -146,13 +144,13 @@ export class Acquisition {
     this.#count.moveTo(undefined);
   }
 
-  /** Later steps are taken even if the call ends. They delete the key of a waiter that has given up. */
+  /** Lets later steps run after the call has ended, so that they can delete the key of a canceled waiter. */
   outliveCall(): this {
     this.#outlivesCall = true;
     return this;
   }
 
-  /** Identifies the caller; undefined if the call was refused. */
+  /** Identifies the caller; undefined if the call was rejected. */
   static of(
     deps: AcquisitionDeps,
     call: Call,
@@ -161,13 +159,13 @@ export class Acquisition {
     const { guard } = deps.responder;
     const caller = guard.identify(call);
     if (typeof caller === 'string') onError(caller);
-    // Later steps are taken for the caller as it is then, so the first one must not be taken with an old token.
+    // Later steps refresh the caller's auth revision, so the first step must not accept an old token.
     else if (caller.username !== '' && caller.authRevision < guard.revision) onError('authOldRevision');
     else return new Acquisition(deps, caller, call);
     return undefined;
   }
 
-  /** Gives the lease to use: the caller's, or a new one if the caller named none. */
+  /** Reports the lease to use: the caller's, or a new one if the caller named none. */
   lease(requested: LeaseId, callbacks: Callbacks<LeaseId>): void {
     if (this.deps.responder.internalLeases.has(requested)) return callbacks.failed('leaseNotFound');
     if (requested !== noLease) {
@@ -198,7 +196,7 @@ export class Acquisition {
     });
   }
 
-  /** Gives the revision for the response's header. */
+  /** Reports the revision for the response's header. */
   deleteKey(key: Bytes, callbacks: Callbacks<number>): void {
     const request = toBinary(DeleteRangeRequestSchema, create(DeleteRangeRequestSchema, { key }));
     this.#propose(requestField.deleteRange, request, {
@@ -209,7 +207,7 @@ export class Acquisition {
 
   /**
    * Waits until the store is at least as new as every response sent before, and checks that the caller may read these
-   * keys. Gives the store's revision.
+   * keys. Reports the store's revision.
    */
   read({ key, end }: KeyRange, callbacks: Callbacks<number>, permission = this.permission(key, end)): void {
     const { responder, store } = this.deps;
@@ -226,12 +224,12 @@ export class Acquisition {
     return store.index.findAt(key, store.revision, state) && state.create === created;
   }
 
-  /** Finds the living key under `prefix` that was created first. */
+  /** Finds the live key under `prefix` that was created first. */
   firstCreated(prefix: Bytes, callbacks: Callbacks<SearchResult>): void {
     this.#search(prefix, (created) => created, callbacks);
   }
 
-  /** Finds the living key under `prefix` that was created last, but not after `createMax`. */
+  /** Finds the live key under `prefix` that was created last, but not after `createMax`. */
   lastCreated(prefix: Bytes, createMax: number, callbacks: Callbacks<SearchResult>): void {
     this.#search(prefix, (created) => (created > createMax ? Number.POSITIVE_INFINITY : -created), callbacks);
   }

@@ -1,6 +1,6 @@
 /**
- * What all services of a member share: the response header, one buffer to encode responses into, the way to refuse a
- * call, and the guard, which says what a caller may do.
+ * What all services of a member share: the response header, one buffer to encode responses into, the functions that
+ * reject a call, and the guard, which checks permissions.
  *
  * The buffer holds one response at a time. The transport copies it before the next one is encoded.
  */
@@ -22,9 +22,7 @@ import { ResponseHeader } from '../wire/messages/response-header.js';
 import { type DecodeFailure, unaryDecodeError } from '../wire/proto/failure.js';
 import { Writer } from '../wire/proto/writer.js';
 
-/**
- * A buffer that has grown beyond this is replaced after use, so that one big response does not occupy memory for good.
- */
+/** A larger buffer is replaced after use, so that one big response does not hold memory forever. */
 const reusedBytesMax = 1 << 20;
 
 export class Responder {
@@ -68,7 +66,7 @@ export class Responder {
     return rejectIfNoLeader(call, this.member);
   }
 
-  /** Identifies the caller; undefined if the call was refused because its token is invalid. */
+  /** Identifies the caller; undefined if the call was rejected because its token is invalid. */
   callerOf(call: Call): Caller | undefined {
     const caller = this.guard.identify(call);
     if (typeof caller === 'string') return void reject(call, caller);
@@ -78,8 +76,8 @@ export class Responder {
   }
 
   /**
-   * Identifies the caller and checks a method's demand on it; undefined if the call was refused. If the demand is about
-   * keys, this only checks that the caller is a user, and the method itself checks the keys.
+   * Returns the caller if it meets the requirement, and otherwise rejects the call. For a requirement on keys, this
+   * only checks that the caller is a user, and the method itself checks the keys.
    */
   requireCaller(call: Call, required: Requirement = methodDemands[call.path] ?? 'root'): Caller | undefined {
     const caller = this.#localLogins?.callerOf(call) ?? this.callerOf(call);
@@ -88,13 +86,13 @@ export class Responder {
     return error === undefined ? caller : void reject(call, error);
   }
 
-  /** Why the caller may not do what only root may; undefined if it may. */
+  /** Returns an error unless the caller has the role root. */
   checkRoot(call: Call): AuthError {
     const caller = this.#localLogins?.callerOf(call) ?? this.guard.identify(call);
     return typeof caller === 'string' ? caller : this.guard.root(caller);
   }
 
-  /** Why the caller may not read these keys; undefined if it may. */
+  /** Returns an error unless the caller may read these keys. */
   checkRead(call: Call, key: Bytes, rangeEnd: Bytes): AuthError {
     const caller = this.guard.identify(call);
     return typeof caller === 'string'
@@ -103,18 +101,15 @@ export class Responder {
   }
 
   /**
-   * Refuses to answer from this member's state if the caller's token is from another auth revision. The token may also be
-   * newer, because this member has not applied the latest changes yet.
+   * Returns an error if the caller's token is from another auth revision. The token may also be newer, because this
+   * member has not applied the latest changes yet.
    */
   checkAuthRevision({ authRevision }: Identity): AuthError {
     const { allowsAll: isOpen, revision } = this.guard;
     return isOpen || authRevision === 0 || authRevision === revision ? undefined : 'authOldRevision';
   }
 
-  /**
-   * The caller's permission for as long as the call lasts; undefined if the call was refused. `authorize` asks the guard what
-   * the call needs.
-   */
+  /** Runs `authorize` now and after each auth change during the call. Returns undefined if the call was rejected. */
   callPermission(call: Call, authorize: (caller: Caller) => AuthError): CallPermission | undefined {
     const caller = this.callerOf(call);
     if (caller === undefined) return undefined;
@@ -143,17 +138,17 @@ export function rejectTooLarge(call: Call, bytes: number): void {
 }
 
 /**
- * Refuses a call whose read index has failed before it proposed anything. Go's client repeats most reads after `timeout`,
- * but a write or `AuthStatus` only after a deadline error.
+ * Rejects a call whose read index has failed before it proposed anything. Go's client retries most reads after
+ * `timeout`, but a write or `AuthStatus` only after a deadline error.
  */
 export function rejectUnproposed(call: Call, error: ErrorName): void {
   const isRetriedByGo = retryableMethods.has(call.path) && call.path !== '/etcdserverpb.Auth/AuthStatus';
   if (error !== 'timeout' || isRetriedByGo) return reject(call, error);
-  // A caller that requires a leader gets the same answer as its later calls. Our client repeats even a write after that.
+  // A caller that requires a leader gets the same error as its later calls. Our client retries even a write after that.
   reject(call, call.metadata('hasleader') === 'true' ? 'noLeader' : 'contextDeadlineExceeded');
 }
 
-/** Refuses a call that requires a leader if there is none. Returns true if it was refused. */
+/** Rejects a call that requires a leader if there is none. Returns true if it was rejected. */
 export function rejectIfNoLeader(call: Call, member: Pick<MemberApi, 'leader' | 'expectsLeader'>): boolean {
   if (member.leader !== noMember || member.expectsLeader === true || call.metadata('hasleader') !== 'true')
     return false;

@@ -1,7 +1,7 @@
 /**
  * `etcdserverpb.Auth`: manages users, roles and permissions. Logins are in `login.ts`.
  *
- * Reads are answered from this member's store after a read index. Changes are proposed, and checked again when they are
+ * Reads are served from this member's store after a read index. Changes are proposed, and checked again when they are
  * applied. A new password is hashed before it is proposed, so the log never contains a password.
  */
 
@@ -208,8 +208,8 @@ class AuthService {
   }
 
   /**
-   * Runs `then` if the caller has the role root. Applying the request checks this again. The check here keeps strangers
-   * from filling the log and from having passwords hashed.
+   * Runs `then` if the caller has the role root. Applying the request checks this again. The check here keeps
+   * unauthorized clients from filling the log and from having passwords hashed.
    */
   #whenRoot<Response extends DescMessage>(reply: Reply<Response>, then: (caller: Caller) => void): void {
     const authorize = () => {
@@ -243,7 +243,7 @@ class AuthService {
     [schema, request]: readonly [Request, MessageShape<Request>],
     reply: Reply<Response>,
   ): void {
-    // Members of etcd would refuse the entry, and this one would apply it.
+    // Members of etcd would reject the entry, and this one would apply it.
     const names = Object.entries(request).filter(
       ([, name]) => typeof name === 'string' && this.#store.isLookalike(name),
     );

@@ -10,9 +10,9 @@ import { type Responder, rejectMalformed } from './answers.js';
 
 /** One such call in progress. */
 export abstract class BlockingCall {
-  /** The call has ended, because the client is gone or because this server stops. */
+  /** The call has ended, because the client has canceled it or because this server stops. */
   abstract cancel(byServer: boolean): void;
-  /** The client has room for more. */
+  /** The call is writable again. */
   drained(): void {}
 }
 
@@ -23,7 +23,7 @@ export class BlockingMethod<Request extends DescMessage> implements Method {
     readonly kind: 'unary' | 'serverStream',
     readonly responder: Responder,
     readonly schema: Request,
-    /** Returns undefined if the call was refused. */
+    /** Returns undefined if the call was rejected. */
     readonly startCall: (call: Call, request: MessageShape<Request>) => BlockingCall | undefined,
   ) {}
 

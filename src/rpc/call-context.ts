@@ -1,4 +1,4 @@
-/** The request context of a gRPC or JSON call. The objects that wait for a call extend it, to save an allocation. */
+/** The request context of a gRPC or JSON call. The call's waiters extend it, to save an allocation. */
 import { type Caller, thisMember } from '../auth/caller.js';
 import type { ReadWaiter, RequestContext } from '../member/ports/member-api.js';
 import type { ErrorName } from '../wire/errors.js';

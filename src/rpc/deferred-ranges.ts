@@ -21,9 +21,9 @@ export class DeferredRanges implements PinnedReader {
   readonly #remaining: Map<DeferredRange, RangeCursor | undefined>;
   #current: DeferredRange | undefined;
   #remainingBytes = 0;
-  /** The owner raises this whenever the client has room for more. */
+  /** The owner increments this whenever the call is writable. */
   progress = 0;
-  /** The revision is gone. Nothing more can be read. */
+  /** The revision is no longer available. Nothing more can be read. */
   isLost = false;
 
   constructor(store: Store, ranges: readonly DeferredRange[]) {
@@ -93,7 +93,7 @@ export class DeferredRanges implements PinnedReader {
   }
 }
 
-/** Reads a whole body at once, for a caller that knows it to be short. */
+/** Reads an entire body at once, for a caller that knows it to be short. */
 export function readFullBody(store: Store, pieces: readonly Piece[]): Bytes {
   const ranges = new DeferredRanges(store, pieces.filter(isDeferred));
   const parts: Bytes[] = [];

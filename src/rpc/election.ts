@@ -1,5 +1,5 @@
 /**
- * `v3electionpb.Election`: each candidate puts a key with its value below the election's name. The oldest such key is
+ * `v3electionpb.Election`: each candidate puts a key with its value under the election's name. The oldest such key is
  * the leader's.
  */
 import { create, toBinary } from '@bufbuild/protobuf';
@@ -89,7 +89,6 @@ function resign(
 /** A client's revision stays a `bigint`, because rounding it to a number can take it out of the range of an int64. */
 type ElectedKey<Revision = number> = { readonly key: Bytes; readonly revision: Revision; readonly lease: LeaseId };
 
-/** Why the leader key in a request cannot be used; undefined if it can. */
 function validateLeaderKey(leader: LeaderKey | undefined): ErrorName | undefined {
   if (leader === undefined) return 'leaderFieldMissing';
   return leader.key.length === 0 ? 'emptyKey' : undefined;

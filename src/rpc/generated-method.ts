@@ -1,8 +1,8 @@
 /**
  * Methods that are not on a hot path. Their messages use the generated codecs.
  *
- * Such a method is a function that takes a decoded request and answers it now or later. This module does the rest: it
- * decodes the request, refuses it if necessary, asks the guard, and encodes the response.
+ * Such a method is a function that takes a decoded request and responds now or later. This module does the rest: it
+ * decodes the request, rejects it if necessary, checks permissions, and encodes the response.
  */
 import { create, type DescMessage, type MessageInitShape, type MessageShape, toBinary } from '@bufbuild/protobuf';
 import type { Outcome } from '../apply/outcome.js';
@@ -15,7 +15,7 @@ import { decodeGenerated } from '../wire/messages/generated.js';
 import { type Responder, reject, rejectMalformed, rejectUnproposed } from './answers.js';
 import { CallContext } from './call-context.js';
 
-/** Answers or refuses one call. */
+/** Responds to one call, or rejects it. */
 export class Reply<Response extends DescMessage> extends CallContext {
   #needsRoot = false;
 
@@ -27,7 +27,7 @@ export class Reply<Response extends DescMessage> extends CallContext {
     super(call);
   }
 
-  /** Returns the caller if it meets the demand, which defaults to the method's own. Otherwise refuses the call. */
+  /** Returns the caller if it meets the requirement, which defaults to the method's own. Otherwise rejects the call. */
   requireCaller(required: Requirement = methodDemands[this.call.path] ?? 'root'): Caller | undefined {
     const caller = this.responder.requireCaller(this.call, required);
     if (caller !== undefined) this.caller = caller;
@@ -35,18 +35,18 @@ export class Reply<Response extends DescMessage> extends CallContext {
     return caller;
   }
 
-  /** Applying checks no token, and for a change of members or of the version not even the role. */
+  /** Rechecks root, because applying checks no token, and for a member or version change not even the role. */
   override authorize(): ErrorName | undefined {
     return this.#needsRoot ? this.responder.checkRoot(this.call) : undefined;
   }
 
-  /** Runs `then` once this member's state is current, or refuses the call. */
+  /** Runs `then` once this member's state is current, or rejects the call. */
   afterReadIndex(then: () => void): void {
     const failed = (error: ErrorName) => rejectUnproposed(this.call, error);
     this.responder.member.readIndex({ context: this, confirmed: then, failed });
   }
 
-  /** A waiter that passes the outcome to `answer`, or refuses the call if there is none. */
+  /** A waiter that passes the outcome to `onApplied`, or rejects the call if there is none. */
   whenApplied(onApplied: (outcome: Outcome) => void): ProposalWaiter {
     const applied = (outcome: Outcome) =>
       outcome.kind === 'rejected' ? this.reject(outcome.error) : onApplied(outcome);
@@ -79,8 +79,8 @@ export function generatedMethod<Request extends DescMessage, Response extends De
 }
 
 /**
- * The same without the guard. `handle` must ask it, because another check comes first or because the demand depends on
- * the request.
+ * The same without the guard. `handle` must check permissions itself, because another check comes first or the
+ * requirement depends on the request.
  */
 export function unguardedMethod<Request extends DescMessage, Response extends DescMessage>(
   responder: Responder,

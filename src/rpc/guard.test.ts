@@ -1,4 +1,4 @@
-// Proves: every method asks the guard what its row in the table says, on behalf of the calling user. A refusal has
+// Proves: every method asks the guard what its row in the table says, on behalf of the calling user. A rejection has
 // etcd's text and changes nothing.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
@@ -194,7 +194,7 @@ class Server {
     this.guard.allowsAll = false;
   }
 
-  /** `denied` lists the questions that the guard answers with a refusal. */
+  /** `denied` lists the questions that the guard answers with a rejection. */
   call(path: string, token: string, denied: readonly string[] = []): RecordingCall {
     this.guard.checks = [];
     this.guard.rejections.clear();

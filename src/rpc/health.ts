@@ -18,8 +18,8 @@ import { rejectMalformed } from './answers.js';
 import type { DefragListener } from './maintenance.js';
 
 /**
- * A name for `Check` that asks whether the member could serve a linearizable read and commit a write. A read of their own
- * would not tell proxies, because a member answers one even while no quorum can sync its log.
+ * A name for `Check` that asks whether the member could serve a linearizable read and commit a write. Proxies cannot
+ * test this with a read, because a member serves reads even while no quorum can sync its log.
  */
 export const quorumService = 'quorate.quorum';
 

@@ -1,8 +1,8 @@
 /**
- * `etcdserverpb.KV`: decodes and validates requests, asks the member, and encodes responses.
+ * `etcdserverpb.KV`: decodes and validates requests, passes them to the member, and encodes responses.
  *
- * A write is proposed as the client's own bytes, so it is decoded here only to be checked. A read is answered within
- * the call if the member can serve it right away. Otherwise its bytes are kept until the read index is confirmed.
+ * A write is proposed as the client's own bytes, so it is decoded here only to be checked. A read is served
+ * synchronously if the member can serve it right away. Otherwise its bytes are kept until the read index is confirmed.
  */
 
 import type { Outcome } from '../apply/outcome.js';
@@ -161,7 +161,7 @@ class TxnMethod extends WriteMethod {
     );
   }
 
-  /** A range is judged before the transaction is proposed, because nothing may refuse it afterwards. */
+  /** A range's memory is checked before the transaction is proposed, because nothing may reject it afterwards. */
   #checkMemory(op: RequestOp): ErrorName | undefined {
     const { store } = this.deps;
     if (op.kind === 'range' && op.rangeEndEnd > op.rangeEndStart) {
@@ -214,7 +214,7 @@ class TxnMethod extends WriteMethod {
   }
 
   /**
-   * Checks permissions, and refuses the call if they are missing. This happens only when the state is recent enough to
+   * Checks permissions, and rejects the call if they are missing. This happens only when the state is recent enough to
    * read, because permissions are part of it.
    */
   #rejectIfDenied(call: Call, request: TxnRequest): boolean {
@@ -235,7 +235,7 @@ class TxnMethod extends WriteMethod {
 
   /**
    * In etcd, a nested transaction becomes a log entry even if it only reads. A client can notice that only if the entry
-   * would be refused, so only then is it proposed here.
+   * would be rejected, so only then is it proposed here.
    */
   #isLocalRead(bytes: number): boolean {
     if (isReadOnly(this.#request)) return true;
@@ -250,7 +250,7 @@ class TxnMethod extends WriteMethod {
     });
   }
 
-  /** A large answer stops if its caller loses the permission while it is sent. */
+  /** A large response stops if its caller loses the permission while it is sent. */
   #respondGuarded(call: Call, request: TxnRequest, outcome: Outcome, startedMs: number): void {
     if (!isLarge(outcome)) return this.#respond(call, outcome, startedMs);
     const permission = this.responder.callPermission(call, (caller) => this.#authorize(caller, request));

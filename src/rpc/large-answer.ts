@@ -1,6 +1,6 @@
 /**
- * A response in pieces. Each piece is sent when the client has room for it, and released afterwards. The large ranges of
- * a read-only transaction are not even read before that.
+ * Sends a response body in pieces. Each piece is sent when the call is writable, and released afterwards. The large
+ * ranges of a read-only transaction are not even read before that.
  */
 
 import { isDeferred, type Piece } from '../apply/answer-body.js';
@@ -21,7 +21,7 @@ interface LargeBodyDeps {
   readonly taskQueue: TaskQueue;
 }
 
-/** The answer to a write has no `permission`, because the client must learn that the write has happened. */
+/** The response to a write has no `permission`, because the client must learn that the write has happened. */
 export function sendLargeBody(call: Call, pieces: Piece[], deps: LargeBodyDeps, permission?: CallPermission): void {
   let length = 0;
   for (const piece of pieces) length += piece.length;

@@ -1,7 +1,7 @@
 /**
- * A response that takes many turns. A generator produces it in slices, and sends only while the client has
- * room for more. It stops when the call ends or loses its permission. If a snapshot from the leader takes its revision
- * away, the client is told to call again.
+ * A response that takes many turns. A generator produces it in slices, and sends only while the call is writable. It
+ * stops when the call ends or loses its permission. If a snapshot from the leader removes its revision, the client is
+ * told to retry.
  */
 
 import type { CallPermission } from '../auth/call-permission.js';
@@ -54,7 +54,7 @@ export abstract class LargeResponseMethod {
   }
 }
 
-/** Ends the slice, and continues once the client has room for more. */
+/** Ends the slice, and continues once the call is writable. */
 export function* untilWritable(call: Call): Slices {
   do yield call.writable ? 0 : untilWoken;
   while (!call.writable);
@@ -62,7 +62,7 @@ export function* untilWritable(call: Call): Slices {
 
 function* drive(call: Call, slices: ResponseSlices, { taskQueue, permission }: ResponseOptions): Slices {
   const { pauses } = taskQueue;
-  // No status reaches a client in the middle of a message. It repeats a read after a reset, and learns the reason then.
+  // A status cannot be sent in the middle of a message. After a reset, the client retries a read and gets the error.
   const fail = (error: ErrorName) =>
     permission !== undefined && call.isInMessage ? call.refuseStream?.() : reject(call, error);
   try {

@@ -1,5 +1,5 @@
 /**
- * Ends streams whose clients require a leader (`hasleader: true`) when the member has none. New calls are refused at
+ * Ends streams whose clients require a leader (`hasleader: true`) when the member has none. New calls are rejected at
  * once. An open stream ends only after three checks in a row without a leader, one election timeout apart, because
  * reopening a stream costs much more.
  *
@@ -32,7 +32,7 @@ export class LeaderMonitor {
     return rejectIfNoLeader(call, this.#member);
   }
 
-  /** Registers a new stream; returns false if it was refused. */
+  /** Registers a new stream; returns false if it was rejected. */
   admit(call: Call, method: Method): boolean {
     if (call.metadata('hasleader') !== 'true') return true;
     if (this.rejectIfNoLeader(call)) return false;

@@ -1,6 +1,6 @@
 /**
- * The methods that a learner serves. It may be far behind, so it serves only requests that accept this: its status,
- * serializable ranges, and a copy of its database.
+ * The methods that a learner serves. It may be far behind, so it serves only requests that tolerate stale data: its
+ * status, serializable ranges, and a copy of its database.
  *
  * Voters and read replicas do not pay for these checks, because their methods are served without them.
  */
@@ -39,7 +39,7 @@ class LearnerRange implements Method {
 
   message(call: Call, bytes: Bytes, start: number, end: number): void {
     const failure = this.#request.decode(bytes, start, end);
-    // The method itself refuses a request that cannot be decoded, with the right text.
+    // The method itself rejects a request that cannot be decoded, with the right text.
     const isAllowed = failure !== decodeFailure.none || this.#request.serializable;
     if (isAllowed) this.method.message(call, bytes, start, end);
     else reject(call, 'notSupportedForLearner');

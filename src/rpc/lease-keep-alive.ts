@@ -1,11 +1,11 @@
 /**
- * `etcdserverpb.Lease/LeaseKeepAlive`: a stream of keep-alive requests. They are answered in order, but do not wait for
- * each other. Otherwise a client of a follower could renew only one lease per round trip to the leader.
+ * `etcdserverpb.Lease/LeaseKeepAlive`: a stream of keep-alive requests. The responses are sent in order, but the
+ * renewals run concurrently. Otherwise a client of a follower could renew only one lease per round trip to the leader.
  *
  * The header of a response has the revision from before the renewal. Otherwise a lease that was revoked at revision 3
  * could appear alive at revision 4.
  *
- * Renewals go on while this member installs a snapshot, because a follower only forwards them to the leader.
+ * Renewals continue while this member installs a snapshot, because a follower only forwards them to the leader.
  */
 import type { Bytes } from '../base/bytes.js';
 import type { LeaseId } from '../base/ids.js';
@@ -19,12 +19,12 @@ import type { LeaseDeps } from './lease.js';
 import { checkLease } from './lease-permission.js';
 
 /**
- * Limits on unanswered renewals, of one stream and of all. Beyond them, a stream reads on when its own are answered.
+ * Limits on pending renewals, per stream and in total. Beyond them, a stream pauses until its own have completed.
  * Without batches, each takes a connection to the leader, and more would only use up their timeout in a queue.
  */
 const limits = { batched: { stream: 1024, all: 4096 }, single: { stream: 16, all: 128 } };
 /**
- * Up to this many, a stream may use the room that other streams leave. Go's client repeats each unanswered renewal
+ * Up to this many, a stream may use the capacity that other streams leave. Go's client resends each pending renewal
  * twice a second, so a stream that falls behind gets ever more requests.
  */
 const spareMax = 96;

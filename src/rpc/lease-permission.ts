@@ -22,7 +22,7 @@ interface LeaseAccess {
 }
 
 /**
- * Checks whether the caller may read, or write, all keys that are attached to a lease. `done` gets the refusal, or
+ * Checks whether the caller may read, or write, all keys that are attached to a lease. `done` gets the error, or
  * undefined. A lease that is unknown here has no keys.
  */
 export function checkLease(

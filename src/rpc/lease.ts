@@ -1,4 +1,4 @@
-/** `etcdserverpb.Lease`: grants, revokes, renews and lists leases, and tells their time to live. */
+/** `etcdserverpb.Lease`: grants, revokes, renews and lists leases, and reports their time to live. */
 
 import { toBinary } from '@bufbuild/protobuf';
 import { authorizeLease } from '../apply/permissions.js';
@@ -111,7 +111,7 @@ function timeToLiveMethod(deps: LeaseDeps): Method {
       const lookUp = () =>
         lessor.timeToLive(visibleId, request.keys, {
           resolved(result) {
-            // Permissions may have changed while the leader was asked.
+            // Permissions may have changed during the request to the leader.
             if (request.keys && !guard.allowsAll && guard.revision !== revision) return reply.reject('authOldRevision');
             const writer = responder.startResponse(responder.member.revision);
             responder.header.write(writer);

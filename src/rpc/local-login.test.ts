@@ -13,7 +13,7 @@ import type { Method } from '../wire/grpc/service.js';
 const invalid = 'etcdserver: invalid auth token';
 const { input, output } = Auth.method.authenticate;
 
-/** Returns the token, or the refusal. */
+/** Returns the token, or the rejection. */
 function logIn(servers: MemoryServers, name: string, password = name): string {
   const call = new RecordingCall(servers.methods(1).get(localLoginPath) as Method, localLoginPath, {});
   call.write(toBinary(input, create(input, { name, password })));

@@ -1,4 +1,4 @@
-/** `v3lockpb.Lock`: a lock is a name. The key that holds it stands below the name and lives as long as its lease. */
+/** `v3lockpb.Lock`: a lock is a name. The key that holds it lies under the name and lives as long as its lease. */
 
 import { create, toBinary } from '@bufbuild/protobuf';
 import { type Bytes, noBytes } from '../base/bytes.js';
@@ -117,7 +117,7 @@ class Lock extends BlockingCall {
     });
   }
 
-  /** All older keys are gone. Now makes sure that the caller's own key has not been deleted in the meantime. */
+  /** All older keys are deleted. Now makes sure that the caller's own key has not been deleted in the meantime. */
   #confirm(created: number): void {
     this.#acquisition.read(
       { key: this.#key, end: noBytes },

@@ -1,5 +1,5 @@
 /**
- * `etcdserverpb.Auth/Authenticate`: gives a token for a name and a password.
+ * `etcdserverpb.Auth/Authenticate`: issues a token for a name and a password.
  *
  *     read index -> check the password -> propose the name -> applied on every member -> token
  *
@@ -87,7 +87,7 @@ class Login {
 
   get #hash(): string | undefined {
     const { store } = this.#deps;
-    // Members of etcd would refuse this user's writes, and this one would apply them.
+    // Members of etcd would reject this user's writes, and this one would apply them.
     const isAmbiguous = store.isLookalike(this.#name) && this.#deps.mayHaveEtcd();
     const user = store.isEnabled && !isAmbiguous ? store.user(this.#name) : undefined;
     return user && text(user.password);

@@ -42,15 +42,12 @@ export interface StoreMaintenance extends KvHasher {
   readonly downgrade: Downgrade;
   sizeBytes(): number;
   sizeInUseBytes(): number;
-  /**
-   * Rewrites the value store without deleted data, while it continues to serve reads. `error` is the reason in one
-   * line.
-   */
+  /** Rewrites the value store without deleted data, while it still serves reads. `error` is a one-line reason. */
   defragment(done: (error: string | undefined) => void): void;
   hash(done: (hash: number) => void): void;
 }
 
-/** Notified when a defragmentation begins and ends. */
+/** Notified when a defragmentation starts and ends. */
 export interface DefragListener {
   defragStarted(): void;
   defragEnded(): void;

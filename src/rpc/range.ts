@@ -1,5 +1,5 @@
 /**
- * `KV.Range`: answered within the call if the member can serve reads right away, and otherwise when the read index is
+ * `KV.Range`: served synchronously if the member can serve reads right away, and otherwise when the read index is
  * confirmed. A range that is too large for one turn continues as a `LargeResponse`.
  */
 
@@ -81,7 +81,7 @@ export class RangeMethod extends LargeResponseMethod implements Method {
 
   /**
    * Measures the time since the request's bytes arrived. The clock is read only once per range, so both histograms get
-   * the whole time.
+   * the total time.
    */
   #respondTimed(call: Call, request: RangeRequest, startedMs: number): void {
     if (!this.#responder.guard.allowsAll) {

@@ -62,7 +62,7 @@ export class ReadTxns {
   }
 
   *#readInSlices(call: Call, request: TxnRequest, done: (outcome: Outcome) => void): ResponseSlices {
-    // The request's bytes return to the call at the end, because the message about slow calls is made from them.
+    // Restore the request's bytes to `call.state` at the end, because the log of slow calls needs them.
     const requestBytes = call.state;
     let outcome: Outcome;
     try {

@@ -2,8 +2,8 @@
  * Logs the line "request stats" for each unary call that takes longer than `--warning-unary-request-duration`, and at
  * the level debug for every unary call, like etcd's `logUnaryRequestStats`.
  *
- * No copy of the request is kept for this. When the response is sent, the request is still being delivered, or in the log
- * entry that is being applied, or with the read that waited.
+ * No copy of the request is kept for this. When the response is sent, the request is still being delivered, or in the
+ * log entry that is being applied, or held by the read that waited.
  */
 
 import { requestField } from '../apply/request-field.js';
@@ -56,7 +56,7 @@ const unknownCounts = { requestCount: -1, responseCount: -1, content: '' };
 export function logRequestStats(deps: RequestStatsDeps, slow: SlowCall): void {
   const { call, tookMs, requestBytes, responseBytes } = slow;
   const { log, warningMs, timeAgo } = deps;
-  // A refusal for a rate is slow on purpose.
+  // Rate-limited requests are delayed on purpose, so do not log them as slow.
   const isSlow = tookMs > warningMs && !slow.error.startsWith(errors.rateExceeded.text);
   if (slow.stage === 'started' || (!isSlow && !log.debugEnabled)) return;
   const kind = kinds[call.path];

@@ -1,6 +1,6 @@
 /**
  * Logs the line "trace" for each request about keys that took longer than 100 ms, with etcd's fields. Its steps tell
- * whether the time went into the agreement of the members or into the store.
+ * whether the time went into consensus or into the store.
  */
 
 import { textMax } from '../apply/kind-text.js';
@@ -17,7 +17,7 @@ export interface RequestTracesDeps extends Omit<RequestStatsDeps, 'warningMs'> {
   nowMs(): number;
   /** How long the entry that is `applying` took to apply. */
   applyingMs(): number;
-  /** Gets what is logged. */
+  /** Called with each trace that is logged. */
   onTrace(trace: Trace): void;
 }
 
@@ -104,7 +104,7 @@ export class RequestTraces {
     this.#deps = deps;
   }
 
-  /** A large range is logged when its response begins, because the rest depends on how fast the client reads. */
+  /** A large range is logged when its response starts, because the rest depends on how fast the client reads. */
   log(slow: SlowCall): void {
     const { call, stage, tookMs, error, response } = slow;
     const kind = kinds[call.path];
@@ -147,7 +147,7 @@ export class RequestTraces {
   #stepsOf({ call, tookMs }: SlowCall): readonly Stage[] {
     const { applying, applyingMs } = this.#deps;
     if (applying() === undefined) {
-      // A small range is kept only while it waits for the leader. It is then answered within a turn.
+      // A small range is kept only while it waits for the leader. It is then served within a turn.
       const hasWaited = call.path === rangePath && call.state instanceof Uint8Array;
       return hasWaited ? [[readIndexStep, tookMs]] : [];
     }

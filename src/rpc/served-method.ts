@@ -1,7 +1,7 @@
 /**
- * Wraps a method for a member of a cluster. Messages wait while a snapshot from the leader replaces the store, and while
- * this member has not yet applied the login that created the caller's token. Streams that require a leader end if there
- * is none. Each request is counted for its client, and begins when that client's share and the quotas allow.
+ * Wraps a method for a member of a cluster. Messages wait while a snapshot from the leader replaces the store, and
+ * while this member has not yet applied the login that created the caller's token. Streams that require a leader end if
+ * there is none. Each request is counted for its client, and starts when that client's share and the quotas allow.
  */
 
 import type { Guard } from '../auth/guard.js';
@@ -25,10 +25,10 @@ const messageBytes = 500;
 export interface ServedMethodDeps {
   readonly mode: Pick<Mode, 'current'>;
   readonly restorer: Pick<Restorer, 'afterInstall'>;
-  /** Told of exceptions, because a request may find damaged values. */
+  /** Receives exceptions, because a request may find damaged values. */
   readonly boundary: Pick<ErrorBoundary, 'caught'>;
   readonly leaderMonitor: LeaderMonitor;
-  /** The memory that the waiting messages of all methods take. Beyond the limit, messages are refused. */
+  /** The memory that the waiting messages of all methods take. Beyond the limit, messages are rejected. */
   readonly waiting: { bytes: number; readonly bytesMax: number };
   readonly decisions: AdmissionDecisions;
   readonly meter: Meter;
@@ -45,7 +45,7 @@ export class ServedMethod implements Method {
   /** Undefined for a method that is never delayed. */
   readonly #lane: Lane | undefined;
   readonly #deps: ServedMethodDeps;
-  /** What each call whose token is not known yet still has to deliver, in order. */
+  /** The queued deliveries, in order, of each call whose token is not known here yet. */
   readonly #awaitingLogin = new Map<Call, (() => void)[]>();
 
   constructor(method: Method, deps: ServedMethodDeps, lane?: Lane) {
@@ -68,7 +68,7 @@ export class ServedMethod implements Method {
     if ((!isInstalling || duringInstall === 'serve') && (guard.allowsAll || !this.#mustAwaitLogin(call))) {
       return this.#start(call, bytes, start, end);
     }
-    // No login is applied before the installation has ended. Go's client repeats a login only after a deadline error.
+    // No login is applied before the installation has ended. Go's client retries a login only after a deadline error.
     if (isInstalling && duringInstall !== undefined)
       return reject(call, this.kind === 'unary' ? 'contextDeadlineExceeded' : 'readInterrupted');
     const { waiting, decisions, leaderMonitor } = this.#deps;
@@ -161,7 +161,7 @@ export class ServedMethod implements Method {
   }
 
   /**
-   * A read index is enough: the login was committed before its token was sent. The index in a made-up token may never be
+   * A read index is enough: the login was committed before its token was sent. The index in a forged token may never be
    * reached, so it is not waited for.
    */
   #awaitLogin(call: Call, deliver: () => void): void {

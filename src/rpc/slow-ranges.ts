@@ -24,7 +24,7 @@ const kvsTag = 0x12;
 
 export function logSlowRange({ log, counters, warningMs }: SlowRangeDeps, slow: SlowCall): void {
   const { call, stage, tookMs, error } = slow;
-  // How long a client takes to read the response is no fault of the store.
+  // The time that a client takes to read the response does not count.
   if (call.path !== '/etcdserverpb.KV/Range' || stage === 'sent' || tookMs <= warningMs) return;
   counters.slowApplies++;
   const saved = LargeResponse.of(call)?.range?.request ?? call.state;

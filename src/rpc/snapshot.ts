@@ -79,7 +79,7 @@ function* sendSnapshot(call: Call, deps: SnapshotDeps): ResponseSlices {
     call.send(message.bytes, 0, message.at);
   };
 
-  // The rest of the database can no longer be read. The client may call again.
+  // The rest of the database can no longer be read. The client may retry.
   const onLost = () => {
     LargeResponse.of(call)?.task.cancel();
     log.warn('gave up a database snapshot whose client is slow, for the disk space that it held back', {

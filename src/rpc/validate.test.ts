@@ -1,4 +1,4 @@
-// Proves: invalid requests are refused with etcd's errors, in etcd's order. The duplicate-key rule agrees with a
+// Proves: invalid requests are rejected with etcd's errors, in etcd's order. The duplicate-key rule agrees with a
 // literal implementation of etcd's.
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';

@@ -28,7 +28,7 @@ export function validateRangeStream(request: RangeRequest): ErrorName | undefine
   return hasRevisionFilters(request) ? 'rangeStreamFiltered' : undefined;
 }
 
-/** Whether a stream can answer without sorting. As in etcd's stream, a sort target without an order is ignored. */
+/** Whether a stream needs no sorting. As in etcd's stream, a sort target without an order is ignored. */
 export function inKeyOrder(request: RangeRequest): boolean {
   if (request.sortOrder === sortOrder.none) return true;
   return request.sortTarget === sortTarget.key && request.sortOrder === sortOrder.ascend;
@@ -68,7 +68,7 @@ export function writesNothing(txn: TxnRequest): boolean {
   return txn.success.every(reads) && txn.failure.every(reads);
 }
 
-/** Whether a read-only transaction may be answered from local state. One without operations may. */
+/** Whether a read-only transaction may be served from local state. One without operations may. */
 export function isSerializable(txn: TxnRequest): boolean {
   return txn.success.every(isLocalRange) && txn.failure.every(isLocalRange);
 }

@@ -17,7 +17,7 @@ import { type WatchFlags, watchHeadSize, writeWatchControl, writeWatchHead } fro
 import type { Int64 } from '../wire/proto/int64.js';
 import { Writer } from '../wire/proto/writer.js';
 
-/** The watch id in responses that concern no watcher, or the whole stream. */
+/** The watch id in responses that concern no watcher, or the entire stream. */
 export const invalidWatchId = -1;
 
 export class WatchResponder {

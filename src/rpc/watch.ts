@@ -40,7 +40,7 @@ export interface WatchDeps {
   readonly hub: WatchHub;
   readonly counters?: ServerCounters;
   readonly userLimits?: UserLimits | undefined;
-  /** Returns a whole number in [0, below). */
+  /** Returns an integer in [0, below). */
   random(below: number): number;
 }
 
@@ -97,8 +97,8 @@ class ClientWatch implements WatchSink {
   }
 
   /**
-   * Why the caller may no longer read what it watches. After a change of users, roles or permissions, all watchers are
-   * checked again before the next event is sent. Those that have lost their permission end with their next event.
+   * Checks that the caller may still read what it watches. After a change of users, roles or permissions, all watchers
+   * are checked again before the next event is sent. Those that have lost their permission end with their next event.
    */
   #checkPermission(watcher: Watcher): AuthError {
     const { revision } = this.guard;
@@ -133,7 +133,7 @@ export class WatchMethod implements Method {
   readonly #progressNotifyMs: number;
   readonly #responder: WatchResponder;
   readonly #clients = new Set<ClientWatch>();
-  /** Those whose request for progress waits until their watchers have caught up. */
+  /** The streams whose progress request waits until their watchers have caught up. */
   readonly #awaitingProgress = new Set<ClientWatch>();
   readonly #request = new WatchRequest();
 
@@ -206,8 +206,8 @@ export class WatchMethod implements Method {
       case 'none':
         break;
     }
-    // Responses are sent even to a slow client, so its requests are paused instead. Cancels are bounded by its watchers,
-    // and must be read on: etcd's client does not read while it sends them.
+    // Responses are sent even to a slow client, so its requests are paused instead. Cancels are bounded by its
+    // watchers, and must still be read: etcd's client does not read while it sends them.
     if (!call.writable && union.kind !== 'cancel' && ++client.unreadResponses > unreadResponsesMax) call.pause();
   }
 
@@ -240,10 +240,7 @@ export class WatchMethod implements Method {
     if (call.state instanceof ClientWatch) this.#hub.drained(call.state.stream);
   }
 
-  /**
-   * Sends progress notifications to idle watchers that asked for them. Must be called several times per progress
-   * interval.
-   */
+  /** Notifies idle watchers that asked for progress. Must be called several times per progress interval. */
   tick(nowMs: number): void {
     this.caughtUp();
     for (const client of this.#clients) {

@@ -1,6 +1,6 @@
 /**
- * What the write methods of `etcdserverpb.KV` share: they check the request, ask for its admission, propose the client's own
- * bytes, and answer with the outcome of the log entry.
+ * What the write methods of `etcdserverpb.KV` share: they validate the request, run admission control, propose the
+ * client's own bytes, and respond with the outcome of the log entry.
  */
 
 import type { KvApplier } from '../apply/kv-applier.js';
@@ -32,7 +32,7 @@ export interface WriteDeps {
   readonly admission: Admission;
 }
 
-/** Waits for a write, and answers the call with its outcome. */
+/** Waits for a write, and responds to the call with its outcome. */
 export class WriteReply extends CallContext implements ProposalWaiter {
   constructor(
     private readonly deps: WriteDeps,
@@ -115,7 +115,7 @@ export abstract class WriteMethod extends LargeResponseMethod implements Method 
     return 'update';
   }
 
-  /** Why the caller may not make the request. */
+  /** Returns an error if the caller may not make the request. */
   protected authorize(_caller: Caller): AuthError {
     return undefined;
   }
@@ -134,7 +134,7 @@ export abstract class WriteMethod extends LargeResponseMethod implements Method 
     else reject(call, error);
   }
 
-  /** Only who may write a key learns whether it exists. */
+  /** Checks permissions first, because only a caller who may write a key may learn whether it exists. */
   #rejectNewKey(call: Call): void {
     const caller = this.responder.callerOf(call);
     if (caller !== undefined) reject(call, this.authorize(caller) ?? reasons.lowResources);

@@ -1,4 +1,4 @@
-// Proves: compaction keeps up with writes of any rate in bounded turns, and a merged compaction answers every request
+// Proves: compaction keeps up with writes of any rate in bounded turns, and a merged compaction completes every request
 // and leaves no hash.
 
 import { deepEqual, equal, ok } from 'node:assert/strict';

@@ -1,4 +1,4 @@
-/** Runs compactions in slices, and measures each slice and the whole. */
+/** Runs compactions in slices, and records the duration of each slice and of each compaction. */
 
 import type { MvccCounters } from '../base/counters.js';
 import { type Slices, untilWoken } from '../base/task-queue.js';
@@ -7,7 +7,7 @@ import type { Store } from '../mvcc/store.js';
 
 type Clock = Pick<World, 'nowMs' | 'wallMs'>;
 
-/** Must be woken when a compaction is scheduled, and when it falls behind. */
+/** The compaction task. The caller must wake it when a compaction is scheduled or falls behind. */
 export function* compactions({ compactor }: Store, counters: MvccCounters, clock: Clock): Slices {
   /** Start of the running compaction. Undefined if there is none. */
   let startedMs: number | undefined;

@@ -1,4 +1,4 @@
-/** Copies values that the member keeps for its own use into the counters. Called for each scrape. */
+/** Copies the member's current state into the metrics counters. Called for each scrape. */
 
 import type { Counters } from '../base/counters.js';
 import { noMember } from '../base/ids.js';

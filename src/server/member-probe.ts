@@ -1,9 +1,9 @@
 /**
- * Answers the health endpoints from the member's own state. As in etcd, a read may take the whole request timeout. With a
+ * Implements the checks behind the health endpoints. As in etcd, a read may take the full request timeout. With a
  * shorter limit, members that are starved of CPU would seldom be ready.
  *
- * etcd's members answer no heartbeat while their disk stalls, so its reads fail when no quorum can sync its log. Ours go
- * on. A probe therefore also waits while the entries in this member's log are not being committed.
+ * In etcd, a member with a stalled disk stops responding to heartbeats, so reads fail when no quorum can sync its log.
+ * Quorate's reads still succeed then, so a probe also waits while this member's log entries remain uncommitted.
  */
 import { utf8 } from '../base/bytes.js';
 import { idToHex, noMember } from '../base/ids.js';
@@ -26,11 +26,11 @@ type Done = (error: string | undefined) => void;
 
 export class MemberProbe implements HealthProbe {
   readonly #deps: ProbeDeps;
-  /** Reads that have not been answered, oldest first, with the times at which they fail. */
+  /** Pending reads and their deadlines, oldest first. */
   readonly #pending = new Map<Done, number>();
-  /** Those of them that wait only for a commit, which may be that of this member's publication. */
+  /** Pending reads that have their read index, and wait for a commit or for this member's publication. */
   readonly #confirmed = new Set<Done>();
-  /** An entry of the log that was not committed yet at this time. */
+  /** The log index whose commit the probe waits for, and when the wait started. */
   #uncommitted = { index: 0, sinceMs: 0 };
   #leaderReachedMs = Number.NEGATIVE_INFINITY;
 
@@ -46,7 +46,7 @@ export class MemberProbe implements HealthProbe {
     return this.#deps.member.leader !== noMember;
   }
 
-  /** A member that has just joined has no vote either, until it finds itself in the log. A read replica passes. */
+  /** Also true for a new member that has not yet applied its own addition. False for a read replica. */
   isLearner(): boolean {
     const { events, members, member } = this.#deps;
     return (events.isLearner && !events.isReadReplica) || members.member(member.memberId) === undefined;
@@ -54,8 +54,7 @@ export class MemberProbe implements HealthProbe {
 
   read(consistency: 'serializable' | 'linearizable', done: Done): void {
     const { member, mode, store, boundary } = this.#deps;
-    // A member that replaces its state with a snapshot is alive. If it were restarted because of that, it would have to
-    // begin again.
+    // A member that is installing a snapshot counts as alive, because a restart would only repeat the install.
     if (consistency === 'serializable') {
       if (mode.current === 'running') boundary.run(() => store.get(probeKey));
       return done(undefined);
@@ -74,7 +73,7 @@ export class MemberProbe implements HealthProbe {
     });
   }
 
-  /** Raft's streams stay open when no new connection can be made, for example after a certificate has expired. */
+  /** Probes the leader, because Raft's streams outlive failures of new connections, such as an expired certificate. */
   reachLeader(done: Done): void {
     const { member, peers } = this.#deps;
     const { leader } = member;
@@ -97,12 +96,12 @@ export class MemberProbe implements HealthProbe {
     if (this.#pending.delete(done)) done(error);
   }
 
-  /** Until then the client port is not served, although the metrics port answers probes. */
+  /** Before publication, the metrics port serves probes but the client port is not served. */
   get #isPublished(): boolean {
     return this.#deps.background.publication.done;
   }
 
-  /** A new leader may have truncated the log. */
+  /** The awaited index is capped, because a new leader may have truncated the log. */
   get #awaitsCommit(): boolean {
     const { log } = this.#deps.node.raft;
     return log.committed < Math.min(this.#uncommitted.index, log.lastIndex());

@@ -1,13 +1,12 @@
 /**
- * Everything that a member does because time passes. The scheduler goes through this table from top to bottom once per
- * heartbeat interval, which is 100 ms by default. Most tasks only look at a list or a deadline, and find nothing to do.
- * The comment of each row gives the interval or the deadline at which it does act, with the default flags. The election
- * timeout is 1 s then, and the request timeout 7 s. A row that names no time acts at the next heartbeat after its cause.
+ * The table of a member's periodic tasks, run in order once per heartbeat interval. Most only check a list or a
+ * deadline. Each comment says when its task acts with the default flags (heartbeat 100 ms, election timeout 1 s,
+ * request timeout 7 s). If it gives no time, the task acts at the next heartbeat.
  *
- * While a snapshot replaces the state, only Raft's clock, deadlines, probes and the checks of resources go on.
+ * During a snapshot install, only Raft ticks, deadlines, probes and resource checks continue.
  *
- * So in one second, an idle member sends or answers ten heartbeats, checks its memory and disk space ten times, and
- * records one row for the dashboard. It writes nothing to its disk. The leader asks the others for their versions every
+ * So in one second, an idle member sends or acknowledges ten heartbeats, checks its memory and disk space ten times,
+ * and records one sample for the dashboard. It writes nothing to its disk. The leader polls the members' versions every
  * 4 s. Members compare hashes at most once a minute, and about once an hour while nothing changes. A member without
  * peers sends no heartbeats and compares nothing.
  *
@@ -35,7 +34,7 @@ import type { MemberProbe } from './member-probe.js';
 import type { PeriodicTask } from './scheduler.js';
 import type { MemberServices } from './services.js';
 
-/** The parts of the HTTP endpoints that keep time. */
+/** The HTTP components that need a periodic `tick`. */
 export interface HttpTickers {
   readonly gateway: Gateway;
   readonly recorder: Recorder;
@@ -57,59 +56,59 @@ export function periodicTasks(assembled: AssembledMember, services: MemberServic
 
     // Asks a new or reconnected leader whether it has this member's history, for up to 30 s.
     { duringInstall: true, run: () => assembled.inbox.historyGuard?.tick() },
-    // Keeps the list of peers in the data directory current, for a repair that has nothing else to go by.
+    // Keeps the list of peers in the data directory current, as a fallback for repairs.
     { run: () => repair.recordMembers() },
-    // Notices after three heartbeats that the leader counts on entries that this member's log has lost.
+    // Detects, after three heartbeats, that this member's log has lost entries that the leader expects it to have.
     { run: () => repair.tick() },
 
-    // Checks memory and disk space. It tells the peers of a change at once, and of a shortage again every second.
+    // Checks memory and disk space. Reports a change to the peers immediately, and a shortage every second.
     { duringInstall: true, run: () => resources.tick() },
-    // Raises NOSPACE, or ends it once a quorum with room has been connected for 2 s.
+    // Raises NOSPACE, or disarms it once a quorum with free space has been connected for 2 s.
     { run: () => resources.checkAlarm() },
-    // Proposes an empty entry if a tight disk needs a snapshot.
+    // Proposes an empty entry if a nearly full disk needs a snapshot.
     { needs: 'leader', run: () => disk.tick() },
-    // Ends this member if it has waited for disk space for three election timeouts, and the others can do without it.
+    // Stops this member if it has waited for disk space for three election timeouts, and the others can do without it.
     { duringInstall: true, run: (nowMs) => fullDiskExit.tick(nowMs) },
 
-    // Sends unanswered lease renewals to the new leader after a change.
+    // Resends pending lease renewals after a leader change.
     { duringInstall: true, run: () => services.peerLessor.tick() },
     // Ages the counts of requests by client and by prefix, every 5 s.
     { duringInstall: true, run: (nowMs) => services.meter.tick(nowMs) },
-    // Refuses requests that have waited for their client's share for a whole request timeout.
+    // Rejects requests that have waited a full request timeout for their client's fair share.
     { duringInstall: true, run: (nowMs) => services.shares.tick(nowMs) },
-    // With --quotas-file, adopts changed rules, and ends the waits for a rate, which last up to 500 ms.
+    // With --quotas-file, applies changed rules, and ends rate-limit delays, which last up to 500 ms.
     { run: (nowMs) => services.quotaGate?.tick(nowMs) },
     // Compares this member's hash with those of the others, every --hash-check-interval (1 min) at most.
     { run: (nowMs) => services.hashCheck.tick(nowMs) },
     // Ends the streams that require a leader, after three checks in a row without one, an election timeout apart.
     { everyMs: options.electionMs, duringInstall: true, run: () => services.leaders.check() },
 
-    // Records a row of metrics for the dashboard in each new second, and notes changes of leader, members and alarms.
+    // Samples the metrics for the dashboard every second, and records changes of leader, members and alarms.
     { duringInstall: true, run: (nowMs) => http.recorder.tick(nowMs) },
-    // Computes how the thread has spent its last seconds.
+    // Computes the recent share of thread time of each class of work.
     { everyMs: 1000, duringInstall: true, run: (nowMs) => recentShares.update(nowMs) },
-    // Answers the health checks that wait for a commit, and fails those that have waited for the request timeout.
+    // Completes the health checks that wait for a commit, and fails those that have waited for the request timeout.
     { duringInstall: true, run: (nowMs) => http.probe.tick(nowMs) },
-    // Proposes the v2 writes that wait for every member to keep the v2 store, or fails them after the request timeout.
+    // Proposes the v2 writes that wait until every member has a v2 store, or fails them after the request timeout.
     { run: (nowMs) => http.v2Writes?.tick(nowMs) },
 
     // Shortens the first election timeout, once enough peers are connected within 5 s of a start.
     { run: (nowMs) => background.electionAdvance.tick(nowMs) },
-    // A leader hands over when its log has stalled for two election timeouts, or its value store for five.
+    // A leader transfers leadership when its log has stalled for two election timeouts, or its value store for five.
     { run: (nowMs) => background.stalledLeader.tick(nowMs) },
-    // A leader checks the voters of higher --leader-priority, and hands over to one that has been healthy for 30 s or more.
+    // A leader transfers leadership to a voter of higher --leader-priority that has been healthy for at least 30 s.
     { everyMs: options.electionMs, needs: 'leadership', run: () => background.preferredLeader.check() },
-    // Takes up the membership changes that have waited for another, and asks the leader again for unanswered promotions.
+    // Starts queued membership changes, and resends pending promotions to the leader.
     { duringInstall: true, run: (nowMs) => reconfiguration.tick(nowMs) },
-    // Ends the transfers of leadership that have succeeded, or have reached the deadline that their caller gave.
+    // Completes leadership transfers that have succeeded or timed out.
     { duringInstall: true, run: (nowMs) => transfer.tick(nowMs) },
     // Stops this member a second after it has applied its own removal.
     { duringInstall: true, run: (nowMs) => permanentStop.tick(nowMs) },
-    // Every 500 ms, the leader revokes expired leases, and writes checkpoints of the others if that feature is on.
+    // Every 500 ms, the leader revokes expired leases, and checkpoints the remaining leases if that feature is on.
     { run: (nowMs) => leaseTasks.tick(nowMs) },
-    // Says which members keep the v2 store. The leader expires its keys every 500 ms.
+    // Announces which members have a v2 store. The leader expires v2 keys every 500 ms.
     { run: (nowMs) => background.v2.tick(nowMs) },
-    // Announces this member's name and client URLs, again in each term or after the request timeout, until that has succeeded.
+    // Publishes this member's name and client URLs. Retries in each new term and after the request timeout.
     { needs: 'leader', run: () => background.publication.tick() },
     // The leader decides the cluster's version every 4 s, and checks for the end of a downgrade every --downgrade-check-time (5 s).
     { needs: 'leadership', run: (nowMs) => background.versions.tick(nowMs) },
@@ -117,8 +116,8 @@ export function periodicTasks(assembled: AssembledMember, services: MemberServic
     { needs: 'leader', run: (nowMs) => assembled.downgrades.tick(nowMs) },
     // Disarms the alarms of removed members.
     { needs: 'leader', run: () => background.removedAlarms.check() },
-    // With --auto-compaction-retention, every member notes revisions, and the leader compacts: once per period
-    // or hour, whichever is shorter, or every 5 min in revision mode.
+    // With --auto-compaction-retention, every member samples its revision, and the leader compacts: once per period or
+    // hour, whichever is shorter, or every 5 min in revision mode.
     { needs: 'leader', run: (nowMs) => background.autoCompaction?.tick(nowMs) },
     // etcd's two checks for corruption, which are off by default. The leader compares the hashes of all members,
     // every --corrupt-check-time and every --compact-hash-check-time.
@@ -129,13 +128,13 @@ export function periodicTasks(assembled: AssembledMember, services: MemberServic
       run: () => services.corruptionChecks.compacted(),
     },
 
-    // Forgets the simple tokens that were not used for --auth-token-ttl (5 min).
+    // Expires simple tokens that were unused for --auth-token-ttl (5 min).
     { run: (nowMs) => tokens.tick(nowMs) },
-    // Starts the thread for passwords, once the cluster has had a user or a role.
+    // Starts the password hashing thread, once the cluster has had a user or a role.
     { run: () => assembled.auth.revision > 1 && services.passwords.prepare?.() },
-    // Ends the calls through the JSON gateway whose deadline has passed.
+    // Fails JSON gateway calls whose deadline has passed.
     { duringInstall: true, run: (nowMs) => http.gateway.tick(nowMs) },
-    // Sends progress notifications to the quiet watchers that asked for them, every --watch-progress-notify-interval (10 min).
+    // Sends the requested progress notifications to idle watchers, every --watch-progress-notify-interval (10 min).
     { run: (nowMs) => services.watch.tick(nowMs) },
     // Closes the views of compacted history whose readers have moved on, or have stalled for 30 s.
     { run: (nowMs) => store.pins.tick(nowMs) },

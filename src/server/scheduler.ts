@@ -1,11 +1,11 @@
 /**
- * Runs all work of a member that does not run as soon as its request or message arrives. There are two kinds:
+ * Runs a member's deferred and background work. There are two kinds:
  *
  *     periodic tasks    short; `tick` runs those that are due, in the order of the table in `periodic-tasks.ts`
  *     queued work       `work` runs slices of it, and gives each class its share of the thread (`time-shares.ts`)
  *
- * Every task runs inside the boundary, so none runs after a halt. While a snapshot replaces the state, queued work
- * is held, and so is every periodic task that does not ask to go on. A task does not have to check either of these.
+ * Every task runs inside `ErrorBoundary`, so none runs after a halt. During a snapshot install, queued work is paused,
+ * and so are periodic tasks without `duringInstall`. Tasks need not check either condition themselves.
  */
 
 import { noMember } from '../base/ids.js';
@@ -18,11 +18,11 @@ import type { Restorer } from '../member/snapshot/restoring.js';
 import { TimeShares } from './time-shares.js';
 
 export interface PeriodicTask {
-  /** The time before its first run and between two runs. By default it runs at each heartbeat, and with 0 or less never. */
+  /** The initial delay and the interval. By default the task runs at each heartbeat. 0 or less disables it. */
   readonly everyMs?: number;
-  /** The task is held while no leader is known, or while this member does not lead. */
+  /** The task runs only while a leader is known (`leader`), or while this member is the leader (`leadership`). */
   readonly needs?: 'leader' | 'leadership';
-  /** The task goes on while a snapshot replaces the state. It must then read no key, lease or revision. */
+  /** The task also runs during a snapshot install. It must not read keys, leases or revisions then. */
   readonly duringInstall?: true;
   readonly run: (nowMs: number) => void;
 }
@@ -35,7 +35,7 @@ export interface SchedulerDeps {
   readonly thread: ThreadTime;
 }
 
-/** All of these have one shape, unlike the rows of the table, so a tick reads them quickly. */
+/** A `PeriodicTask` with every field present, so that `tick` sees a single object shape and stays fast. */
 interface ScheduledTask {
   readonly run: (nowMs: number) => void;
   readonly everyMs: number;
@@ -88,12 +88,12 @@ export class Scheduler {
     this.#periodic.length = 0;
   }
 
-  /** Returns true if `work` must be called, because work is queued or a long task rests. */
+  /** Returns true if `work` must be called, because work is queued or a long task is sleeping. */
   endTurn(): boolean {
     return this.shares.endTurn() || this.longTasks.busy;
   }
 
-  /** Runs slices, and `endSlice` after each. Returns the milliseconds until one is due again, or `Infinity`. */
+  /** Runs slices, calling `endSlice` after each. Returns the milliseconds until the next one is due, or `Infinity`. */
   work(endSlice = (): void => {}): number {
     const { boundary, mode } = this.#deps;
     if (boundary.run(() => this.shares.run(endSlice)) === true) return 0;

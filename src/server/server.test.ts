@@ -1,4 +1,4 @@
-// Proves: a server asks for a turn when background work can go on, and only then.
+// Proves: a server requests a turn when background work can continue, and only then.
 import { deepEqual, equal, fail, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '../base/bytes.js';

@@ -1,12 +1,12 @@
 /**
  * A complete server without sockets, disk or clock: one member of a cluster, its services and its background tasks.
  *
- * It is driven by events. Production (`host/`) and the simulator (`sim/`) run the same code on different machines.
+ * It is driven by events. Production (`host/`) and the simulator (`sim/`) run the same code.
  *
  *     requests, peer messages, `persisted`  ->  endTurn()  ->  responses sent  ->  work(), while there is any
  *
  * All events between two calls of `endTurn` form one batch, which needs one write to the log and one read index. `work`
- * runs queued work in slices, until it is the turn of the sockets again.
+ * runs queued work in slices, until it must yield to network I/O.
  */
 
 import { deferredPasswords, type Passwords } from '../auth/passwords.js';
@@ -48,9 +48,9 @@ export interface ServerOptions {
   readonly warningUnaryMs: number;
   readonly grpc: GrpcServerOptions;
   readonly endpoints: EndpointOptions;
-  /** HTTP requests have their own ports, so the ports for gRPC serve nothing else. */
+  /** True with `--listen-client-http-urls`. The gRPC ports then serve no other HTTP requests. */
   readonly hasHttpPorts: boolean;
-  /** Handlers that need the whole body of an HTTP request refuse longer ones. */
+  /** HTTP handlers that buffer the request body reject larger bodies. */
   readonly bodyBytesMax: number;
   readonly audit?: AuditSink | undefined;
   readonly quotas?: QuotaOptions | undefined;
@@ -59,7 +59,7 @@ export interface ServerOptions {
 /** The environment of a server. */
 export interface ServerDeps extends AssemblyDeps {
   readonly processView: ProcessView;
-  /** Rewrites the value files without dropped data. `error` is the reason of a failure, in one line. */
+  /** Rewrites the value files without dropped data. `error` is a one-line description of a failure. */
   defragment(done: (error: string | undefined) => void): void;
   readonly passwords: Passwords;
 }
@@ -123,7 +123,7 @@ export class Server {
     for (const task of periodicTasks(assembled, this.services, tickers)) this.scheduler.add(task);
   }
 
-  /** Starts the member, which applies what is left in its log. */
+  /** Starts the member, which applies the committed entries that remain in its log. */
   start(): void {
     this.assembled.boundary.run(() => this.assembled.loop.start());
   }
@@ -132,13 +132,13 @@ export class Server {
     this.assembled.boundary.run(() => this.assembled.inbox.received(message));
   }
 
-  /** Calls `listener` when there is work to do earlier than `work` last returned. */
+  /** Calls `listener` when work becomes due sooner than `work` last reported. */
   onWork(listener: () => void): void {
     this.scheduler.longTasks.onWake(listener);
     this.assembled.hub.onBehind = listener;
   }
 
-  /** The next `batches` batches that were given to `World.persist` are durable now. */
+  /** Reports that the next `batches` batches passed to `World.persist` are durable. */
   persisted(batches: number): void {
     const { boundary, loop } = this.assembled;
     for (let i = 0; i < batches; i++) boundary.run(() => loop.persisted());
@@ -182,18 +182,18 @@ export class Server {
     return restorer.wantsStep && mode.current !== 'halted' ? 0 : Math.min(sleepMs, this.dueInMs);
   }
 
-  /** Undefined while a snapshot replaces the store, and after a halt. */
+  /** Undefined during a snapshot install, and after a halt. */
   get usableStore(): Store | undefined {
     const { mode, store } = this.assembled;
     return mode.current === 'running' ? store : undefined;
   }
 
-  /** Compares this member's history with the other members' before it serves. `reason` is the reason if it must not. */
+  /** Compares this member's hash with its peers' before it serves. `done` gets a reason if it must not serve. */
   initialCorruptCheck(done: (reason: string | undefined) => void): void {
     this.#untilHalt(done, () => this.services.corruption.checkAtStart(done));
   }
 
-  /** The first step of a stop: ends the HTTP streams and lease expiry. Calls `onNoLeader` once no leader is known. */
+  /** The first step of a shutdown: stops HTTP streams and lease expiry. Calls `onNoLeader` once no leader is known. */
   drain(onNoLeader: () => void): void {
     this.gateway.drain();
     this.assembled.leaseTasks.stop();
@@ -201,12 +201,12 @@ export class Server {
     this.assembled.loop.leader.onLost(onNoLeader);
   }
 
-  /** Transfers leadership if this member has it and another one can take it. */
+  /** Transfers leadership if this member is the leader and another member can take over. */
   transferLeadership(done: () => void): void {
     this.#untilHalt(done, () => this.assembled.transfer.beforeStop(done));
   }
 
-  /** Begins work that ends with `done`. A halted server finishes nothing, so a halt calls `done` too. */
+  /** Starts work that calls `done`. A halt also calls `done`, because the work would never finish. */
   #untilHalt(done: (reason?: undefined) => void, start: () => void): void {
     const { mode, boundary } = this.assembled;
     if (mode.current === 'halted') return done();
@@ -214,7 +214,7 @@ export class Server {
     start();
   }
 
-  /** Refuses all requests from now on, including those that are waiting. */
+  /** Rejects all pending and future requests. */
   stop(): void {
     this.scheduler.stop();
     this.services.shares.stop();

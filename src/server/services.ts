@@ -53,7 +53,7 @@ export interface ServiceOptions {
 
 export interface QuotaOptions {
   readonly source: RulesSource;
-  /** Simulations lower these, so that their few keys fill the table of children and take several slices to count. */
+  /** Simulations lower these, so that a few keys fill the table of child prefixes and take several slices to count. */
   readonly sizes?: { readonly childrenMax: number; readonly stepsPerSlice: number };
 }
 
@@ -201,7 +201,7 @@ export function memberServices(
     quotas,
     userLimits,
     quotaGate,
-    /** The memory of the messages that wait for a restore or for a login. */
+    /** The memory used by messages that wait for a snapshot install or a login. */
     waiting: common.waiting,
   };
 }

@@ -1,6 +1,4 @@
-/**
- * Implements what the maintenance service needs from an assembled member: sizes, hashes in slices, and defragmentation.
- */
+/** The backend of the Maintenance service: sizes, hashes and defragmentation. */
 
 import type { Slices, TaskQueue } from '../base/task-queue.js';
 import { withBudget } from '../base/work.js';
@@ -65,8 +63,8 @@ export function storeMaintenance(
         committer.record();
         defragment(finish);
       };
-      // Data that a running compaction will delete occupies space until then, so defragmentation waits for it. It also
-      // waits until no entry is partly applied, because the value store commits everything that it was given.
+      // Wait for a running compaction, because it frees more space. Also wait until no entry is partly applied, because
+      // the value store commits everything written so far.
       store.compactor.whenDone({ compacted: () => betweenEntries.run(start) });
     },
     hash: (done) => void taskQueue.start(hash(done)),

@@ -1,14 +1,15 @@
 /**
- * Divides the thread among classes of work by the time that they have measurably used. The contract is in
+ * Divides the thread among classes of work by the time that each has used. The contract is in
  * `docs/internals/decisions/long-work.md`.
  *
- * Inline work has no queue, and competes like any class. Running it means returning to the event loop.
+ * Inline work (handling I/O events) has no queue, but competes like any class. To run it, `run` returns to the event
+ * loop.
  */
 import type { ThreadTime, WorkClass } from '../base/thread-time.js';
 
 /**
- * The longest time for which queued work keeps the thread from the sockets. It is also the most that a class can be
- * ahead or behind, so that a pause of the process is soon forgotten.
+ * The longest that queued work may block network I/O. It also caps how far a class can be ahead or behind, so that a
+ * process pause has no lasting effect.
  */
 const lagMsMax = 50;
 /** Each slice is charged at least this, so that the classes rotate even if the clock stands still. */
@@ -60,14 +61,14 @@ export class TimeShares {
   }
 
   /**
-   * Runs slices until inline work has used the least time, but at least one. `endSlice` writes the output of a slice,
-   * which is charged for that. Returns true if work is left.
+   * Runs slices until inline work has used the least time, but at least one. `endSlice` writes a slice's output, and
+   * its time is charged to that slice. Returns true if work is left.
    */
   run(endSlice: () => void): boolean {
     this.#chargeInline(sliceMsMin);
     let next = this.#next();
     if (next === undefined) return false;
-    // Inline work saves up nothing while the thread has time to spare.
+    // Inline work accumulates no credit while the thread is underused.
     this.#inlineMs = Math.max(this.#inlineMs, next.usedMs);
     const untilMs = this.#chargedMs + lagMsMax;
     this.#isRunning = true;
@@ -101,7 +102,7 @@ export class TimeShares {
     this.#inlineMs += Math.min(Math.max(minMs, thread.enteredMs - this.#chargedMs), lagMsMax);
     this.#chargedMs = thread.enteredMs;
     for (const share of this.#shares) {
-      // A class that was idle gets credit only for the turn that has brought its work.
+      // A class that was idle gets credit only for the turn in which its work arrived.
       const floorMs = share.hasWork ? this.#inlineMs - lagMsMax : beforeMs;
       share.usedMs = Math.min(Math.max(share.usedMs, floorMs), this.#inlineMs + lagMsMax);
     }

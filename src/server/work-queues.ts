@@ -1,4 +1,4 @@
-/** The classes of work that wait for the scheduler, and their weights. */
+/** The scheduler's work queues and their weights. */
 import type { TaskQueue } from '../base/task-queue.js';
 import type { AssembledMember } from '../member/assembly.js';
 import type { Store } from '../mvcc/store.js';

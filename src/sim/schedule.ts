@@ -39,13 +39,13 @@ export class Schedule {
   }
 
   /**
-   * Runs events for `ms`, or until `holds` returns true. Each event ends with the promises that it has settled. Resolves
-   * to whether `holds` has come true.
+   * Runs events for `ms`, or until `holds` returns true. After each event, the promises that it has settled run.
+   * Resolves to whether `holds` has come true.
    */
   async run(ms: number, holds: () => boolean = () => false): Promise<boolean> {
     const untilMs = this.nowMs + ms;
     await promisesSettled();
-    // From here on this is a microtask, so a tick alone comes after all others.
+    // From here on this code runs as a microtask, so `nextTick` alone waits for all other microtasks.
     for (; !holds(); await new Promise<void>(inNextTick)) if (!this.step(untilMs)) return holds();
     return true;
   }

@@ -21,7 +21,7 @@ export const v2Errors = {
 } as const;
 export type V2ErrorName = keyof typeof v2Errors;
 
-/** Why a request was refused. */
+/** Why a request was rejected. */
 export interface V2Error {
   readonly error: V2ErrorName;
   /** May be empty. */

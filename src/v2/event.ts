@@ -14,7 +14,7 @@ export type Action = 'create' | 'set' | 'update' | 'compareAndSwap' | 'delete' |
 export interface V2Event {
   readonly action: Action;
   readonly index: number;
-  /** A renewed TTL, of which no watcher is told. */
+  /** True for a TTL refresh, which notifies no watcher. */
   readonly isRefresh: boolean;
   /** The path of the node; empty for the root. */
   readonly path: string;
@@ -30,7 +30,7 @@ interface Change {
   readonly action: Action;
   readonly index: number;
   readonly node: Node;
-  /** What the event shows of the node, and what the node had before. */
+  /** The node's content after and before the change. */
   readonly now: Content;
   readonly before: Content | undefined;
   /** The file that had `before`, if a directory has taken its place. */
@@ -39,7 +39,7 @@ interface Change {
   readonly isRefresh: boolean;
 }
 
-/** Events are forgotten in the order in which they have happened. */
+/** A slab suits events, because they are dropped oldest first. */
 const slab = new Slab();
 const out = new Writer();
 const beforeAction = new AsciiLiteral('{"action":"');

@@ -1,5 +1,5 @@
 /**
- * The last events, for clients that come back and ask what they have missed.
+ * The most recent events, for watches that start at a past index.
  *
  * It depends only on the events, so that all members keep the same ones.
  */
@@ -7,7 +7,7 @@ import type { V2Event } from './event.js';
 import { isPrivate } from './node.js';
 
 const eventsMax = 1000;
-/** In etcd, the first member of a cluster has written itself and the version before any client comes. */
+/** An empty store's index. etcd writes the first member and the cluster version before any client's key. */
 export const firstIndex = 3;
 /** Large values would otherwise be kept a thousand times. */
 const bytesMax = 32 * 1024 ** 2;
@@ -21,11 +21,11 @@ export class History {
   get bytes(): number {
     return this.#bytes;
   }
-  /** Everything since this index is known. */
+  /** The oldest index that the history covers. */
   start = 1;
   #last = 0;
 
-  /** Adds the event of the next index. Old ones may have to go. */
+  /** Adds the event of the next index. Evicts old ones as needed. */
   add(event: V2Event): void {
     const { index } = event;
     // Recorded events may begin anywhere.
@@ -60,7 +60,7 @@ export class History {
     return events;
   }
 
-  /** The first event from `since` on that concerns `path`. Everything from `since` on must be known. */
+  /** The first event from `since` on that affects `path`. The history must cover `since`. */
   find(path: string, recursive: boolean, since: number): V2Event | undefined {
     for (let index = since; index <= this.#last; index++) {
       const event = this.#at(index);
@@ -74,7 +74,7 @@ export class History {
   }
 }
 
-/** As in etcd, the end of the directory `/a` also concerns `/ab`. */
+/** As in etcd, removing the directory `/a` also affects `/ab`. */
 function affects(event: V2Event, path: string, recursive: boolean): boolean {
   if (isPrivate(event.path)) return false;
   if (event.path === path) return true;

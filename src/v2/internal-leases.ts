@@ -12,11 +12,11 @@ import type { V2Store } from './store.js';
 
 export interface InternalLeases {
   has(id: LeaseId): boolean;
-  /** The id to look up for a client. For an internal lease, it is one that no lease has. */
+  /** The id to look up for a client. For an internal lease, it is `noLease`. */
   visible(id: LeaseId): LeaseId;
   /** Whether a grant would create a lease that counts as internal. */
   isReserved(id: LeaseId, ttlSeconds: bigint): boolean;
-  /** Whether this is the lease of a v2 store that no member has any more. Revoking it lets them begin again. */
+  /** Whether this is the lease of a v2 store that no member has any more. Revoking it allows a new store. */
   isAbandoned(id: LeaseId): boolean;
 }
 
@@ -38,7 +38,7 @@ const isMarker = (id: LeaseId): boolean => id >= storeLease && id <= lastMarkerI
 
 export function internalLeases({ members, leases, v2 }: Stores): InternalLeases {
   const isInUse = (id: LeaseId) => id === storeLease || members.list().some((each) => memberMarker(each.id) === id);
-  // The lease of a removed member stays. Only its mark and its lifetime tell what it is.
+  // The lease of a removed member stays. Only its ID prefix and its TTL identify it.
   const hasMaxTtl = (id: LeaseId) => leases.has(id) && leases.ttlSecondsOf(leases.slotOf(id)) === ttlSecondsMax;
   const anyMemberHasStore = () => members.list().some(({ id }) => leases.has(memberMarker(id)));
   const has = (id: LeaseId) => isMarker(id) && (isInUse(id) || hasMaxTtl(id));

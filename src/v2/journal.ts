@@ -5,11 +5,11 @@
  *     page 7: /a=1  /b=1        page 8: /a=2  /c=1        page 9: /c removed
  *
  * Reading the pages in order gives the tree. While more than half of the journal is out of date, its oldest page is
- * dropped, and what still counts of it (here `/b`) is appended again. That also frees the memory of old values, so the
- * garbage collector never sees them.
+ * dropped, and its live rows (here `/b`) are appended again. That also frees the memory of old values, so the garbage
+ * collector never sees them.
  *
- * Rule: pages are dropped oldest first. So the removal of a node is kept for as long as any row of that node.
- * Rule: a row never changes, so its value can still be read after its node has got another one.
+ * Rule: pages are dropped oldest first. So the removal of a node is kept for as long as any row of that node. Rule: a
+ * row never changes, so its value can still be read after its node has been updated.
  */
 import { type Bytes, concatBytes, noBytes, uint64Bytes, uint64Of, utf8 } from '../base/bytes.js';
 import { buckets } from '../mvcc/buckets.js';
@@ -19,17 +19,17 @@ import { Writer } from '../wire/proto/writer.js';
 import { type Node, nodeBytes, noPage } from './node.js';
 import { type Change, readRows, readSingleRow, rowBytesMax, writeRow } from './page-rows.js';
 
-/** The key of a page is this and its number. */
+/** A page's key is this prefix and its number. */
 export const pagePrefix = utf8('n~');
 /** Sizes here are those of `Node.bytes`. */
 const pageBytesMax = 128 * 1024;
-/** One commit moves this much, in addition to twice what has changed. So it stays short, and still keeps up. */
+/** One commit rewrites this much plus twice what has changed, so that it stays short and still keeps up. */
 const movedBytesMin = 1024 * 1024;
-/** Pages follow each other in pieces of memory of this size. */
+/** Pages are written one after another into buffers of this size. */
 const bufferBytes = 256 * 1024;
 
 interface Page {
-  /** The page has the latest row of those nodes whose `page` is this. */
+  /** A node whose `page` is this ID has its latest row here. */
   readonly id: number;
   readonly nodes: Node[];
   bytes: number;
@@ -58,7 +58,7 @@ export class Journal {
     this.#values = values;
   }
 
-  /** Forgets everything, but leaves the records. */
+  /** Clears the state in memory, but not the records. */
   clear(): void {
     this.#pages = [];
     this.#open = undefined;

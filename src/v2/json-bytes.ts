@@ -5,7 +5,7 @@ import { writeAscii } from '../wire/ascii.js';
 import { isUtf8 } from '../wire/proto/utf8.js';
 import { Writer } from '../wire/proto/writer.js';
 
-/** A string as JSON has it between its quotes: `bytes[start, end)`. */
+/** A JSON-escaped string, without its quotes: `bytes[start, end)`. */
 export interface Escaped {
   readonly bytes: Bytes;
   readonly start: number;
@@ -17,7 +17,7 @@ export const lengthOf = ({ start, end }: Escaped): number => end - start;
 
 const escapeOf = (code: number): string => jsonText(String.fromCharCode(code)).slice(1, -1);
 const asciiEscapes = Array.from({ length: 0x80 }, (_, code) => escapeOf(code));
-/** 1 for the bytes that need a closer look. */
+/** 1 for the bytes that may need escaping. */
 const special = Uint8Array.from({ length: 0x100 }, (_, byte) => (asciiEscapes[byte]?.length === 1 ? 0 : 1));
 const scratch = new Writer();
 

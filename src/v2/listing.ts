@@ -13,7 +13,7 @@ export interface Scope {
   readonly sorted: boolean;
 }
 
-/** The moment that a listing shows. */
+/** The point in time that a listing shows. */
 export interface ReadPoint {
   readonly listings: Listings;
   readonly index: number;
@@ -36,7 +36,7 @@ export class Listing {
   readonly #scope: Scope;
   readonly #readPoint: ReadPoint;
   readonly #open: OpenDirectory[] = [];
-  /** The node that was asked for, until it is begun. */
+  /** The requested node, until its output starts. */
   #top: Node | undefined;
   /** The file whose value is too long for one piece, and the part of the value that is left. */
   #file: Content | undefined;

@@ -10,11 +10,11 @@
 import { emptyString } from './json-bytes.js';
 import { byPath, type Content, type Node } from './node.js';
 
-/** If old versions take more memory than this, listings whose clients have stopped reading are cut off. */
+/** If old versions take more memory than this, listings whose clients have stopped reading are aborted. */
 export const retainedBytesHigh = 32 << 20;
-/** If they take more than this, the oldest listings are cut off, whatever their clients do. */
+/** If they take more than this, the oldest listings are aborted, even if their clients read. */
 export const retainedBytesMax = 128 << 20;
-/** A place in each of the two arrays of `Children`. */
+/** The memory of one child: a slot in each of the two arrays of `Children`. */
 const childBytes = 16;
 /** Listings share the children of directories that have more than this. */
 const sharedChildrenMin = 100;
@@ -35,7 +35,7 @@ export class Children {
   }
 }
 
-/** A node as the listings see it whose index is from `since` to `until`. */
+/** An old version of a node, for listings whose index is from `since` to `until`. */
 interface Version {
   readonly node: Node;
   readonly since: number;
@@ -50,7 +50,7 @@ export interface OpenListing {
   /** The index of the store when it began. */
   readonly index: number;
   readonly path: string;
-  /** It cannot be completed, and was closed. */
+  /** Called when the listing has been closed because it cannot be completed. */
   abort(): void;
 }
 
@@ -82,7 +82,7 @@ export class Listings {
     if (this.#open.length === 0) this.#shared.clear();
   }
 
-  /** The store is replaced. */
+  /** Called when the store is replaced. */
   abortAll(): void {
     while (this.#open.length > 0) this.#abortOldest();
   }
@@ -120,7 +120,7 @@ export class Listings {
     while (this.retainedBytes > retainedBytesMax) this.#abortOldest();
   }
 
-  /** Must be called when a node leaves the tree. Listings may still refer to it, so it lets go of its value. */
+  /** Must be called when a node leaves the tree. Listings may still refer to it, so its value is released. */
   removed(node: Node): void {
     if (this.#open.length === 0) return;
     this.beforeChange(node);
@@ -151,7 +151,7 @@ export class Listings {
   }
 }
 
-/** A value is part of a page of the journal. A reference to it would keep the whole page in memory. */
+/** Copies the value, because a reference to it would keep its entire journal page in memory. */
 function copyOf(content: Content): Content {
   const { bytes, start, end } = content.value;
   return { ...content, value: { bytes: bytes.slice(start, end), start: 0, end: end - start } };

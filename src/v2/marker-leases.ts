@@ -1,8 +1,8 @@
 /**
- * Which members keep the v2 store. A member of etcd does not, and would pass its gap on with its snapshots.
+ * Tracks which members keep the v2 store. A Go etcd member does not, so its snapshots would spread that gap.
  *
- * Each member that keeps the store has a lease that says so, and one more lease says that the cluster has a store. All
- * kinds of members keep leases and hand them on. So every member decides alike, from its own state:
+ * Each member that keeps the store has a lease that says so, and one more lease says that the cluster has a store. Go
+ * members replicate leases too. So every member reaches the same decision, from its own state:
  *
  *     a write is applied       only while each member that has a name has its marker
  *     a store without records  is empty if there is no lease for it, and lost if there is
@@ -36,7 +36,7 @@ export interface MarkerStores {
   readonly leases: Pick<LeaseStore, 'has'>;
 }
 
-/** The members that do not keep the store. Founders have their names from the start, and others once they publish. */
+/** The members that do not keep the store. Initial members always have names, and others once they publish. */
 export function withoutStore({ members, leases }: MarkerStores): readonly MemberId[] {
   let without: MemberId[] | undefined;
   for (const { id, name } of members.list()) {
@@ -47,7 +47,7 @@ export function withoutStore({ members, leases }: MarkerStores): readonly Member
   return without ?? nobody;
 }
 
-/** Why nothing may be written to the store now; undefined if it may. */
+/** Returns the reason if the store cannot be written now. */
 export function checkWritable(stores: MarkerStores): string | undefined {
   const without = withoutStore(stores);
   if (without.length > 0) return `etcdserver: not all members keep the v2 store: ${without.map(idToHex).join(', ')}`;

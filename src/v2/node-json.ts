@@ -1,4 +1,4 @@
-/** How clients see a node. What is empty is left out, except the value of a file. */
+/** Writes a node as JSON for clients. Empty fields are omitted, except the value of a file. */
 
 import { AsciiLiteral, writeAscii, writeInteger } from '../wire/ascii.js';
 import type { Writer } from '../wire/proto/writer.js';
@@ -18,7 +18,7 @@ export function writeNode(out: Writer, node: Node, content: Content, nowMs: numb
   writeTail(out, content);
 }
 
-/** A node that is gone has neither value nor TTL. */
+/** A removed node has neither value nor TTL. */
 export function writeRemovedNode(out: Writer, node: Node, content: Content): void {
   writeKey(out, node);
   writeTail(out, content);
@@ -55,7 +55,6 @@ function writeExpiry(out: Writer, { expiresMs }: Content, nowMs: number): void {
   writeUnlessZero(out, beforeTtl, Math.ceil((expiresMs - nowMs) / 1000));
 }
 
-/** The rest of a node. */
 export function writeTail(out: Writer, { created, modified }: Content): void {
   writeUnlessZero(out, beforeModified, modified);
   writeUnlessZero(out, beforeCreated, created);

@@ -3,10 +3,10 @@ import { compareBytes, noBytes, utf8 } from '../base/bytes.js';
 import type { Writer } from '../wire/proto/writer.js';
 import { type Escaped, unescaped } from './json-bytes.js';
 
-/** Nodes that expire before the year 2000 are kept for good when they are created. Source: etcd `minExpireTime`. */
+/** A node created with an expiry before the year 2000 is permanent. Source: etcd `minExpireTime`. */
 const expiresMsMin = 946_684_800_000;
 export const permanent = 0;
-/** The directory of the users. Its name begins like a hidden one, and requests for it are refused. */
+/** The directory of the users. Its name begins like a hidden one, and requests for it are rejected. */
 export const privateName = '_\0users';
 export const privateRoot = `/${privateName}`;
 export const isPrivate = (path: string): boolean =>
@@ -20,7 +20,7 @@ export const nodeBytes = (path: string, valueBytes: number): number => overheadB
 /** `Node.page` of a node that is not in the journal, or no longer in the tree. */
 export const noPage = 0;
 
-/** What a request can change of a node. */
+/** The mutable fields of a node. */
 export interface Content {
   readonly created: number;
   readonly modified: number;
@@ -37,7 +37,7 @@ export class Node {
   created = 0;
   modified = 0;
   expiresMs = permanent;
-  /** The place in the heap of `Expiries`, or -1. */
+  /** The position in the heap of `Expiries`, or -1. */
   heapAt = -1;
   /** The page of the `Journal` that has its latest row. */
   page = noPage;
@@ -52,7 +52,7 @@ export class Node {
     this.assign(content);
   }
 
-  /** The memory of the value is only borrowed, until `moveValue`. */
+  /** The value's memory is only borrowed, until `moveValue`. */
   assign({ created, modified, expiresMs, value }: Content): void {
     this.created = created;
     this.modified = modified;
@@ -62,7 +62,7 @@ export class Node {
     this.valueBytes = value.end - value.start;
   }
 
-  /** Writes the value, and finds it there from now on. */
+  /** Copies the value to `out`, and points the node at the copy. */
   moveValue(out: Writer): void {
     out.raw(this.#memory, this.#valueStart, this.#valueStart + this.valueBytes);
     this.#memory = out.bytes;
@@ -77,7 +77,7 @@ export class Node {
     return unescaped(this.value);
   }
 
-  /** What it has now. The result stays as it is when the node changes. */
+  /** A copy of the current content, which later changes do not affect. */
   get content(): Content {
     return { created: this.created, modified: this.modified, expiresMs: this.expiresMs, value: this.value };
   }
@@ -96,14 +96,12 @@ export class Node {
   }
 }
 
-/**
- * Each directory has a record with its whole path. Without a limit, one long path would become gigabytes of records.
- */
+/** The depth limit. Each directory's row has its full path, so one deep path could otherwise take gigabytes. */
 export const levelsMax = 100;
 
 const malformed = /^[^/]|\/\/|\/$/;
 
-/** Whether `path` is like `/a/b`, or empty for the root. All others are refused before they get into the log. */
+/** Whether `path` is like `/a/b`, or empty for the root. Other paths are rejected before they are proposed. */
 export function isValidPath(path: string): boolean {
   if (path === '') return true;
   if (malformed.test(path)) return false;

@@ -18,7 +18,7 @@ import { Node, permanent } from './node.js';
 export type Change = Node | string;
 
 const [quote, comma, openBracket, backslash, closeBracket] = [0x22, 0x2c, 0x5b, 0x5c, 0x5d];
-/** Three numbers, and all signs of a row. */
+/** Three numbers, and the punctuation of a row. */
 const fixedBytesMax = 80;
 
 export const rowBytesMax = (change: Change): number =>
@@ -27,7 +27,7 @@ export const rowBytesMax = (change: Change): number =>
     ? escapeBytesMax * change.length
     : escapeBytesMax * change.path.length + change.valueBytes);
 
-/** Afterwards, a file has its value in this row. `out` must have room for `rowBytesMax`, and never change what it has. */
+/** Also points a file's value at the row. `out` needs `rowBytesMax` free bytes, and must never be overwritten. */
 export function writeRow(out: Writer, change: Change): void {
   if (typeof change === 'string') return writeQuoted(out, change);
   out.byte(openBracket);
@@ -54,7 +54,7 @@ function writeNumber(out: Writer, number: number): void {
   writeInteger(out, number);
 }
 
-/** The nodes keep `page`. */
+/** The returned nodes reference the memory of `page`. */
 export function readRows(page: Bytes): Change[] {
   const reader = new RowReader(page);
   const rows: Change[] = [];

@@ -1,13 +1,13 @@
 /**
  * The v2 store on disk: records in the bucket `v2`, committed together with the index of the entry that wrote them.
  *
- *     "e" + index       events from this index on: for each, a byte that is 1 if no watcher is told of it, and its JSON
+ *     "e" + index       events from this index on: for each, a byte that is 1 for a TTL refresh, and its JSON
  *     "n~" + number     a page of the `Journal`, which has the nodes
  *     "open"            empty: the cluster has a v2 store
  *     "taken"           the applied index at which a snapshot was taken; only in snapshots
  *
  * Changes are collected in memory until somebody needs the records, which is at most ten times a second. So an event
- * that is forgotten soon is not written at all.
+ * that is evicted quickly is never written.
  */
 import { type Bytes, concatBytes, noBytes, uint64Bytes, uint64Of, utf8 } from '../base/bytes.js';
 import { check } from '../base/check.js';
@@ -22,7 +22,7 @@ const eventPrefix = utf8('e');
 const changeFlag = new Uint8Array([0]);
 const refreshFlag = new Uint8Array([1]);
 const lineEnd = 10;
-/** One record of events has at most about this many. */
+/** The approximate size limit of one record of events. */
 const blockBytesMax = 256 * 1024;
 
 /** Receives what `load` reads. */
@@ -57,8 +57,8 @@ export class Records {
   /**
    * Returns whether there is a store that can be used. `applied` is the index that is recorded with the data.
    *
-   * Members of etcd neither write these records nor delete them. So records from a snapshot may be old if other data in
-   * it is newer than they are. The mark that tells is needed only once.
+   * Go etcd members neither write nor delete these records. So they are stale if their snapshot's other data is newer.
+   * The `taken` record reveals this, and is deleted after one check.
    */
   checkUsable(applied: number): boolean {
     const takenAt = readRecordedNumber(this.#values, v2TakenKey, buckets.v2);
@@ -69,7 +69,7 @@ export class Records {
     return this.#values.getRecord(buckets.v2, v2OpenKey) !== undefined;
   }
 
-  /** Writes what has changed, and drops the events that `history` has forgotten. `liveBytes` is the size of all nodes. */
+  /** Writes what has changed, and drops the events that `history` has evicted. `liveBytes` is the size of all nodes. */
   write(history: History, liveBytes: number): void {
     this.journal.write(liveBytes);
     this.#writeEvents(history.after(this.#blocks.at(-1)?.last ?? 0));
@@ -103,7 +103,7 @@ export class Records {
     return keys.length < max;
   }
 
-  /** Makes `load` begin again. What was not written is forgotten. */
+  /** Makes `load` start over, and discards unwritten changes. */
   rewind(): void {
     this.#nextKey = noBytes;
     this.journal.clear();

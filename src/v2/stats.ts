@@ -14,7 +14,7 @@ export class StoreStats {
   /** Clients that have asked for changes, whether they had to wait or not. */
   watchRequests = 0;
 
-  /** Counts the answer, and returns it. */
+  /** Counts the result, and returns it. */
   count<Result extends object>(kind: RequestKind, result: Result): Result {
     if ('error' in result) this.#counts[kind].failures++;
     else this.#counts[kind].successes++;

@@ -3,7 +3,7 @@
  *
  *     request -> `Tree` changes -> event -> `History` and `Watchers`
  *
- * It is replicated state, so it changes only as entries are applied, and its clock is the time in the entry. A refused
+ * It is replicated state, so it changes only as entries are applied, and its clock is the time in the entry. A rejected
  * request changes nothing. All rules are etcd's, odd ones too.
  */
 import type { Bytes } from '../base/bytes.js';
@@ -38,11 +38,11 @@ export interface Write extends Times {
   readonly path: string;
   readonly value: Bytes;
   readonly isDirectory: boolean;
-  /** Renews the TTL, keeps the value, and tells no watcher. */
+  /** Renews the TTL, keeps the value, and notifies no watcher. */
   readonly isRefresh: boolean;
 }
 
-/** What a node must be for the request to succeed; an empty value and the index 0 match everything. */
+/** The precondition of a request; an empty value and the index 0 match everything. */
 export interface Comparison {
   readonly prevValue: string;
   readonly prevIndex: bigint;
@@ -129,7 +129,7 @@ export class V2Store {
     return isV2Error(node) ? node : new Listing(node, scope, { listings: this.listings, index: this.index, nowMs });
   }
 
-  /** Whether a user or a role was ever made, or their use turned on. */
+  /** Whether a v2 user or role was ever created, or v2 authentication enabled. */
   get hasPrivateNodes(): boolean {
     return this.#tree.root.children?.has(privateName) === true;
   }
@@ -226,7 +226,7 @@ export class V2Store {
     return this.#change('update', node, write);
   }
 
-  /** Like `update` for a file that is as the client remembers it. */
+  /** Like `update`, but only for a file that matches the comparison. */
   compareAndSwap(write: Write, comparison: Comparison): V2Result {
     return this.stats.count('compareAndSwap', this.#compareAndSwap(write, comparison));
   }
@@ -294,7 +294,7 @@ export class V2Store {
     }
   }
 
-  /** Finishes what a removed directory has left. An entry that may remove one is applied only when this is done. */
+  /** Drops the nodes inside removed directories. An entry that may remove a directory is complete only after this. */
   sweep(budget: Budget): Work<void> | undefined {
     return this.#tree.isSwept ? undefined : this.#tree.sweep(budget);
   }
@@ -330,8 +330,8 @@ export class V2Store {
   }
 
   /**
-   * The first event since an index that a watcher of `path` would have got. Undefined if it has to wait for one. The
-   * index 0 stands for the next one.
+   * The first event since an index that a watcher of `path` would have received. Undefined if it must wait for one.
+   * Index 0 means the next index.
    */
   pastEvent(path: string, recursive: boolean, since: number): V2Event | V2Error | undefined {
     if (since === 0 || since > this.index) return undefined;

@@ -16,7 +16,7 @@ export class Tree {
   root = plainDirectory('', 0);
   /** The memory of all nodes, roughly. It is the same on all members. */
   bytes = 0;
-  /** Removed directories whose nodes still count. */
+  /** Removed directories whose nodes have yet to be swept. */
   #removed: Node[] = [];
 
   constructor(journal: Journal) {
@@ -31,7 +31,7 @@ export class Tree {
     this.#removed = [];
   }
 
-  /** Finds a node, or says what is in the way. */
+  /** Finds a node, or returns the error. */
   find(path: string, index: number): Node | V2Error {
     const node = this.nearest(path);
     if (node.path.length === path.length) return node;
@@ -39,7 +39,7 @@ export class Tree {
     return { error: 'keyNotFound', cause: path.slice(0, nameEnd(path, node.path.length + 1)), index };
   }
 
-  /** The node at the longest part of `path` that exists. */
+  /** The node at the longest prefix of `path` that exists. */
   nearest(path: string): Node {
     let node = this.root;
     for (let start = 1; start <= path.length; ) {
@@ -52,7 +52,7 @@ export class Tree {
     return node;
   }
 
-  /** Adds a node, and the directories that are missing between `nearest`, the nearest node of its path, and it. */
+  /** Adds a node, and any missing directories below `nearest`, its closest existing ancestor. */
   add(node: Node, nearest: Node): void {
     for (let parent = nearest; parent !== node; ) {
       parent = this.#insertToward(node, parent);

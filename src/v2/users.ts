@@ -1,8 +1,8 @@
 /**
  * The users of the v2 API, and what their roles permit. They have nothing to do with those of the v3 API.
  *
- * All texts and rules are etcd's. A list that was never given is null, which differs from an empty one: etcd shows both,
- * and takes one for a change of the other.
+ * All texts and rules are etcd's. A list that was never given is null, which differs from an empty one: etcd shows
+ * both, and treats a switch between them as a change.
  */
 import { jsonText } from '../base/json.js';
 import { privateRoot } from './node.js';
@@ -20,7 +20,7 @@ export type RoleChange = Role & {
   readonly revoke: Permissions | undefined;
 };
 
-/** Why a request for a user or a role is refused: the status and the text of its response. */
+/** Why a request for a user or a role is rejected: the status and the text of its response. */
 export interface UserError {
   readonly status: number;
   readonly reason: string;
@@ -85,7 +85,7 @@ export interface KeyAccess {
   readonly recursive: boolean;
 }
 
-/** A pattern that ends with `*` permits everything that begins with the rest. Only such a one permits recursive requests. */
+/** A pattern that ends with `*` permits everything that begins with the rest. Only these allow recursion. */
 export function permits({ role, permissions }: Role, { path, writes, recursive }: KeyAccess): boolean {
   if (role === rootName) return true;
   const patterns = (writes ? permissions.kv.write : permissions.kv.read) ?? [];

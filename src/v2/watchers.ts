@@ -8,14 +8,14 @@ import type { Node } from './node.js';
 export interface Watcher {
   readonly path: string;
   readonly recursive: boolean;
-  /** It gets more than one event. Others are removed after the first. */
+  /** If false, the watcher is removed after its first event. */
   readonly stream: boolean;
-  /** Earlier events do not concern it. */
+  /** The first index that it watches. */
   readonly since: number;
   notify(event: V2Event): void;
-  /** The store was replaced. The watcher was removed. */
+  /** Called when the watcher is removed because the store was replaced. */
   cleared(): void;
-  /** The member stops. */
+  /** Called at shutdown. */
   stopping(): void;
 }
 
@@ -38,7 +38,7 @@ export class Watchers {
     if (all.size === 0) this.#byPath.delete(watcher.path);
   }
 
-  /** Tells those who watch the event's path or a directory above it. */
+  /** Notifies the watchers of the event's path and of the directories above it. */
   changed(event: V2Event): void {
     if (this.size === 0) return;
     const { path } = event;
@@ -47,8 +47,8 @@ export class Watchers {
   }
 
   /**
-   * Tells those who watch a node that the event has removed, or one inside of it. As in etcd, `changed` follows, so a
-   * stream that watches the removed node gets the event twice.
+   * Notifies the watchers of a removed node and of the nodes inside it. As in etcd, `changed` follows, so a stream that
+   * watches the removed node gets the event twice.
    */
   removed(event: V2Event, node: Node): void {
     if (this.size === 0) return;
@@ -74,7 +74,7 @@ export class Watchers {
     const watchers = this.#byPath.get(path);
     if (watchers === undefined) return;
     const isSame = path === event.path;
-    // Nobody is told of changes to hidden nodes below the path that it watches.
+    // Watchers are not notified of changes to hidden nodes below their path.
     if (!isSame && event.path.includes('/_', path.length) && path.length <= event.path.length) return;
     for (const watcher of watchers) {
       if ((!watcher.recursive && !isSame && !isRemoved) || event.index < watcher.since) continue;

@@ -1,4 +1,4 @@
-/** Words and numbers as ASCII bytes, without making a string of the whole. */
+/** Writes words and numbers as ASCII bytes, without building a string first. */
 import { type Bytes, utf8 } from '../base/bytes.js';
 import type { Writer } from './proto/writer.js';
 

@@ -1,4 +1,4 @@
-/** What is known of a connection from the moment it is accepted, the same for every call and every request that it brings. */
+/** The addresses and the identity of an accepted connection, shared by all its calls and requests. */
 export interface ConnectionInfo {
   /** `127.0.0.1:51312`, or `@` for a client of a unix socket. */
   readonly peer: string;
@@ -6,9 +6,6 @@ export interface ConnectionInfo {
   readonly local?: string | undefined;
   /** Over TLS. */
   readonly secure: boolean;
-  /**
-   * The common name of the client's certificate, if the certificate was verified and the port takes its name for a user's
-   * (`--client-cert-auth`).
-   */
+  /** The common name of the client certificate, if it was verified and serves as a user name (`--client-cert-auth`). */
   readonly commonName?: string | undefined;
 }

@@ -3,7 +3,7 @@
  *
  * Source: etcd's `rpctypes/error.go`, and the codes that its server really sends. `notEnoughStarted` and
  * `tooManyRequests` have codes of their own in that file, but etcd maps them to an error type without a status, so
- * clients see code 2. Lock and Election answer every server error with code 2 and the bare text: see `bareError`.
+ * clients see code 2. Lock and Election return every server error with code 2 and the bare text: see `bareError`.
  */
 import { type GrpcCode, grpcCode } from './grpc/service.js';
 

@@ -28,14 +28,14 @@ const inputHashBits = 13;
 const loopBytesMax = 96;
 
 const hexDigits = '0123456789abcdef';
-/** -1 for a byte that is no digit. */
+/** -1 for a byte that is not a hex digit. */
 const hexValues = Int8Array.from({ length: 256 }, (_, byte) => hexDigits.indexOf(String.fromCharCode(byte)));
 const hexPairs = Uint16Array.from(
   hexValues,
   (_, pair) => (hexDigits.charCodeAt(pair >>> 4) << 8) | hexDigits.charCodeAt(pair & 15),
 );
 
-/** Bytes with a view of the same range. */
+/** A byte array with a `DataView` of the same memory. */
 export interface ByteView {
   readonly bytes: Bytes;
   readonly view: DataView;
@@ -60,7 +60,7 @@ export class Compressor {
   readonly #inDictionary: Uint16Array | Int32Array;
   /** One bit for each hash, set if the dictionary has it. These hashes are longer, so few bits are set by chance. */
   readonly #filter = new Int32Array(1 << (filterHashBits - 5));
-  /** For each hash, a position in the input plus `#base`, which outdates earlier inputs. */
+  /** For each hash, a position in the input plus `#base`, which invalidates those of earlier inputs. */
   readonly #inInput = new Int32Array(1 << inputHashBits);
   /** For each position of the dictionary, the previous one with its hash plus 1, or 0. */
   readonly #hashChain: Uint16Array | Int32Array;

@@ -47,10 +47,7 @@ export interface StoredFile extends HistoryMark {
 export interface ChangeSpan extends HistoryMark {
   readonly first: number;
   readonly anchor: Anchor;
-  /**
-   * Orders files that end at the same entry. It is 0 if the file has no timed marks. Otherwise all its marks end by
-   * `timeMs`.
-   */
+  /** Orders files that end at the same entry. 0 if the file has no timed marks, else they all end by `timeMs`. */
   readonly sequence: number;
 }
 

@@ -18,10 +18,7 @@ import type { MaintenanceInputs, MemberSource, PeerStatus, PeerSurvey, Position 
 import { Timeline } from './timeline.js';
 
 const peerTimeoutMs = 1000;
-/**
- * The longest time between peer surveys. The uploader usually triggers them sooner, unless it is blocked or has a long
- * interval.
- */
+/** The longest time between peer surveys, in case the uploader is blocked or has a long interval. */
 const surveyEveryMs = 2500;
 /** Slice sizes, each less than a millisecond of work. */
 const planBytes = 1 << 20;

@@ -14,10 +14,7 @@ export interface ClockStatus {
 const readingTtlMs = 3_600_000;
 
 export class PeerClocks {
-  /**
-   * Peer clocks, stored as offsets from the local monotonic clock, so that a jump of the local wall clock shows
-   * immediately.
-   */
+  /** Peer clocks as offsets from the local monotonic clock, so that a local wall clock jump shows immediately. */
   readonly #clocks = new Map<string, { readonly offsetMs: number; readonly sentMs: number }>();
   #hasReadings = false;
 
@@ -35,7 +32,7 @@ export class PeerClocks {
     for (const [other, clock] of this.#clocks) if (heardMs - clock.sentMs > readingTtlMs) this.#clocks.delete(other);
     if (wallMs === undefined) this.#clocks.delete(id);
     else {
-      // If a peer's clock leaps ahead, this machine may have been suspended, which invalidates all earlier offsets.
+      // If a peer's clock jumps ahead, this machine may have been suspended, which invalidates all earlier offsets.
       const hasJumped = wallMs - heardMs > (this.#clocks.get(id)?.offsetMs ?? Infinity) + clockStepMsMax;
       if (hasJumped) for (const [other, clock] of this.#clocks) if (clock.sentMs < sentMs) this.#clocks.delete(other);
       if (heardMs - sentMs > roundTripMsMax && !hasJumped) return;

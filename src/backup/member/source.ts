@@ -23,12 +23,9 @@ export interface UploaderSettings {
   /** Empty without encryption. */
   readonly keyId: string;
   readonly allowUnencrypted: boolean;
-  /**
-   * The cluster's chain, if the process knows it from before a repair or a crash of the uploader thread. Otherwise
-   * empty.
-   */
+  /** The cluster's chain from before a repair or a crash of the uploader thread, or empty if unknown. */
   readonly chain: string;
-  /** How far the backup reaches, if the process knows it in the same way. Otherwise 0. */
+  /** How far the backup reached before that repair or crash, or 0 if unknown. */
   readonly savedMs: number;
   readonly savedIndex: number;
 }
@@ -60,9 +57,7 @@ export interface Position extends HistoryMark {
   readonly term: number;
   /** The member's timeline. Its last mark is this position. */
   readonly marks: Float64Array;
-  /**
-   * Every write acknowledged before this time has been applied here. 0 without a fresh confirmation from the leader.
-   */
+  /** Every write acknowledged before this time is applied here. 0 without a fresh confirmation from the leader. */
   readonly confirmedMs: number;
 }
 

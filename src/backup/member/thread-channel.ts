@@ -1,4 +1,4 @@
-/** The diagnostics channel that tells the server program about each uploader thread, which a hung mount can block. */
+/** The diagnostics channel that reports each uploader thread to the server program, which a hung mount can block. */
 import type { Worker } from 'node:worker_threads';
 
 export const uploaderThreadChannel = 'quorate:uploader-thread';

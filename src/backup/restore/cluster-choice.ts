@@ -62,7 +62,7 @@ export function eligibleHistories(all: readonly Chain[], { chain: part, cluster 
   return candidates.length === 1 || (isSeries && cluster === undefined) ? candidates : severalClustersText;
 }
 
-/** Whether a history began beside that of another cluster with the same ID. */
+/** Whether a history was started separately from that of another cluster with the same ID. */
 const isSeparateCluster = ([first]: History): boolean =>
   [forkText, forcedText, otherClusterText, unprovenText].some((text) => first?.info?.reason.includes(text));
 
@@ -73,7 +73,7 @@ const startsAfter = ([first]: History, earlier: History): boolean =>
 
 /**
  * Whether no other cluster can have had the revisions of `history`, because each one starts far above the last, as
- * after a restore. Nothing of the kind can be known of a time.
+ * after a restore. There is no such test for times.
  */
 export function hasUniqueRevisions(history: History, all: readonly History[]): boolean {
   const at = all.indexOf(history);

@@ -1,4 +1,4 @@
-/** Selects the snapshot and change files needed to reach a revision or log entry, without listing the whole chain. */
+/** Selects the snapshot and change files needed to reach a revision or log entry, without listing the entire chain. */
 import type { Entry } from '../../wire/raftpb/types.js';
 import { type Chain, RestoreRun } from '../chain.js';
 import { catchDamage, Damage } from '../errors.js';
@@ -16,7 +16,7 @@ export interface FileSet {
   readonly changes: readonly StoredChanges[];
 }
 
-/** Files are listed by their last entry, so one of another history may come some way after the target. */
+/** How many files to list past the target. They sort by their last entry, so a conflicting file may come later. */
 const lookaheadFiles = 64;
 
 /** The distance from a mark to the target. Negative if the mark is past it. */
@@ -57,7 +57,7 @@ export async function bestFileSet(
   );
 }
 
-/** Returns the refusal that a restore to the entry `index` meets, if that is because of a fork. */
+/** Returns the error that a restore to entry `index` would get because of a fork, if any. */
 export const checkFork = (
   repository: Repository,
   chain: Chain,

@@ -1,9 +1,9 @@
 /**
  * Keeps a restore from joining two histories.
  *
- * Each writer stores its entries without a gap, from a file that matches its log, and before any snapshot of them. So
- * wherever two histories have been written to one chain, their files overlap and disagree. Files of two uploaders of
- * one cluster overlap too, but agree.
+ * Each writer continues from a file that matches its log, leaves no gap, and stores entries before any snapshot that
+ * includes them. So wherever two histories have been written to one chain, their files overlap and disagree. Files of
+ * two uploaders of one cluster overlap too, but agree.
  */
 import { equalBytes } from '../../base/bytes.js';
 import { catchDamage, Damage } from '../errors.js';
@@ -68,14 +68,14 @@ async function firstDifference(repository: Repository, a: StoredChanges, b: Stor
   return { index: entry?.index ?? Infinity, marks: ofA.marks };
 }
 
-/** Whether the name of `file` says that the request which `other` names as its newest is not in that place. */
+/** Whether the anchors in two file names conflict: `file` covers the other's anchor, but names a different request. */
 const contradicts = (file: StoredChanges, { anchor }: StoredChanges): boolean =>
   0 < file.anchor.index &&
   file.anchor.index <= anchor.index &&
   anchor.index <= file.index &&
   file.anchor.id !== anchor.id;
 
-/** The refusal of a restore that would cross a fork. */
+/** The error for a restore that would cross a fork. */
 export class ForkDamage extends Damage {
   constructor(readonly fork: ForkPoint) {
     const { index, before, paths } = fork;

@@ -39,7 +39,7 @@ const slicesPerTurn = 32;
 /** How many files to prefetch. Change files are small, so round trips dominate a restore from S3. */
 const filesAhead = 8;
 
-/** Passes the state at `point` to `use`, with a warning if it may differ from the state that was asked for. */
+/** Passes the state at `point` to `use`, with a warning if it may differ from the requested state. */
 export async function withRestored<T>(
   repository: Repository,
   point: RestorePoint,
@@ -143,8 +143,8 @@ class Replay {
   }
 
   /**
-   * Keeps the scratch files near the size that the database had. A compaction reads the whole database, so frequent ones
-   * are merged until the data has grown enough to pay for that.
+   * Keeps the scratch files near the size that the database had. A compaction reads the entire database, so frequent
+   * ones are merged until the data has grown enough to pay for that.
    */
   async #reclaimIfDue(state: RestoredState): Promise<void> {
     const values = this.#values;

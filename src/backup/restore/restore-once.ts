@@ -1,5 +1,5 @@
 /**
- * Decides what a member does about a restore that its deployment asks for at every start, as the Helm chart does.
+ * Decides what a member does about a restore that its deployment requests at every start, as the Helm chart does.
  *
  * The request stays in the configuration, so it must take effect only once. A member that is restored leaves a record in
  * the backup location, which outlives volumes and deployments, and a marker on its volume.

@@ -1,4 +1,4 @@
-// Proves: a restore uses the files that lead to its target, and refuses a target that is missing or ambiguous.
+// Proves: a restore uses the files that lead to its target, and rejects a target that is missing or ambiguous.
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { forcedText, readChains } from '../chain.js';

@@ -31,7 +31,7 @@ export interface RestorePoint {
   readonly chain: Chain;
   readonly target: LogTarget;
   readonly files: FileSet;
-  /** The time that was asked for, if any. */
+  /** The requested time, if any. */
   readonly timeMs?: number;
   readonly warning?: string;
 }
@@ -155,7 +155,7 @@ export async function pointAt(
   return files && { chain, target, files };
 }
 
-/** Returns the latest restore point. Refuses if one of `otherChains` shows that the cluster had newer data. */
+/** Returns the latest restore point. Fails if one of `otherChains` shows that the cluster had newer data. */
 async function latestPoint(
   repository: Repository,
   history: History,

@@ -96,9 +96,9 @@ export class RestoredState {
   }
 
   /**
-   * Tracks the membership even though the restore replaces it, because the members that have started determine whether v2
-   * writes are accepted. The log does not say which additions `--max-learners` has refused, so all of them count, even
-   * with one URL. A member that was refused never starts.
+   * Tracks the membership even though the restore replaces it, because the members that have started determine whether
+   * v2 writes are accepted. The log does not say which additions `--max-learners` has rejected, so all of them count,
+   * even with one URL. A rejected member never starts.
    */
   #changeMembers(entry: Entry): void {
     const { members } = this.parts;

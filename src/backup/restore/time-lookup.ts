@@ -4,10 +4,7 @@ import { type Span, skewMs } from '../coverage.js';
 import { catchDamage, Damage } from '../errors.js';
 import type { Repository } from '../repository.js';
 
-/**
- * How many files to search. The mark is in the first file that ends after the time, unless several members were
- * uploading.
- */
+/** How many files to search. With a single uploader, the mark is in the first file that ends after the time. */
 const readsMax = 16;
 
 /** Finds the log index for a time within `span`. Returns undefined if no stored mark covers it. */

@@ -2,7 +2,7 @@
  * Finds a bucket's address where AWS's tools do: in options, then in variables, then in the shared files. AWS's libraries
  * choose the configured endpoint, and know the host names of AWS itself.
  *
- * Invariant: a bucket is looked for at AWS only if no setting that could name another store was lost.
+ * Invariant: AWS is the default only if no setting that could name another store was skipped.
  */
 import { errorText } from '../../base/fault.js';
 import { quote } from '../../base/go-text.js';
@@ -73,7 +73,7 @@ async function configuredEndpoint(files: AwsFiles, profile: Section): Promise<st
   return endpoint;
 }
 
-/** The libraries would use AWS in each of these cases. */
+/** Explains why an endpoint setting may have been skipped. The libraries would then silently use AWS. */
 function checkSkippedSettings(
   { profileName, sections, text, skipped }: AwsFiles,
   { services }: Section,

@@ -1,6 +1,6 @@
 /**
- * Finds the credentials for each request. Keys are read anew, because they are replaced while a member runs. AWS's libraries
- * get those that a service or a program hands out, and renew them before they expire.
+ * Finds the credentials for each request. Keys are read anew, because they are replaced while a member runs. AWS's
+ * libraries fetch the credentials that a service or a program issues, and renew them before they expire.
  */
 import { Readable } from 'node:stream';
 import { errorText } from '../../base/fault.js';
@@ -45,7 +45,7 @@ export class AwsCredentials {
 
   async get(): Promise<Credentials> {
     const file = this.#file;
-    // As in AWS's CLI, these go before AWS_PROFILE. The library has it the other way around.
+    // As in AWS's CLI, keys in the environment take precedence over AWS_PROFILE. The library does the opposite.
     const envKeys = file === undefined ? keysFromEnv() : undefined;
     if (envKeys !== undefined) return envKeys;
     const { profileName, sections, text } = await readAwsFiles(file, this.#region);

@@ -28,7 +28,7 @@ import { BackupError, Missing, Unreadable } from '../errors.js';
 import type { ListedObject, ObjectStore, Pieces } from './object-store.js';
 
 const readBytes = 256 << 10;
-/** A single sync of a whole snapshot would delay the member's log, if both are on one disk. */
+/** A single sync of an entire snapshot would delay the member's log, if both are on one disk. */
 const syncBytes = 8 << 20;
 /**
  * How long to wait before recreating a missing folder. It is probably a mount that will return, and an empty folder

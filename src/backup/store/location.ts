@@ -1,6 +1,4 @@
-/**
- * Parses a backup location: a folder, or a prefix in a bucket. Errors never quote text that could contain a password.
- */
+/** Parses a backup location: a folder or a bucket prefix. Errors never quote text that could contain a password. */
 import { type Parsed, parsed, parseFailure, quote } from '../../base/go-text.js';
 
 export type BackupLocation =

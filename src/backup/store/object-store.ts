@@ -31,8 +31,8 @@ export interface ObjectStore {
    */
   walk(folder: string, after: string): AsyncIterable<ListedObject>;
   /**
-   * Throws `Missing` if the file does not exist, and `Unreadable` if the error is specific to this file. `isListed` says
-   * that the path comes from a listing, so that its absence is worth a second look.
+   * Throws `Missing` if the file does not exist, and `Unreadable` if the error is specific to this file. `isListed`
+   * says that the path comes from a listing, so that a missing file is worth a retry.
    */
   get(path: string, isListed?: boolean): AsyncIterable<Uint8Array>;
   /** Writes a file atomically and durably. `sizeBytes` may be approximate. */

@@ -1,4 +1,4 @@
-// Proves: a folder among the member's own files is refused, and so is a "~" that no shell has expanded.
+// Proves: a folder among the member's own files is rejected, and so is a "~" that no shell has expanded.
 import { equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseLocation } from './location.js';

@@ -1,7 +1,4 @@
-/**
- * Rejects a backup location inside the member's own directories, where it would be lost with them and would block a
- * restore.
- */
+/** Rejects a backup location in the member's own directories. It would be lost with them, and block a restore. */
 import { realpathSync } from 'node:fs';
 import { isAbsolute, relative, resolve, sep } from 'node:path';
 import { parseLocation } from './location.js';

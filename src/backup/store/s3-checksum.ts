@@ -33,5 +33,5 @@ export function checksumOf(body: Buffer): Checksum {
   };
 }
 
-/** For the request that begins a multipart upload. S3 refuses parts with a checksum that was not announced. */
+/** For the request that begins a multipart upload. S3 rejects parts with a checksum that was not announced. */
 export const multipartHeaders = (): Headers => (hasMd5() ? {} : { 'x-amz-checksum-algorithm': 'SHA256' });

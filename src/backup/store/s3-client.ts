@@ -37,7 +37,7 @@ export class S3Error extends BackupError {
 
   constructor(
     message: string,
-    /** S3's code, such as `NoSuchKey`, or else the HTTP status. Empty if there was no answer. */
+    /** S3's code, such as `NoSuchKey`, or else the HTTP status. Empty if there was no response. */
     readonly s3Code: string,
     readonly isTransient: boolean,
   ) {

@@ -1,4 +1,4 @@
-// Proves: the answers that S3 documents, and that a test store does not give on demand, are handled.
+// Proves: the responses that S3 documents, and that a test store does not give on demand, are handled.
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import crypto from 'node:crypto';
 import { once } from 'node:events';
@@ -29,7 +29,7 @@ const xml =
     response.writeHead(status, headers).end(body);
 const error = (code: string) => `<?xml version="1.0"?>\n <Error><Code>${code}</Code><Message>why</Message></Error>`;
 
-/** A store that gives these answers, one for each request. */
+/** A store that gives these responses, one for each request. */
 async function scripted(t: TestContext, responses: Responder[], idleMs = 60_000, options = {}) {
   const requests: IncomingMessage[] = [];
   const bodies: Buffer[] = [];

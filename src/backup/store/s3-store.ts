@@ -12,7 +12,7 @@ import { elementsOf, elementText, escapeXml, unescapeXml } from './xml.js';
 /** S3 allows up to 10,000 parts. All but the last must be at least 5 MiB, and some stores require equal sizes. */
 const partsMax = 9000;
 
-/** The waits for a file that is listed but not served. `rclone serve s3` lists a file while it is still writing it. */
+/** Retry delays for a listed but missing file. `rclone serve s3` lists a file while it is still writing it. */
 const retryDelaysMs = [50, 200, 750, 2000, 4000];
 
 export const partBytesFor = (sizeBytes: number, partBytesMin = defaultPartBytes): number =>
@@ -90,7 +90,7 @@ export class S3Store implements ObjectStore {
     }
   }
 
-  /** An `S3Error`, because it says nothing about the backup. */
+  /** Returns an `S3Error`, because a bad listing does not mean that the backup is damaged. */
   #listingError(reason: string): S3Error {
     return new S3Error(`cannot use the store's listing of ${this.name}: ${visibleText(reason)}`, '', false);
   }
@@ -190,7 +190,7 @@ export class S3Store implements ObjectStore {
         listed.push(`<Part><PartNumber>${partNumber}</PartNumber><ETag>${etag}</ETag>${xml}</Part>`);
       }
       const body = Buffer.from(`<CompleteMultipartUpload>${listed.join('')}</CompleteMultipartUpload>`);
-      // A checksum header here would stand for the whole object. The signature covers the body.
+      // A checksum header here would stand for the entire object. The signature covers the body.
       await client.call({ method: 'POST', key, query: { uploadId }, body, expects: 'CompleteMultipartUploadResult' });
     } catch (cause) {
       // If this fails too, `removeUnfinished` does it later.

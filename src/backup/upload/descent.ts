@@ -1,6 +1,6 @@
 /**
- * Tells whether a change file belongs to this member's history. Copies of a data directory have the same cluster ID,
- * member ID and terms, so only the entries themselves tell them apart.
+ * Checks whether a change file belongs to this member's history. Copies of a data directory have the same cluster ID,
+ * member ID and terms, so only the entries distinguish them.
  */
 import { equalBytes } from '../../base/bytes.js';
 import type { Entry } from '../../wire/raftpb/types.js';
@@ -10,16 +10,16 @@ import { anchorAfter } from './log-reader.js';
 import type { UploadDeps } from './parts.js';
 import { LogGap } from './segment-records.js';
 
-/** It is `unknown` if the file has no anchor, or if this member may merely lag. A `LogGap` says what the log lacks. */
+/** A file's ancestry is `unknown` if it has no anchor, or this member may lag. A `LogGap` says what the log lacks. */
 export type Ancestry = 'ours' | 'foreign' | 'unknown' | LogGap;
 
 const readBytes = 4 << 20;
 
-/** `position` must have been asked for after the file was listed, so that no file of this cluster is ahead of it. */
+/** `position` must have been fetched after the file was listed, so that no file of this cluster is ahead of it. */
 export async function ancestryOf(deps: UploadDeps, position: Position, file: StoredChanges): Promise<Ancestry> {
   if (position.index < file.index) return position.confirmedMs === 0 ? 'unknown' : 'foreign';
   if (file.anchor.index === 0) return 'unknown';
-  // A clone of a running machine repeats even the request IDs. If the file cannot be read, its anchor has to do.
+  // A clone of a running machine repeats even the request IDs. If the file cannot be read, only its anchor is compared.
   const stored = file.first > file.index ? undefined : await deps.repository.readChanges(file).catch(() => undefined);
   let anchor = noAnchor;
   try {
@@ -42,7 +42,7 @@ const differs = (own: Entry, stored: Entry | undefined): boolean =>
 const confirmMs = 500;
 
 /**
- * Compares files that have just been listed with this member's log. The verdict is `pending` if none contradicts it, but
+ * Compares files that have just been listed with this member's log. The result is `pending` if none contradicts it, but
  * one is ahead of it and no leader has confirmed its position. Those files must be compared again.
  */
 export async function compareWithLog(

@@ -35,7 +35,7 @@ export class Operations {
   readonly #visible = new Set<string>();
   #writer: ChangeWriter | undefined;
   #isPrepared = false;
-  /** What earlier inspections have compared, since this snapshot. */
+  /** The pairs of files after this snapshot that earlier inspections found to match. */
   #compared: { readonly snapshot: string; readonly agreed: MatchingPairs } | undefined;
 
   constructor(deps: UploadDeps) {
@@ -76,7 +76,7 @@ export class Operations {
     }
   }
 
-  /** An outage of reads is no damage. */
+  /** Verifies a chain. A file that was unreadable only because of an outage does not count as damage. */
   async #verify(chain: string, index: number): Promise<VerifyResult> {
     const { repository } = this.#deps;
     const result = await this.#deps.verify(chain, index);
@@ -151,7 +151,7 @@ export class Operations {
       forkError !== undefined ||
       hasForked(name, others) ||
       (!isChecked && (await compareWithLog(this.#deps, [head])) === 'foreign');
-    // Only overlapping files show where a fork is. Without them, any of the last points may be the copy's.
+    // Only overlapping files show where a fork is. Without them, any of the last points may be a cloned cluster's.
     const restorable = isForked ? forkError?.fork.before : chain.tail?.end;
     return {
       chain,
@@ -164,7 +164,7 @@ export class Operations {
     };
   }
 
-  /** Asks a restore whether it would reach the end of the chain. */
+  /** Returns the error if a fork would keep a restore from reaching the end of the chain. */
   async #forkIn(chain: Chain): Promise<ForkDamage | undefined> {
     const { tail } = chain;
     if (tail === undefined || tail.overlaps.length === 0) return undefined;
@@ -173,7 +173,7 @@ export class Operations {
     return checkFork(this.#deps.repository, chain, tail.end.index, this.#compared.agreed);
   }
 
-  /** Rewrites `chain.json` if possible. Some stores refuse to overwrite files. */
+  /** Rewrites `chain.json` if possible. Some stores forbid overwriting files. */
   async #rewriteInfo(chain: string): Promise<void> {
     const { repository } = this.#deps;
     const info = (await repository.info(chain)) ?? (this.#writer?.chain === chain ? this.#writer.info : undefined);

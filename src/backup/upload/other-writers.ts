@@ -1,5 +1,5 @@
 /**
- * Looks at what others have stored in a chain, before this member adds to it.
+ * Checks what other writers have stored in a chain, before this member adds to it.
  *
  * - Another uploader of this cluster may have recorded times while this one was hung, or while both were writing.
  *   Readers use only the newest file's coverage, so it must include them.

@@ -8,9 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 const workMs = 0.4;
 const pauseMs = 2;
-/**
- * This niceness gets a sixth of a contended core. With less, the uploader might never catch up with a saturated member.
- */
+/** This niceness gets a sixth of a contended core. With less, the uploader might never catch up under full load. */
 const niceness = 7;
 
 export function lowerThreadPriority(): void {

@@ -5,10 +5,7 @@ import type { VerifyResult } from './verification.js';
 
 export type EntryReader = Pick<LogReader, 'index' | 'read'>;
 
-/**
- * The dependencies of the uploader's operations. The uploader thread provides real ones, and the simulation provides
- * fakes.
- */
+/** The dependencies of the uploader's operations: real ones in the uploader thread, fakes in the simulation. */
 export interface UploadDeps {
   readonly settings: Pick<WorkerSettings, 'clusterId' | 'apply' | 'skipped' | 'forcedId'>;
   readonly member: MemberSource;

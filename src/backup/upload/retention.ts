@@ -1,7 +1,4 @@
-/**
- * Deletes expired files. It touches only files that match our naming scheme, in the cluster's current chain and its
- * predecessors.
- */
+/** Deletes expired files of the cluster's current chain and its predecessors, if they match our naming scheme. */
 import { catchDamage, Damage, Unreadable } from '../errors.js';
 import {
   changesFolder,
@@ -22,7 +19,7 @@ import { type RetentionPeriod, retentionBase } from '../uploader/retention-plan.
 const concurrentRemovals = 8;
 /**
  * Limits on consecutive failures. The first limit skips the rest of the folder. The second gives up, on the assumption
- * that the store refuses all deletions.
+ * that the store rejects all deletions.
  */
 const folderFailuresMax = 16;
 const failuresMax = 4096;
@@ -31,9 +28,7 @@ const dayMs = 24 * 3_600_000;
 
 export class Retention {
   readonly #repository: Repository;
-  /**
-   * All files before this index are deleted. Listings skip them, because versioned buckets list deleted ranges slowly.
-   */
+  /** Files before this index are deleted. Listings skip them, as versioned buckets list deleted ranges slowly. */
   #swept = { chain: '', index: 0 };
   /** The last snapshot that was fully checked, and any damage found. */
   #checked: { readonly path: string; readonly damage: Damage | undefined } | undefined;
@@ -130,7 +125,7 @@ export async function lineageOf(repository: Repository, chain: string): Promise<
   return lineage;
 }
 
-/** Deletes files, continuing past those that the store refuses to delete. */
+/** Deletes files, and continues if the store rejects a deletion. */
 export class Removal {
   files = 0;
   readonly #repository: Repository;

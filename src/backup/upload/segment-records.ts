@@ -1,7 +1,7 @@
 /**
  * Reads the records of the member's log while it is being written.
  *
- * Rule: the caller asks only for records that are known to be durable. So a record that cannot be read is not a write
+ * Rule: the caller requests only records that are known to be durable. So a record that cannot be read is not a write
  * in progress, and the end of a segment is final.
  */
 

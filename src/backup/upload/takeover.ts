@@ -3,11 +3,11 @@
  *
  * The cluster ID does not prove which cluster a chain belongs to. It is derived from the peer URLs, so a cluster that
  * was set up again has the same one, and so do a copy and the survivor of `--force-new-cluster`. A chain is ours if its
- * newest file matches our log. If the log cannot tell, it is ours if a running member has written that file. Only then is it
- * continued, or named as the predecessor that retention may delete.
+ * newest file matches our log. If the log is inconclusive, it is ours if a running member has written that file. Only
+ * then is it continued, or named as the predecessor that retention may delete.
  *
- * A chain that has forked is nobody's, and neither is a chain from before `--force-new-cluster`, because the cluster
- * that it belongs to may still run.
+ * A forked chain is never ours. Nor is a chain from before `--force-new-cluster`, because its cluster may still be
+ * running.
  */
 import {
   type Chain,
@@ -88,7 +88,7 @@ export async function findChain(deps: UploadDeps, hints: SearchHints): Promise<S
   const assessments: Assessment[] = [];
   for (const group of [preferred, others]) {
     for (const candidate of group.toReversed()) assessments.push(await assess(deps, candidate, hints));
-    // After a fork, one chain may end in the common past, and the other in this member's own.
+    // Prefer the longest shared history: after a fork, one chain may end before the fork and another after it.
     const [best] = assessments.filter(({ shared }) => shared >= 0).sort((a, b) => b.shared - a.shared);
     if (best !== undefined) return best.found;
   }
@@ -253,7 +253,7 @@ export async function linkChains(
     info.reason.includes(otherClusterText) ||
     [before, info].some(({ reason }) => reason.includes(forkText) || reason.includes(forcedText));
   if (crossesFork && before.reason !== info.reason) return;
-  // The member that began `current` has looked at `abandoned`, and could not tell that its newest file is this cluster's.
+  // The member that began `current` checked `abandoned`, and could not attribute its newest file to this cluster.
   if (info.reason.startsWith(`${abandoned}: `)) {
     const { head } = await readChain(repository, abandoned);
     if (head !== undefined && (last?.chain !== abandoned || !last.knows(head))) return;

@@ -3,8 +3,8 @@
  *
  *     check that the chain is complete -> retention -> snapshot, if due -> verification, if due
  *
- * Retention comes first, because it may make room in a store that is full. For the same reason, it also runs while
- * uploads fail.
+ * Retention comes first, because it may free space in a full store. For the same reason, it also runs while uploads
+ * fail.
  */
 
 import { check } from '../../base/check.js';
@@ -274,7 +274,7 @@ export class Maintenance {
     this.#status.failed(task, error, now.monotonicMs);
   }
 
-  /** Backs off exponentially, because each attempt may transfer the whole database. */
+  /** Backs off exponentially, because each attempt may transfer the entire database. */
   #backOff(task: Task, now: ClockReading): void {
     const doubledMs = 2 * (this.#retries.get(task)?.delayMs ?? this.#everyMs / 4);
     const delayMs = Math.min(doubledMs, task === 'verification' ? retryMsMax : retryMsMax / 6);
@@ -291,7 +291,7 @@ export class Maintenance {
   }
 }
 
-/** Explains why the newest state cannot be restored, judging only by file names. */
+/** Explains why the newest state cannot be restored, based only on file names. */
 function checkChain(
   { info, tail, head, unreadable }: Chain,
   savedIndex: number,

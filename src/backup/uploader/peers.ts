@@ -43,8 +43,8 @@ export class Peers {
   }
 
   /**
-   * Members that are uploading or are about to, unless they are known to use another location. One that uploads to a
-   * chain which this member has found broken does not count, so this member begins the next chain in spite of it.
+   * Members that are uploading or are about to, unless they are known to use another location. A member that uploads to
+   * a chain that this member found broken does not count, so it cannot prevent a new chain.
    */
   get working(): PeerStatus[] {
     const broken = this.#status.broken?.chain;
@@ -57,7 +57,7 @@ export class Peers {
     return chain !== '' && this.#misses.get(id) === 0;
   }
 
-  /** Members that report on this member's backup. One that has just started cannot tell, unless a peer works. */
+  /** Peers that report on this member's backup. Until it knows its chain, any idle peer with a chain counts. */
   get sharing(): PeerStatus[] {
     const own = this.#status.report.chain;
     return this.all.filter(

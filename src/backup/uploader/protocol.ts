@@ -115,7 +115,6 @@ export type UploaderEvent =
   | { readonly kind: 'saveWanted' }
   | { readonly kind: 'finish' };
 
-/** Messages for the member's main thread. */
 export type MainThreadMessage =
   | { readonly kind: 'report'; readonly report: Report }
   /** Claims the uploader role for this long. A hung uploader loses the role when its claim expires. */

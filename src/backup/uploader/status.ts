@@ -1,7 +1,4 @@
-/**
- * The uploader's report and failures, and the actions of its current step. A persistent failure is logged once a
- * minute.
- */
+/** The uploader's report, failures and pending actions. A persistent failure is logged once a minute. */
 import type { Fields } from '../../base/logger.js';
 import { idleReport, type Report, type UploaderSettings } from '../member/source.js';
 import type { Action, BrokenChain } from './protocol.js';

@@ -5,12 +5,12 @@
  *     standby -> searching -> (claiming -> beginning) -> active
  *        ^-- a failure, or a higher-ranked member is uploading --'
  *
- * Members only ask each other, and write nothing to the cluster. Two of them may be active at once, for example across
+ * Members only poll each other, and write nothing to the cluster. Two of them may be active at once, for example across
  * a partition. That is harmless: both write the same committed entries, into files that are never changed. A copy of
- * the cluster writes different entries. Whoever meets such a fork leaves the chain, and begins another at once.
+ * the cluster writes different entries. A member that detects such a fork leaves the chain, and begins another at once.
  *
  * Only the uploader advances the time of the last good backup, and only for a chain that it has inspected itself. The
- * others repeat what it says. Members tell each other nothing about damage: the next chain records it.
+ * others copy that time. Members do not report damage to each other: the next chain records it.
  */
 import { check } from '../../base/check.js';
 import { forkText, mayBeOutage } from '../chain.js';
@@ -33,10 +33,7 @@ type Role =
   /** This member is recording that the chain of `uploader` supersedes its own. */
   | { readonly kind: 'linking'; readonly uploader: PeerStatus }
   | { readonly kind: 'searching' }
-  /**
-   * Each member claims the role before polling its peers again, so if two claim it at once, at least one sees the
-   * other.
-   */
+  /** A member claims the role before polling its peers again, so of two claimants at least one sees the other. */
   | { readonly kind: 'claiming' | 'beginning'; readonly cause: NewChainCause }
   | Active;
 
@@ -71,9 +68,7 @@ const backoffMax = 4;
 const deferredPolls = 15;
 /** How many polls to wait before taking over from a less capable uploader. */
 const replacePolls = 3;
-/**
- * Extends the claim while a member starts a chain, so that a slow store does not cause another member to start one too.
- */
+/** Extends the claim while a member starts a chain, so that a slow store does not make a peer start one too. */
 const newChainClaimMs = 30_000;
 /** An idle cluster writes a record whenever its idle period has grown by a quarter, and at least this often. */
 const idleRecordMsMax = 300_000;
@@ -199,8 +194,8 @@ export class Uploader {
   }
 
   /**
-   * Repeats the uploader's time, whether it is later or earlier. While nobody uploads, the time can only go back, to the
-   * earliest that a member reports.
+   * Copies the uploader's time of the last good backup, even if it is earlier. While nobody uploads, the time can only
+   * go back, to the earliest that a member reports.
    */
   #mirrorSavedMs(uploader: PeerStatus | undefined): void {
     const { report } = this.#status;
@@ -217,7 +212,7 @@ export class Uploader {
     this.#status.update({ savedMs: uploader.savedMs });
   }
 
-  /** Takes the time back if a search has found less than was saved. No inspection runs while uploads fail. */
+  /** Lowers `savedMs` if a search finds less than was saved. No inspection runs while uploads fail. */
   #compareEnd({ end }: Restorable): void {
     if (end !== undefined && end.index >= this.#status.report.savedIndex) return;
     this.#maintenance.healthyChain = '';

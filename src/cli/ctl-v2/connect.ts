@@ -71,7 +71,6 @@ function isDisconnected(cause: unknown): boolean {
   return cause instanceof NoResponse && cause.isUnreachable;
 }
 
-/** Returns a flag's value, falling back to its environment variable. */
 const setting = (session: Session, flag: string): string =>
   session.text(flag) || (process.env[`ETCDCTL_${flag.replaceAll('-', '_').toUpperCase()}`] ?? '');
 

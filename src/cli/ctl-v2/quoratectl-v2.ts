@@ -1,7 +1,4 @@
-/**
- * With `ETCDCTL_API=2`, `quoratectl` is a drop-in replacement for the v2 mode of etcdctl 3.4, with the same commands,
- * flags, output and exit codes.
- */
+/** With `ETCDCTL_API=2`, `quoratectl` has the commands, flags, output and exit codes of etcdctl 3.4's v2 mode. */
 import { apiVersion } from '../../base/version.js';
 import { honorNohup } from '../../host/process/signals.js';
 import type { CommandFlag, Output } from '../command-tree.js';

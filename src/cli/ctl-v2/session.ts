@@ -49,7 +49,6 @@ export class Session {
     return this.text('output');
   }
 
-  /** Returns the cluster, connecting on first use. */
   cluster(): Promise<Cluster> {
     this.#cluster ??= openCluster(this);
     return this.#cluster;

@@ -7,14 +7,11 @@ import { type Bytes, concatBytes, plainBytes, text, utf8 } from '../../base/byte
 import { badArguments } from './failure.js';
 
 const replacementChar = '\ufffd';
-/** `unquote` represents the raw bytes 0x80 to 0xFF as U+DC80 to U+DCFF. The flag `u` keeps surrogate pairs whole. */
+/** `unquote` represents the raw bytes 0x80 to 0xFF as U+DC80 to U+DCFF. The flag `u` keeps surrogate pairs intact. */
 const escapedByte = /([\udc80-\udcff])/u;
 let unusedArgs: Bytes[] | undefined;
 
-/**
- * Returns an argument's raw bytes. Call it once per argument, left to right, because different bytes can decode to the
- * same string.
- */
+/** Returns an argument's raw bytes. Call it once per argument, in order, because decoding is ambiguous. */
 export function argumentBytes(word: string): Bytes {
   if (escapedByte.test(word)) return concatBytes(word.split(escapedByte).map(unescapedBytes));
   if (!word.includes(replacementChar)) return utf8(word);

@@ -1,4 +1,4 @@
-/** Asks for a password without showing it. */
+/** Prompts for a password without echoing it. */
 import type { Output } from '../command-tree.js';
 import { badArguments } from './failure.js';
 import { hasReadInput, readLine } from './stdin.js';
@@ -14,7 +14,7 @@ export async function promptPassword(output: Output, prompt: string): Promise<st
     throw badArguments('cannot ask for a password after typed input: pass one of them as an argument');
   // The prompt must reach the user, and stay out of a file such as an export.
   const stream = process.stdin.isTTY && !process.stdout.isTTY ? 'err' : 'out';
-  // The echo is off before the prompt shows.
+  // Turn off the echo before printing the prompt.
   const line = process.stdin.isTTY ? readHiddenLine() : readLine();
   output[stream](prompt);
   const password = (await line).trim();

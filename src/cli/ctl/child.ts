@@ -21,7 +21,7 @@ export async function runChild(
   [program = '', ...args]: readonly string[],
   variables: Readonly<Record<string, string>>,
 ): Promise<ChildFailure | undefined> {
-  // Node would replace such bytes, and so name another file.
+  // Node would replace invalid UTF-8, so the argument could name another file.
   if (![program, ...args].every((word) => isUtf8(argumentBytes(word))))
     return { exitCode: 1, text: `exec: ${quote(program)}: an argument is not valid UTF-8` };
   // The program's output must not land in the middle of ours.
@@ -58,7 +58,7 @@ function isExecutable(path: string): boolean {
   }
 }
 
-/** The program that a script's first line names. As for the kernel, a carriage return is part of the name. */
+/** Returns the interpreter in a script's `#!` line. Like the kernel, it keeps a carriage return in the name. */
 function interpreterOf(path: string): string | undefined {
   const head = Buffer.alloc(256);
   try {
@@ -73,7 +73,7 @@ function interpreterOf(path: string): string | undefined {
 
 let inherited: ('ignore' | number)[] | undefined;
 
-/** Like etcdctl's, a child gets no input, but the other inherited descriptors, as far as they can be recognized. */
+/** As in etcdctl, a child gets no stdin, but keeps the other inherited descriptors that we can recognize. */
 export function childDescriptors(): StdioOptions {
   inherited ??= inheritedDescriptors();
   return ['ignore', 'inherit', 'inherit', ...inherited];
@@ -105,7 +105,6 @@ function describe(descriptor: number): { readonly name: string; readonly flags: 
   }
 }
 
-/** Why a program could not be started. */
 export function spawnErrorText(program: string, { code, message }: NodeJS.ErrnoException): string {
   return `exec: ${quote(program)}: ${code === 'ENOENT' ? 'executable file not found in $PATH' : message}`;
 }

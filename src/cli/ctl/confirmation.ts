@@ -22,7 +22,6 @@ export function formatConfirmation<T extends WithHeader>(
   };
 }
 
-/** Makes a call and prints `text` as its confirmation. */
 export async function callAndConfirm<Request, Response extends WithHeader>(
   session: Session,
   method: Method<Request, Response>,

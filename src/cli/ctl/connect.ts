@@ -36,13 +36,12 @@ export async function openChannel(
   }
 }
 
-/** As in etcdctl, discovery wins over endpoints. But a variable does not overrule endpoints that the user has typed. */
+/** As in etcdctl, discovery wins over endpoints. But a variable never overrides `--endpoints`. */
 export function usesDiscovery(session: Session): boolean {
   const { given } = session.line;
   return session.text('discovery-srv') !== '' && (given.has('discovery-srv') || !given.has('endpoints'));
 }
 
-/** Returns the endpoints from DNS or from `--endpoints`. */
 export async function endpointsOf(session: Session): Promise<readonly string[]> {
   const domain = session.text('discovery-srv');
   const endpoints = session.text('endpoints').split(',');

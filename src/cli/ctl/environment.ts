@@ -48,7 +48,7 @@ export function readVariables(
       if (!watchVariables.includes(key) && !isObsolete(name, value))
         warn('unrecognized environment variable', `${name}=${value && redacted}`);
     } else if (given.has(flag.name)) {
-      // The commands that we suggest name their cluster, also in a shell whose variables name the same one.
+      // Equal values are allowed, because suggested commands repeat the flags that variables may already set.
       if (given.get(flag.name) === (environment[`QUORATECTL_${key}`] || value)) continue;
       throw new Failure(
         `environment variable ${name} conflicts with --${flag.name}: unset one of them`,

@@ -7,7 +7,6 @@ export const field = (name: string, value: string | number | bigint | boolean): 
 export const textField = (name: string, value: string | Uint8Array): string =>
   field(name, typeof value === 'string' ? quote(value) : quoteBytes(value));
 
-/** Formats a member or cluster ID. */
 export const idField = (name: string, id: bigint, isHex: boolean): string => field(name, isHex ? idToHex(id) : id);
 
 /** Formats a lease ID. In hex, it is padded to 16 digits. */

@@ -14,10 +14,7 @@ import { type LoginOptions as CallTarget, SlowLogin, waitWhileResponsive } from 
 
 const localLogin = { ...authService.authenticate, path: localLoginPath };
 
-/**
- * The result of a local login. Without a token, we fall back to the regular login, because the member's password may be
- * stale.
- */
+/** A local login's result. Without a token, the regular login follows: the member's password may be stale. */
 type Login = { readonly token?: string; readonly error?: EtcdError };
 
 export const isServedLocally = ({ path }: { readonly path: string }, request: object): boolean =>

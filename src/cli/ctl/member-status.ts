@@ -1,4 +1,4 @@
-/** `Maintenance.Status` for commands that must tell a quota from the estimate that a member reports without one. */
+/** `Maintenance.Status` for commands that must distinguish a configured quota from a member's estimate. */
 import { exactQuotaField } from '../../apply/quota.js';
 import type { Method } from '../../base/message-table.js';
 import { maintenanceService, StatusRequest, type StatusResponse } from '../../gen/api.js';

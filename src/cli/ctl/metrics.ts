@@ -27,7 +27,7 @@ export async function requestAt(
   return requestWith(securityOf(session).tls, endpoint, options);
 }
 
-/** The same for a cluster that has other TLS settings than the session. */
+/** Like `requestAt`, for a cluster whose TLS settings differ from the session's. */
 export async function requestWith(
   tls: ReturnType<typeof securityOf>['tls'],
   endpoint: string,
@@ -37,7 +37,7 @@ export async function requestWith(
   const { SecureDialing } = await import('../../net/tls/secure-dialing.js');
   const dialing = new SecureDialing(tls ?? {}, silentLogger);
   const { endpointsOf } = await import('../../client/channel/endpoint.js');
-  // Pages come from the address that calls go to, which has the port 2379 by default.
+  // Use the same address as gRPC calls, whose port is 2379 by default.
   const [found] = endpointsOf(endpoint, tls !== undefined);
   return request(found?.url ?? endpoint, { ...options, dialing, serverName: found?.serverName });
 }

@@ -25,7 +25,7 @@ import { inSession, type Session } from './session.js';
 import { cancellationOf, ResponseWatch, readAheadBytes } from './watch/response-watch.js';
 
 const reportIntervalMs = 30_000;
-/** On a thin link, a keepalive ping would time out behind a larger batch. */
+/** On a slow link, a keepalive ping would time out behind a larger batch. */
 const batchBytesMax = 64 << 10;
 
 export const makeMirrorCommand: Command = {
@@ -82,7 +82,7 @@ async function openTarget(session: Session, endpoint: string): Promise<{ target:
       endpoints: endpoint,
       dialTimeoutMs: session.connectTimeoutMs,
       keepaliveTimeMs: session.durationMs('keepalive-time'),
-      // There is no other endpoint to fail over to, so this also waits out the silence that etcdctl allows before its ping.
+      // There is no other endpoint to fail over to, so this also adds the idle time that etcdctl allows before a ping.
       keepaliveTimeoutMs:
         Math.max(10_000, session.durationMs('keepalive-time') || Number.POSITIVE_INFINITY) +
         session.durationMs('keepalive-timeout'),
@@ -136,8 +136,8 @@ class Mirror {
   }
 
   /**
-   * Once the mirror has begun, it waits for a cluster that is away, because a new start would miss the deletions until then.
-   * As in etcdctl, calls have no deadline. A write that may still be applied is not repeated, since it could overtake a later one.
+   * Once the mirror has started, retries while a cluster is unreachable, because a restart would miss deletions. As in
+   * etcdctl, calls have no deadline. A write with an unknown outcome is not retried: it could land out of order.
    */
   #withRetries(channel: Channel): Pick<Channel, 'call'> {
     return paced({

@@ -5,7 +5,6 @@ import { readPassword } from '../../host/credentials/password-file.js';
 import { badArguments } from './failure.js';
 import type { Session } from './session.js';
 
-/** Where warnings go. */
 export type HasOutput = Pick<Session, 'output'>;
 
 /** Returns the password unchanged, but warns of a space at its end, which is easy to paste and hard to see. */

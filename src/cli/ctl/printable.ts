@@ -19,7 +19,6 @@ export interface Printable {
   readonly protobuf?: () => Text;
 }
 
-/** Returns the JSON and protobuf renderers for a message. */
 export function messageFormats<T>(table: Table<T>, message: T): Pick<Printable, 'json' | 'protobuf'> {
   return { json: () => messageJson(table, message), protobuf: () => encode(table, message as Init<T>) };
 }

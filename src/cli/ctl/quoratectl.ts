@@ -1,7 +1,4 @@
-/**
- * `quoratectl` is a client for Quorate and etcd clusters. It is a drop-in replacement for `etcdctl`, with the same
- * commands, flags, output and exit codes.
- */
+/** `quoratectl`, a client for Quorate and etcd. It has the commands, flags, output and exit codes of `etcdctl`. */
 
 import { honorNohup } from '../../host/process/signals.js';
 import { type Command, type Output, runCommand } from '../command-tree.js';

@@ -1,6 +1,6 @@
 /**
  * Warns before a bulk write that a quota will stop. It only warns, because other clients change the usage meanwhile,
- * and it is silent if the endpoint does not tell its quotas.
+ * and it is silent if the endpoint does not report its quotas.
  */
 import { type Bytes, noBytes, utf8 } from '../../base/bytes.js';
 import { visibleText } from '../../base/visible-text.js';
@@ -17,14 +17,14 @@ import type { Session } from './session.js';
 import { QuorateApi } from './view-api.js';
 
 export const forecastTimeoutMs = 2000;
-/** What a stored pair has beside its key and value, roughly. */
+/** The approximate overhead of a stored key-value pair. */
 const pairBytes = 12;
 const lookUpsMax = 64;
 const warningsMax = 10;
 const warningStart = 'Warning: a quota is expected to stop this:';
 
 export interface PlannedWrite extends Write {
-  /** A key that its transaction deletes, or requires while it writes little. That key's tenants grant their margin. */
+  /** A key that the transaction deletes or, if it is small, requires. That key's tenants allow their margin. */
   readonly source?: { readonly key: Bytes; readonly isDeleted: boolean } | undefined;
 }
 
@@ -37,7 +37,7 @@ const chars = (key: Bytes): string => Buffer.from(key).toString('latin1');
 export const sizeOf = (key: Bytes, pair: { readonly value: Bytes } | undefined): number =>
   pair === undefined ? 0 : pairBytes + key.length + pair.value.length;
 
-/** What the tenants would use after some writes, and the limits that would refuse one of them. */
+/** What the tenants would use after some writes, and the limits that would reject one of them. */
 class Projection {
   readonly #limits: readonly Limit[];
   readonly #used = new Map<string, Sizes>();
@@ -142,7 +142,7 @@ async function project(quotas: Headroom, writes: AsyncIterable<PlannedWrite>, cl
   return projection;
 }
 
-/** For a load test, which puts new keys under a prefix and does not slow down to a rate. */
+/** Warns before a load test, which puts new keys under a prefix and does not slow down to a rate. */
 export async function warnOfLoad(
   session: Session,
   prefix: string,

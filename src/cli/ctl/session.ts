@@ -96,15 +96,11 @@ export class Session {
     return this.text('write-out') as Format;
   }
 
-  /** Whether keys, values and ids are printed in hex. */
   get isHex(): boolean {
     return this.isOn('hex');
   }
 
-  /**
-   * Applies environment variables and the context, and validates the global flags. It runs lazily, so that a command's own argument
-   * errors are reported first.
-   */
+  /** Applies variables and the context, and checks global flags. It is lazy, so that argument errors come first. */
   configure(): void {
     if (this.#isConfigured) return;
     this.#isConfigured = true;
@@ -131,7 +127,6 @@ export class Session {
     this.output.err(`Warning: --write-out is ignored, because this command has only one output format.\n`);
   }
 
-  /** Returns the channel to the cluster, opening it on first use. */
   channel(): Promise<Channel> {
     this.configure();
     this.#channel ??= openChannel(this);
@@ -197,12 +192,12 @@ export class Session {
     }
   }
 
-  /** A caller without the default request size limit, for copying values of any size that the server accepts. It keeps to rate limits. */
+  /** Returns a caller for bulk copies. It has no default request size limit, and slows down to obey rate limits. */
   bulkCaller(interrupted?: AbortSignal): Pick<Channel, 'call'> {
     return paced({ call: (method, request, options) => this.call(method, request, options, Infinity) }, interrupted);
   }
 
-  /** Makes a server-streaming call with `--command-timeout` as its deadline. Like other calls, it looks for a leader. */
+  /** Makes a server-streaming call with `--command-timeout` as its deadline. It retries until there is a leader. */
   async *responses<Request, Response extends object>(
     method: Method<Request, Response>,
     request: Init<Request>,
@@ -241,7 +236,7 @@ export class Session {
   }
 
   async close(): Promise<void> {
-    // An interrupted wait is still leaving its queue. Otherwise its key would block the others until its lease expires.
+    // Let an interrupted lock waiter delete its key, which would otherwise block others until its lease expires.
     await this.#etcd?.close();
     const channel = await this.#channel?.catch(() => undefined);
     channel?.close();

@@ -8,10 +8,7 @@ let unread: Buffer = Buffer.alloc(0);
 let lineNumber = 0;
 let prompt = async (): Promise<unknown> => undefined;
 
-/**
- * A terminal that is being read, or has sent Ctrl-D, cannot be asked for a password any more. So `callback` runs before
- * that.
- */
+/** Runs `callback` before the first read from a terminal, because a password prompt no longer works after that. */
 export function promptBeforeTyping(callback: () => Promise<unknown>): void {
   prompt = callback;
 }
@@ -51,7 +48,7 @@ export async function readLine(): Promise<string> {
   }
 }
 
-/** Returns what the next `readLine` will. */
+/** Returns the next line without consuming it. */
 export async function peekLine(): Promise<string> {
   const line = await readLine();
   unread = Buffer.concat([Buffer.from(line), unread]);

@@ -41,7 +41,7 @@ export class QuorateApi {
         this.#endpoints = [endpoint];
         return parseJson(reply.body);
       }
-      // A refusal says more than a later endpoint that is down.
+      // Keep a permission error, which says more than the failure of a later endpoint.
       if (isDenied) continue;
       isDenied = reply.status === 403;
       reason = `${endpoint}: ${reply.status === 404 ? 'the endpoint is etcd, a proxy or an older Quorate release' : reply.body.trim().slice(0, 400)}`;

@@ -1,6 +1,6 @@
 /**
  * The process of one member of `quorate dev`. It runs the program `quorate` and shuts down cleanly when its parent
- * process is gone.
+ * exits.
  *
  * The IPC channel to the parent closes however the parent ends, which is how the member notices. The parent also closes
  * it to stop the member, because Windows has no signal for that.

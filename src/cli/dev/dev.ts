@@ -174,7 +174,7 @@ class Session {
     await this.#demo.start().catch((cause) => this.#status(`the demo did not start: ${errorText(cause)}`));
   }
 
-  /** Acts as a supervisor would, so that a dashboard that the killed member served also gets to show the new leader. */
+  /** Restarts a killed member like a supervisor, so that its dashboard comes back and shows the new leader. */
   #restartInDemo(member: MemberProcess): void {
     if (!this.#options.demo || this.#closing !== undefined) return;
     const other = this.#cluster.members.find(({ state }) => state === 'running');

@@ -1,7 +1,4 @@
-/**
- * One member of `quorate dev`: a process that can be started, stopped, killed, paused, and started again on the same
- * data.
- */
+/** The process of one `quorate dev` member. It can be stopped, killed, paused, and restarted on the same data. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
@@ -63,8 +60,7 @@ export class MemberProcess {
 
   start(): void {
     if (this.isAlive) return;
-    // The member runs in a session of its own, so Ctrl-C reaches only this process, which then stops the member
-    // cleanly.
+    // The member has its own session, so Ctrl-C reaches only this process, which then stops the member cleanly.
     const child = spawn(process.execPath, [program, ...this.#flags], {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
       detached: true,
@@ -132,10 +128,7 @@ export class MemberProcess {
   }
 }
 
-/**
- * Removes `ETCD_*` variables, because the members are configured by flags and the server refuses a setting given in
- * both ways.
- */
+/** Removes `ETCD_*` variables, because the server rejects an option that is set by both a flag and a variable. */
 function withoutServerVariables(): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('ETCD_')));
 }

@@ -37,7 +37,7 @@ async function statusOf(member: MemberProcess): Promise<MemberStatus> {
 
 /**
  * Returns the member that reports itself as the leader. If no member reports its status, as after the user has enabled
- * authentication, the metrics are asked, which need no login.
+ * authentication, it reads the metrics, which need no login.
  */
 export async function leaderAmong(statuses: readonly MemberStatus[]): Promise<MemberProcess | undefined> {
   if (statuses.some(({ ok }) => ok)) return statuses.find((each) => each.ok && isLeader(each.status))?.member;

@@ -23,10 +23,7 @@ const levelColors: Readonly<Record<string, string>> = {
   panic: '\x1b[31m',
   fatal: '\x1b[31m',
 };
-/**
- * Fields to omit after the message. The first four are shown elsewhere in the line, and the rest are noise in `quorate
- * dev`.
- */
+/** Fields to omit after the message. The first four appear elsewhere in the line, and the rest are noise here. */
 const omitted = new Set(['level', 'ts', 'logger', 'msg', 'caller', 'stacktrace', 'cluster-id', 'local-member-id']);
 const levelWidth = 5;
 /** Shorter IDs are not replaced by names, because they could match unrelated text. */
@@ -72,9 +69,7 @@ export function withNames(line: string, names: ReadonlyMap<string, string>): str
   return named;
 }
 
-/**
- * Whether `brief` shows the line: a change in the cluster, or a problem. Output that is not a log line is always shown.
- */
+/** Whether `brief` shows the line: a cluster change, a problem, or output that is not a log line. */
 export function isNotable(line: string): boolean {
   const fields = fieldsOf(line);
   if (fields === undefined) return true;

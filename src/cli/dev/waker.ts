@@ -1,5 +1,5 @@
 /**
- * Wakes a paused member when `quorate dev` is gone. A stopped process does not notice that its parent has ended, so it
+ * Wakes a paused member when `quorate dev` exits. A stopped process does not notice that its parent has ended, so it
  * would stay forever.
  *
  * Each paused member has one such process. Its argument is the member's process id.

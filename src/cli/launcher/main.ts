@@ -55,12 +55,10 @@ async function main(name: string, args: readonly string[]): Promise<void> {
 async function run({ name, args, hasImageDefaults }: Invocation, originalArgs: readonly string[]): Promise<void> {
   const program = programs.get(name);
   setProcessName(name);
-  // Worker threads would still read NODE_OPTIONS. quoratectl has no workers, and keeps it for the commands that it
-  // runs.
+  // Worker threads would still read NODE_OPTIONS. quoratectl has no workers, and keeps it for its child processes.
   if (program !== 'quoratectl') delete process.env.NODE_OPTIONS;
   const isMember = program === 'quorate' && (args[0] ?? '-').startsWith('-');
-  // Members set up their own garbage limit. For other programs, defer it so that short commands exit without loading
-  // it.
+  // Members set up their own garbage limit. Others defer it, so that short commands never load it.
   if (!isMember) setTimeout(() => void limitOwnGarbage(), 100).unref();
   // Only the container's main process serves health checks, not a tool run by `docker exec`.
   const isMainProgram = program === 'quorate' || args.length < originalArgs.length;

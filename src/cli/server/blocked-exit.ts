@@ -16,7 +16,7 @@ export function killIfExitBlocks(log: LineLogger): void {
     const thread = message as UploaderThread;
     threads.add(thread);
     thread.worker.once('exit', () => threads.delete(thread));
-    // Move behind the listeners that flush logs.
+    // Register again, to run after the listeners that flush logs.
     process.off('exit', onExit).on('exit', onExit);
   });
 

@@ -131,7 +131,7 @@ const changedDefaults = [
   ],
 ];
 
-/** Returns the whole page `docs/reference/flags.md`. */
+/** Returns the page `docs/reference/flags.md`. */
 export function flagsPage(): string {
   const head = ['flag', 'default', 'environment', 'file key', 'meaning'];
   const tables = entries.map(([title, group]) => `## ${title}\n\n${markdownTable(head, group.map(row))}\n`);

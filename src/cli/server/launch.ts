@@ -30,7 +30,7 @@ import { optionsAdvice, startAdvice } from './start-advice.js';
 import { type Note, noteText } from './validation/note.js';
 import { failedToVerify, type StartDecision } from './validation/server-config.js';
 
-/** etcd exits at its next purge of files, which is up to this far away. */
+/** The exit delay after the data directory has vanished. etcd exits at its next purge, within this time. */
 const restoreWaitMs = 30_000;
 const restorePollMs = 100;
 /** A member logs a few more lines just after it is ready, and the summary should follow them. */
@@ -42,7 +42,7 @@ export interface RunningMember {
   readonly ready: Promise<void>;
   /** Resolves when the member has stopped because it was removed from the cluster. Rejects when it cannot continue. */
   readonly stopped: Promise<void>;
-  /** What a person at a terminal reads once the member is ready. */
+  /** The lines to print on a terminal once the member is ready. */
   readonly summary?: () => readonly string[];
   stop(): Promise<void>;
 }
@@ -74,7 +74,7 @@ export async function launch(start: StartDecision, startMember: StartMember, sta
   }
 }
 
-/** Chooses the line that etcd ends with, and logs those that come with it. */
+/** Returns the last line that etcd would log for this error, and logs any lines that precede it. */
 function failureOf(cause: unknown, config: Config, log: LineLogger): Failure {
   const error = errorText(cause);
   const fatal = (msg: string, whatToDo = startAdvice(error, config.dataDir)): Failure => ({
@@ -120,7 +120,7 @@ async function runMember(
     }
   }).catch(async (cause: unknown) => {
     if (cause instanceof DirectoryLost && !existsSync(cause.path)) {
-      // A supervisor would at once found an empty cluster in the place where someone is about to restore.
+      // An immediate restart would create an empty cluster where someone may be about to restore a backup.
       lock.release();
       log.warn('no data is in its place; exiting in 30 s, so that a restart finds what is restored meanwhile');
       for (let ms = 0; ms < restoreWaitMs && !cause.isBack(); ms += restorePollMs) await sleep(restorePollMs);
@@ -219,7 +219,7 @@ function modeOf(config: Config, log: LineLogger): 'member' | 'proxy' | undefined
     log.info('server has already been initialized', { 'data-dir': dir, 'dir-type': mode });
     return mode;
   }
-  // Refuse before anything is created, because a wrapper script may take any file for a member's data.
+  // Fail before anything is created, because a wrapper script may take any file for a member's data.
   if (config.requireData) throw missingDataError(dir);
   log.info('Initialize and start etcd server', { 'data-dir': dir, 'dir-type': 'empty' });
   return config.proxy === 'off' ? 'member' : 'proxy';

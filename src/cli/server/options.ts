@@ -46,10 +46,7 @@ export const options = {
 };
 
 export type OptionName = keyof typeof options;
-/**
- * The configuration that the program runs with. Durations are in milliseconds, and URL lists are sorted and free of
- * duplicates.
- */
+/** The effective configuration. Durations are in milliseconds, and URL lists are sorted and deduplicated. */
 export type Config = { readonly [Name in OptionName]: (typeof options)[Name] extends Option<infer T> ? T : never };
 
 export const optionNames = Object.keys(options) as OptionName[];

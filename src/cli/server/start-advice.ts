@@ -1,14 +1,11 @@
-/**
- * The next step after a failed start. Most causes are errors in etcd's words, from many layers and from the operating
- * system, so they are recognized by their text.
- */
+/** Advice for a failed start. Errors are matched by their text, because they come from many layers and the OS. */
 
 const troubleshooting = 'docs/how-to/recovery.md';
 
 export const optionsAdvice =
   'correct the flag, variable or configuration file; --help lists the flags, and --check-config tests them';
 
-/** The first match wins, so a port or a certificate that is denied comes before the data directory. */
+/** The first match wins, so permission errors for ports and certificates precede those for the data directory. */
 const rows = (dataDir: string): readonly (readonly [cause: RegExp, whatToDo: string])[] => [
   [
     /address already in use/,

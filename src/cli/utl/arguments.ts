@@ -4,7 +4,6 @@ import { type Command, type CommandLine, reportUsageError } from '../command-tre
 
 type Run = NonNullable<Command['run']>;
 
-/** The flags and arguments that a command requires. */
 export interface Requirements {
   /** The required flags, sorted by name. */
   readonly flags?: readonly string[];

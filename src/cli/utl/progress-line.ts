@@ -13,7 +13,7 @@ export class ProgressLine {
   #nextMs = performance.now() + initialDelayMs;
   #isShown = false;
 
-  /** `label` labels the activity, such as `reading`. */
+  /** `label` names the activity, such as `reading`. */
   constructor(label: string, isTerminal = process.stderr.isTTY === true) {
     this.#label = label;
     this.#isTerminal = isTerminal;

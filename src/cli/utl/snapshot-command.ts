@@ -83,14 +83,14 @@ async function restore(file: string, flags: FlagValues, bumpRevision: number, ou
 
 const stringFlag = (flags: FlagValues, name: string): string => flags.get(name) ?? '';
 
-/** Reports a single fault, because what follows a damaged page cannot be checked. */
+/** Reports a single error, because what follows a damaged page cannot be checked. */
 function damageText(cause: unknown): string {
   if (!(cause instanceof BoltError)) return errorText(cause);
   if (cause.page === undefined) return cause.message;
   return `snapshot file integrity check failed. 1 errors found.\n${cause.message}`;
 }
 
-/** Prints the status of a database file in the formats of `etcdutl`. */
+/** Formats the status of a database file as `etcdutl` does. */
 function printDatabaseStatus(status: DatabaseStatus, format: string): string {
   const { hash, revision, totalKeys, totalBytes, version } = status;
   if (format === 'json') {

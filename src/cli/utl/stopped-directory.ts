@@ -46,9 +46,7 @@ export async function dataDirError(dataDir: string): Promise<string | undefined>
   return holder === undefined ? undefined : `${dataDir} is in use by ${holder}: stop it first`;
 }
 
-/**
- * Runs `action` with a stopped member's directory locked. Rejects if the directory has no data or the lock times out.
- */
+/** Runs `action` with a stopped member's directory locked. Rejects if it has no data or the lock times out. */
 export async function withDataDir<T>(
   dataDir: string,
   timeout: string,

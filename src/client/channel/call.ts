@@ -24,9 +24,9 @@ export interface CallSettings {
   readonly timeoutMs: number;
   /** Marks an internal call, which does not keep the process alive. */
   readonly isBackground?: boolean;
-  /** Marks a call made by the restore check. Unlike other calls, it is not held back during the check. */
+  /** Marks a call that the restore check makes, and therefore does not hold back. */
   readonly isRestoreCheck?: boolean;
-  /** Its failure is expected, so it is neither retried nor reported. */
+  /** Marks a health probe. A probe's failure is expected, so it is neither retried nor reported. */
   readonly isProbe?: boolean;
 }
 
@@ -35,7 +35,7 @@ export abstract class Call implements ClientEvents {
   readonly deadlineMs: number;
   /** The dispatcher numbers calls from 1, in the order in which they are submitted. */
   serial = 0;
-  /** When the last attempt began. */
+  /** When the last attempt started. */
   sentMs = 0;
   /** After a failed attempt: the earliest time of the next one. */
   notBeforeMs = 0;
@@ -45,7 +45,7 @@ export abstract class Call implements ClientEvents {
   waitingSinceMs = 0;
   attempts = 0;
   logins = 0;
-  /** The learners that have refused this call. */
+  /** The learners that have rejected this call. */
   rejectedBy: Set<Link | undefined> | undefined = undefined;
   /** The link and the token of the last attempt. */
   link: Link | undefined = undefined;

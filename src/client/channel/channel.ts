@@ -34,9 +34,7 @@ import { TlsSource } from './tls-source.js';
 import { UnaryCall } from './unary-call.js';
 
 const keepaliveMsMin = 10_000;
-/**
- * While calls are open, a silent server gets its first ping after this long, so that a dead one is detected quickly.
- */
+/** While calls are open, an idle connection is first pinged after this long, to detect a dead server quickly. */
 const idlePingMs = 2_000;
 const noOptions: CallOptions = {};
 
@@ -108,8 +106,8 @@ export class Channel implements Caller, Disposable {
   }
 
   /**
-   * Returns a channel with the same options, and with connections of its own. It uses `endpoint` while that serves. It
-   * shares this channel's TLS state, so it presents the same certificate and trusts the same servers.
+   * Returns a channel with the same options, and with connections of its own. It prefers `endpoint` while that is
+   * healthy. It shares this channel's TLS state, so it presents the same certificate and trusts the same servers.
    */
   fork(endpoint: string, limits: Partial<ClientLimits>): Channel {
     const { srv, syncIntervalMs, ...options } = this.#options;
@@ -223,8 +221,8 @@ export class Channel implements Caller, Disposable {
   }
 
   /**
-   * Logs in now, if there is a user with a password. Otherwise the first call does. Rejects with `EtcdError` if the cluster
-   * refuses the login, or does not answer in time.
+   * Logs in now instead of at the first call, if the client has a user and a password. Rejects with `EtcdError` if the
+   * login fails or times out.
    */
   logIn(timeoutMs?: number): Promise<void> {
     return this.#dispatcher.logIn(timeoutMs);
@@ -242,7 +240,7 @@ export class Channel implements Caller, Disposable {
   }
 }
 
-/** Without the option, this is only the upper limit, and `Link.checkPing` applies the default timeout. */
+/** Builds the keepalive settings. By default, `timeoutMs` is only an upper limit: see `Link.checkPing`. */
 function keepaliveOf({ keepaliveTimeMs = 0, keepaliveTimeoutMs = keepaliveDefaults.timeoutMs }: ClientChannelOptions) {
   const intervalMs = Math.max(keepaliveTimeMs, keepaliveMsMin);
   return { ...keepaliveDefaults, intervalMs, idleMs: idlePingMs, timeoutMs: keepaliveTimeoutMs };

@@ -4,8 +4,8 @@
  * With a password, the client logs in before the first call. It logs in again when the cluster rejects the token,
  * because the token expired or users and roles changed. All calls share one login.
  *
- * A Go etcd that was restored from a backup does not refuse an old token. It waits until its log has reached the index in
- * the token, so calls hang. That is why a token is also replaced after all connections were lost, and after a timeout.
+ * After a restore from a backup, etcd does not reject an old token. It waits for its log to reach the token's index, so
+ * calls hang. The client therefore also replaces its token after losing all connections, and after a timeout.
  */
 import { abortable } from '../abortable.js';
 import { callbackFailed } from '../errors.js';
@@ -25,10 +25,7 @@ export class Credentials {
   token: string;
   /** True if calls can proceed without a login. */
   isReady: boolean;
-  /**
-   * True if the token may be stale. Calls that need a leader then wait for a new token. Other calls use the old one,
-   * because a login needs a leader too.
-   */
+  /** If true, calls that need a leader wait for a new token. Others use the old one, because a login needs a leader. */
   mayBeStale = false;
   readonly #configured: AuthCredentials;
   readonly #callback: ClientChannelOptions['credentials'];

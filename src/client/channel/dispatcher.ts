@@ -1,8 +1,8 @@
 /**
  * Assigns a connection to each call, and queues calls that are waiting for a connection, a login or a retry.
  *
- *     submit -> begin -> ended
- *                 \-> failed -> waiting -> begin -> ...
+ *     submit -> start -> ended
+ *                 \-> failed -> waiting -> start -> ...
  *
  * All calls share one timer, which runs only while calls are open. A call that succeeds immediately therefore has
  * little overhead.
@@ -155,7 +155,7 @@ export class Dispatcher {
     if (link !== undefined) this.#router.rejected(link, this.nowMs());
   }
 
-  /** Called when a stream needs attention soon. */
+  /** Switches the timer to its fast rate, because a stream's response is overdue. */
   speedUp(): void {
     this.#callTimer.speedUp();
   }
@@ -174,7 +174,7 @@ export class Dispatcher {
     this.monitor.retrying(error, delayMs);
   }
 
-  /** Takes a call out of the queue, because an earlier attempt has begun to respond. */
+  /** Takes a call out of the queue, because an earlier attempt has started to respond. */
   cancelRetry(call: Call): void {
     this.#waiting.delete(call);
     call.waitingSinceMs = 0;
@@ -192,7 +192,7 @@ export class Dispatcher {
         this.rejected(call);
         if (settings.link !== undefined) return false;
         if (error.is('notCapable')) return call.attempts < this.#links.all.length;
-        // Watches and locks give up on this error, so it is returned only if no endpoint can be a voter.
+        // This error is fatal to watches and locks, so return it only once every endpoint has rejected the call.
         call.rejectedBy = new Set(call.rejectedBy).add(link);
         return !this.#links.all.every((each) => call.rejectedBy?.has(each));
       case 'loggedIn':
@@ -215,7 +215,7 @@ export class Dispatcher {
     return isReady && !(mayBeStale && needsLeader) ? this.credentials.token : undefined;
   }
 
-  /** Returns false if the call has to wait. */
+  /** Starts an attempt. Returns false if the call has to wait. */
   #start(call: Call, nowMs: number): boolean {
     const { traits, link: pinned } = call.settings;
     const token = this.#tokenFor(call);

@@ -71,14 +71,14 @@ function unixEndpoint(scheme: string, name: string): Endpoint {
   return { url, addr, isSecure: isSecure(url), authority: 'localhost', serverName: splitHostPort(file)?.host || file };
 }
 
-/** Go's dialer accepts more than a URL may have: brackets around any host, and a port with a sign or a name. */
+/** Rewrites what Go's dialer accepts but a URL does not: brackets around any host, and a signed or named port. */
 function normalizeAddress(address: string): string {
   const { host, port } = splitHostPort(address) ?? {};
   if (host === undefined || port === undefined) return address;
   return `${host.includes(':') ? `[${host}]` : host}:${(/^[a-z]/i.test(port) && portNamed(port)) || port.replace(/^\+/, '')}`;
 }
 
-/** `rest` is the address in `text`. */
+/** `rest` is the `host:port` part of `text`, the endpoint as the user wrote it. */
 function tcpEndpoint(scheme: string, rest: string, text: string): Endpoint {
   const address = urlAddress(urlOf(scheme, rest));
   if (!address.ok || /^(?:$|\/)/.test(rest))

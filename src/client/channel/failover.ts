@@ -1,9 +1,9 @@
 /**
- * Connects the `Router` to the open calls. It reports what they are waiting for, sends the router's probes, and moves
- * what can leave a failed endpoint.
+ * Connects the `Router` to the open calls. It reports how long they have waited, sends the router's probes, and moves
+ * calls away from failed endpoints.
  *
- * A read is hedged, and the first response wins. A write stays, because it may have been applied, except the revocation
- * of one of the `FreshLeases`. A stream's owner is notified, because only it knows where to resume.
+ * A read is hedged, and the first response wins. A write is not, because it may have been applied, unless it revokes
+ * one of the `FreshLeases`. A stream's owner is notified, because only it knows where to resume.
  */
 import type { Bytes } from '../../base/bytes.js';
 import type { Init, Method } from '../../base/message-table.js';
@@ -21,20 +21,20 @@ import { StreamCall } from './stream-call.js';
 
 const slowMs = 1_000;
 const stallMs = 2_000;
-/** Younger calls are not looked at. */
+/** A tick ignores calls younger than this. */
 const callAgeMsMin = 200;
 /**
  * A longer gap between two ticks means that this process was paused, and may have unread responses. Only the first of
  * several such ticks is skipped, because a program may block its event loop all the time.
  */
 const pauseGapMs = 1_000;
-/** The longest wait for the proof that an endpoint serves. No call spends more than a third of its timeout on it. */
+/** How long a call may wait for an endpoint to prove healthy. It waits at most a third of its own timeout. */
 const proofWaitMs = 1_500;
-/** An endpoint may refuse every token, and logins are costly for the cluster. */
+/** Probes trigger a login at most this often, because logins are costly and an endpoint may reject every token. */
 const loginIntervalMs = 30_000;
 
 const probeSettings = { timeoutMs: 10_000, isBackground: true, isProbe: true } as const;
-/** Of the waits at one endpoint, the last in this list counts. */
+/** In order of precedence, lowest first. An endpoint gets the highest value among its calls. */
 const waits: readonly Wait[] = ['none', 'quiet', 'slow', 'overdue', 'receiving'];
 
 export interface FailoverHost {
@@ -47,7 +47,7 @@ export interface FailoverHost {
   token(): string;
   calls(): Iterable<Call>;
   renewToken(): void;
-  /** Called when queued calls may be able to begin. */
+  /** Called when queued calls may be able to start. */
   changed(): void;
 }
 
@@ -66,7 +66,7 @@ export class Failover {
     this.#host = host;
   }
 
-  /** Whether a call should wait until `link` is known to serve, because it could not leave later. */
+  /** Whether a call should wait until `link` is known to be healthy, because the call cannot move once it is sent. */
   holdsBack(call: Call, link: Link, nowMs: number): boolean {
     if (link.health.state !== 'unproven') return false;
     const { traits, needsLeader, timeoutMs } = call.settings;
@@ -93,7 +93,7 @@ export class Failover {
   /** Called when a call that was sent has timed out, or its caller has given up. */
   gaveUp({ link, settings, createdMs }: Call, nowMs: number): void {
     if (link?.isOpen !== true || settings.link !== undefined) return;
-    // In an idle cluster, a member of etcd can answer probes while its disk holds up all logins.
+    // In an idle cluster, an etcd member can respond to probes while its stalled disk blocks all logins.
     if (settings.traits.path === loginPath) this.router.failed(link, nowMs);
     else this.router.timedOut(link, nowMs - createdMs, nowMs);
   }
@@ -136,7 +136,7 @@ export class Failover {
   }
 
   #notifyIfDue(call: StreamCall<unknown, unknown>, link: Link, nowMs: number): void {
-    // Renewals do best at the leader, and routing a write starts the search for it.
+    // Lease renewals are fastest at the leader, and routing a write starts the search for the leader.
     if (call.overdueMs !== undefined) this.router.route(call.settings.traits.isWrite, nowMs);
     if (link.health.state !== 'failed') return;
     const isAlive = link.pingWaitMs(nowMs) < stallMs;
@@ -152,9 +152,9 @@ export class Failover {
   }
 
   async #probe(link: Link): Promise<void> {
-    // Without a token, etcd takes the name in the client's certificate for the user, and logs an error if there is none.
+    // Without a token, etcd takes the user from the client certificate, and logs an error if there is none.
     const settings = { ...probeSettings, link, token: this.#host.token() || tokenOfStreams(this.#host.calls()) };
-    // A member confirms a `Range` with the leader before it looks at the token, so even a refusal of that proves service.
+    // A member confirms a `Range` with the leader before it checks the token, so even a rejected token proves health.
     // But the client returns to a preferred endpoint only if its token works there.
     const needsToken = link.isPreferred && link.health.state === 'failed';
     const result = await this.#host.call(kvService.range, { ...emptyRange, countOnly: true, limit: 1 }, settings).then(
@@ -168,7 +168,7 @@ export class Failover {
   #resultOf(cause: unknown, link: Link, needsToken: boolean): ProbeResult {
     if (!(cause instanceof EtcdError) || !link.isOpen || cause.is('contextDeadlineExceeded')) return 'noResponse';
     if (isTokenRejected(cause.text)) {
-      // A member that has restarted, or has not seen a token for a while, no longer knows it. A new one reaches all members.
+      // A member forgets a token after a restart or a period of disuse. A new token reaches all members.
       if (performance.now() >= this.#nextLoginMs) {
         this.#nextLoginMs = performance.now() + loginIntervalMs;
         this.#host.renewToken();
@@ -185,20 +185,20 @@ export class Failover {
   }
 }
 
-/** For a proxy, which has no token of its own. etcd may never answer a call with a token that it has not accepted before. */
+/** Borrows an accepted token for a proxy, which has none. etcd may hang on a token that it has not accepted before. */
 function tokenOfStreams(calls: Iterable<Call>): string {
   let newest = '';
   for (const call of calls) if (call instanceof StreamCall && call.hasResponded) newest = call.token || newest;
   return newest;
 }
 
-/** A range, because a proxy may answer the read of a single key from its cache. */
+/** Probes read a range, because a proxy may serve a single key from its cache. */
 const emptyRange = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0, 0) };
 
 const { unavailable, deadlineExceeded, canceled, dataLoss } = grpcCode;
 const unhealthyCodes: ReadonlySet<number> = new Set([unavailable, deadlineExceeded, canceled, dataLoss]);
 
-/** A late response makes its endpoint fail only once. */
+/** Classifies a call's wait. A late response counts as `overdue` only until its endpoint is marked as failed. */
 function waitOf(call: Call, link: Link, nowMs: number): Wait {
   const { sentMs, settings } = call;
   const { failedMs } = link.health;

@@ -38,7 +38,7 @@ export function headersOf(...all: readonly (CallHeaders | undefined)[]): readonl
   return merged;
 }
 
-/** If the callback fails, the error is `unavailable`, so that watches and leases try again. */
+/** Calls the `headers` callback. If it fails, the error is `unavailable`, so that watches and leases try again. */
 export function headersFrom(callback: () => CallHeaders): CallHeaders {
   try {
     const headers = callback();

@@ -29,7 +29,6 @@ export interface RestoreDetectorHost {
   unblocked(): void;
 }
 
-/** The fields of a call that `RestoreDetector` reads. */
 export interface SentCall {
   /** The values of `epoch` and `revision` when the request was sent. */
   readonly epoch: number;
@@ -144,7 +143,7 @@ export class RestoreDetector {
 
   async #currentHeader(write: Write | undefined): Promise<ResponseHeader | undefined> {
     try {
-      // No quota holds back a count with this limit.
+      // A count with a limit of 1 is exempt from quotas.
       return (await this.#call(kvService.range, { ...spanOf(write?.key ?? anyKey), countOnly: true, limit: 1 })).header;
     } catch (cause) {
       if (!isDenied(cause)) throw cause;
@@ -155,7 +154,7 @@ export class RestoreDetector {
 
   async #hasLost(write: Write): Promise<boolean> {
     const { key, modRevision: revision } = write;
-    // While another connection has stayed open, a restore is too unlikely to fetch a large value for.
+    // If another connection has stayed open, a restore is unlikely, so skip fetching a large value.
     const keysOnly = write.value.length === 0 || (write.value.length > comparedBytesMax && !this.isBlocking);
     try {
       const [pair] = (await this.#call(kvService.range, { key, revision, keysOnly })).kvs;
@@ -168,7 +167,7 @@ export class RestoreDetector {
     }
   }
 
-  /** Repeats a call that a rate has refused. Other calls go on meanwhile, because leases must not expire over it. */
+  /** Retries a rate-limited call. Other calls are unblocked meanwhile, so that leases do not expire. */
   async #call<Request, Response>(method: Method<Request, Response>, request: Init<Request>): Promise<Response> {
     for (let failures = 0; ; failures++) {
       try {
@@ -200,8 +199,8 @@ const regressionText = (from: number, to: number) => `its revision has gone back
 const isDenied = (cause: unknown) => cause instanceof EtcdError && cause.is('permissionDenied', 'userEmpty');
 
 /**
- * Whether the response must have the current revision. A proxy that leases keys answers reads of single keys, and
- * transactions of such reads, from its cache: the value is current, but the header is old.
+ * Whether the response must have the current revision. A leasing proxy serves reads of single keys, and transactions of
+ * such reads, from its cache: the value is current, but the header is old.
  */
 function showsCurrentRevision(path: string, request: Bytes): boolean {
   if (path === kvService.range.path) {

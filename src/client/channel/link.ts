@@ -23,7 +23,7 @@ export interface LinkEvents {
 
 /** Other endpoints are tried if connecting takes longer than this. */
 const dialHeadStartMs = 250;
-/** A link counts as renewing leases for this long after `Failover` has last seen such a stream on it. */
+/** A link counts as renewing leases for this long after `Failover` last saw a keep-alive stream on it. */
 const renewingMsMax = 1_000;
 /** The number of tokens whose headers are cached. A client uses one at a time, but a proxy uses many. */
 const tokensMax = 100;
@@ -37,7 +37,7 @@ export class Link {
   isPreferred = false;
   /** Why there is no connection. */
   error = '';
-  /** When the member last answered a caller's request, and when it last sent data, such as events, on a stream. */
+  /** When the member last responded to a caller's request, and when it last sent data, such as events, on a stream. */
   respondedMs = 0;
   streamedMs = 0;
   renewingMs = Number.NEGATIVE_INFINITY;
@@ -65,12 +65,12 @@ export class Link {
     return handshakeErrors.test(error) ? `${error}; the server may not speak TLS: try http://` : error;
   }
 
-  /** Whether calls can begin. A connection that has failed takes no more, but stays until its socket is closed. */
+  /** Whether calls can start. A failed connection accepts none, but remains until its socket is closed. */
   get isOpen(): boolean {
     return this.connection?.http2.open === true;
   }
 
-  /** Whether a connection attempt is in progress and began less than `dialHeadStartMs` ago. */
+  /** Whether a connection attempt is in progress and started less than `dialHeadStartMs` ago. */
   isDialRecent(nowMs: number): boolean {
     return this.#isDialing && nowMs - this.#dialedMs < dialHeadStartMs;
   }
@@ -107,7 +107,7 @@ export class Link {
   }
 
   #connected(connection: ClientConnection): void {
-    // The old connection may have answered its ping while this one was being made.
+    // The old connection may have acknowledged its ping while this one was being made.
     if (this.isOpen && this.connection?.http2.pingSentMs === -1) return connection.drain();
     this.#dropUnresponsive();
     this.connection = connection;
@@ -141,8 +141,8 @@ export class Link {
   }
 
   /**
-   * Gives up a connection that has ignored a ping. If leases are still being renewed on it, it may only be
-   * slow, so it stays until a new connection has answered.
+   * Drops a connection that has not acknowledged a ping. If leases are still being renewed on it, it may only be slow,
+   * so it is kept until a new connection is established.
    */
   checkPing(timeoutMs: number, nowMs: number): void {
     if (!this.isOpen || this.pingWaitMs(nowMs) < timeoutMs) return;

@@ -18,7 +18,7 @@ const local: ReadonlySet<string> = new Set([
   '/grpc.health.v1.Health/Check',
 ]);
 
-/** Writes go to the leader, because any other member would only pass them on. */
+/** Writes go to the leader, because any other member would only forward them. */
 const writes: ReadonlySet<string> = new Set([
   '/etcdserverpb.KV/Put',
   '/etcdserverpb.KV/DeleteRange',

@@ -4,7 +4,7 @@ import type { EtcdError } from '../errors.js';
 import type { HistoryResetError } from '../history-reset-error.js';
 
 /**
- * - `idle`: there is no connection, and nothing has asked for one. The next call connects.
+ * - `idle`: there is no connection, and nothing needs one. The next call connects.
  * - `connecting`: the first connection is being made.
  * - `connected`: there is a connection to at least one member.
  * - `reconnecting`: all connections were lost, and a call, a watch or a lease needs a new one.

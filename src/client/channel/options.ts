@@ -60,7 +60,7 @@ export interface ChannelOptions {
   /** How long a call waits for a connection when no endpoint is reachable. Default: 5 seconds. */
   readonly dialTimeoutMs?: number | undefined;
   /**
-   * The timeout of a call, including retries. Default: 10 seconds. A member that has lost its quorum answers a request
+   * The timeout of a call, including retries. Default: 10 seconds. A member that has lost its quorum fails a request
    * with an error after 7 seconds. The default is longer than that, so you get the member's error instead of a timeout
    * in the client. The timeout does not apply to streams or to long-running methods such as `Defragment`.
    */
@@ -68,12 +68,12 @@ export interface ChannelOptions {
   /**
    * The minimum interval between keepalive pings. Default: 10 seconds. Lower values are raised to 10 seconds, because
    * servers disconnect clients that ping too often. The client pings a member only when calls are open and the
-   * connection has gone silent.
+   * connection is idle.
    */
   readonly keepaliveTimeMs?: number | undefined;
   /**
    * How long to wait for the response to a ping. Default: 5 seconds, or up to 20 while the connection renews leases and
-   * no other connection answers.
+   * no new connection succeeds.
    */
   readonly keepaliveTimeoutMs?: number | undefined;
   /**

@@ -19,7 +19,7 @@ export abstract class RequestCall extends Call {
     super(dispatcher, settings);
   }
 
-  /** Whether a prompt response is expected, so that silence indicates a stalled member. */
+  /** If true, a long wait for the response indicates a stalled member. */
   abstract readonly expectsPromptReply: boolean;
 
   get isHedged(): boolean {

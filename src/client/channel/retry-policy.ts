@@ -27,7 +27,7 @@ export interface Failure {
   readonly text: string;
   /** True if the server is known not to have processed the call. */
   readonly isUntouched: boolean;
-  /** The call's own deadline is not near, so a deadline error is about a limit of the server. */
+  /** True if the call's own deadline is not near, so that a deadline error must come from a timeout in the server. */
   readonly hasTimeLeft?: boolean;
 }
 
@@ -75,13 +75,12 @@ const ambiguousCodes: ReadonlySet<number> = new Set([
 export const mayHaveApplied = ({ code, text, isUntouched }: Failure): boolean =>
   ambiguousCodes.has(code) && !isUntouched && !decisions.has(text);
 
-/** Whether the call is a write that is unsafe to repeat. */
 export const isUnsafeToRetry = (path: string, message: Bytes): boolean =>
   !retryableMethods.has(path) && !(path === txn && isReadOnly(message));
 
 /**
- * Whether the call changes nothing, so that it may be sent to two members at once. Even a repeatable write may not,
- * because its first attempt could be applied after the caller's next call.
+ * Whether the call changes nothing, so that it may be sent to two members at once. Even an idempotent write must not be
+ * hedged, because its first attempt could be applied after the caller's next call.
  */
 export function canHedge(path: string, message: Bytes): boolean {
   if (path === '/etcdserverpb.Lease/LeaseGrant' || path === '/etcdserverpb.Lease/LeaseRevoke') return false;
@@ -91,7 +90,7 @@ export function canHedge(path: string, message: Bytes): boolean {
 
 const replicated = /\/(Put|DeleteRange|LeaseGrant|LeaseRevoke|Authenticate)$/;
 
-/** Whether only a member that has a leader and keeps up with it can have answered this request. */
+/** Whether a response to this request proves that the member has a leader and keeps up with it. */
 export function provesHealth(path: string, message: Bytes): boolean {
   if (path !== '/etcdserverpb.KV/Range') return replicated.test(path) || (path === txn && !isReadOnly(message));
   try {
@@ -115,7 +114,7 @@ const isRead = ({ requestRange, requestTxn }: RequestOp): boolean =>
   requestRange !== undefined ||
   (requestTxn !== undefined && [...requestTxn.success, ...requestTxn.failure].every(isRead));
 
-/** Whether a stream ended because its member has no leader, or is a stalled member of etcd that no longer leads. */
+/** Whether a stream ended because its member has no leader, or is a stalled etcd member that has lost leadership. */
 export const isLeaderless = (error: EtcdError): boolean => error.is('noLeader', 'notPrimaryLessor');
 
 /**

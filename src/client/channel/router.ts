@@ -4,28 +4,28 @@
  *     unproven ──► serving ◄──► failed
  *
  * The client stays with its current endpoint, and sends writes to the leader, until they fail. An endpoint fails if it
- * refuses to serve, or if it is overtaken: it keeps the client waiting and does not answer a probe, while another endpoint
- * answers a later one. A probe is a linearizable read. So no timeout alone moves a client: during an election, on a slow
+ * rejects calls, or if it is overtaken: its calls and its probe stay pending while another endpoint responds to a later
+ * probe. A probe is a linearizable read. A timeout alone therefore never moves a client: during an election, on a slow
  * network or in an overloaded cluster, no member overtakes another.
  *
- * A failed endpoint serves again once it answers a probe. The client returns to it only if it leads or is preferred.
+ * A failed endpoint serves again once a probe succeeds. The client returns to it only if it leads or is preferred.
  */
 
 /** How long a probe may take before the other endpoints are probed too. Calls with short timeouts lower it. */
 const graceMsMax = 500;
 const graceMsMin = 100;
-/** When a stall of the whole cluster ends, all members answer within about this time of each other. */
+/** When a stall of the whole cluster ends, all members respond within about this time of each other. */
 const slackMsMax = 100;
-/** Even an endpoint that refuses overtakes one that has been in doubt for this long, because it can answer local calls. */
+/** After this long under suspicion, an endpoint is overtaken even by one that rejects probes but serves local calls. */
 const rejectGraceMs = 1_000;
-/** How long a proof of service makes another probe unnecessary. */
+/** How long an endpoint counts as healthy, without another probe, after it has served a request. */
 const proofMs = 1_000;
-/** The intervals at which a quiet stream, and a failed endpoint that leads or is preferred, cause a probe. */
+/** Probe intervals: for an endpoint with a quiet stream, and for a failed endpoint that leads or is preferred. */
 const quietProbeMs = 10_000;
 const returnProbeMs = 2_000;
 /** Resuming a stream is costly, so it leaves an endpoint only after this long. */
 const streamMoveMs = 2_000;
-/** An endpoint that is asked first has this long to connect and answer before the next one is asked too. */
+/** How long an endpoint has to connect and respond before the next one is tried too. */
 const headStartMs = 250;
 const leaderSearchMs = 30_000;
 
@@ -47,7 +47,7 @@ interface Suspicion {
   readonly sinceMs: number;
   readonly graceMs: number;
   isOverdue: boolean;
-  /** Finite once another endpoint has overtaken this one. */
+  /** When the endpoint will be marked as failed. Infinite until another endpoint has overtaken it. */
   failsAtMs: number;
 }
 
@@ -58,12 +58,12 @@ export class Health {
   /** When the outstanding probe was sent. */
   probeSentMs: number | undefined = undefined;
   probeEndedMs = never;
-  /** True if the last probe has timed out on the present connection. */
+  /** True if the last probe on the current connection timed out. */
   probeTimedOut = false;
   quietProbedMs = never;
   servedMs = never;
   failedMs = never;
-  /** Since when a failed endpoint has been failed or in doubt. */
+  /** When a failed endpoint's outage started, including the time during which it was only suspected. */
   outageMs = never;
 
   get needsProof(): boolean {
@@ -74,7 +74,7 @@ export class Health {
     return this.probeTimedOut || nowMs - (this.probeSentMs ?? nowMs) >= graceMsMax;
   }
 
-  /** Whether it has been in doubt for so long that the other endpoints are probed. */
+  /** Whether the endpoint has been suspected for so long that the other endpoints are probed. */
   isPastGrace(nowMs: number): boolean {
     return this.suspicion !== undefined && nowMs - this.suspicion.sinceMs >= this.suspicion.graceMs;
   }
@@ -89,9 +89,9 @@ export interface Routable {
 }
 
 export interface RouterPorts<Target> {
-  /** Answered later by `probed`. */
+  /** Sends a probe. The result arrives through `probed`. */
   probe(target: Target): void;
-  /** Answered later by `observeRole`. */
+  /** The result arrives through `observeRole`. */
   checkIfLeader(target: Target): void;
 }
 
@@ -106,7 +106,7 @@ export class Router<Target extends Routable> {
   #unsettledMs = never;
   #term = 0;
   #leader: Target | undefined = undefined;
-  /** The endpoints that have yet to say whether they lead. */
+  /** The endpoints that the search for the leader has not checked yet. */
   #unchecked: Target[] = [];
   #checkedMs = never;
   #leaderSearchedMs = never;
@@ -152,7 +152,7 @@ export class Router<Target extends Routable> {
     return next;
   }
 
-  /** All endpoints, best first. Each drawback outweighs all later ones, and the oldest failure breaks a tie. */
+  /** All endpoints, best first. Each penalty outweighs all later ones, and the oldest failure breaks a tie. */
   ranked(nowMs: number): Target[] {
     const recentMs = Math.max(nowMs - proofMs, this.#current?.health.outageMs ?? never);
     const penaltyOf = ({ health, isPreferred, isOpen }: Target) => {
@@ -167,8 +167,8 @@ export class Router<Target extends Routable> {
   }
 
   /**
-   * Whether a call that cannot be sent twice should wait, for at most `waitMs`, until `target` has answered a probe or
-   * has been overtaken.
+   * Whether a call that cannot be sent twice should wait, for at most `waitMs`, until `target` has responded to a probe
+   * or has been overtaken.
    */
   awaitsProof(target: Target, waitMs: number, nowMs: number): boolean {
     const { health } = target;
@@ -179,14 +179,14 @@ export class Router<Target extends Routable> {
 
   /** Whether streams should leave `target`, although they wait for no particular response. */
   isAbandoned({ health }: Target, nowMs: number): boolean {
-    // After an election, each member first gets the time to answer its next probe.
+    // After an election, each member first gets time to respond to its next probe.
     const isSettled = nowMs - this.#unsettledMs >= proofMs;
     return health.state === 'failed' && nowMs - health.outageMs >= streamMoveMs && isSettled;
   }
 
   // Evidence
 
-  /** `target` has answered a request that needs a quorum and its own disk. */
+  /** Records that `target` has served a request that needs a quorum and its own disk. */
   served(target: Target, nowMs: number): void {
     const { health } = target;
     health.state = 'serving';
@@ -196,7 +196,7 @@ export class Router<Target extends Routable> {
     if (target.isPreferred && this.#current?.isPreferred === false) this.#current = target;
   }
 
-  /** `target` has refused a call. That also settles its probe, which may still wait for a leader that is gone. */
+  /** Records that `target` rejected a call. This also settles its probe, which may be waiting for a dead leader. */
   rejected(target: Target, nowMs: number): void {
     target.health.probeSentMs = undefined;
     target.health.probeTimedOut = false;
@@ -278,7 +278,7 @@ export class Router<Target extends Routable> {
       if (suspicion !== undefined && target.health.isPastGrace(nowMs))
         this.#search(probeIntervalMs(nowMs - suspicion.sinceMs), nowMs);
       else if (state === 'failed' && isUsed) {
-        // A call that was refused finds a member by its own retries, so probes are frequent only for those that are stuck.
+        // A rejected call finds another member through its own retries, so only stuck calls need frequent probes.
         const isStuck = ['slow', 'overdue'].includes(waitAt(target));
         const pauseMs = probeIntervalMs(nowMs - outageMs);
         if (this.#current?.health.state !== 'failed') this.#probe(target, pauseMs, nowMs);
@@ -307,7 +307,7 @@ export class Router<Target extends Routable> {
   #search(pauseMs: number, nowMs: number): void {
     this.isSearching = true;
     for (const target of this.#all) {
-      // An endpoint may answer probes and refuse other calls, so the others get a head start.
+      // An endpoint may serve probes but reject other calls, so the others get a head start.
       const hasJustFailed = target === this.#current && nowMs - target.health.failedMs < headStartMs;
       if (!hasJustFailed) this.#probe(target, target.isOpen ? pauseMs : Math.min(pauseMs, graceMsMax), nowMs);
     }
@@ -347,7 +347,7 @@ export class Router<Target extends Routable> {
     this.#unchecked = this.ranked(nowMs);
   }
 
-  /** Asks one endpoint at a time, so that the client opens no more connections than it needs. */
+  /** Checks one endpoint at a time, so that the client opens no more connections than it needs. */
   #checkNext(nowMs: number): void {
     const next = nowMs - this.#checkedMs >= headStartMs ? this.#unchecked.shift() : undefined;
     if (next === undefined) return;
@@ -365,5 +365,5 @@ const suspicionOf = (sinceMs: number, graceMs: number): Suspicion => ({
 
 const clamp = (value: number, min: number, max: number): number => Math.min(Math.max(value, min), max);
 
-/** The pause between two probes grows with the length of an outage. */
+/** The interval between probes grows with the length of an outage. */
 const probeIntervalMs = (outageMs: number): number => clamp(outageMs / 10, 50, 1_000);

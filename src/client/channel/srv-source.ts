@@ -1,6 +1,4 @@
-/**
- * Finds the endpoints in the SRV records of a domain, and looks again when none of them can be reached any more.
- */
+/** Resolves endpoints from a domain's SRV records, and resolves them again when none can be reached. */
 import { errorText } from '../../base/fault.js';
 import type { SrvResolver } from '../../net/srv-records.js';
 import { type SrvEndpoint, srvEndpoints } from '../srv-endpoints.js';

@@ -26,7 +26,7 @@ export class UnaryCall<Response> extends RequestCall {
   override readonly expectsPromptReply = true;
   /** True while the last attempt may still take effect. */
   #mayApply = false;
-  /** True if an earlier attempt may take effect. Grants and revocations are repeated all the same. */
+  /** True if an earlier attempt may take effect. Grants and revocations are retried even then. */
   #earlierMayApply = false;
   #response: Response | undefined = undefined;
   #errorText = 'the server ended the call without a response';

@@ -49,7 +49,7 @@ function kindOf(value: unknown): string {
   return Array.isArray(value) ? 'an array' : typeof value === 'object' ? 'an object' : `a ${typeof value}`;
 }
 
-/** Converts a key or range to a span, prepending the namespace prefix `namespace`. */
+/** Converts a key or range to a span, prepending the prefix `namespace`. */
 export function spanOf(keys: Keys, namespace: Bytes): Span {
   if (isOneKey(keys) || typeof keys !== 'object' || keys === null)
     return { key: fullKey(keys, namespace), rangeEnd: noBytes };

@@ -20,7 +20,7 @@ export async function* pagesOf(
 ): AsyncGenerator<RangeResponse & { readonly revision: number }> {
   let { key, revision = 0 } = request;
   let limit = firstLimit;
-  // If a rate could refuse a later page, many readers that start over would use it up, and none of them would finish.
+  // Later pages wait out a rate limit. Otherwise readers that start over could use up the rate, and none would finish.
   for (let reader = caller; ; ) {
     let page: RangeResponse;
     try {

@@ -22,7 +22,7 @@ export class Pair<Value = Uint8Array> {
   readonly #codec: Codec<never, Value>;
   #value: { readonly decoded: Value } | undefined;
 
-  /** `prefixBytes` is the number of bytes at the beginning of the key that belong to its namespace. */
+  /** `prefixBytes` is the length of the namespace prefix, which is stripped from the key. */
   constructor(stored: KeyValue, codec: Codec<never, Value>, prefixBytes: number) {
     const key = stored.key.subarray(prefixBytes);
     this.key = text(key);

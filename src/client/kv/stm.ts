@@ -69,7 +69,7 @@ export class Stm {
       this.#first.catch(() => {});
     }
     const [pair] = (await reading).results;
-    // Of overlapping reads of one key, the first counts, because the callback may have used its value.
+    // If reads of one key overlap, keep the first result, because the callback may have used its value.
     const read = this.#reads.get(ref.id) ?? { pair, unchanged: ref.modRevision.equals(pair?.modRevision ?? 0) };
     this.#reads.set(ref.id, read);
     return read;

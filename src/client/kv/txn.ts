@@ -49,7 +49,7 @@ export class Txn<Then extends Operations = [], Else extends Operations = []>
   }
 
   /** Sets the operations to run if all conditions hold, or if there are no conditions. */
-  // biome-ignore lint/suspicious/noThenProperty: the compiler refuses to await it, because operations are no callbacks.
+  // biome-ignore lint/suspicious/noThenProperty: the compiler rejects awaiting it, as operations are not callbacks.
   then<Next extends Operations>(...operations: Next): Txn<Next, Else> {
     const [, reject] = operations as readonly unknown[];
     if (typeof reject === 'function') reject(new TypeError('a transaction was awaited without commit()'));

@@ -1,4 +1,4 @@
-/** Keeps the leases of a client alive. A lease is renewed after a third of its TTL, and ends when the whole has passed. */
+/** Keeps a client's leases alive. A lease is renewed after a third of its TTL, and ends if the full TTL passes. */
 import { abortable } from '../abortable.js';
 import type { Caller } from '../caller.js';
 import type { Monitor } from '../channel/monitor.js';
@@ -11,7 +11,7 @@ import { intervalMsOf, type RenewalWaiter, Renewer } from './renewer.js';
 
 /** Tracks background deletions of keys and leases, so that closing the client can wait for them. */
 export class Removals {
-  /** How long to wait for each. */
+  /** Maps each pending removal to its timeout. */
   readonly #running = new Map<Promise<unknown>, number>();
 
   add(removal: Promise<unknown>, waitMsMax = disposalMsMax): void {
@@ -29,20 +29,19 @@ export class Removals {
   }
 }
 
-/** The pause before a renewal that the cluster has refused is tried again. A permission may be restored meanwhile. */
+/** The delay before a rejected renewal is retried. A missing permission may be restored meanwhile. */
 const retryDelayMs = 500;
 /**
- * Leases up to this TTL are renewed on schedule even while an answer is outstanding. etcd's gRPC proxy answers only when
- * its own renewal is due. For them, that takes up to half of the TTL. Longer leases wait for their answers, because
- * otherwise the queue at a slow member would grow without end.
+ * Leases up to this TTL are renewed on schedule even while a response is pending, because etcd's gRPC proxy responds
+ * only when its own renewal is due, which can take half of such a TTL. Longer leases wait for each response, because
+ * otherwise the queue at a slow member would grow without bound.
  */
 const shortTtlSeconds = 3;
 
 /**
- * A late answer postpones the next renewal. etcd's gRPC proxy renews a lease by itself, a little over one interval after its
- * last answer, and holds our request until then. The TTL counts from our request, so that should arrive just before.
- *
- * Half of the TTL always remains for the answer, in case it is the member that is slow.
+ * Returns when to renew next. A late response postpones that: etcd's gRPC proxy holds our request until its own
+ * renewal, just over one interval after its last response. The TTL counts from our request, so it should be sent just
+ * before that. Half of the TTL always remains for the response, in case the member itself is slow.
  */
 function nextRenewalMs(ttlSeconds: number, sentMs: number, respondedMs: number): number {
   const intervalMs = intervalMsOf(ttlSeconds);
@@ -103,7 +102,7 @@ export class LeaseKeeper {
     if (this.#entries.size === 0) this.#renewer.close();
   }
 
-  /** Acts at `dueMs`, or at the end of the lease if that comes first. */
+  /** Sets the entry's state, and its timer for `dueMs` or the lease's expiry, whichever comes first. */
   #schedule(entry: LeaseEntry, state: LeaseEntry['state'], dueMs: number): void {
     entry.state = state;
     clearTimeout(entry.timer);

@@ -48,7 +48,7 @@ export class Lease implements AsyncDisposable {
   #endMs: number;
   /** @internal */
   readonly queuedKeys = new QueuedKeys();
-  /** True if this client has granted it, and has not merely taken it over. @internal */
+  /** True if this client granted the lease, and false if it only keeps an existing one alive. @internal */
   isGranted = false;
   /** True once this client has granted the ID again. @internal */
   isSuperseded = false;

@@ -13,7 +13,7 @@ export class QueuedKeys {
     return this.#keys.has(key);
   }
 
-  /** Resolves when the key may be put. */
+  /** Reserves a key, and resolves once the lease's earlier keys in that queue are deleted. */
   async take(queue: string, key: string): Promise<void> {
     this.#keys.add(key);
     await this.#deletions.get(queue);

@@ -1,12 +1,12 @@
 /**
  * Decides on which stream each lease renewal is sent, and when it is sent again. It reads no clock and does no I/O.
  *
- *     trial ──► main ──► former
+ *     trial ──► main ──► previous
  *
- * 1. A waiter's answer belongs to a request that was sent after it had asked.
- * 2. A renewal is retried until it is answered or refused, or its waiters have left. No timeout ends it.
- * 3. If answers are overdue, a second stream tries one renewal, however many leases wait.
- * 4. The others are sent again only if their stream ends, or if the trial answers first and proves much faster.
+ * 1. A waiter gets only the response to a request that was sent after its own call of `renew`.
+ * 2. A renewal is retried until it gets a response, is rejected, or all its waiters cancel. No timeout ends it.
+ * 3. If responses are overdue, a trial stream resends one renewal, however many leases wait.
+ * 4. Other renewals are resent only if their stream ends, or if the trial stream responds first and is much faster.
  */
 import type { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../gen/api.js';
 import type { Stream } from '../caller.js';
@@ -15,11 +15,11 @@ import { isTransient } from '../retry.js';
 
 /** No stream is given longer than this before another member is tried. */
 const overdueMsMax = 2_000;
-/** Without a TTL, a silent stream is left in time for the shortest lease, which has two seconds. */
+/** The limits when the TTL is unknown. They abandon a stalled stream in time for the shortest lease, 2 seconds. */
 const unknownTtl = { promptMs: 400, backlogMs: overdueMsMax };
 
 export interface RenewalWaiter {
-  /** True once it no longer wants the lease to be renewed. */
+  /** True once the waiter no longer wants the lease to be renewed. */
   readonly isCanceled: boolean;
   /** `sentMs` is when the request was sent. */
   renewed(response: LeaseKeepAliveResponse, sentMs: number): void;
@@ -30,11 +30,11 @@ export interface RenewalWaiter {
 type KeepAliveStream = Stream<LeaseKeepAliveRequest>;
 
 export interface RenewalPorts {
-  /** Answered later by `received`, `stalled` and `ended`. */
+  /** Opens a stream. Its events arrive through `received`, `stalled` and `ended`. */
   open(): KeepAliveStream;
-  /** Answered later by `tick`. */
+  /** Schedules a call of `tick`. */
   requestTick(): void;
-  /** Answered later by `reopen`. Returns the delay. `failures` counts the earlier ones since the last answer. */
+  /** Schedules `reopen`, and returns the delay. `failures` counts earlier failures since the last response. */
   backOff(failures: number): number;
   lost(error: EtcdError | undefined, delayMs: number): void;
 }
@@ -42,15 +42,15 @@ export interface RenewalPorts {
 interface Renewal {
   readonly id: bigint;
   waiters: RenewalWaiter[];
-  /** Those that asked after the request was sent. They share the next one. */
+  /** Waiters that arrived after the request was sent. They share the next request. */
   later: RenewalWaiter[];
 }
 
 interface RenewalStream {
   readonly stream: KeepAliveStream;
-  /** The unanswered requests for each lease, oldest first. A proxy answers those for different leases in any order. */
+  /** The pending requests for each lease, oldest first. A proxy responds for different leases in any order. */
   readonly sent: Map<bigint, { readonly renewal: Renewal; readonly sentMs: number }[]>;
-  /** When it last answered, or began to wait for an answer. */
+  /** When the stream last received a response, or started to wait for one. */
   activeMs: number;
 }
 
@@ -61,19 +61,19 @@ export class Renewals {
   #main: RenewalStream | undefined;
   /** The second stream, while it competes with the main one. */
   #trial: RenewalStream | undefined;
-  /** The stream that has lost, while it may still answer a pending renewal. */
+  /** The replaced main stream, kept while it may still respond to a pending renewal. */
   #previous: RenewalStream | undefined;
-  /** When the main stream was last found silent. The renewals that pile up in a pause get time to drain. */
+  /** When the main stream was last seen stalled. Renewals that pile up during a stall get time to drain. */
   #stalledMs = Number.NEGATIVE_INFINITY;
-  /** An answer within this time is prompt. A stream that keeps answering is overdue when a renewal has waited for `#backlogMs`. */
+  /** A response within `#promptMs` is prompt. A responsive stream is overdue once a renewal has waited `#backlogMs`. */
   #promptMs = overdueMsMax;
   #backlogMs = overdueMsMax;
-  /** How long the last answer took. */
+  /** The latency of the last response. */
   #latencyMs = 0;
-  /** When the last trial began, and how many have begun since the last prompt answer. */
+  /** When the last trial started, and how many have started since the last prompt response. */
   #trialMs = Number.NEGATIVE_INFINITY;
   #trials = 0;
-  /** The trial began before a better endpoint was known, so it gives way once there is one. */
+  /** True if the trial started before a better endpoint was known. It is replaced once there is one. */
   #isSpeculative = false;
   #failures = 0;
   #isBackingOff = false;
@@ -82,7 +82,7 @@ export class Renewals {
     this.#ports = ports;
   }
 
-  /** A stream is overdue after this long a silence. */
+  /** A stream is overdue after this long without a response. */
   get #overdueMs(): number {
     return Math.min(this.#backlogMs, Math.max(this.#promptMs, 1.5 * this.#latencyMs));
   }
@@ -169,8 +169,8 @@ export class Renewals {
     const hasBacklog = !isIdle && nowMs - Math.max(this.#waitingSinceMs(), this.#stalledMs) >= this.#backlogMs;
     main.stream.overdue?.(stallMs >= this.#overdueMs || hasBacklog);
     this.#trial?.stream.overdue?.(nowMs - this.#trialMs >= this.#overdueMs);
-    // The channel knows no better endpoint, but behind a load balancer a new stream may reach another member.
-    // In etcd, a stream also stays stuck on a former leader. So the trials slow down only after the length of an election.
+    // The channel knows no better endpoint, but behind a load balancer a new stream may reach another member. In etcd,
+    // a stream can also stay stuck on a former leader, so trials slow down only after an election's duration.
     const pauseMs = this.#overdueMs * (this.#trials < 3 ? 1.5 : 16);
     if (stallMs >= 2 * this.#overdueMs && Math.min(stallMs, nowMs - this.#trialMs) >= pauseMs)
       this.#startTrial(nowMs, true);
@@ -189,7 +189,7 @@ export class Renewals {
     this.#isSpeculative = isSpeculative;
     this.#cancel(this.#trial);
     this.#dropCanceled();
-    // A stream that has only paused will answer the oldest renewal at once. One with a backlog will be late for the newest.
+    // If the main stream is stalled, try the oldest renewal. If it has a backlog, try the newest, which waits longest.
     const isStalled = nowMs - (this.#main?.activeMs ?? 0) >= this.#overdueMs;
     const renewal = [...this.#pending.values()].at(isStalled ? 0 : -1);
     if (renewal === undefined) return this.#cancel(this.#main);
@@ -203,7 +203,7 @@ export class Renewals {
     const from = this.#find(stream);
     if (from === undefined) return;
     const isRejection = error !== undefined && !isTransient(error) && !error.is('contextCanceled');
-    // The member that serves may need another token, which only the waiters can get.
+    // A rejection on the trial stream counts too: its member may need another token, which only the waiters can get.
     if (from !== this.#main && !(from === this.#trial && isRejection)) return this.#cancel(from);
     const [oldest] = [...from.sent.values()].flat().sort((a, b) => a.sentMs - b.sentMs);
     this.#cancelAll();
@@ -213,7 +213,7 @@ export class Renewals {
     this.#ports.lost(error, delayMs);
   }
 
-  /** A member answers in order, so an error concerns the oldest renewal, unless it is about the token that all share. */
+  /** Fails the oldest renewal, because a member responds in order. Errors about the shared token fail all renewals. */
   #reject(error: EtcdError, oldestId: bigint | undefined): void {
     const concernsAll = error.is('invalidAuthToken', 'authOldRevision', 'userEmpty', 'clientClosed');
     for (const { id, waiters, later } of [...this.#pending.values()]) {

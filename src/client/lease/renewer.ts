@@ -1,6 +1,6 @@
 /**
- * Sends lease renewals and delivers their answers, for the library, the gRPC proxy and `quoratectl`. `Renewals` makes the
- * decisions. This module gives it streams, timers and the clock `performance.now()`.
+ * Sends lease renewals and delivers their responses, for the library, the gRPC proxy and `quoratectl`. `Renewals` makes
+ * the decisions. This module gives it streams, timers and the clock `performance.now()`.
  */
 import { type LeaseKeepAliveRequest, leaseService } from '../../gen/api.js';
 import type { Caller, Stream } from '../caller.js';
@@ -42,8 +42,8 @@ export class Renewer {
   }
 
   /**
-   * Renews a lease once, and retries until `waiter` has an answer or has left. If it asks again, an answer to the earlier
-   * request still counts, but only the later one is retried.
+   * Renews a lease once, and retries until `waiter` gets a response or cancels. If the same waiter renews again, a
+   * response to its earlier request still counts, but only the later one is retried.
    */
   renew(id: bigint, waiter: RenewalWaiter, ttlSeconds?: number): void {
     this.#renewals.renew(id, waiter, ttlSeconds, performance.now());

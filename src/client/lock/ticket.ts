@@ -30,7 +30,7 @@ export interface Enqueued {
   readonly isFirst: boolean;
 }
 
-/** How long to watch for an unanswered put to take effect. A stalled member may apply it when it resumes. */
+/** How long to watch for a put with an unknown outcome. A stalled member may apply it when it resumes. */
 const latePutMsMax = 15 * 60_000;
 
 export class Ticket {
@@ -65,9 +65,7 @@ export class Ticket {
     return abortable(this.#enqueuing, signal);
   }
 
-  /**
-   * Leaves the queue. With a shared lease, `options` limit only the wait, and the deletion continues in the background.
-   */
+  /** Leaves the queue. With a shared lease, `options` limit only the wait, not the deletion itself. */
   async leave(options?: CallOptions): Promise<void> {
     const { lease, ownsLease } = this.#options;
     if (ownsLease) return lease.finishBeforeClose(lease.revoke(options));

@@ -51,12 +51,12 @@ export interface WaitOptions {
    */
   readonly filter?: (key: string) => boolean;
   /**
-   * `wait` fails if the cluster cannot be reached at its start.
+   * Makes `wait` fail, instead of retrying, if the cluster is unreachable when the wait starts.
    * @internal
    */
   readonly failFast?: boolean;
   /**
-   * An aborted wait tries this long to leave the queue before it rejects, because its process is about to exit.
+   * How long an aborted wait tries to delete its key before it rejects, for a process that is about to exit.
    * @internal
    */
   readonly leaveMs?: number;
@@ -224,7 +224,7 @@ export class WaitQueue {
     const existing = done.succeeded ? undefined : done.results[0];
     const isStale = existing !== undefined && this.#lostLeases.has(existing.lease);
     if (existing !== undefined && (isStale || existing.text() !== value)) {
-      // The condition keeps a late copy from replacing a value that was proclaimed since.
+      // The condition stops a delayed duplicate of this request from overwriting a value that was proclaimed since.
       await keys
         .txn()
         .if(ref.modRevision.equals(existing.modRevision))

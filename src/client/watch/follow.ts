@@ -69,7 +69,7 @@ export async function* follow<Value>(
       return;
     } catch (cause) {
       if (cause instanceof EtcdError && cause.is('quotaExceeded')) {
-        // Listings take the place of the watch. A large range is listed less often.
+        // A quota rejected the watch, so poll instead. A large range is listed less often.
         await sleep(Math.min(pollMs + 10 * listingMs, pollMsMax), undefined, { signal }).catch(() =>
           signal.throwIfAborted(),
         );

@@ -106,7 +106,7 @@ export class WatchHub implements WatcherHost {
     if (hub !== undefined) hub.#pollProgress();
   }
 
-  /** A quiet watch that a compaction has passed must first advance where it is, unless its owner can read the keys. */
+  /** Moves a watch to its own stream. A compacted position must first advance, unless the owner can relist. */
   async #move(watcher: Watcher): Promise<void> {
     this.#moving.add(watcher);
     try {
@@ -140,7 +140,7 @@ export class WatchHub implements WatcherHost {
 
   detach(watcher: Watcher): void {
     if (this.#onEmpty === undefined) return this.#stream?.cancel(watcher);
-    // On the same stream, etcd could confirm the resumed watch and then answer an earlier request for progress.
+    // On the same stream, etcd could confirm the resumed watch and then respond to an earlier progress request.
     this.#stream?.close();
     this.#stream = undefined;
   }

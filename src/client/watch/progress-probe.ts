@@ -1,9 +1,9 @@
-/** Makes the test of `WatchStream.examine` for a stream that already has watches, and so cannot make it itself. */
+/** Runs the check of `WatchStream.probeProgress` on a new stream, because it cannot run on one that has watches. */
 import type { Bytes } from '../../base/bytes.js';
 import { watchService } from '../../gen/api.js';
 import type { Caller } from '../caller.js';
 
-/** Resolves to the ID of the member that answers, or to undefined if its progress notifications may be unreliable. */
+/** Resolves to the ID of the member that responds, or to undefined if its progress notifications may be unreliable. */
 export function probeProgress(caller: Caller, key: Bytes): Promise<bigint | undefined> {
   return new Promise((resolve) => {
     const stream = caller.open(watchService.watch, {

@@ -1,8 +1,8 @@
 /**
  * One watch stream. It routes responses and rejections to their watchers.
  *
- * A quota ends a new watch, and lets a resumed one wait for room. But a watch that other clients may depend on, such as that
- * of a lock, never waits: it ends, and its owner reads the keys instead.
+ * When a quota rejects a watch, a new watch fails and a resumed one waits for capacity. A watch that other clients may
+ * depend on, such as a lock's, never waits: it fails, and its owner polls the keys instead.
  */
 import type { Bytes } from '../../base/bytes.js';
 import type { Init } from '../../base/message-table.js';
@@ -21,12 +21,12 @@ const allWatches = -1;
 const cancelDelayMs = 1_000;
 /** How long watches wait for a stalled member, if a compaction keeps one of them from resuming elsewhere. */
 const compactedWaitMs = 30_000;
-/** A proxy accepts a watch before it asks a member, so a refusal may follow. */
+/** A proxy accepts a watch before it asks a member, so a rejection may follow. */
 const rejectionWaitMs = 50;
 
 /** One of the watches that a stream serves. */
 export interface StreamWatch {
-  /** Whether it waits for room in a quota. By default, it does once it has been resumed. */
+  /** Whether the watch waits for capacity when a quota rejects it. By default, only resumed watches do. */
   readonly waitsForRoom?: boolean | undefined;
   request(watchId: number): Init<WatchCreateRequest>;
   /** A key of the watch, and the revision at which it would resume. */
@@ -42,20 +42,20 @@ export interface WatchStreamEvents<Watcher extends StreamWatch> {
   accepted(): void;
   /** Called when the server rejects a watch permanently. */
   rejected(watcher: Watcher, cause: EtcdError, response: WatchResponse): void;
-  /** Called when a quota refuses a watch. `delayMs` is set if that begins a pause before the next attempt. */
+  /** Called when a quota rejects a watch. `delayMs` is set if this rejection starts a backoff. */
   overQuota?(cause: EtcdError, delayMs: number | undefined): void;
   /** Called when the stream ends unexpectedly. */
   lost(cause: EtcdError | undefined): void;
   /**
-   * The answer to `requestProgress`: all watches have been sent everything up to this revision. Without this listener,
-   * each watch receives the answer.
+   * Receives the response to `requestProgress`: all watches have been sent everything up to this revision. Without this
+   * listener, each watch receives the response.
    */
   progressed?(revision: number): void;
 }
 
 /** The watches that a server has accepted, on any stream. */
 const accepted = new WeakSet<StreamWatch>();
-/** Those that were created again since. Acceptance alone says little, because a proxy accepts before it asks a member. */
+/** Accepted watches that were resumed. Acceptance proves little, because a proxy accepts before a member does. */
 const resumed = new WeakSet<StreamWatch>();
 
 export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<WatchResponse> {
@@ -66,9 +66,9 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
   readonly #ids = new Map<Watcher, number>();
   /** The IDs of pending create requests. The server responds to them in order. */
   readonly #pendingCreates = new Set<number>();
-  /** The watches that wait for room. The member may still count those of a dead connection. */
+  /** The watches that wait for quota. The member may still be counting the watches of a dead connection. */
   readonly #overQuota = new Set<Watcher>();
-  /** Those that have yet to be tried since the last pause, the next one last. A refusal empties it. */
+  /** A stack of the over-quota watches not yet retried since the last backoff. A rejection empties it. */
   #untried: Watcher[] = [];
   #quotaRetry: NodeJS.Timeout | undefined;
   #quotaRetries = 0;
@@ -79,12 +79,12 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
   #trustsProgress = true;
   #memberId: bigint | undefined;
   /**
-   * The revisions at which watches were created since `advanceIfCompacted` first asked. etcd may confirm a watch before
-   * it sends the answer to an earlier request, so only progress beyond that revision counts for the watch.
+   * The revision at which each watch was created, recorded once `advanceIfCompacted` requests progress. etcd may
+   * confirm a watch before it responds to an earlier progress request, so only later progress counts for the watch.
    */
   #createdAt: WeakMap<Watcher, number> | undefined;
   #isClosed = false;
-  /** When `silent` was last called, and when the stream is given up if those calls go on. */
+  /** When `silent` was last called, and when the stream is abandoned if the stall continues. */
   #stall = { reportedMs: Number.NEGATIVE_INFINITY, endMs: 0 };
 
   constructor(caller: Caller, events: WatchStreamEvents<Watcher>) {
@@ -198,7 +198,7 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
     } else watcher.receive(response);
   }
 
-  /** Tries one watch after each pause, and two more for each that is accepted. The stream's other watches go on. */
+  /** Starts a backoff, after which one over-quota watch is retried, and two more for each that is accepted. */
   #awaitQuota(): number | undefined {
     if (this.#quotaRetry !== undefined) return undefined;
     const delayMs = backoffMs(this.#quotaRetries++);
@@ -223,7 +223,7 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
 
   #canceled(id: number, watcher: Watcher, response: WatchResponse): void {
     const { compactRevision, cancelReason } = response;
-    // etcd keeps a compacted watch until it is canceled, and meanwhile answers no progress request on its stream.
+    // etcd keeps a compacted watch until it is canceled, and meanwhile ignores progress requests on its stream.
     if (compactRevision > 0) this.cancel(watcher);
     this.#forget(id, watcher);
     this.#overQuota.delete(watcher);
@@ -252,7 +252,7 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
     else if (isNewStall) void this.#abandonIfResumable();
   }
 
-  /** A defragmentation usually follows a compaction, and leaving for that short stall would end the idle watches. */
+  /** Stays if a watch's position is compacted, so that a brief defragmentation does not end idle watches. */
   async #abandonIfResumable(): Promise<void> {
     const [oldest] = Array.from(this.#ids.keys(), ({ resumesAt }) => resumesAt).sort((a, b) => a.revision - b.revision);
     if (oldest === undefined || !(await this.#isCompacted(oldest))) this.#abandon();
@@ -272,7 +272,7 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
     this.#events.lost(error);
   }
 
-  /** A quota has refused the stream, and so each of its watches. To those that wait, that is a transient error. */
+  /** Handles a quota's rejection of the entire stream. The error is transient for watches that wait for quota. */
   #streamOverQuota(cause: EtcdError): void {
     const rejection = { header: {}, watchId: allWatches, created: true, canceled: true, cancelReason: cause.text };
     const response = decode(WatchResponse, encode(WatchResponse, rejection));

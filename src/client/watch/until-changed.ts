@@ -1,4 +1,4 @@
-/** Waits for the next change of something that was read. It survives every loss of the connection, every compaction and a restore. */
+/** Waits for the next change to keys that were read. The wait survives disconnections, compactions and restores. */
 
 import { abortable } from '../abortable.js';
 import { QuotaExceededError } from '../errors.js';
@@ -11,15 +11,14 @@ import type { Change } from './change.js';
 import { WatchCompactedError } from './compacted.js';
 import type { WatchOptions } from './watch.js';
 
-/** While a quota refuses the watch, the caller reads this often instead. A lock must not end for lack of a watch. */
+/** The polling interval while a quota rejects the watch. A lock must not be lost just because it has no watch. */
 export const pollMs = 500;
 
 /**
  * Watches the key or range `what` in the namespace `keys`, and resolves to the first change at or after
  * `options.revision`. Resolves to undefined if a change may have been missed, because the history was compacted, the
- * cluster was restored from a backup, or a quota refused the watch.
- * Read the keys again in that case. Rejects with the signal's reason on abort, and
- * with `contextDeadlineExceeded` if nothing changes within `timeoutMs`.
+ * cluster was restored from a backup, or a quota rejected the watch. Read the keys again in that case. Rejects with the
+ * signal's reason on abort, and with `contextDeadlineExceeded` if nothing changes within `timeoutMs`.
  */
 export async function untilChanged(keys: Namespace, what: Keys, options: WatchOptions): Promise<Change | undefined> {
   const signal = signalOf(options);
@@ -35,7 +34,7 @@ export async function untilChanged(keys: Namespace, what: Keys, options: WatchOp
 }
 
 /**
- * Tells `untilDeleted` which key to wait for. `revision` is the revision at which you read the key and found that it
+ * The key that `untilDeleted` waits for. `revision` is the revision at which you read the key and found that it
  * existed.
  */
 export interface SeenKey {

@@ -91,8 +91,8 @@ export class Watch<Value = Uint8Array> implements AsyncIterableIterator<Change<V
    * Resolves when your loop has processed all changes up to `revision`. A change counts as processed once the loop asks
    * for the next one. You can also pass the revision of a write to keys that you are not watching. The watch receives
    * no change for such a revision, so the client asks the server for a progress notification instead. Proxies do not
-   * answer that request, and neither do etcd releases before 3.4.25 and 3.5.8. If you might connect to such a server,
-   * set `timeoutMs`, because the call could otherwise wait indefinitely.
+   * respond to that request, and neither do etcd releases before 3.4.25 and 3.5.8. If you might connect to such a
+   * server, set `timeoutMs`, because the call could otherwise wait indefinitely.
    *
    *     const { revision } = await etcd.put('elsewhere', 'x');
    *     await watch.reached(revision);

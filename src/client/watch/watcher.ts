@@ -35,7 +35,7 @@ export class Watcher {
   wasReset = false;
   /** @internal */
   waitsForRoom: boolean | undefined;
-  /** Undefined until the watch knows at which revision it begins. */
+  /** Undefined until the watch knows its start revision. */
   #position: Position | undefined;
   readonly #events = new Feed<ReportedEvent>();
   /** The latest event, held back until it is known whether it is the last of its revision. */
@@ -44,7 +44,7 @@ export class Watcher {
   readonly #waiters = new RevisionWaiters();
   #bufferedBytes = 0;
   #isFull = false;
-  /** True if it was given a revision, or resumes. */
+  /** True if the watch may start in the past, because it was given a revision or is resuming. */
   #mayHaveHistory: boolean;
   /** The first event that `close` discarded. */
   #discarded: ReportedEvent | undefined;
@@ -115,8 +115,8 @@ export class Watcher {
   /** Builds the request that starts or resumes the watch at its current position. */
   request(watchId: number): Init<WatchCreateRequest> {
     this.#position?.restart();
-    // etcd would send 1,000 revisions of history in one response. But its work for a fragment grows with the square of
-    // the events, so a watch that starts now does without.
+    // Without fragments, etcd sends 1,000 revisions of history in one response. But its cost to fragment is quadratic
+    // in the number of events, so a watch that starts now does not request fragments.
     const fragment = this.#mayHaveHistory;
     this.#mayHaveHistory = true;
     // Progress reports keep the position of a quiet watch recent, so that a compaction does not overtake it.

@@ -77,10 +77,7 @@ export async function convertFromEtcd(conversion: ConversionOptions): Promise<vo
   else await convertInPlace(conversion);
 }
 
-/**
- * Preserves an outdated etcd database. Some runbooks restore by copying a backup over the database, so it may be the
- * only copy.
- */
+/** Keeps an outdated etcd database. It may be the only copy of a backup that a runbook has copied there. */
 function keepOlderDatabase({ dataDir, log }: ConversionOptions): void {
   const path = databaseIn(dataDir);
   const remedy = 'to restore a backup, use quorateutl snapshot restore';
@@ -168,7 +165,7 @@ function requireConversionSpace({ dataDir, walDir }: ConversionOptions, wal: Ope
   const copied = isOnOtherDisk ? wal.tail.segments.map(({ name }) => name) : [lastSegmentOf(wal)];
   const logBytes = copied.reduce((bytes, name) => bytes + statSync(join(walDir, name)).size, 0);
   const free = freeBytesOf(dataDir);
-  // Avoid reading the database if there is space for the whole file, including its free pages.
+  // Avoid reading the database if there is space for the entire file, including its free pages.
   if (free >= statSync(databaseIn(dataDir)).size + logBytes + spareBytes) return;
   const needed = contentBytesOf(databaseIn(dataDir)) + logBytes + spareBytes;
   if (free >= needed) return;
@@ -238,7 +235,7 @@ function rejectTooLarge(values: StoredValues, { dataDir, budget }: ConversionOpt
   );
 }
 
-/** Refuses a 3.4 cluster, whose members would stop permanently at the first entry that a later version proposes. */
+/** Rejects a 3.4 cluster, whose members would stop permanently at the first entry that a later version proposes. */
 function rejectTooOld(values: StoredValues, dataDir: string, { entries }: OpenWal): void {
   const members = new MembershipStore(Number.POSITIVE_INFINITY);
   loadMembers(values, members);

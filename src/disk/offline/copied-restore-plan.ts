@@ -6,7 +6,7 @@
  *     etcdutl          `member/snap/db`          the values, `.snap` files, later segments
  *     quorateutl       `member/snap/values`      etcd's database, some value files, `.snap` files, later segments
  *
- * The log says which state is the member's. Like etcd, a member serves the restore if that has replaced the whole log.
+ * The log determines which state is valid. Like etcd, a member serves the restore if it has replaced the entire log.
  */
 
 /** The first log segment, if a restore has created it. */
@@ -26,14 +26,14 @@ export interface CopiedRestoreFacts {
   /** The applied indexes of etcd's database and of the values. Undefined if they are missing or cannot be read. */
   readonly database: number | undefined;
   readonly values: number | undefined;
-  /** The database is a snapshot file, which no restore leaves there. */
+  /** The database is a snapshot file. No restore tool puts one there. */
   readonly isSnapshotFile: boolean;
-  /** A conversion has got as far as saving etcd's files. */
+  /** A conversion has already saved etcd's files. */
   readonly hasEtcdOriginal: boolean;
 }
 
 export type CopiedRestorePlan =
-  /** Nothing shows a copy. The usual checks of a start apply. */
+  /** There is no sign of a copied restore, so the usual startup checks apply. */
   | { readonly do: 'nothing' }
   /** Sets aside whatever does not belong to this state. */
   | { readonly do: 'keep'; readonly state: 'database' | 'values' }
@@ -42,7 +42,7 @@ export type CopiedRestorePlan =
 export function planCopiedRestore(facts: CopiedRestoreFacts): CopiedRestorePlan {
   const { segment, database, values } = facts;
   const { restoredIndex, lastIndex, isUnused, later } = segment;
-  // A member whose state is past the first segment has written the later ones itself. A break there is only damage.
+  // A member whose state is past the first segment has written the later ones itself. A gap there is just damage.
   const isInFirst = (applied = Number.POSITIVE_INFINITY) => applied <= lastIndex;
   if (later === 'foreign' && (isUnused || isInFirst(database) || isInFirst(values)))
     return { do: 'refuse', reason: 'mixedLog' };

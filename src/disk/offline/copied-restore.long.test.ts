@@ -1,5 +1,5 @@
-// Proves: a restored folder that is copied over a data directory is served if it has replaced the whole log, and the old
-// files are kept, even if the power fails meanwhile. Any other mixture is refused, and stays as it is.
+// Proves: a restored folder that is copied over a data directory is served if it has replaced the entire log, and the
+// old files are kept, even if the power fails meanwhile. Any other mixture is rejected, and stays as it is.
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

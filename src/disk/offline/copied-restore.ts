@@ -22,7 +22,7 @@ import { valueFileName } from '../values/value-file.js';
 import { appliedInDatabase, etcdOriginalDir } from './conversion.js';
 import { type CopiedRestoreFacts, planCopiedRestore } from './copied-restore-plan.js';
 
-/** What a member records about its place in a cluster. A repair or a conflict of the old data must not go on. */
+/** The files that record a member's identity and status. A repair or conflict of the old data must not carry over. */
 const recordNames = ['identity', 'repair', 'conflict'];
 
 /** The directory must be locked. Throws `Unservable`, and changes nothing, if the restore cannot be served. */
@@ -50,7 +50,7 @@ function factsOf(folders: MemberFolders): CopiedRestoreFacts | undefined {
   };
 }
 
-/** The start goes on to read the same files, and reports or repairs their damage. */
+/** Ignores read errors, because startup reads the same files later, and reports or repairs their damage. */
 function ifReadable<T>(read: () => T): T | undefined {
   try {
     return read();

@@ -27,10 +27,7 @@ export interface V2Options {
   readonly forceNewCluster?: boolean | undefined;
 }
 
-/**
- * Returns whether there are v2 keys or users to carry over. Throws if there are some but v2 is disabled, rather than
- * dropping them.
- */
+/** Returns whether there are v2 keys or users to keep. If v2 is disabled, throws rather than dropping them. */
 export function checkV2Data(dataDir: string, log: RecoveredLog, { servesV2 }: V2Options): boolean {
   if (!hasOldClientData(historyOf(dataDir, log))) return false;
   if (servesV2 === true) return true;

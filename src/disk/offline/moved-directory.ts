@@ -49,7 +49,7 @@ export interface ConvertOptions {
   /** The target directory, which must be missing or empty. */
   readonly to: string;
   readonly progress: Progress;
-  /** If true, `adopt` keeps v2 keys and users. Otherwise it refuses a directory that has any. */
+  /** If true, `adopt` keeps v2 keys and users. Otherwise it rejects a directory that has any. */
   readonly servesV2?: boolean;
 }
 

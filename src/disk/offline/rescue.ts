@@ -174,7 +174,7 @@ class Rescue {
   }
 
   /**
-   * Works around damaged values: replays the whole log if it was never truncated, and otherwise uses the readable
+   * Works around damaged values: replays the entire log if it was never truncated, and otherwise uses the readable
    * values.
    */
   async #salvage(log: RecoveredLog, cause: unknown): Promise<Source> {

@@ -127,7 +127,7 @@ function isLeftover(options: RestoreOptions): boolean {
   return found.memberId === expected.memberId && found.clusterId === expected.clusterId;
 }
 
-/** The ID of the cluster that a restore with these options creates. This reads the whole file. */
+/** The ID of the cluster that a restore with these options creates. This reads the entire file. */
 export const restoredClusterId = (options: RestoreOptions): ClusterId => identityFor(options).clusterId;
 
 function identityFor(options: RestoreOptions): WalMetadata {
@@ -231,7 +231,7 @@ function addMembers(
   }
 }
 
-/** Revisions must stay below 2^53. This leaves room for trillions of writes. */
+/** Revisions must stay below 2^53. This still allows trillions of writes. */
 const bumpedRevisionMax = 9e15;
 
 /** Raises the revision, so that clients of the old cluster never see one of its revisions with a new meaning. */

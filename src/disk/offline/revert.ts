@@ -53,7 +53,7 @@ export interface LogLocations {
   readonly besideMember: boolean;
 }
 
-/** Which log is the member's. The export rejects one that is older than the data. */
+/** Which log is the member's. The export rejects a log that is older than the data. */
 export const logToRevert = ({ inMember, besideMember }: LogLocations): keyof LogLocations | 'none' =>
   inMember ? 'inMember' : besideMember ? 'besideMember' : 'none';
 

@@ -3,7 +3,7 @@
  *
  * A key is deleted by a tombstone, and after a compaction by a drop list. Losing either can bring the key back.
  *
- * Losing the newest applied index leaves revisions that the log would create a second time. They are left to the log.
+ * If the newest applied index is lost, replaying the log would create some revisions twice, so those are not copied.
  *
  * Rule: every loss is reported together with what it may have done to the data.
  */
@@ -34,7 +34,7 @@ export interface SalvageResult {
   readonly canApplyLog: boolean;
 }
 
-/** Tells whether the log has the entries that follow an index. */
+/** Whether the log has the entries that follow an index. */
 export type LogAfter = (index: number) => boolean;
 
 const riskText = 'may be missing, have an older value, or be back after a deletion';
@@ -56,7 +56,7 @@ class Salvage implements SalvageResult {
   readonly risks: string[] = [];
   canApplyLog = true;
   #isCatalogComplete = true;
-  /** Later revisions are left to the log. */
+  /** Later revisions are not copied, because replaying the log creates them. */
   #revisionMax = Number.POSITIVE_INFINITY;
   /** The last row that was read, and whether anything after it was lost. */
   #last: RowPosition = { main: 0, sub: 0 };

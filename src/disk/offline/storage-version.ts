@@ -5,7 +5,7 @@
  *     3.5    no record
  *     3.6    `3.6.0`
  *
- * A server refuses a cluster of a newer version than its own, whatever this record says. So that is refused here too.
+ * A server rejects a cluster version newer than its own, whatever this record says, so the migration rejects it too.
  */
 import { type Bytes, text, utf8 } from '../../base/bytes.js';
 import type { Logger } from '../../base/logger.js';

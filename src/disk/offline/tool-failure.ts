@@ -1,7 +1,4 @@
-/**
- * Handles write failures in offline tools. A member would exit immediately, but a tool must clean up and report the
- * error.
- */
+/** Handles write failures in offline tools, which must clean up and report the error where a member would exit. */
 import { errorText } from '../../base/fault.js';
 import { printBytes } from '../../base/go-text.js';
 import { freeBytesOf } from '../values/held-files.js';
@@ -21,13 +18,13 @@ export function rejectOnWriteFailure<T>(work: () => Promise<T>): Promise<T> {
   });
 }
 
-/** The refusal of work that would fill the disk. It is reported like the failed write that it prevents. */
+/** The error for work that would fill the disk. It is reported like the failed write that it prevents. */
 export class NoSpaceError extends Error {
   readonly code = 'ENOSPC';
 }
 
 /**
- * Throws unless the disk of `folder` has room for `bytes`. Tools write without compression, so the disk that held a
+ * Throws unless the disk of `folder` has space for `bytes`. Tools write without compression, so the disk that held a
  * member's data may be too small for them.
  */
 export function requireSpace(folder: string, bytes: number): void {
@@ -37,9 +34,7 @@ export function requireSpace(folder: string, bytes: number): void {
   throw new NoSpaceError(`no space left on device. The uncompressed data needs ${sizes}`);
 }
 
-/**
- * Builds an error that names `path` for a full or failing disk. The system's error names no file, or the source file.
- */
+/** Builds an error that names `path` for a full or failing disk. The system's names no file, or the source file. */
 export function writeFailure(path: string, cause: unknown): Error | undefined {
   const code = cause instanceof Error && (cause as NodeJS.ErrnoException).code;
   if (typeof code !== 'string' || !['ENOSPC', 'EDQUOT', 'EFBIG'].includes(code)) return undefined;

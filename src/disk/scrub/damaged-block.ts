@@ -1,6 +1,4 @@
-/**
- * Rebuilds a damaged block of a value file from a peer's revisions. The result must match the block's catalog entry.
- */
+/** Rebuilds a value file's damaged block from a peer's revisions. The result must match its catalog entry. */
 
 import { type Bytes, equalBytes, noBytes } from '../../base/bytes.js';
 import type { BlockCandidate } from '../../member/repair/examination.js';

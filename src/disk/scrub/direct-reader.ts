@@ -17,7 +17,7 @@ const addressStep = 16;
 const firstSkew = alignment - addressStep;
 
 export class DirectReader {
-  /** False once a file system has refused direct reads. */
+  /** False once a file system has rejected direct reads. */
   isDirect = true;
   #memory = new Uint8Array(0);
   /** The first aligned byte of `#memory`. JavaScript cannot see addresses, so it is found by trial reads. */

@@ -20,8 +20,5 @@ export interface FileCheck {
   repair?(error: string): boolean;
 }
 
-/**
- * Error codes that indicate a missing or unreadable file. Other errors, such as running out of descriptors, do not
- * imply damage.
- */
+/** Error codes of a missing or unreadable file. Others, such as running out of descriptors, do not imply damage. */
 export const damageCodes: readonly string[] = ['EIO', 'ENOENT', 'EBADMSG', 'EUCLEAN', 'ENODATA'];

@@ -47,7 +47,7 @@ export class Scrub {
   readonly #stopping = new AbortController();
   /** Files already reported as damaged, so that each is counted once. */
   #reported = new Set<string>();
-  /** Ends the current rest. */
+  /** Interrupts the current sleep. */
   #interrupt: (() => void) | undefined;
   #running: Promise<void> | undefined;
 

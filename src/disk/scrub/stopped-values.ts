@@ -207,10 +207,7 @@ export class StoppedValues implements ExaminedValues {
     }
   }
 
-  /**
-   * Returns an intact copy of the file's dictionary. The two copies are read separately, because one may be on a bad
-   * sector.
-   */
+  /** Returns an intact copy of the dictionary. Reads each copy separately, because one may be on a bad sector. */
   #intactCopy(file: ListedFile): Bytes | undefined {
     const copies = file.index.dictionaryCopies.map((copy) =>
       attempt(() => this.#read({ ...copy, path: this.#pathOf(file) })),

@@ -5,10 +5,7 @@ import type { StoredValues } from '../values/stored-values.js';
 import type { ValueFile } from '../values/value-file.js';
 import { type FileCheck, type ReadFile, sliceBytes } from './file-check.js';
 
-/**
- * Yields a check for each value file. Files created later are skipped, because a busy member may write faster than the
- * scrub reads.
- */
+/** Yields a check per value file. Skips files created later, because a busy member may outpace the scrub. */
 export function* valueChecks(values: StoredValues): Generator<FileCheck> {
   const { files } = values;
   const checked = new Set<ValueFile>();

@@ -18,10 +18,7 @@ export const reserveFolderOf = (dataDir: string): string => join(dataDir, 'membe
 
 const idleTickMs = 1000;
 const busyTickMs = 100;
-/**
- * With this much free space, the reserve is filled slowly and only after `graceMs`, so short-lived members never create
- * one.
- */
+/** With this much free space, the reserve fills slowly and only after `graceMs`, so short-lived members have none. */
 const ampleBytes = 1024 * mebibyte;
 const graceMs = 5000;
 /** The number of log bytes between free space measurements. */
@@ -59,7 +56,7 @@ export class MemberSpace implements DiskSpace {
   readonly log: Volume;
   mayUseReserve = false;
   logBytesDuringInstall = Number.POSITIVE_INFINITY;
-  /** The space that was too little for the leader's snapshot. It is forgotten when there is more, or the log grows. */
+  /** The space available when the leader's snapshot did not fit. It is cleared when space is freed or the log grows. */
   #bytesAtRejection: number | undefined;
   #shortage: Fields | undefined;
   /** Whether free space has already been measured during the current call. */
@@ -76,9 +73,7 @@ export class MemberSpace implements DiskSpace {
   #headroomBytes = Number.POSITIVE_INFINITY;
   /** The part of the headroom that is reserved for updates. */
   #updateBytes = updateBytesMax;
-  /**
-   * The size of admitted requests that have not reached the values yet. They need space in both the log and the values.
-   */
+  /** The size of admitted requests that are not in the values yet. They need space in the log and the values. */
   #inFlightBytes = 0;
   /** Bytes admitted since `#windowStartMs`, and bytes logged since the last measurement. */
   #admittedBytes = 0;

@@ -42,10 +42,7 @@ export class Reserve {
     return this.#spares.length;
   }
 
-  /**
-   * Measures the reserve's real size. An operator may have deleted the files, and a copy of the directory may be
-   * sparse.
-   */
+  /** Measures the reserve's real size. An operator may have deleted it, and a copied directory may be sparse. */
   inspect(): void {
     this.#spares = [];
     try {
@@ -57,7 +54,7 @@ export class Reserve {
     }
   }
 
-  /** Like `inspect`, but first brings what that reads into memory, so that a stalled disk does not block the thread. */
+  /** Like `inspect`, but first warms the kernel's caches, so that a stalled disk does not block the thread. */
   async inspectAsync(): Promise<void> {
     await Promise.allSettled([this.io.list(this.#folder), readFileSize(this.io, this.#path)]);
     this.inspect();
@@ -108,10 +105,7 @@ export class Reserve {
     return name !== undefined;
   }
 
-  /**
-   * Writes a few test files totalling `bytes`, and throws if that fails. This is the only way to detect a user's disk
-   * quota.
-   */
+  /** Writes test files totalling `bytes`, and throws on failure. Nothing else detects a user's disk quota. */
   probe(bytes: number): void {
     this.#makeFolder();
     const paths = Array.from({ length: probeFiles }, (_, i) => join(this.#folder, `probe-${i}`));

@@ -1,7 +1,7 @@
 /**
  * A `Disk` whose writes survive a full disk: they get space from the reserve, or wait for it.
  *
- * Repeating a write is safe, unlike repeating a sync. All of its bytes are written again, and all earlier ones were
+ * Retrying a write is safe, unlike retrying a sync. All of its bytes are written again, and all earlier ones were
  * durable before it began.
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
@@ -77,10 +77,7 @@ class ReservedFile implements DiskFile {
     this.#file.truncate(sizeBytes, done);
   }
 
-  /**
-   * Writes synchronously, without the reserve. It is used only at startup, and never for data that an existing member
-   * needs.
-   */
+  /** Writes synchronously, without the reserve. Used only at startup, never for data an existing member needs. */
   writeNow(bytes: Bytes, length: number, offset: number): void {
     this.#file.writeNow(bytes, length, offset);
   }

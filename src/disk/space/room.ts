@@ -11,9 +11,7 @@ export interface DiskReserve {
    * space.
    */
   retryWrite(cause: unknown, bytes: number, write: () => void): Promise<void>;
-  /**
-   * Like `retryWrite`, but for optional work. It leaves part of the reserve for the log, and throws instead of waiting.
-   */
+  /** Like `retryWrite`, but for optional work. It leaves the log some reserve, and throws instead of waiting. */
   retryOptional(cause: unknown, bytes: number, write: () => void): void;
   /** The space available to optional work: the free space and most of the reserve. */
   spareBytes(): number;
@@ -31,11 +29,11 @@ export function isDiskFull(cause: unknown): boolean {
   return ['ENOSPC', 'EDQUOT', `Unknown system error -${constants.errno.EDQUOT}`].includes(codeOf(cause));
 }
 
-/** Whether an error's text, which may be a peer's, tells of a full disk or quota. */
+/** Whether an error's text, which may be a peer's, reports a full disk or quota. */
 export const isDiskFullText = (error: string): boolean =>
   /no space left on device|EDQUOT|Unknown system error -(122|69)\b/.test(error);
 
-/** The error that a member ends with when it has waited for space, and the others can do without it. */
+/** The error with which a member exits if it has waited for space, and the others can commit without it. */
 export class DiskFull extends Error {
   override readonly name = 'DiskFull';
   readonly code = 'ENOSPC';

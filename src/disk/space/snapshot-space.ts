@@ -15,7 +15,7 @@ export interface SnapshotSpaceDeps {
   readonly folder: string;
   readonly space: MemberSpace;
   readonly log: Logger;
-  /** Ends the member. Its next start removes what is left. */
+  /** Stops the member. Its next start removes what is left. */
   readonly diskFailed: (cause: unknown) => void;
 }
 
@@ -43,7 +43,7 @@ export class SnapshotSpace {
       .map((index) => ({ index, hasSnapFile: names.some((name) => name.endsWith(`-${hex16(index)}.snap`)) }));
   }
 
-  /** The database loses its name at once. */
+  /** Renames the database immediately, and deletes it in the background. */
   removeDatabase(index: number): void {
     const { io, folder, log, diskFailed } = this.#deps;
     const discarded = join(folder, `tmp-${io.random(2 ** 32)}-${snapDbName(index)}`);

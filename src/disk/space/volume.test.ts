@@ -1,4 +1,4 @@
-// Proves: a write that a quota refuses gets space from the reserve and makes the volume low, and nothing else is
+// Proves: a write that a quota rejects gets space from the reserve and makes the volume low, and nothing else is
 // repeated. `tests/e2e/full-disk.test.js` fills real file systems.
 import { deepEqual, equal, ok, rejects, throws } from 'node:assert/strict';
 import { existsSync, mkdtempSync, readdirSync, statSync } from 'node:fs';

@@ -3,8 +3,8 @@
  *
  *     | used | headroom | margin | reserve |
  *
- * The volume is low when the headroom is gone. The margin absorbs the writes in flight until the alarm stops them. The
- * reserve is a file, so other programs cannot take it: a write that fails gets a piece of it and is retried.
+ * The volume is low when the headroom is used up. The margin absorbs the writes in flight until the alarm stops them.
+ * The reserve is a file, so other programs cannot take it: a write that fails gets a piece of it and is retried.
  */
 import { errorText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
@@ -38,7 +38,7 @@ export interface VolumeOptions {
   /** The size of the data that may have to be deleted and copied on a full disk. */
   readonly dataBytes: () => number;
   readonly log: Logger;
-  /** Called when the system has refused a write. */
+  /** Called when a write has failed for lack of space. */
   readonly onDiskFull: () => void;
 }
 
@@ -52,8 +52,8 @@ export class Volume implements DiskReserve {
   readonly #reserve: Reserve;
   #freeFiles = Number.POSITIVE_INFINITY;
   /**
-   * The reserve's size when a write was last refused. The volume counts as low until the reserve regains this size,
-   * because the reported free space ignores user quotas.
+   * The reserve's size when a write failed for lack of space. The volume counts as low until the reserve regains this
+   * size, because the reported free space ignores user quotas.
    */
   #reserveAtFailure: number | undefined;
   #waiting = 0;
@@ -104,7 +104,7 @@ export class Volume implements DiskReserve {
     return this.#reserveAtFailure === undefined ? this.#reportedHeadroom : 0;
   }
 
-  /** Whether the system has refused a write, and the volume has not recovered yet. */
+  /** Whether a write has failed for lack of space, and the volume has not recovered yet. */
   get isExhausted(): boolean {
     return this.#reserveAtFailure !== undefined;
   }

@@ -1,5 +1,5 @@
 /**
- * The buffers for the chunks of a snapshot's files. With a new buffer for each chunk, V8 would mark its whole heap
+ * The buffers for the chunks of a snapshot's files. With a new buffer for each chunk, V8 would mark its entire heap
  * several times a second, which takes a quarter of the CPU during a transfer.
  */
 import type { Bytes } from '../../base/bytes.js';

@@ -107,7 +107,7 @@ export class ExportedFiles {
     }
   }
 
-  /** Encodes a file's catalog entries, leaving room for a frame header. */
+  /** Encodes a file's catalog entries, leaving space for a frame header. */
   #entriesOf(update: ValueFileUpdate): Bytes {
     const bits = this.#view.droppedIn(update.valueFile);
     const dropped: number[] = [];

@@ -2,7 +2,7 @@
  * Collects the files of a snapshot in `snap/incoming`. The folder survives an interrupted transfer and a restart, and
  * the next transfer keeps each chunk whose content has the right hash.
  *
- * Rule: only the transfer that began last may write or take the files. Its token does not survive a restart.
+ * Rule: only the transfer that began last may write the files or complete them. Its token does not survive a restart.
  */
 import { createHash, randomUUID } from 'node:crypto';
 import { join, resolve } from 'node:path';
@@ -144,7 +144,7 @@ export class IncomingFiles implements FileReceiver {
     try {
       return await this.#openAndRun(name, use);
     } catch (cause) {
-      // If a failed sync has removed the file, the sender needs to hear of that failure.
+      // If a failed sync has removed the file, report that failure to the sender.
       await this.#syncing;
       throw cause;
     }
@@ -186,7 +186,7 @@ export class IncomingFiles implements FileReceiver {
     });
   }
 
-  /** Resolves when the operations that have begun so far are over. */
+  /** Resolves when the operations queued so far have finished. */
   settled(): Promise<unknown> {
     return this.#queue;
   }

@@ -1,4 +1,4 @@
-// Proves: a packed value that reaches beyond its block is refused, even under a valid checksum.
+// Proves: a packed value that reaches beyond its block is rejected, even under a valid checksum.
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { noBytes } from '../../base/bytes.js';

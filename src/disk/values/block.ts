@@ -130,7 +130,7 @@ export function readHead(file: OpenFile, length: number): Bytes {
   return head;
 }
 
-/** `head` is all that precedes a file's first block. Undefined if neither copy is intact. */
+/** Decodes the dictionary from `head`, the bytes before a file's first block. Undefined if neither copy is intact. */
 export function dictionaryIn(head: Bytes): ByteView | undefined {
   const [stored, half] = [byteView(head), head.length >>> 1];
   const start = [0, half].find((at) => isIntact(stored, at, at + half));
@@ -254,9 +254,9 @@ export class Block {
   }
 
   /**
-   * Opens a block in its stored form. Returns false if it is damaged, or needs a dictionary that is missing. With
-   * `damage`, large values are unpacked when they are read, so `stored` must not change. An invalid one then throws
-   * that error.
+   * Opens a block in its stored form. Returns false if it is damaged, or needs a dictionary that is missing. If
+   * `damage` is given, large values are unpacked when they are read, so `stored` must not change. An invalid one then
+   * throws that error.
    */
   openStored(
     stored: ByteView,
@@ -378,7 +378,7 @@ export class BlockWriter {
     return this.end + rowBytes <= this.slab.length && (this.isEmpty || this.length + rowBytes <= bytesMax);
   }
 
-  /** Makes room for a row of this length. The current block must be empty. */
+  /** Ensures capacity for a row of this length. The current block must be empty. */
   begin(valueLength: number): void {
     check(this.isEmpty, 'a block lies within one slab');
     if (this.fits(valueLength)) return;

@@ -15,10 +15,7 @@ export const manifestIn = (folder: string): string => join(folder, 'catalog');
 /** The catalog's path in formats 1 to 3. */
 export const lmdbCatalogIn = (folder: string): string => join(folder, 'book.lmdb');
 
-/**
- * The catalog's path in a values folder. If both formats exist, as during a migration or a rollback, the newer one
- * wins.
- */
+/** The catalog's path in a values folder. During a migration or rollback both formats exist, and the newer wins. */
 export const catalogIn = (folder: string, io = nodeIo): string =>
   !io.exists(manifestIn(folder)) && io.exists(lmdbCatalogIn(folder)) ? lmdbCatalogIn(folder) : manifestIn(folder);
 

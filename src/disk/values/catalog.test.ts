@@ -1,5 +1,5 @@
-// Proves: the catalog agrees with a plain map through checkpoints. Any damage to its file is refused, and a torn commit
-// leaves the one before.
+// Proves: the catalog agrees with a plain map through checkpoints. Any damage to its file is rejected, and a torn
+// commit leaves the one before.
 import { deepEqual, equal, ok, throws } from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,9 +1,9 @@
 /**
- * The catalog holds the named records and lists the value files. Its commits are those of the whole store: bytes of a
- * value file beyond the length recorded here were never committed.
+ * The catalog holds the named records and lists the value files. A commit of the catalog commits the entire store:
+ * bytes of a value file beyond the length recorded here were never committed.
  *
- * Commits are appended to the manifest. When half of that is outdated, a checkpoint is written into a new file in the
- * background. It gets the commits that were made meanwhile, and then replaces the old file.
+ * Commits are appended to the manifest. When half of the manifest is outdated, a checkpoint is written into a new file
+ * in the background. That file receives the commits made in the meantime, and then replaces the old file.
  */
 
 import { type Bytes, utf8 } from '../../base/bytes.js';
@@ -38,10 +38,7 @@ import { StoppedCatalog } from './stopped-catalog.js';
 import type { ValueFile } from './value-file.js';
 
 const blocksPerChunk = 256;
-/**
- * The outdated bytes that justify a checkpoint. After a failed checkpoint, this many more must be appended before a
- * retry.
- */
+/** The outdated bytes that justify a checkpoint. After a failure, this many more must be appended before a retry. */
 const outdatedBytesMin = 512 << 10;
 
 /** The records of one commit: its changes, and the full set. */
@@ -196,7 +193,7 @@ export class Catalog {
     });
   }
 
-  /** Makes the marks and these records durable together. One commit runs at a time. */
+  /** Makes the file updates and these records durable together. One commit runs at a time. */
   async commit(records: readonly SealedRecords[] = []): Promise<void> {
     const { reserve } = this.#deps;
     const changes = [...records.flatMap((each) => each.changes), ...this.#files.takeChanges()];

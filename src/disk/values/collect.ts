@@ -29,10 +29,7 @@ export interface RunRules {
   liveBytesOf(valueFile: ValueFile): number;
 }
 
-/**
- * The first run of neighbouring files that is worth copying and whose remaining rows fit into one file. Empty when
- * there is none.
- */
+/** Picks the first run of adjacent files that is worth copying and whose live rows fit into one file, if any. */
 export function pickRun(valueFiles: readonly ValueFile[], rules: RunRules): ValueFile[] {
   let run: ValueFile[] = [];
   let liveBytes = 0;

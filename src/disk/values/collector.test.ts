@@ -1,5 +1,5 @@
 // Proves: a copy of value files that runs out of space, before or during the copy, fails with an error and leaves no
-// file. The store goes on, waits before it tries again by itself, and reclaims the space once there is room.
+// file. The store goes on, waits before it tries again by itself, and reclaims the space once the disk allows it.
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -3,14 +3,14 @@
  * so an idle collector also copies full files just to compress them.
  *
  *     begin: chooses the files and starts to copy them in the background
- *     place: replaces them with the copy, and removes files without live rows, in one transaction of the catalog
+ *     install: replaces them with the copy, and removes files without live rows, in one transaction of the catalog
  *
  * `debt.ts` decides how much of the time is spent on copies.
  *
  * Rule: only rows that are in the catalog are copied, and only rows whose drop is in the catalog are left out. Both
  * steps therefore run between two commits.
  *
- * Rule: a copy is optional. If it fails, or would fill the disk, it is deleted and the store goes on.
+ * Rule: a copy is optional. If it fails, or would fill the disk, it is deleted and the store continues.
  */
 
 import { isBug } from '../../base/check.js';
@@ -50,7 +50,7 @@ export interface CollectorDeps {
   readonly holdableBytes: () => number;
   /** Whether to copy files even if less than half of their data is dropped. */
   readonly isNearQuota: () => boolean;
-  /** Asks for the next `install` and `begin`, usually because a copy has finished or failed. */
+  /** Requests the next `install` and `begin`, usually because a copy has finished or failed. */
   readonly wake: () => void;
   /** Called when a background copy fails. */
   readonly failed: (reason: string) => void;
@@ -120,13 +120,13 @@ export class Collector {
     return this.#isStopped;
   }
 
-  /** Starts no more copies, and gives up one that is not complete. */
+  /** Starts no more copies, and aborts an incomplete one. */
   stop(): void {
     this.#isStopped = true;
     this.#cancelRetry?.();
   }
 
-  /** Waits for the current copy and deletes it, when there will be no commit to place it. */
+  /** Waits for the current copy and deletes it, when there will be no commit to install it. */
   async close(): Promise<void> {
     await this.#copying;
     this.#discard();
@@ -160,7 +160,7 @@ export class Collector {
       this.#copy = undefined;
       this.#replace(copy);
     }
-    // These need neither space nor time, so nothing delays them.
+    // Removing files without live rows costs neither space nor time, so it is never delayed.
     const dead = this.#isStopped ? [] : valueFiles.all.filter((file) => this.#isDead(file));
     for (const file of dead) {
       catalog.removeValueFile(file);
@@ -172,7 +172,7 @@ export class Collector {
     const removals: Promise<void>[] = [];
     held.add(obsolete, (valueFile) => void removals.push(valueFile.remove()));
     valueFiles.measure();
-    // The space that is now free may let a copy succeed that has failed.
+    // The space that is now free may let a failed copy succeed.
     if (dead.length > 0) this.#pausedUntilMs = Number.NEGATIVE_INFINITY;
     if (this.#requests.length > 0) await Promise.all(removals);
     counters.commitRebalanceSeconds.observe((io.nowMs() - startedMs) / 1000);
@@ -214,11 +214,11 @@ export class Collector {
     const resumeAtMs = this.#last.endedMs + (isWriting ? pauseMsOf(this.#last.tookMs, share) : 0);
     const delayMs = eager ? 0 : Math.max(resumeAtMs, this.#pausedUntilMs) - io.nowMs();
     if (delayMs > 0) {
-      // Look again later, because no commit may follow.
+      // Check again later, because no commit may follow.
       this.#cancelRetry = io.after(Math.min(delayMs, idleMs), wake);
       return;
     }
-    // Rows that have outlived their neighbours may soon be dropped too, so their compression waits its own turn.
+    // Rows that have outlived their neighbours may soon be dropped too, so their compression is deferred.
     const staysPlain = plain === undefined && isWriting && !eager && !run.some((file) => file.isCompressed);
     try {
       if (plain !== undefined) plain.isRecoded = true;
@@ -250,7 +250,7 @@ export class Collector {
     return isNearQuota() ? 1 : shareOf(this.debt, { fileBytes, freeBytes: freeBytes() });
   }
 
-  /** If the disk has no room for the best run, it is the file that needs the least. */
+  /** Picks the files to reclaim. If the best run does not fit on the disk, picks the file with the smallest copy. */
   #runToReclaim(rules: RunRules): ValueFile[] {
     const { valueFiles, compression, isNearQuota, freeBytes } = this.#deps;
     if (compression === 'undo')
@@ -271,8 +271,8 @@ export class Collector {
   }
 
   /**
-   * Picks a file to compress, if the disk has room for the copy. It skips recent values, which watchers read. A view
-   * keeps the original on disk, so that is done only if it leaves the view enough room to finish.
+   * Picks a file to compress, if the copy fits on the disk. It skips recent values, which watchers read. A view keeps
+   * the original on disk, so a file in a view is picked only if that leaves the view enough space to finish.
    */
   #fileToCompress({ isEligible, fileBytes }: RunRules): ValueFile | undefined {
     const { valueFiles, compression, held, counters, freeBytes, holdableBytes } = this.#deps;

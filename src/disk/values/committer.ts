@@ -1,7 +1,7 @@
 /**
  * Makes changes durable in the background.
  *
- *     blocks -> value files, synced -> records and marks in one transaction of the catalog, synced -> done
+ *     blocks -> value files, synced -> records and updates in one transaction of the catalog, synced -> done
  *
  * The transaction is the commit. Bytes that a crash leaves in the files without it are cut off at the next start.
  *

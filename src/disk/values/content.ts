@@ -25,7 +25,7 @@ export interface ContentOptions {
   readonly reserve?: DiskReserve;
 }
 
-/** What the store keeps when its content is replaced, and how its size is measured. */
+/** The parts of the store that outlive a replacement of its content, and accessors for its size. */
 type ContentDeps = Pick<CollectorDeps, 'io' | 'folder' | 'fileBytes' | 'held' | 'counters'> &
   Pick<CollectorDeps, 'freeBytes' | 'appendedBytes' | 'holdableBytes' | 'isNearQuota'>;
 

@@ -17,7 +17,7 @@ export interface DebtLimits {
 }
 
 const shareMin = 1 / 16;
-/** Copies never rest once the debt is this many files, or this part of the free space. */
+/** Copies never pause once the debt is this many files, or this part of the free space. */
 const filesMax = 16;
 const freeShareMax = 1 / 8;
 
@@ -28,5 +28,5 @@ export function shareOf({ deadBytes, liveBytes, plainBytes }: Debt, { fileBytes,
   return Math.min(1, Math.max(shareMin, diskShare, dataShare));
 }
 
-/** How long to rest after a copy that took `tookMs`. */
+/** How long to pause after a copy that took `tookMs`. */
 export const pauseMsOf = (tookMs: number, share: number): number => tookMs * (1 / share - 1);

@@ -82,9 +82,7 @@ function pageFor(pages: readonly Page[], name: Bytes): number {
   return low;
 }
 
-/**
- * The first entry at or after the name, or the end of the page. The search first skips ahead eight entries at a time.
- */
+/** Finds the first entry at or after the name, or the end of the page. It first skips eight entries at a time. */
 function seek(page: Page, name: Bytes): number {
   let at = 0;
   for (let next = 0, count = 1; next < page.end; next = entryEnd(page, next), count++) {
@@ -120,10 +118,7 @@ export class EntryTable {
   readonly #pages: Page[] = [];
   #epoch = 0;
   readonly #changes: Page[] = [];
-  /**
-   * Pending large values, which are written after the other changes. A value that is replaced before its commit is
-   * never written.
-   */
+  /** Pending large values, written after the other changes. One replaced before its commit is never written. */
   readonly #largeChanges = new Map<LargeValue, Page>();
 
   get(name: Bytes): Value | undefined {

@@ -1,9 +1,9 @@
 /**
- * Value files that the store has replaced and only views still read. Each is removed when the last view that shows it
- * closes.
+ * Value files that the store has replaced and only views still read. Each is removed when the last view that includes
+ * it closes.
  *
  * Views are closed early, oldest first, when they have not been read for ten minutes, or when the held files take more
- * space than the disk has left. The quota check closes views too before it refuses a write. A slow reader is left alone
+ * space than the disk has left. The quota check closes views too before it rejects a write. A slow reader is left alone
  * while there is enough space. The reasons are in docs/internals/decisions/held-views.md.
  */
 
@@ -45,7 +45,6 @@ export class HeldFiles {
     return this.#views.size > 0;
   }
 
-  /** Whether an open view shows the file. */
   isInView(valueFile: ValueFile): boolean {
     return [...this.#views.keys()].some((view) => view.holds(valueFile));
   }

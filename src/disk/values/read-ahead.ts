@@ -1,12 +1,12 @@
 /**
- * Loads value files into the page cache in the background, when reads of the main thread keep waiting for the disk. A list
- * goes by key and the files by revision, so the kernel sees random reads and does little of this itself.
+ * Loads value files into the page cache in the background, when reads of the main thread keep waiting for the disk.
+ * Ranges read in key order and files are in revision order, so the kernel sees random reads and rarely reads ahead.
  *
  * Rules:
  * - One read is in flight at most, so the log finds a free thread.
- * - It may block the main thread's reads. So it takes no longer than those have waited without it, plus a quarter of a
- *   second and one piece.
- * - Reading goes on only while the main thread still waits, and while all files fit in the page cache.
+ * - Prefetching may block the main thread's reads. So it runs no longer than those reads have already waited, plus a
+ *   quarter of a second and one piece.
+ * - Prefetching continues only while the main thread still waits, and while all files fit in the page cache.
  * - Nothing depends on the result. A failure is left for the reader that needs those bytes.
  */
 import type { Bytes } from '../../base/bytes.js';
@@ -15,7 +15,7 @@ import type { ValueFile } from './value-file.js';
 
 /** A read from the page cache takes a few microseconds, and copies several gigabytes a second. */
 const cachedMsMax = (bytes: number) => 0.04 + bytes / 1e6;
-/** A preempted read looks like a wait, so it takes several among the reads of one sample. */
+/** A preempted read looks like a wait, so a sample must contain several waits. */
 const sample = { waitsMin: 16, readsMax: 256, msMax: 1000 };
 /** A piece cannot be canceled, and a quick one may have been cached. So all are small enough for the slowest disk. */
 const pieceBytes = 2 << 20;
@@ -30,7 +30,7 @@ export type CachedFile = Pick<ValueFile, 'path' | 'file' | 'writtenBytes'>;
 
 export class ReadAhead {
   readonly #queue = new Set<CachedFile>();
-  /** Where the loading of an unfinished file goes on. */
+  /** The offset at which to resume each partly loaded file. */
   readonly #offsets = new WeakMap<CachedFile, number>();
   readonly #triedMs = new WeakMap<CachedFile, number>();
   #sampleMs = 0;

@@ -1,6 +1,6 @@
 /**
  * Reads the blocks of all value files in order, fetching many blocks per read. Blocks whose rows are all dropped are
- * passed without opening them.
+ * skipped without opening them.
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import type { ValueVisitor } from '../../mvcc/value-store.js';
@@ -14,10 +14,10 @@ import { type UnwrittenBlock, unwrittenAt } from './write-blocks.js';
 const firstReadBytes = 32 << 10;
 const readBytesMax = 1 << 20;
 
-/** Passing a dropped block in memory costs as much as reading this many bytes. */
+/** Skipping a dropped block in memory costs as much as reading this many bytes. */
 const skippedBlockBytes = 16;
 
-/** The rows of a file that count as dropped: those of now, or those of the moment when a view was opened. */
+/** A file's dropped rows, either now or when a view was opened. */
 export type DroppedRows = Pick<ValueFile, 'droppedRows' | 'droppedWord'>;
 
 export class ScanReader {
@@ -54,10 +54,7 @@ export class ScanReader {
     this.valueFile = valueFiles[0] as ValueFile;
   }
 
-  /**
-   * Positions `block` at the first row at or after (main, sub). It may be called repeatedly, and reuses the bytes read
-   * before.
-   */
+  /** Positions `block` at the first row at or after (main, sub). Repeated calls reuse the bytes already read. */
   begin(main: number, sub: number): void {
     this.#valueFileAt = this.#blockAt = 0;
     this.hasBlock = true;

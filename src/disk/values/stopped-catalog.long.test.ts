@@ -1,4 +1,4 @@
-// Proves: the check that each start makes never refuses a catalog that a store has written.
+// Proves: the check that each start makes never rejects a catalog that a store has written.
 import { equal } from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,4 @@
-// Proves: stored values and values in memory give the same answers, and a start finds exactly what the last completed
+// Proves: stored values and values in memory give the same results, and a start finds exactly what the last completed
 // commit covered.
 import { deepEqual, equal, ok, rejects, throws } from 'node:assert/strict';
 import { closeSync, ftruncateSync, openSync, readdirSync, statSync, writeSync } from 'node:fs';

@@ -44,7 +44,7 @@ export interface StoredValuesOptions extends ContentOptions {
   readonly unwrittenBytesMax?: number;
   readonly cacheBytes?: number | undefined;
   readonly space?: DiskSpace;
-  /** Records how long the parts of each commit take. */
+  /** Records how long the phases of each commit take. */
   readonly counters?: DiskCounters;
 }
 
@@ -78,7 +78,7 @@ export class StoredValues implements ValueStore {
   readonly #held: HeldFiles;
   readonly #open: () => Content;
   #content: Content;
-  /** The files that a failed `replace` has left in `#content`. They belong to `#held`, which closes them. */
+  /** The old files, if a failed `replace` left them in `#content`. `#held` owns and closes them. */
   #replaced: ValueFiles | undefined;
   readonly #checksums: ValueChecksums;
   #writer: BlockWriter;
@@ -177,7 +177,7 @@ export class StoredValues implements ValueStore {
   #beginScan(main: number, sub: number): ScanReader {
     const { valueFiles, changes } = this.#content;
     const reader = new ScanReader(valueFiles.all, changes.blocks, this.#writer);
-    // A visitor may begin another scan, which then gets a buffer of its own.
+    // A visitor may begin another scan, which then gets its own buffer.
     reader.buffer = this.#scanBuffer;
     this.#scanBuffer = noBytes;
     reader.begin(main, sub);
@@ -245,9 +245,7 @@ export class StoredValues implements ValueStore {
     return collector.isStopped ? undefined : valueFiles;
   }
 
-  /**
-   * The manifest. Undefined while the store is closing or being replaced, and while a checkpoint replaces the manifest.
-   */
+  /** Undefined while the store is closing or being replaced, and while a checkpoint replaces the manifest. */
   get manifest(): Manifest | undefined {
     const { catalog } = this.#content;
     return this.files === undefined || catalog.isSwitching ? undefined : catalog.manifest;

@@ -29,7 +29,7 @@ export class ValueChecksums {
     return new ScannedValue(reader, this);
   }
 
-  /** Undefined if there is no room. No table is evicted, because each compaction passes all files in the same order. */
+  /** Undefined beyond `bytesMax`. No table is evicted, because each compaction scans all files in the same order. */
   tableOf(valueFile: ValueFile): Uint32Array | undefined {
     if (!this.#tables.has(valueFile)) {
       const usedBytes = this.valueFiles().reduce((bytes, file) => bytes + (this.#tables.get(file)?.byteLength ?? 0), 0);

@@ -153,8 +153,8 @@ export class ValueFile {
   }
 
   /**
-   * Deletes a file that is not in the catalog. Its name goes at once. Closing it then frees its blocks, which is the slow
-   * part. The next start deletes a file that is left over.
+   * Deletes a file that is not in the catalog. It is unlinked immediately. Closing it then frees its blocks, which is
+   * the slow part. The next start deletes a file that is left over.
    */
   async remove(): Promise<void> {
     try {

@@ -86,9 +86,7 @@ export class ValueFiles {
     return this.#reserve === undefined ? create() : this.#reserve.retryCreate(create);
   }
 
-  /**
-   * Replaces adjacent files with `into`, which holds their live rows. If no rows are left, the files are just removed.
-   */
+  /** Replaces adjacent files with `into`, which holds their live rows. Without `into`, just removes them. */
   replace(neighbours: readonly ValueFile[], into: ValueFile | undefined): void {
     const first = this.#all.indexOf(neighbours[0] as ValueFile);
     this.#all.splice(first, neighbours.length, ...(into === undefined ? [] : [into]));

@@ -1,6 +1,6 @@
 /**
- * Determines the identity of a member that starts without data. It may found a new cluster, join a running cluster that
- * has assigned its ID, or have lost its data. A member with a log skips this step.
+ * Determines the identity of a member that starts without data. It may create a new cluster, join a running cluster
+ * that has assigned its ID, or have lost its data. A member with a log skips this step.
  */
 
 import { noQuotaPath } from '../../apply/quota.js';
@@ -39,12 +39,12 @@ export interface BootstrapOptions extends BootstrapFlags {
   readonly ports: EarlyPorts;
   /** The identity in the log, if an earlier start created a log that is still empty. */
   readonly walIdentity: Identity | undefined;
-  /** Replaces a member that has lost its data. If unset, such a member is refused. */
+  /** Replaces a member that has lost its data. If unset, such a member cannot start. */
   readonly replacement?: Replacement | undefined;
   /** Finds the initial cluster. `initialCluster` is then ignored. */
   readonly discovery?: Discovery | undefined;
   readonly state: 'new' | 'existing';
-  /** Its data is quarantined. Members that were removed together must not found an empty cluster at the old addresses. */
+  /** True if the old data is quarantined. Members that were removed together must not create an empty cluster. */
   readonly isRejoining?: boolean;
   readonly learnersMax: number;
   /** `--replica`. Such a member founds no cluster, and joins one only as a learner. */
@@ -56,10 +56,7 @@ export interface BootstrapOptions extends BootstrapFlags {
 
 export interface Bootstrap {
   readonly identity: Identity;
-  /**
-   * The members that a new cluster's log begins with. Empty if the cluster is running, because its leader sends the
-   * log.
-   */
+  /** The initial members of a new cluster's log. Empty if the cluster is running, because its leader sends the log. */
   readonly founders: readonly Member[];
   /** The members to contact until the log provides the membership. */
   readonly members: readonly Member[];
@@ -151,7 +148,7 @@ async function createOrJoin(options: BootstrapOptions): Promise<Bootstrap> {
   );
 }
 
-/** `mayRebuild`: the flags may be those of a new cluster. */
+/** `mayRebuild` is true if the flags may describe a new cluster. */
 function alreadyBootstrapped({ id }: Member, log: Logger, mayRebuild = false): Error {
   log.info('this member has run before, but its data is gone', {
     'what-to-do': 'check --data-dir; if the data is lost, start with --replace-lost-member',

@@ -18,9 +18,7 @@ export interface ConfiguredMember {
   readonly isForced?: boolean;
 }
 
-/**
- * Warns if the directory seems to belong to another member. A member's name or URL may change, but rarely both at once.
- */
+/** Warns if the directory seems to be another member's. A name or a URL may change, but rarely both at once. */
 export function warnIfCopied(
   { identity, values }: Pick<Storage, 'identity' | 'values'>,
   { name, advertisePeerUrls, isForced }: ConfiguredMember,

@@ -17,10 +17,7 @@ import type { RequestOptions } from '../../net/http-client.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 import { currentStateOf, stateOf } from './peer-states.js';
 
-/**
- * An unresponsive member delays startup by one round. Its request stays open, so a late response counts in a later
- * round.
- */
+/** An unresponsive peer delays startup by one round. Its request stays open, so a late response still counts. */
 const roundMs = 2000;
 /** The timeout grows up to this limit, to allow for a slow name server. */
 const timeoutMsMax = 30_000;
@@ -60,8 +57,7 @@ class PeerPoll {
   readonly #start: FirstStart;
   readonly #others: readonly Member[];
   /**
-   * Each peer's answer. It stays valid if the peer stops responding, because any earlier run of this member predates
-   * it.
+   * Each peer's reported state. It stays valid if the peer goes down, because it postdates this member's earlier runs.
    */
   readonly #states = new Map<Member, PeerState>();
   readonly #errors = new Map<Member, string>();
@@ -99,7 +95,7 @@ class PeerPoll {
 
   #record(member: Member, result: PollResult): void {
     if (typeof result === 'string') this.#errors.set(member, result);
-    // Answers may arrive out of order, so keep the most informative one.
+    // Responses may arrive out of order, so keep the most informative one.
     else if (result !== undefined && this.#rankOf(result) >= this.#rankOf(this.#states.get(member)))
       this.#states.set(member, result);
   }

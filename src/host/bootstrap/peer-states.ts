@@ -1,8 +1,8 @@
 /**
- * Asks other members whether they have data, and answers the same question while this member has none.
+ * Queries whether other members have data, and serves the same query while this member has none.
  *
- * The question is etcd's `GET /members`, so Go members answer it too. A member that has no data yet answers 503 with a
- * header. To etcd, that is the same as no answer.
+ * The query is etcd's `GET /members`, so Go members support it. A member without data responds with 503 and a marker
+ * header, which etcd treats as no response.
  */
 import { errorText } from '../../base/fault.js';
 import { type ClusterId, idFromHex, idToHex } from '../../base/ids.js';
@@ -17,10 +17,7 @@ import { repairPath } from '../../member/repair/survey.js';
 import { get, type RequestOptions } from '../../net/http-client.js';
 import { parseCluster } from '../../net/running-cluster.js';
 
-/**
- * The header that marks a member without data. Its value is the ID of the cluster that the member would found, or
- * `none`.
- */
+/** Marks a member without data. The value is the ID of the cluster that the member would create, or `none`. */
 const emptyHeader = 'x-quorate-empty-member';
 const waitingText = 'this member has no data yet and is waiting for its peers';
 
@@ -49,7 +46,7 @@ async function stateAt(url: string, http: RequestOptions): Promise<PeerState> {
   if (typeof empty === 'string') return { kind: 'empty', plannedId: idFromHex(empty) as ClusterId | undefined };
   const cluster = parseCluster(response);
   if (!cluster.ok) throw new Error(cluster.why);
-  // The peer has only just joined and does not know the membership yet, so its answer is inconclusive.
+  // The peer has only just joined and does not know the membership yet, so its response is inconclusive.
   if (cluster.value.members.length === 0) throw new Error('it has not received the log yet');
   return { kind: 'running', cluster: cluster.value, isCurrent: false };
 }
@@ -59,7 +56,7 @@ export interface EarlyPorts {
   serveMetrics(serve: Serve): void;
 }
 
-/** Answers peers and probes until the server takes the ports over. */
+/** Responds to peers and probes until the server takes the ports over. */
 export function serveAsEmpty(ports: EarlyPorts, founds: ClusterId | undefined, isReplacing: () => boolean): void {
   const headers = { [emptyHeader]: founds === undefined ? 'none' : idToHex(founds), Connection: 'close' };
   ports.servePeers(bodiless((_, respond) => respond(errorResponse(503, waitingText, headers))));
@@ -67,8 +64,8 @@ export function serveAsEmpty(ports: EarlyPorts, founds: ClusterId | undefined, i
 }
 
 /**
- * Answers what other members ask while they start, before raft runs here. Members that start together would otherwise
- * wait for each other's hash until their timeouts.
+ * Serves the peers' startup requests before Raft runs here. Members that start together would otherwise wait for each
+ * other's hash until their timeouts.
  */
 export function serveWhileComparing(ports: Pick<EarlyPorts, 'servePeers'>, serve: Serve): void {
   const busy = errorResponse(503, 'this member is comparing its data with its peers', { Connection: 'close' });
@@ -76,7 +73,7 @@ export function serveWhileComparing(ports: Pick<EarlyPorts, 'servePeers'>, serve
   ports.servePeers((exchange) => (['/members', hashKvPath].includes(exchange.head.path) ? serve : reject)(exchange));
 }
 
-/** Answers a health probe. Liveness passes, because a restart would not help. */
+/** Responds to a health probe. Liveness passes, because a restart would not help. */
 function probeResponse(path: string, isReplacing: boolean): HttpResponse {
   const page = (body: string, type = textType) => ({ status: 200, headers: { 'Content-Type': type }, body });
   if (path.startsWith('/livez')) return page('ok\n');

@@ -14,7 +14,7 @@ import { loadMembers } from '../../member/records/recorded-members.js';
 import { fetchCluster } from '../../net/running-cluster.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 
-/** Lost members never respond, but one on another continent needs about two seconds over TLS. */
+/** Short because lost members never respond, yet above the 2 s that TLS to another continent takes. */
 const timeoutMs = 3500;
 
 function otherMembersOf({ identity, values }: Pick<Storage, 'identity' | 'values'>): readonly Member[] {
@@ -31,7 +31,7 @@ async function clusterSeenBy({ peerUrls }: Member, dialing: SecureDialing): Prom
 }
 
 /**
- * Refuses `--force-new-cluster` while other members of the cluster run. The forced member tells them that they have
+ * Rejects `--force-new-cluster` while other members of the cluster run. The forced member tells them that they have
  * been removed, which would stop a cluster that may be healthy. etcd does not check this.
  */
 export async function requireOthersStopped(storage: Storage, dialing: SecureDialing): Promise<void> {
@@ -46,15 +46,12 @@ export async function requireOthersStopped(storage: Storage, dialing: SecureDial
   );
 }
 
-/**
- * How long to wait for peers that may also be starting. It must be short, because restored members all wait for each
- * other.
- */
+/** How long to wait for peers that may be starting. It is short, because restored members all wait for each other. */
 const waitMs = 3000;
 const pauseMs = 200;
 
 /**
- * Refuses the first start of a restored member whose cluster is still running without it. `configured` are the members
+ * Rejects the first start of a restored member whose cluster is still running without it. `configured` are the members
  * that its flags name, which the restore may have left out.
  */
 export async function rejectLoneRestore(

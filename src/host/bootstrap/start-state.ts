@@ -103,7 +103,7 @@ export async function forceAlone(
   return forced.recovered;
 }
 
-/** Raft has its own list by now. Closures of the start keep this one for as long as the member runs. */
+/** Frees the recovered entries, which startup closures would retain forever. Raft has its own copy by now. */
 export function releaseEntries({ entries }: RecoveredLog): void {
   Reflect.set(entries, 'length', 0);
 }

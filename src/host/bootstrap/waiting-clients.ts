@@ -1,7 +1,7 @@
 /**
  * Decides what a restarted member does with its clients until it can serve them. It holds their connections, as etcd
- * does, unless another voter is known to serve. Each closed connection lengthens a client's backoff, so a client that is
- * sent away with nowhere to go returns long after the quorum has.
+ * does, unless another voter is known to serve. Each closed connection lengthens a client's backoff, so a client with
+ * no other member to try would reconnect long after the quorum is back.
  */
 import type { StoredIdentity } from '../../member/damage/identity-file.js';
 import type { RequestOptions } from '../../net/http-client.js';
@@ -18,7 +18,7 @@ export interface WaitingClients {
 export async function holdOrDisconnect({ isStarting, isServedElsewhere, pause, hold }: WaitingClients): Promise<void> {
   for (let wasServed = false; isStarting(); await pause()) {
     const isServed = await isServedElsewhere();
-    // One answer is not enough, because a quorum that has just formed is about to let this member serve too.
+    // Require two probes in a row, because a quorum that has just formed is about to let this member serve too.
     hold(!(wasServed && isServed));
     wasServed = isServed;
   }

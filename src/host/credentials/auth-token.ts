@@ -1,6 +1,6 @@
 /**
- * Reads `--auth-token`: `simple`, nothing, or `jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE,ttl=5m`. The error texts
- * are etcd's.
+ * Reads `--auth-token`: `simple`, nothing, or `jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE,ttl=5m`. Errors are
+ * etcd's.
  */
 import { readFileSync } from 'node:fs';
 import { noTokens, type Tokens } from '../../auth/tokens.js';

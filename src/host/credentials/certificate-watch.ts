@@ -7,10 +7,7 @@ import { trackExpiry } from '../../net/tls/certificate-expiry.js';
 import type { MemberUrls } from '../logging/lifecycle-log.js';
 import type { MemberTls } from '../ports.js';
 
-/**
- * Starts tracking, and warns once about certificates that expire soon. Call it after binding the ports, which validates
- * the files.
- */
+/** Starts tracking, and warns once of certificates that expire soon. Bind the ports first, to validate the files. */
 export function watchCertificates(tls: MemberTls, urls: MemberUrls, log: Logger): () => Expirations {
   const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls, listenPeerUrls } = urls;
   // Certificates are unused on plaintext URLs, so their expiry does not matter.

@@ -90,10 +90,7 @@ export class JsonWebTokens implements Tokens {
     if (this.#signingKey !== undefined) this.#checkSigningKey(this.#signingKey);
   }
 
-  /**
-   * Tests the key at startup. A key that is too short for the algorithm would otherwise crash the process when a login
-   * is applied.
-   */
+  /** Tests the key at startup, because one that is too short would crash the process when a login is applied. */
   #checkSigningKey(key: KeyObject): void {
     try {
       this.#sign(this.#header, key);
@@ -123,7 +120,9 @@ export class JsonWebTokens implements Tokens {
     return 0;
   }
 
-  /** Does nothing, because a signed token cannot be revoked. `AuthStore.isLoggedIn` rejects ended logins instead. */
+  /**
+   * Does nothing, because a signed token cannot be revoked. `AuthStore.isLoginValid` rejects revoked logins instead.
+   */
   revoke(): void {}
   revokeAll(): void {}
   tick(): void {}
@@ -244,10 +243,7 @@ function decodePart(part: string, name: string): Readonly<Record<string, unknown
   }
 }
 
-/**
- * Converts a time claim from seconds to milliseconds. As in Go's library, 0 means unset, and an overflow counts as the
- * past.
- */
+/** Converts a time claim from seconds to ms. As in Go's library, 0 means unset, and an overflow is in the past. */
 function claimTimeMs(claim: unknown, fallback: number): number {
   if (claim === undefined || claim === 0) return fallback;
   if (typeof claim !== 'number') throw new Error('token has invalid claims: invalid type for claim');

@@ -12,8 +12,8 @@ import type { MemberTls } from '../ports.js';
 type Urls = Pick<MemberUrls, 'listenClientUrls' | 'listenClientHttpUrls' | 'listenPeerUrls'>;
 
 /**
- * Warns if the peer port accepts clients, and returns a function that tells whether it does now, because CA files can be
- * replaced. Call it after binding the ports, which validates the files.
+ * Warns if the peer port accepts clients, and returns a function that checks again, because CA files can be replaced.
+ * Call it after binding the ports, which validates the files.
  */
 export function watchPeerTrust({ client = {}, peer = {} }: MemberTls, urls: Urls, log: Logger): () => boolean {
   const checksClients =
@@ -46,7 +46,7 @@ function isLocal(url: string): boolean {
   return path !== '' || host === 'localhost' || (ip !== undefined && isLoopback(ip));
 }
 
-/** Whether a CA of the peers is one of the clients' CAs, or has signed one. No file stands for the system's CAs. */
+/** Whether a peer CA is also a client CA, or has signed one. An undefined file means the system's CAs. */
 function sharesCa(files: readonly (Uint8Array | undefined)[]): boolean {
   const [clientCas, peerCas] = files.map((content) => content && readCas({ name: 'the CA file', content }));
   if (clientCas === undefined || peerCas === undefined) return clientCas === peerCas;

@@ -60,7 +60,7 @@ function valueText(value: FieldValue, punctuation: Punctuation): string {
   return `{${membersText(value, punctuation)}}`;
 }
 
-/** Printable ASCII without quotes, backslashes and the `@` of a URL's user. It needs no escaping, and most texts are such. */
+/** Matches the usual strings, which need no escaping: printable ASCII without quotes, backslashes or a URL's `@`. */
 const plainText = /^[ !#-?A-[\]-~]*$/;
 
 const stringText = (text: string): string =>
@@ -70,10 +70,7 @@ function isList(value: readonly FieldValue[] | Fields): value is readonly FieldV
   return Array.isArray(value);
 }
 
-/**
- * Formats a time as `2026-11-21T12:00:00.123456Z`, or as local time with its offset (`+0100`), like Go's layout
- * `...Z0700`.
- */
+/** Formats a time like Go's `...Z0700`: `2026-11-21T12:00:00.123456Z`, or local time with an offset (`+0100`). */
 export function timestamp(unixMs: number, offsetMinutes = -new Date(unixMs).getTimezoneOffset()): string {
   const flooredMs = Math.floor(unixMs);
   const micros = Math.floor((unixMs - flooredMs) * 1000);

@@ -30,7 +30,7 @@ export class DroppedLines {
     this.#error = error ?? this.#error;
   }
 
-  /** Called after a successful write. */
+  /** Reports the lines dropped so far. Called after a successful write. */
   flush(): void {
     if (this.#lines === 0) return;
     const loss = { lines: this.#lines, error: this.#error };

@@ -20,7 +20,7 @@ export function memoryLimitBytes(read: Read = readOrEmpty, machineBytes = totalm
   return Math.min(machineBytes, ...limits.filter((bytes) => bytes > 0));
 }
 
-/** The memory that all processes leave for the page cache, on the machine and under each limit of this one. */
+/** Returns the memory available to the page cache: the least that is unused on the machine or in any of our cgroups. */
 export function pageCacheBytes(read: Read = readOrEmpty, availableBytes = freemem()): number {
   const unused = limitFiles(read('/proc/self/cgroup')).map((path) => {
     const limitBytes = parseLimit(read(path));
@@ -32,10 +32,10 @@ export function pageCacheBytes(read: Read = readOrEmpty, availableBytes = freeme
   return Math.min(availableBytes, ...unused);
 }
 
-/** Returns a function for the present limit, which Kubernetes and systemd can change in place. It is cheap to call. */
+/** Returns a function for the current limit, which Kubernetes and systemd can change in place. It is cheap to call. */
 export const trackMemoryLimit = (): (() => number) => cached(memoryLimitBytes);
 
-/** The same for the page cache, within what this process leaves of a limit of its own. */
+/** Returns a function for the memory available to the page cache, capped at `limitBytes` minus this process's RSS. */
 export function trackPageCache(limitBytes: () => number): () => number {
   return cached(() => {
     try {

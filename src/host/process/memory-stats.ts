@@ -1,7 +1,4 @@
-/**
- * Memory statistics for `/debug/vars`, named after Go's `runtime.MemStats` as in etcd. Fields that V8 does not track
- * are 0.
- */
+/** Memory statistics for `/debug/vars`, named after Go's `runtime.MemStats`. Fields that V8 lacks are 0. */
 import { getHeapStatistics } from 'node:v8';
 import type { JsonOut } from '../../base/json.js';
 import type { GarbageCollections, Pause } from './garbage-collections.js';

@@ -6,7 +6,7 @@
 import { constants, openSync, readlinkSync } from 'node:fs';
 import { Socket } from 'node:net';
 
-/** For our own programs only, and before their first output. */
+/** Reopens stdout and stderr on first use. Only our own programs may call this, and before their first output. */
 export function reopenOutputPipes(): void {
   reopenOnUse('stdout', '/proc/self/fd/1');
   reopenOnUse('stderr', '/proc/self/fd/2');

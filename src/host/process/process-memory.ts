@@ -1,8 +1,8 @@
 /**
  * Measures and trims the memory of this process, on Linux with glibc.
  *
- * It reads the process's own figure instead of its control group's. That is the same under both versions of cgroups and
- * without any, and leaves out the page cache, which the kernel can reclaim.
+ * It reads the process's anonymous RSS instead of its cgroup's usage, because that works with cgroup v1, v2 or none,
+ * and excludes the page cache, which the kernel can reclaim.
  */
 import { loadMallocTrim } from '../../net/native-calls.js';
 import type { ProcessMemory } from '../../net/tls/buffer-policy.js';

@@ -102,7 +102,7 @@ export function fdLimit(): number {
   return softLimit('Max open files');
 }
 
-/** Whether memory that is reserved, but not used, is known to count against no limit. */
+/** Whether virtual memory can be reserved without limit: no rlimit applies, and the kernel overcommits. */
 export const canReserveFreely = (): boolean =>
   ['Max address space', 'Max data size'].every((name) => softLimit(name) === unlimited) &&
   /^[01]/.test(proc('../sys/vm/overcommit_memory'));

@@ -58,7 +58,7 @@ function parentIgnoresHangup(): boolean {
 /** Decided once by `honorNohup`, because the terminal and the parent may be gone later. */
 export let outlivesHangup = false;
 
-/** In doubt, a server stays up. A client ends, because it may hold a lock for a script that has ended too. */
+/** Ignores SIGHUP under `nohup`. If unsure, a server stays, but a client exits: it may hold a dead script's lock. */
 export function honorNohup(role: 'server' | 'client'): void {
   outlivesHangup = role === 'server' ? hasNoTerminal() : isUnderNohup();
   if (outlivesHangup) process.on('SIGHUP', () => {});

@@ -83,7 +83,7 @@ const fileResponse = (name: string, body: string | Bytes): HttpResponse => ({
   body,
 });
 
-/** Also receives the requests for Go's other profiles, such as `goroutine`. */
+/** Also handles requests for Go's other profiles, such as `goroutine`. */
 const indexHandler: Handler = ({ path }, respond) => {
   respond(path === prefix ? pageResponse('text/html; charset=utf-8', index) : unknownProfile);
 };

@@ -1,6 +1,6 @@
 /**
- * Bytes as text, by the rules of Go's `protojson`: written in the standard alphabet with padding, read in either
- * alphabet with or without it.
+ * Base64, by the rules of Go's `protojson`: written in the standard alphabet with padding, read in either alphabet with
+ * or without it.
  */
 import type { Bytes } from '../../base/bytes.js';
 import type { Writer } from '../../wire/proto/writer.js';
@@ -11,7 +11,7 @@ const letters = Uint8Array.from(alphabet, (letter) => letter.charCodeAt(0));
 const padding = 0x3d;
 const quote = 0x22;
 
-/** The value of each letter. `invalid` has a bit that no other value has, so that one comparison at the end finds any. */
+/** The value of each letter. `invalid` has its own bit, so that one comparison at the end detects any bad letter. */
 const invalid = 0x40;
 const standardValues = valuesOf(alphabet);
 const urlValues = valuesOf(alphabet.replace('+', '-').replace('/', '_'));

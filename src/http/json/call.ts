@@ -1,7 +1,7 @@
 /**
  * A gRPC call whose client speaks JSON. Its method sees no difference from a call over HTTP/2.
  *
- * A unary call is answered with one object. A stream sends one line for each message: `{"result":{...}}`.
+ * A unary call returns one object. A stream sends one line for each message: `{"result":{...}}`.
  */
 
 import { type Bytes, noBytes, utf8 } from '../../base/bytes.js';
@@ -16,7 +16,7 @@ import { metadataOf } from './metadata.js';
 import { jsonHeaders, sendError, sendStreamError } from './refusal.js';
 import { ResponseJson } from './response-json.js';
 
-/** The second header is one of a gRPC response, which etcd's gateway passes on. */
+/** etcd's gateway passes on the gRPC response's content type as the second header. */
 const okHeaders = { ...jsonHeaders, 'Grpc-Metadata-Content-Type': 'application/grpc' };
 const lineStart = utf8('{"result":');
 const lineEnd = utf8('}\n');
@@ -85,7 +85,7 @@ export class GatewayCall implements Call {
     this.#head.client = client;
   }
 
-  /** The name in its certificate, also where that does not count as a user. */
+  /** The common name of the client's certificate, even if it does not identify a user. */
   get certificateName(): string | undefined {
     return this.#exchange.head.commonName;
   }
@@ -99,7 +99,7 @@ export class GatewayCall implements Call {
   }
 
   metadata(name: string): string | undefined {
-    // The guard takes this for the sign of a gateway that calls with a certificate of its own.
+    // To the guard, this header means that the certificate belongs to a gateway and not to the user.
     if (name === 'grpcgateway-accept' && this.commonName !== undefined) return undefined;
     return metadataOf(this.#exchange.head.headers, name);
   }
@@ -176,8 +176,8 @@ export class GatewayCall implements Call {
   }
 
   /**
-   * Some clients parse each HTTP chunk or WebSocket frame alone, so a line has to be one of them, which begins with its
-   * length. The line is converted twice, so that it is never in memory.
+   * Measures a line before it is sent. Some clients parse each HTTP chunk or WebSocket frame alone, so a line must be
+   * exactly one, which starts with its length. The line is converted twice, so that it is never in memory at once.
    */
   #measureLine(parts: readonly Bytes[], line: Generator<ResponseJson>, measuredBytes: number, partsMax: number): void {
     const { taskQueue } = this.#endpoint.state.options;
@@ -213,7 +213,7 @@ export class GatewayCall implements Call {
     }
   }
 
-  /** Only a watch sends more than the client has room for. Its watchers share their bytes, but not the JSON. */
+  /** Writes a line, pausing on backpressure. Only watches need that: watchers share the protobuf, but not the JSON. */
   #writeLine(line: Generator<ResponseJson>): void {
     for (let next = line.next(); next.done !== true; next = line.next()) {
       this.#exchange.write(next.value.take());
@@ -252,7 +252,6 @@ export class GatewayCall implements Call {
     this.onResume();
   }
 
-  /** The client has room for more. */
   drained(): void {
     for (const resume of this.#backlog.splice(0)) resume();
     if (!this.ended && this.#backlog.length === 0) this.method.drained?.(this);
@@ -265,15 +264,12 @@ export class GatewayCall implements Call {
     this.method.canceled?.(this, byServer);
   }
 
-  /**
-   * The client has ended its side of the connection, so it may have left. A lock must not be granted to nobody. Other
-   * calls are short, and the client may still read.
-   */
+  /** Cancels a long-lived call, so that no lock is granted to a client that has left. Short calls continue. */
   halfClosed(): void {
     if (this.method.isLongLived === true) this.abandon(errors.contextCanceled);
   }
 
-  /** Ends the call in spite of its client and its method. */
+  /** Fails the call from the server's side, and cancels it in its method. */
   abandon(error: ApiError): void {
     this.fail(error.code, error.text);
     this.method.canceled?.(this, error === errors.stopped);
@@ -285,7 +281,7 @@ export class GatewayCall implements Call {
     this.#exchange.begin(200, okHeaders);
   }
 
-  /** Leaves the JSON in `whole`. */
+  /** Leaves the JSON in `sharedJson`. */
   #convert(message: Bytes, start: number, end: number): void {
     this.#count(end - start);
     if (this.#isStream) sharedJson.out.raw(lineStart, 0, lineStart.length);

@@ -26,7 +26,7 @@ export interface GatewayOptions {
   readonly guard: Pick<Guard, 'allowsAll'>;
 }
 
-/** What all paths share. */
+/** The state that all endpoints share. */
 export class GatewayState {
   readonly slow: SlowCalls;
   /** Calls that the server may have to end: those with a deadline, and those that last until their client leaves. */
@@ -65,7 +65,7 @@ export class Endpoint {
     this.counters = state.options.counters.get(this.path) ?? new MethodCounters(this.path, 'unary');
   }
 
-  /** A learner has other methods than a voter. */
+  /** Looked up for each call, because a learner's methods differ from a voter's. */
   get method(): Method {
     const method = this.state.methods.get(this.path);
     check(method !== undefined, `${this.path} is served`);

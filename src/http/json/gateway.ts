@@ -23,7 +23,7 @@ import { RequestStream } from './request-stream.js';
 import { isWebSocketUpgrade } from './web-socket/handshake.js';
 import { overWebSocket } from './web-socket/web-socket.js';
 
-/** A client that is known by its certificate over gRPC would be nobody here, so it is told. The dashboard is known. */
+/** The gateway ignores certificate names, except for the dashboard, so it rejects clients that rely on one. */
 const commonNameText =
   'CommonName of client sending a request against gateway will be ignored and not used as expected';
 const rejectCommonName = bodiless((_, respond) => respond(errorResponse(400, commonNameText)));
@@ -58,7 +58,7 @@ export class Gateway {
     if (reason !== undefined) return rejecting(exchange, { code: grpcCode.invalidArgument, text: reason });
     const head = new GatewayHead(endpoint, exchange.head);
     if (endpoint.method.kind === 'bidi') return new RequestStream(exchange, head);
-    // A client with a certificate may be refused later, when users are enabled.
+    // A client with a certificate may be rejected later, once authentication is enabled.
     if (commonName === '') exchange.cacheRoute((next) => new OneRequest(next, head));
     return new OneRequest(exchange, head);
   };
@@ -69,14 +69,14 @@ export class Gateway {
     for (const call of abortable) if (call.deadlineMs <= nowMs) call.abandon(errors.contextDeadlineExceeded);
   }
 
-  /** The server stops. Calls that would last until their clients leave are ended. */
+  /** Ends the long-lived calls at shutdown. */
   drain(): void {
     this.#state.isDraining = true;
     for (const call of this.#state.abortable) if (call.method.isLongLived === true) call.abandon(errors.stopped);
   }
 }
 
-/** Answers once the request is complete. Until then, the client may not read. */
+/** Sends the error once the request is complete, because the client may not read before that. */
 function rejecting(exchange: Exchange, error: ApiError): Receiver {
   return { received: () => sendError(exchange, error) };
 }

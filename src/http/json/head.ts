@@ -1,4 +1,4 @@
-/** What follows from the head of a request alone. Clients repeat their heads, so this is kept for a connection. */
+/** The values derived from a request's head. Clients repeat their heads, so this is cached per connection. */
 import type { RequestCount } from '../../base/counters.js';
 import type { HttpHead } from '../message.js';
 import { trustedCommonName } from '../page-requests.js';

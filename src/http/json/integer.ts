@@ -1,6 +1,6 @@
 /**
- * Reads integers by the rules of Go's `protojson`. A number may have a fraction or an exponent if its value is whole:
- * `1.50e2` is 150.
+ * Reads integers by the rules of Go's `protojson`. A number may have a fraction or an exponent if its value is
+ * integral: `1.50e2` is 150.
  */
 import type { FieldKind } from './shape.js';
 
@@ -21,7 +21,7 @@ const exponentMax = 2 ** 31;
 /** The largest integer has this many digits. */
 const digitsMax = 20;
 
-/** Returns undefined if the text is no whole number, or none of this kind. */
+/** Returns undefined if the text is not an integer, or is out of range for `kind`. */
 export function parseInteger(text: string, kind: IntegerKind): bigint | undefined {
   const [, sign = '', intPart = '', fraction = '', exponent = ''] = number.exec(text) ?? [];
   const digits =
@@ -32,7 +32,7 @@ export function parseInteger(text: string, kind: IntegerKind): bigint | undefine
   return value >= min && value <= max ? value : undefined;
 }
 
-/** The digits of `intPart.fraction` times ten to the power of `exponent`; undefined if that is not whole. */
+/** The digits of `intPart.fraction` times ten to the power of `exponent`; undefined if that is not an integer. */
 function shifted(intPart: string, fraction: string, exponent: string): string | undefined {
   if (intPart === '' && fraction === '') return '0';
   const places = exponent === '' ? 0 : /\d$/.test(exponent) ? Number(exponent) : Number.NaN;

@@ -1,14 +1,14 @@
 /**
- * Finds the end of a JSON value, across any number of chunks, and reports what is wrong with it in the words of Go's
+ * Finds the end of a JSON value, across any number of chunks, and reports syntax errors with the texts of Go's
  * `encoding/json`.
  *
  *     scanner.scan(bytes, start, end)   returns the offset after the value, or undefined if it goes on or is invalid
- *     scanner.fault                     why it is invalid
+ *     scanner.error                     why it is invalid
  *     scanner.reset()                   before the next value
  */
 import type { Bytes } from '../../base/bytes.js';
 
-/** Go's limit for arrays and objects inside one another. */
+/** Go's nesting limit for arrays and objects. */
 const depthMax = 10_000;
 
 const quote = 0x22;
@@ -273,7 +273,7 @@ const shortEscapes: Readonly<Record<number, string>> = {
   92: '\\\\',
 };
 
-/** Go's `quoteChar`. The byte is taken for a character of its own, even if it is part of a longer one. */
+/** Go's `quoteChar`. Treats the byte as a character, even if it is part of a multi-byte one. */
 function quotedCharacter(byte: number): string {
   const short = shortEscapes[byte];
   if (short !== undefined) return `'${short}'`;

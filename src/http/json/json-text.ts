@@ -2,7 +2,7 @@
  * Reads the tokens of a valid JSON value (see `JsonScanner`). Because it is valid, commas and colons carry no
  * information, and are skipped like spaces.
  *
- * Strings may still be refused, because JSON allows invalid UTF-8 and half a surrogate pair. The error texts are those
+ * Strings may still be rejected, because JSON allows invalid UTF-8 and half a surrogate pair. The error texts are those
  * of Go's `protojson`.
  */
 import { type Bytes, noBytes, text, utf8 } from '../../base/bytes.js';
@@ -33,7 +33,7 @@ export class JsonTokenizer {
   string: Bytes = noBytes;
   stringStart = 0;
   stringEnd = 0;
-  /** Why the last string was refused. */
+  /** Why the last string was rejected. */
   error = '';
   #start = 0;
   #end = 0;
@@ -55,7 +55,7 @@ export class JsonTokenizer {
     return bytes[at] as number;
   }
 
-  /** Reads the string that begins here. Returns false if it is refused. */
+  /** Reads the string that begins here. Returns false if it is invalid. */
   readString(): boolean {
     const { bytes } = this;
     const start = this.at + 1;
@@ -71,7 +71,7 @@ export class JsonTokenizer {
     return true;
   }
 
-  /** Skips the value that begins here. Returns false if a string in it is refused. */
+  /** Skips the value that begins here. Returns false if a string in it is invalid. */
   skip(): boolean {
     for (let depth = 0; ; ) {
       const byte = this.next();
@@ -84,7 +84,7 @@ export class JsonTokenizer {
     }
   }
 
-  /** Moves behind a number or word, and returns where it began. */
+  /** Skips a number or a literal, and returns its start offset. */
   readWord(): number {
     const start = this.at;
     this.at = this.#tokenEnd(start);
@@ -95,7 +95,7 @@ export class JsonTokenizer {
     return text(this.bytes.subarray(at, this.#tokenEnd(at)));
   }
 
-  /** `(line 1:8)`, where `at` is, counted in characters. */
+  /** Formats the offset `at` like `(line 1:8)`. Columns count characters. */
   position(at: number): string {
     let line = 1;
     let column = 1;
@@ -141,7 +141,7 @@ export class JsonTokenizer {
     }
   }
 
-  /** Returns the offset after the escape, or 0 if it is refused. */
+  /** Returns the offset after the escape, or 0 if it is invalid. */
   #unescape(at: number): number {
     const letter = this.bytes[at + 1] as number;
     if (letter !== letterU) {

@@ -7,7 +7,7 @@ import type { Writer } from '../../wire/proto/writer.js';
 import { backslash, quote } from './json-text.js';
 import type { Field } from './shape.js';
 
-/** Reads the value of a field that is a number, a truth value or an enum. */
+/** Reads the value of a field that is a number, a boolean or an enum. */
 export function readNumber(reader: Reader, { kind }: Field): Int64 {
   if (kind !== 'uint64') return reader.exactInt64();
   reader.varint();
@@ -28,7 +28,7 @@ export function writeNumber(out: Writer, field: Field, value: Int64): void {
   if (isQuoted) out.byte(quote);
 }
 
-/** Writes a part of a string. Only ASCII characters are escaped, so it does not matter if a part ends inside another. */
+/** Writes a part of a string. Only ASCII characters are escaped, so a part may end inside a multi-byte character. */
 export function writeEscaped(out: Writer, bytes: Bytes, start: number, end: number): void {
   out.reserve(end - start);
   for (let at = start; at < end; at++) {

@@ -20,7 +20,7 @@ export function metadataOf(headers: Headers, name: string): string | undefined {
 
 const isPrintable = (value: string) => /^[ -~]*$/.test(value);
 
-/** Why a request with these headers is refused; undefined if it is not. */
+/** Returns an error text if the timeout or a binary header is malformed. */
 export function validateMetadata(headers: Headers): string | undefined {
   const timeout = headers['grpc-timeout'];
   if (timeout !== undefined && Number.isNaN(timeoutMsOf(headers))) return `invalid grpc-timeout: ${timeout}`;

@@ -18,8 +18,8 @@ import { RequestJson } from './request-json.js';
 
 const shortBytes = 65_536;
 /**
- * Many clients read nothing before they have sent the whole body, so the rest of one that is too long is discarded
- * before it is refused. If the rest is longer than this, it is refused at once.
+ * Many clients read nothing until they have sent their body, so an oversized body is drained before it is rejected. If
+ * the excess is longer than this, it is rejected at once.
  */
 export const discardedBytesMax = 64 << 20;
 
@@ -108,7 +108,7 @@ export class OneRequest implements Receiver {
     this.#call?.cancel(byServer);
   }
 
-  /** Converts the request. Returns why it is refused. */
+  /** Converts the request, or returns the error. */
   #read(body: Bytes, isTruncated: boolean): ApiError | undefined {
     const { request, state } = this.#endpoint;
     const { messageBytesMax } = state.options;

@@ -65,7 +65,7 @@ export const gatewayPaths: Readonly<Record<string, DescMethod>> = {
   '/v3/election/resign': Election.method.resign,
 };
 
-/** What only a Quorate member has. */
+/** The paths that only Quorate serves. */
 export const ownPaths: Readonly<Record<string, DescMethod>> = {
   '/v3/auth/authenticate-locally': {
     ...Auth.method.authenticate,

@@ -1,10 +1,9 @@
 /**
  * Converts a request from JSON to protobuf in a single pass, if it contains nothing unusual: known fields, once each,
- * strings of ASCII characters without escapes, plain numbers, and few messages inside one another.
+ * strings of ASCII characters without escapes, plain numbers, and shallow nesting.
  *
- * Nearly all requests are like that. Wherever there is doubt, this gives up, and the request is read again from its
- * beginning: `JsonScanner` and `RequestJson` know what it means, or why it is refused. Whatever is converted here is
- * converted to the same bytes there.
+ * Nearly all requests are like that. For any other, this fast path gives up, and `JsonScanner` and `RequestJson`
+ * convert or reject it from the start. Both paths produce the same bytes.
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { Writer } from '../../wire/proto/writer.js';
@@ -31,7 +30,7 @@ export class QuickRequest {
   #at = 0;
   #end = 0;
 
-  /** Appends the message to `out`. If it returns false, what it has appended is worthless. */
+  /** Appends the message to `out`. If it returns false, the appended bytes are invalid. */
   convert(out: Writer, shape: Shape, bytes: Bytes, start: number, end: number): boolean {
     this.#out = out;
     this.#bytes = bytes;

@@ -1,6 +1,6 @@
 /**
  * Converts a complete response from protobuf to JSON in a single pass. `ResponseJson` converts all others to the same
- * text: those that arrive in parts, and those with many messages inside one another.
+ * text: those that arrive in parts, and deeply nested ones.
  */
 import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
@@ -18,7 +18,7 @@ export class QuickResponse {
   readonly #reader = new Reader();
   #out = new Writer(0);
 
-  /** Appends the text of `bytes[start, end)` to `out`. If it returns false, what it has appended is worthless. */
+  /** Appends the text of `bytes[start, end)` to `out`. If it returns false, the appended bytes are invalid. */
   convert(out: Writer, shape: Shape, bytes: Bytes, start: number, end: number): boolean {
     this.#out = out;
     this.#reader.open(bytes, start, end);

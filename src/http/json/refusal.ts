@@ -29,9 +29,9 @@ const httpStatus: Readonly<Record<GrpcCode, number>> = {
 
 export const jsonHeaders = { 'Content-Type': 'application/json' } as const;
 
-/** Answers a request that has no answer yet. */
+/** Responds with an error. The response must not have started. */
 export function sendError(exchange: Exchange, { code, text }: ApiError): void {
-  // A header must not contain line ends, and no text of an authentication error does.
+  // A header must not contain line ends, and authentication errors have none.
   const challenge = code === grpcCode.unauthenticated ? { 'WWW-Authenticate': text } : {};
   exchange.respond({
     status: httpStatus[code],
@@ -40,7 +40,7 @@ export function sendError(exchange: Exchange, { code, text }: ApiError): void {
   });
 }
 
-/** Ends a stream of responses, which may not have begun. */
+/** Ends a response stream with an error, whether or not it has started. */
 export function sendStreamError(exchange: Exchange, { code, text }: ApiError): void {
   exchange.begin(httpStatus[code], jsonHeaders);
   exchange.end(utf8(`${jsonText({ error: { code, message: text } })}\n`));

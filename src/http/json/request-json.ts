@@ -41,7 +41,7 @@ class Frame {
 export class RequestJson {
   /** After `convert`, the message is `out.bytes[0, out.at)`. */
   out = new Writer(4096);
-  /** Why the last request was refused. */
+  /** Why the last request was rejected. */
   error = '';
   readonly #quick = new QuickRequest();
   readonly #json = new JsonTokenizer();
@@ -53,7 +53,7 @@ export class RequestJson {
     return this.#quick.convert(this.out, shape, bytes, start, end);
   }
 
-  /** Converts the value in `bytes[start, end)`, which has no spaces before it. Returns false if it is refused. */
+  /** Converts the value in `bytes[start, end)`, which has no spaces before it. Returns false if it is invalid. */
   convert(shape: Shape, bytes: Bytes, start: number, end: number): boolean {
     this.#release();
     this.#frames = [];
@@ -204,7 +204,7 @@ export class RequestJson {
   #unexpected(): false {
     const json = this.#json;
     const { at } = json;
-    // A string that is refused is reported first.
+    // An invalid string is reported first.
     if (json.next() === quote && !json.readString()) return this.#fail(json.error);
     return this.#fail(`syntax error ${json.position(at)}: unexpected token ${json.tokenText(at)}`);
   }

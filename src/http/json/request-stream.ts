@@ -1,8 +1,8 @@
 /**
  * Receives a stream of requests: one JSON object after the other, with or without spaces between them.
  *
- * As in etcd, the end of the body only means that no further requests follow. The same is true for the first one that is
- * invalid, which gets no response.
+ * As in etcd, the end of the body only means that no further requests follow. So does the first invalid request, which
+ * gets no response.
  */
 import type { Bytes } from '../../base/bytes.js';
 import { Writer } from '../../wire/proto/writer.js';
@@ -103,7 +103,6 @@ export class RequestStream implements Receiver {
     return true;
   }
 
-  /** Releases what has been delivered. */
   #discardDelivered(): void {
     const input = this.#input;
     if (this.#start === 0) return;

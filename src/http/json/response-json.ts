@@ -5,7 +5,7 @@
  *     json.begin(shape, lengthBytes)    the message's length is known, as in gRPC
  *     json.add(bytes, start, end)       any number of parts
  *     json.take()                       returns what they have yielded
- *     json.whole(shape, bytes, start, end)    the same as `begin` and `add` for a response in one part, but faster
+ *     json.convert(shape, bytes, start, end)  the same as `begin` and `add` for a response in one part, but faster
  *
  * A response of a gigabyte is converted part by part. Fields must be in the order of their numbers, and lists in one
  * piece, as all our codecs write them.
@@ -48,7 +48,7 @@ export class ResponseJson {
   #lengthBytes = 0;
   /** What must be added to an offset in the current part to get the position in the response. */
   #origin = 0;
-  /** The end of the last part, if it was too short for a whole field. */
+  /** The end of the last part, if it was too short for a complete field. */
   #leftover: Bytes = noBytes;
   /** The string or bytes field whose content is being written, and how much of it is missing. */
   #content: Field | undefined;
@@ -97,14 +97,14 @@ export class ResponseJson {
     if (reader.at < reader.end) this.#leftover = reader.bytes.slice(reader.at, reader.end);
   }
 
-  /** Returns what has been converted, and forgets it. */
+  /** Returns the output so far, and clears it. */
   take(): Bytes {
     const taken = this.out.copy();
     this.release();
     return taken;
   }
 
-  /** Forgets what has been converted. */
+  /** Clears the output. */
   release(): void {
     if (this.out.bytes.length > reusedBytesMax) this.out = new Writer(4096);
     this.out.reset();

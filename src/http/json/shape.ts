@@ -37,7 +37,7 @@ export class Field {
   readonly isExplicit: boolean;
   /** The full name of the oneof that the field belongs to; empty if there is none. */
   readonly oneof: string;
-  /** The field of its message that comes first in the oneof. Its bit marks the whole oneof. */
+  /** The bit of the oneof's first field, which stands for the entire oneof. */
   readonly oneofBit: number;
   readonly #desc: DescField;
   #shape: Shape | undefined;

@@ -1,4 +1,4 @@
-/** Metrics that say how a member is set up, so that a problem can be seen before it has an effect. */
+/** Metrics about a member's configuration, so that a problem can be seen before it has an effect. */
 import type { PeerCounters } from '../../base/counters.js';
 import { hasStalePeerUrls, type Member } from '../../cluster/member.js';
 import {

@@ -17,7 +17,7 @@ const types: Readonly<Record<Method['kind'], MethodCounters['type']>> = {
   bidi: 'bidi_stream',
 };
 
-/** Creates a counter for every method of the server. The gRPC connections count in them. */
+/** Creates a counter for every method of the server. The gRPC connections update them. */
 export function countMethods(counters: Counters, services: Services): ReadonlyMap<string, MethodCounters> {
   const byPath = new Map<string, MethodCounters>();
   for (const [path, method] of services) {

@@ -3,7 +3,7 @@
 export interface Accepted {
   /** In lower case: `text/plain`, `gzip`, `*`. */
   readonly value: string;
-  /** From 0, which refuses the value, to 1. */
+  /** From 0, which rules the value out, to 1. */
   readonly quality: number;
 }
 
@@ -20,10 +20,7 @@ export function acceptedOf(header: string): readonly Accepted[] {
     });
 }
 
-/**
- * Whether the response should be compressed. If the client likes an uncompressed one as much, it gets that, as from
- * Prometheus' client for Go.
- */
+/** Whether the response should be compressed. As in Prometheus' Go client, a tie goes to the uncompressed form. */
 export function prefersGzip(header: string): boolean {
   const accepted = acceptedOf(header);
   const best = (names: readonly string[]) =>

@@ -1,5 +1,5 @@
 /**
- * `/metrics`: prints all metrics in the format that the client asks for, and compresses them if it can read that.
+ * `/metrics`: prints all metrics in the format that the client asks for, compressed if the client accepts gzip.
  *
  * Prometheus accepts both formats, and gets its own one, as from etcd. OpenMetrics would rename counters such as
  * `etcd_server_health_failures`, and dashboards would lose them. So only clients that accept nothing else get it.
@@ -60,7 +60,7 @@ const openMetricsType = 'application/openmetrics-text';
 const textTypes = new Set(['text/plain', 'text/*', '*/*']);
 
 function formatFor(accept: string) {
-  // No name needs escaping, so each way to do it gives the same text.
+  // No name needs escaping, so every escaping scheme gives the same text.
   const escaping = /\bescaping=(allow-utf-8|dots|values)\b/.exec(accept)?.[1] ?? 'underscores';
   const accepted = acceptedOf(accept).filter(({ quality }) => quality > 0);
   const acceptsOpenMetrics = accepted.some(({ value }) => value === openMetricsType);

@@ -25,7 +25,7 @@ export interface MemberQuery {
   readonly token?: string | undefined;
 }
 
-/** Queries all members. `own` is the answer of this member. Calls `done` when all have answered or timed out. */
+/** Queries all members. `own` is this member's response. Calls `done` when all have responded or timed out. */
 export function queryMembers(
   { member, members, peers }: Pick<ViewDeps, 'member' | 'members' | 'peers'>,
   { path, token }: MemberQuery,

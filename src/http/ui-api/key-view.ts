@@ -30,7 +30,7 @@ export interface KeyViewDeps {
 export type KeyResult = { readonly json: JsonOut } | { readonly error: string; readonly status?: number };
 export type KeyView = (deps: KeyViewDeps, query: Query, done: (result: KeyResult) => void) => void;
 
-/** Why keys cannot be read at this revision; undefined if they can. */
+/** Returns an error text if keys cannot be read at this revision. */
 export function checkRevision(store: Store, revision: number): string | undefined {
   if (Number.isNaN(revision)) return 'revision is not a number';
   const error = store.checkRevision(revision);

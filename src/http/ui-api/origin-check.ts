@@ -21,7 +21,7 @@ export interface OriginPolicy {
 
 type RequestOrigin = Pick<HttpHead, 'headers' | 'host' | 'secure'>;
 
-/** Why the request is refused; undefined if it is not. */
+/** Returns the reason if the request must be rejected. */
 export function checkOrigin({ headers, host, secure }: RequestOrigin, { rules, hasUsers, clientUrls }: OriginPolicy) {
   const { origin } = headers;
   if (origin !== undefined && rules.cors.includes(origin)) return undefined;

@@ -1,6 +1,6 @@
 /**
- * `/quorate/quota-room`: the enforced rules and the usage of the prefixes that the caller may read whole or write into.
- * A refusal would tell a writer the same.
+ * `/quorate/quota-room`: the enforced rules and the usage of the prefixes that the caller may fully read, or write to.
+ * A rejected write would reveal the same.
  */
 import { base64Encode } from '@bufbuild/protobuf/wire';
 import { type Bytes, noBytes, startsWith, utf8 } from '../../base/bytes.js';
@@ -15,7 +15,7 @@ export type Headroom = {
     readonly rule: number;
     readonly prefix: string;
     readonly eachChild: boolean;
-    /** Whole prefixes. */
+    /** The exempt prefixes, in full. */
     readonly except: readonly string[];
     readonly limit: (typeof prefixLimits)[number];
     readonly max: number;

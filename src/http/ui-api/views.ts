@@ -211,6 +211,6 @@ export type DiskUsage = {
   readonly prefixes: readonly (Sizes & { readonly prefix: string; readonly prefixBase64: string })[];
   readonly others: Sizes;
   readonly total: Sizes;
-  /** The fullest quotas of the prefixes that the caller may read whole. Missing without `--quotas-file`. */
+  /** The fullest quotas of the prefixes that the caller may fully read. Missing without `--quotas-file`. */
   readonly quotas?: readonly QuotaRow[];
 };

@@ -1,6 +1,6 @@
 /**
- * Who may use the v2 API. Once its own users are enabled, they decide. Before that, it is open, unless the v3 API has
- * users: then only their root may use it.
+ * Access control for the v2 API. If v2 authentication is enabled, its users and roles apply. Otherwise the API is open,
+ * unless v3 authentication is enabled, in which case only the v3 root may use it.
  */
 import { base64Decode } from '@bufbuild/protobuf/wire';
 import { lostStore } from '../../apply/v2-requests.js';
@@ -22,10 +22,10 @@ export interface AccessDeps extends Pick<V2Deps, 'guard' | 'mode' | 'v2'> {
   readonly usersByCertificate: boolean;
 }
 
-/** What a request needs: the use of a key, the role root, or that and `mayChangeMembers`. */
+/** What a request requires: access to a key, the root role, or (for `members`) that role and `mayChangeMembers`. */
 type Requirement = KeyAccess | 'root' | 'members';
 
-/** Only whole groups of letters can be decoded. */
+/** Matches only complete base64 groups, because others cannot be decoded. */
 const basic = /^basic ((?:[\w+/]{4})*(?:[\w+/]{2}==|[\w+/]{3}=)?)$/i;
 
 const modeTexts = {
@@ -41,7 +41,7 @@ export class Access {
   }
 
   /**
-   * `decided` gets the caller for the log, or undefined if the request is refused. The decision stands until `decided`
+   * `decided` gets the caller for the log, or undefined if the request is rejected. The decision holds until `decided`
    * returns. From then on, `exchange.isAllowed` checks it again.
    */
   authorizeKey(exchange: Exchange, use: KeyAccess, decided: (caller: Caller | undefined) => void): void {
@@ -62,7 +62,7 @@ export class Access {
     });
   }
 
-  /** A store that is lost, or is being replaced, has no users and would look open. */
+  /** Rejects the request if the store is lost or being replaced, because it would appear to have no users. */
   rejectIfNoStore(exchange: Exchange): boolean {
     const { mode, v2 } = this.#deps;
     const cause = mode.current === 'running' ? v2.state === 'lost' && lostStore : modeTexts[mode.current];
@@ -73,7 +73,7 @@ export class Access {
   #permits(user: User | 'guest', use: Requirement): boolean {
     if (typeof use === 'string') return user !== 'guest' && user.roles?.includes(rootName) === true;
     const names = user === 'guest' ? [guestName] : (user.roles ?? []);
-    // The rule for recursive requests does not concern guests.
+    // The rule for recursive requests does not apply to guests.
     const effective = user === 'guest' ? { ...use, recursive: false } : use;
     return names.some((name) => {
       const role = this.#deps.store.role(name);
@@ -82,8 +82,8 @@ export class Access {
   }
 
   /**
-   * Checks a request again, by the users and roles of now. `admitted` is who it was admitted as. Passwords take long to
-   * check, so a login counts as long as its user has the same hash.
+   * Rechecks a request against the current users and roles. `admitted` is its identity at admission. Password checks
+   * are slow, so a login stays valid while its user's hash is unchanged.
    */
   #isStillAllowed(exchange: Exchange, use: Requirement, admitted: Caller | User | 'guest' | undefined): boolean {
     const { store, guard } = this.#deps;
@@ -104,7 +104,7 @@ export class Access {
     return (usersByCertificate && commonName !== undefined ? store.user(commonName) : undefined) ?? 'guest';
   }
 
-  /** Serves a request that is not for keys, or refuses it. Only root may make it, unless etcd answers everybody. */
+  /** Serves or rejects a non-key request. It requires root, unless the endpoint is public in etcd. */
   whenPermitted(exchange: Exchange, isPublic: boolean, serve: () => void, need: Requirement = 'root'): void {
     if (!isPublic && this.rejectIfNoStore(exchange)) return;
     if (isPublic && this.#deps.store.isEnabled) return serve();
@@ -113,7 +113,7 @@ export class Access {
     );
   }
 
-  /** A member gets all data of v3. So, as in etcd, being the root of v2 is not enough once v3 has users. */
+  /** A member receives all v3 data. So, as in etcd, the v2 root is not enough once v3 authentication is enabled. */
   mayChangeMembers(exchange: Exchange): boolean {
     return this.#v3RootCaller(exchange) !== undefined;
   }
@@ -124,7 +124,7 @@ export class Access {
     return typeof caller === 'string' ? undefined : caller;
   }
 
-  /** Passes on undefined for wrong credentials. */
+  /** `identified` receives undefined if the credentials are wrong. */
   #identify(exchange: Exchange, identified: (user: User | 'guest' | undefined) => void): void {
     const { store, passwords } = this.#deps;
     const { headers } = exchange.head;

@@ -1,4 +1,4 @@
-/** `/v2/auth`: the users and roles of the v2 API. Texts, and which request does what, are etcd's. */
+/** `/v2/auth`: the users and roles of the v2 API. Error texts and semantics are etcd's. */
 import { text } from '../../base/bytes.js';
 import { idToHex } from '../../base/ids.js';
 import type { JsonOut } from '../../base/json.js';
@@ -72,7 +72,7 @@ class Auth {
     this.#store = store;
   }
 
-  /** Changes depend on what is there now, so this member must not be behind. */
+  /** Changes depend on the current state, so this member must be up to date. */
   #afterReadIndex(exchange: Exchange, then: () => void): void {
     const failed = (error: ErrorName) => exchange.respond(v2ErrorResponse(toV2Error(error)));
     this.#deps.member.readIndex({ context: exchange, confirmed: then, failed });
@@ -156,7 +156,7 @@ class Auth {
     else this.#hash(exchange, change.password, put, old.password);
   }
 
-  /** Answers an update, or makes it again if another one came first. etcd would undo the other one. */
+  /** Responds to an update, or retries it if a concurrent one came first. etcd would overwrite the other one. */
   #onUpdated(exchange: Exchange, body: JsonOut, retry: () => void): (result: V2Result) => void {
     return (result) => {
       if (exchange.ended) return;
@@ -235,7 +235,6 @@ function reject(exchange: Exchange, status: number, reason: string): void {
   exchange.respond(messageResponse(status, reason));
 }
 
-/** Answers when a write was applied. */
 function onApplied(exchange: Exchange, response: () => HttpResponse): (result: V2Result) => void {
   return (result) => exchange.respond(isV2Error(result) ? v2ErrorResponse(result) : response());
 }

@@ -1,6 +1,6 @@
 /** The JSON of a request about members, users or roles. */
 
-/** Valid requests have a handful. A million of them would take `JSON.parse` 100 MB. */
+/** The limit on arrays and objects. Valid requests have a few, and `JSON.parse` needs 100 MB for a million. */
 export const containersMax = 10_000;
 
 /** Like `JSON.parse`, but also throws a `SyntaxError` if there are too many lists and objects. */

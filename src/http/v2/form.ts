@@ -1,4 +1,4 @@
-/** The parameters of a request: those of the form in its body, then those of its query. Texts are those of Go. */
+/** The parameters of a request: those of the form in its body, then those of its query. Error texts are Go's. */
 import { type Bytes, text, utf8 } from '../../base/bytes.js';
 import { quote } from '../../base/go-text.js';
 import { Slab } from '../../base/slab.js';
@@ -31,7 +31,7 @@ const digits = Int8Array.from({ length: 0x100 }, (_, byte) =>
 );
 const slab = new Slab();
 
-/** Returns the text of the error if something cannot be decoded. The result keeps nothing of the memory of `body`. */
+/** Returns the text of the error if something cannot be decoded. The result does not reference `body`. */
 export function readForm({ method, query, headers }: HttpHead, body: Bytes): Form | string {
   const form = new Form();
   const hasForm = (method === 'PUT' || method === 'POST') && isFormType.test(headers['content-type'] ?? '');

@@ -1,6 +1,6 @@
 /**
- * A request for keys that does not wait for changes: the receiver of its body, the write that it proposes, and its place
- * in the metrics. Thousands of them may come in a second, so each is one object.
+ * A key request other than a watch. One object receives its body, proposes its write and records its metrics, because
+ * thousands may arrive each second.
  */
 
 import { Caller } from '../../auth/caller.js';
@@ -35,14 +35,14 @@ export class KeyCall extends BufferedBody implements Write {
   readonly context = this.exchange;
   request: V2Request = plainV2Request;
 
-  /** Without `params`, the body tells what is asked for. */
+  /** Without `params`, the parameters are read from the body. */
   constructor(keys: Keys, exchange: Exchange, params: KeyRequest | undefined) {
     super(exchange, params === undefined);
     this.#keys = keys;
     this.#params = params;
   }
 
-  /** The usual limit allows two bytes for each of a request. In a form, each may take three. */
+  /** The usual limit allows two body bytes per request byte, but percent-encoding may need three. */
   protected override get bytesMax(): number {
     return 1.5 * this.exchange.bodyBytesMax;
   }
@@ -116,7 +116,7 @@ export class KeyCall extends BufferedBody implements Write {
     this.#listingTask?.wake();
   }
 
-  /** The write was applied or refused. */
+  /** The write was applied or rejected. */
   settled(result: V2Result): void {
     if (isV2Error(result)) return this.#respond(v2ErrorResponse(result));
     const { action, line, isCreation } = result;

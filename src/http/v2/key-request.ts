@@ -1,4 +1,4 @@
-/** Reads the parameters of a request to `/v2/keys`. They are checked in etcd's order, which decides on the error. */
+/** Reads the parameters of a request to `/v2/keys`. They are checked in etcd's order, which picks the error. */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { parseBoolean } from '../../base/go-text.js';
 import type { V2Error, V2ErrorName } from '../../v2/errors.js';
@@ -23,7 +23,7 @@ export interface KeyRequest {
   readonly value: Bytes;
 }
 
-/** Thrown within this file alone, because most parameters can be wrong. */
+/** Never escapes this file. It is thrown because almost every parameter can be invalid. */
 class InvalidParam {
   constructor(
     readonly error: V2ErrorName,

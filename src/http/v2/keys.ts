@@ -59,7 +59,7 @@ export class Keys {
   read(head: HttpHead, body: Bytes): KeyRequest | V2Error {
     const form = readForm(head, body);
     if (typeof form === 'string') return requestError('invalidForm', form);
-    // As in etcd, a slash at the end means nothing.
+    // As in etcd, a trailing slash is ignored.
     const path = head.path.slice(prefix.length, head.path.at(-1) === '/' ? -1 : undefined);
     const params = readKeyRequest(head.method, path, form);
     if (isV2Error(params) || isValidPath(path)) return params;

@@ -7,18 +7,18 @@ import type { Listing } from '../../v2/listing.js';
 import { type Listings, type OpenListing, retainedBytesHigh } from '../../v2/listings.js';
 import type { Exchange } from '../exchange.js';
 
-/** A client that takes nothing for this long has stopped reading. */
+/** A client that reads nothing for this long counts as stalled. */
 const stalledMs = 1000;
 
 interface LargeListingDeps {
   readonly listings: Listings;
   readonly usage?: Usage | undefined;
   readonly taskQueue: TaskQueue;
-  /** Called once, when the response is complete or cut off. */
+  /** Called once, when the response is complete or aborted. */
   ended(): void;
 }
 
-/** Sends the rest of a listing that has begun in this turn. The caller wakes the task when the client has read something. */
+/** Sends the rest of a listing that started in this turn. The caller wakes the task when the client reads. */
 export function sendLargeListing(exchange: Exchange, listing: Listing, deps: LargeListingDeps): Task {
   const { listings, taskQueue, usage } = deps;
   /** The client sees that the response is incomplete. */
@@ -50,7 +50,7 @@ export function sendLargeListing(exchange: Exchange, listing: Listing, deps: Lar
 
 /** Ends early if the client has left or lost its permission, or if it has stalled while memory is short. */
 function* writePieces(exchange: Exchange, listing: Listing, { listings }: LargeListingDeps): Slices {
-  /** Since when the client has had no room; undefined while it has some. */
+  /** When the exchange stopped being writable; undefined while it is writable. */
   let waitingSinceMs: number | undefined;
   while (!listing.isComplete) {
     const nowMs = yield waitingSinceMs === undefined ? 0 : stalledMs;

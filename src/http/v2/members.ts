@@ -1,4 +1,4 @@
-/** `/v2/members` lists and changes the members; `/v2/machines` lists the URLs for clients, as the oldest clients ask. */
+/** `/v2/members` lists and changes the members; `/v2/machines` lists the client URLs, for the oldest clients. */
 import { text } from '../../base/bytes.js';
 import { idFromHex, idToHex, type MemberId, noMember } from '../../base/ids.js';
 import { parseMemberUrls } from '../../base/urls.js';

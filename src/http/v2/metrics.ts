@@ -98,5 +98,5 @@ export function keyRequestFamilies({ started, failed, seconds }: KeyRequests): r
   ];
 }
 
-/** Like in etcd, an action is there once it has happened. */
+/** As in etcd, an action's series appears with its first count. */
 const nonZero = (samples: readonly Sample[]): readonly Sample[] => samples.filter(([, count]) => count > 0);

@@ -30,7 +30,6 @@ export interface V2Deps {
   /** `--client-cert-auth` */
   readonly usersByCertificate: boolean;
   readonly admission: Admission;
-  /** True while a snapshot replaces the state. */
   readonly mode: Pick<Mode, 'current'>;
   wallMs(): number;
 }

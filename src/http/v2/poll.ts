@@ -1,13 +1,10 @@
-/**
- * A client that waits for a change: the receiver of its request, and at the same time its entry among the watchers. It
- * has no timer, and waits as long as the client does.
- */
+/** A v2 watch: both the receiver of the request and its entry in `Watchers`. It has no timeout. */
 import type { Bytes } from '../../base/bytes.js';
 import type { V2Event } from '../../v2/event.js';
 import type { Watcher, Watchers } from '../../v2/watchers.js';
 import type { Exchange, Receiver } from '../exchange.js';
 
-/** Events that may wait for a client that does not read. Source: etcd's buffer for each watcher. */
+/** The limit on queued events for a slow client. Source: etcd's buffer for each watcher. */
 const unreadMax = 100;
 /** An event may have several megabytes. */
 const unreadBytesMax = 32 << 20;
@@ -36,7 +33,7 @@ export class LongPoll implements Receiver, Watcher {
 
   notify({ line }: V2Event): void {
     const exchange = this.#exchange;
-    // The head has been sent already. The client learns the reason when it asks again.
+    // The head has been sent already. The client learns the reason from its next request.
     if (!exchange.isAllowed()) return this.cleared();
     if (!this.stream) return exchange.end(line);
     if (exchange.writable && this.#unread === undefined) return exchange.write(line);
@@ -59,7 +56,7 @@ export class LongPoll implements Receiver, Watcher {
     this.#exchange.end();
   }
 
-  /** As in etcd, the response is cut off, so that nobody takes it for one without a change. */
+  /** As in etcd, the response is aborted, so that the client cannot mistake it for an empty result. */
   stopping(): void {
     this.#watchers.remove(this);
     this.#exchange.abort();

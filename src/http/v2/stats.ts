@@ -1,4 +1,4 @@
-/** `/v2/stats`: what this member does, how fast the leader reaches its followers, and how the store is used. */
+/** `/v2/stats`: this member's Raft state, the leader's latency to its followers, and the store's counters. */
 import type { PeerCounters, ServerCounters } from '../../base/counters.js';
 import { printDuration } from '../../base/go-text.js';
 import { idToHex, noMember } from '../../base/ids.js';

@@ -1,4 +1,4 @@
-/** Reads the JSON in which clients describe users and roles. Undefined if it has another form. */
+/** Parses users and roles from request bodies. The functions return undefined for JSON of the wrong shape. */
 import type { Permissions, RoleChange, UserChange } from '../../v2/users.js';
 import { parseBody } from './body-json.js';
 
@@ -24,7 +24,7 @@ export function readRole(json: string): RoleChange | undefined {
   }));
 }
 
-/** Thrown within this file alone. */
+/** Never escapes this file. */
 class InvalidShape {}
 
 function tryRead<Result>(json: string, read: (members: Members) => Result): Result | undefined {
@@ -36,7 +36,7 @@ function tryRead<Result>(json: string, read: (members: Members) => Result): Resu
   }
 }
 
-/** As in Go, names may be written in any case, and null is like nothing. */
+/** As in Go, names may be written in any case, and null counts as absent. */
 function membersOf(value: unknown): Members {
   if (value === null || value === undefined) return {};
   if (typeof value !== 'object' || Array.isArray(value)) throw new InvalidShape();

@@ -49,7 +49,7 @@ export class UserStore {
     return [rootName, ...this.#deps.v2.namesIn(rolesPath)].sort();
   }
 
-  /** `isNew`: it must not exist yet. Otherwise, it must still be as it is now, or the answer `isConflict`. */
+  /** With `isNew`, the user must not exist. Otherwise the write fails with a conflict if the user changes meanwhile. */
   putUser({ user, password, roles }: User, isNew: boolean, exchange: Exchange, done: Done): void {
     this.#put(`${usersPath}/${user}`, jsonText({ user, password, roles }), isNew, exchange, done);
   }
@@ -85,7 +85,7 @@ export class UserStore {
     const next = (): void => {
       const step = steps.shift();
       if (step === undefined) this.#write(request, exchange, done);
-      // What exists already was created by another member. If a step fails for another reason, so does the request.
+      // Errors are ignored: either another member has created the node, or the request itself will fail too.
       else this.#write(step, exchange, next);
     };
     next();

@@ -1,8 +1,7 @@
 /**
- * Proposes writes to the v2 store, and waits for their answers.
+ * Proposes writes to the v2 store, and waits for their results.
  *
- * For a moment after a member has started, it may not have said yet that it keeps the store. Writes wait for that
- * instead of failing.
+ * Just after a start, a member may not have its marker lease yet. Writes wait for it instead of failing.
  */
 
 import type { Outcome } from '../../apply/outcome.js';
@@ -60,7 +59,7 @@ export class Writes {
     if (reason !== undefined) return write.settled(toV2Error(reasons[reason]));
     const writer = this.#writer;
     writeV2Request(writer, request);
-    // Before this returns, the request is copied.
+    // `propose` copies the request before it returns.
     member.propose(requestField.v2, writer.bytes, 0, writer.at, new ProposedWrite(write));
   }
 }
@@ -87,7 +86,6 @@ class ProposedWrite implements ProposalWaiter {
 export const internalError = (cause: string): V2Error => ({ error: 'raftInternal', cause, index: 0 });
 export const unauthorized: V2Error = { error: 'unauthorized', cause: 'Insufficient credentials', index: 0 };
 
-/** An error of the member as one of the v2 API. */
 export function toV2Error(error: ErrorName): V2Error {
   if (error === 'contextDeadlineExceeded') return toV2Error('timeout');
   return error === 'permissionDenied' ? unauthorized : internalError(errors[error].text);

@@ -1,6 +1,6 @@
 /**
- * Records the revision at the applied index. If a salvage finds an outdated applied index, this tells it which of the
- * stored revisions the log is going to create again.
+ * Records the revision at the applied index. A salvage that finds an outdated applied index uses it to tell which
+ * stored revisions the log will recreate.
  */
 import { concatBytes, uint64Bytes, uint64Of } from '../../base/bytes.js';
 import { appliedKey, appliedRevisionKey, buckets, readRecordedNumber } from '../../mvcc/buckets.js';
@@ -10,7 +10,7 @@ export function recordAppliedRevision(values: Pick<ValueStore, 'setRecord'>, ind
   values.setRecord(buckets.local, appliedRevisionKey, concatBytes([uint64Bytes(index), uint64Bytes(revision)]));
 }
 
-/** Undefined if the applied index was recorded without its revision, as by release 0.3.0. */
+/** Returns the revision at the applied index, or undefined if it was not recorded, as in release 0.3.0. */
 export function readAppliedRevision(values: Pick<ValueStore, 'getRecord'>): number | undefined {
   const record = values.getRecord(buckets.local, appliedRevisionKey);
   if (record?.length !== 16 || uint64Of(record.subarray(0, 8)) !== readRecordedNumber(values, appliedKey))

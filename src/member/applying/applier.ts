@@ -37,7 +37,7 @@ import { recordAppliedRevision } from './applied-revision.js';
 import { entryRef } from './entry-mark.js';
 import type { SkippedEntries } from './skipped-entries.js';
 
-/** More than a busy member applies within two heartbeats. */
+/** How many entries `revisionAt` remembers: more than a busy member applies within two heartbeats. */
 const recentEntries = 8192;
 
 export class Applier implements CommittedState {
@@ -131,8 +131,8 @@ export class Applier implements CommittedState {
   }
 
   /**
-   * Returns undefined if the entry needs more turns. `resume` must then be called until it returns an outcome, before
-   * any other entry is applied. `hasWaiter` says whether a waiter on this member expects the outcome of a request id.
+   * Applies an entry, or returns undefined if it needs more turns. Then call `resume` until it returns an outcome,
+   * before any other entry. `hasWaiter` says whether a local waiter expects a request's outcome.
    */
   apply(entry: Entry, node: RawNode, hasWaiter: (idHi: number, idLo: number) => boolean): Outcome | undefined {
     check(this.#unfinished === undefined, 'an entry is finished before the next one is begun');
@@ -201,7 +201,7 @@ export class Applier implements CommittedState {
     return { kind: 'done', revision: this.revision };
   }
 
-  /** This error ends the process, now and at every later start. The log therefore tells the operator what to do. */
+  /** This error ends the process, now and at every later start. The message therefore tells the operator what to do. */
   #logBug(entry: Entry, cause: unknown): void {
     if (!isBug(cause)) return;
     const { field, bytes, start, end } = this.request;

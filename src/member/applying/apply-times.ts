@@ -1,4 +1,4 @@
-/** Measures how long entries take to apply and requests take to complete, and logs slow and refused ones. */
+/** Measures how long entries take to apply and requests take to complete, and logs slow and rejected ones. */
 
 import type { Outcome } from '../../apply/outcome.js';
 import { requestField } from '../../apply/request-field.js';
@@ -45,8 +45,8 @@ export class ApplyTimes {
   }
 
   /**
-   * Records the time since the previous entry. That includes building the previous entry's response, because a second
-   * look at the clock is not worth its cost.
+   * Records the time since the previous entry. That includes building the previous entry's response, because reading
+   * the clock twice costs too much.
    */
   applied(field: number, success: boolean, request: InternalRaftRequest, outcome: Outcome): void {
     const nowMs = this.#deps.nowMs();
@@ -62,7 +62,7 @@ export class ApplyTimes {
     });
   }
 
-  /** Records the duration of a request that began at `startedMs` and has now been answered. */
+  /** Records the duration of a request that started at `startedMs` and has now got its response. */
   responded(field: number, success: boolean, startedMs: number): void {
     const tookMs = this.#clockMs - startedMs;
     this.#requestSeconds.observe(field, success, tookMs / 1000);
@@ -81,7 +81,7 @@ export class ApplyTimes {
   }
 }
 
-/** Durations of requests by kind, under etcd's names for the kinds. Each name is made only once. */
+/** Durations of requests by kind, under etcd's names for the kinds. Each label is built only once. */
 class DurationsByKind {
   readonly #histograms: HistogramVec<RequestOutcome>;
   readonly #succeeded = new Map<number, Histogram>();

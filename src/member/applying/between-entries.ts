@@ -1,6 +1,6 @@
 /**
- * Runs work that needs whole entries, such as the start of a dump. Under a steady load of large entries, every turn ends
- * inside one, so such work cannot wait for a turn that does not.
+ * Runs work that must not see a partly applied entry, such as starting a dump. Waiting for the end of a turn would not
+ * do: under a steady load of large entries, every turn ends in the middle of one.
  */
 export class BetweenEntries {
   readonly #applier: { readonly isPartlyApplied: boolean };
@@ -10,9 +10,7 @@ export class BetweenEntries {
     this.#applier = applier;
   }
 
-  /**
-   * Calls `callback` now, or when the partly applied entry is complete. A halt calls it too, so it must check for that.
-   */
+  /** Runs `callback` now, or when the current entry is complete or the member halts. It must check for a halt. */
   run(callback: () => void): void {
     if (this.#applier.isPartlyApplied) this.#waiting.push(callback);
     else callback();

@@ -31,15 +31,15 @@ export interface CommittedEntriesDeps {
   readonly times: ApplyTimes;
   /** The first entry of a leader's term was applied. */
   readonly termStarted: (term: number) => void;
-  /** A request was refused when it was applied, because no space was left. */
+  /** A request was rejected when it was applied, because no space was left. */
   readonly appliedWithoutSpace: () => void;
   /** A membership change was applied. */
   readonly membersChanged: () => void;
   /** A request about users, roles or tokens was applied. Its client's next call may depend on it, at any member. */
   readonly usersChanged: () => void;
-  /** All entries of one of raft's messages are applied, and raft has been told. */
+  /** All entries of one of raft's messages are applied, and raft has been notified. */
   readonly applied: () => void;
-  /** An entry that took several slices is complete, and the next one has not begun. */
+  /** An entry that took several slices is complete, and the next one has not started. */
   readonly longEntryApplied: () => void;
   /** The entries contain something that this server version must not serve. */
   readonly onUnservable: (cause: Unservable) => void;
@@ -79,14 +79,13 @@ export class CommittedEntries {
     return this.#deps.times.tookMs;
   }
 
-  /** The first slice is applied at once, unless writes could then outrun their watchers. The scheduler runs the rest. */
+  /** Queues entries. Applies the first slice at once, unless watchers are lagging. The scheduler runs the rest. */
   add(message: Message): void {
     const isNext = this.isIdle;
     this.#messages.push(message);
     if (isNext && !this.#deps.hub.isLiveBehind) this.applySlice();
   }
 
-  /** Applies one slice. */
   applySlice(): void {
     const { applier, times, thread, onUnservable } = this.#deps;
     const outer = thread.enter('apply');

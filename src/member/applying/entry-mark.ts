@@ -1,9 +1,9 @@
 /**
- * The name by which an operator refers to a log entry: its index and the checksum of its data.
+ * The reference by which an operator identifies a log entry: its index and the checksum of its data.
  *
  *     345:9f3a77c1
  *
- * Because of the checksum, a name never matches a different entry, such as one of another cluster or after a restore.
+ * Because of the checksum, it never matches a different entry, such as one of another cluster or after a restore.
  */
 import { crc32c } from '../../base/crc32c.js';
 import type { Entry } from '../../wire/raftpb/types.js';

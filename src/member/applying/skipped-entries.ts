@@ -1,9 +1,9 @@
 /**
- * Committed requests that are skipped because an operator has named them. Each of them crashed every member that tried
+ * Committed requests that are skipped because `--skip-entries` lists them. Each of them crashed every member that tried
  * to apply it.
  *
  * All members must skip the same requests, otherwise their data differ. Skipped requests are recorded with the values.
- * A later start can then tell them from requests that were applied before they were named.
+ * A later start can then tell them from requests that were applied before they were listed.
  */
 import { text, utf8 } from '../../base/bytes.js';
 import type { Logger } from '../../base/logger.js';
@@ -25,7 +25,7 @@ export class SkippedEntries {
     this.#log = deps.log;
   }
 
-  /** Warns about named requests that are already part of the state, because it is too late to skip them. */
+  /** Warns about listed requests that are already part of the state, because it is too late to skip them. */
   warnIfApplied(applied: number): void {
     const skipped = this.#recorded();
     for (const entry of this.#refs) {
@@ -37,7 +37,6 @@ export class SkippedEntries {
     }
   }
 
-  /** Whether `entry` must be skipped. */
   shouldSkip(entry: Entry): boolean {
     if (!this.#indexes.has(entry.index)) return false;
     const ref = entryRef(entry);
@@ -53,7 +52,7 @@ export class SkippedEntries {
     this.#log.warn('left out a committed request, as --skip-entries says', { entry: ref });
   }
 
-  /** The flag that also skips `entry`. */
+  /** Returns the `--skip-entries` flag with `entry` added. */
   flagWith(entry: Entry): string {
     return `--skip-entries=${[...this.#refs, entryRef(entry)].join()}`;
   }

@@ -1,12 +1,12 @@
 /**
- * How a member divides its memory, so that under load it refuses requests before the kernel kills it.
+ * How a member divides its memory, so that under load it rejects requests before the kernel kills it.
  *
- * What clients can make grow gets a share of the memory limit, and follows that limit when it changes. Buffers and
- * caches have a full size, and `sizesFor` shrinks them once, at the start, where memory is short.
+ * Everything that clients can grow gets a share of the memory limit, and is resized when the limit changes. Buffers and
+ * caches have a fixed size, which `sizesFor` reduces once, at startup, if memory is short.
  */
 
 const mib = 2 ** 20;
-/** Node, the code and the smallest buffers. */
+/** The fixed overhead: Node, the code and the smallest buffers. */
 const baseBytes = 96 * mib;
 /** The lowest recommended memory limit. Node itself uses about half of it. */
 export const recommendedBytesMin = 256 * mib;
@@ -21,7 +21,7 @@ export const fullCaches = { logBytes: 16 * mib, valueBytes: 32 * mib };
 
 export type MemoryPlan = Readonly<ReturnType<typeof memoryPlanOf>>;
 
-/** Takes the two options of `MemberOptions` that have these names. */
+/** Computes the memory budgets from the two `MemberOptions` of the same names. */
 export function memoryPlanOf({ memoryLimitBytes: limitBytes = Number.POSITIVE_INFINITY, bufferScale = 1 } = {}) {
   const buffer = (fullBytes: number) => Math.floor(fullBytes * bufferScale);
   const writeBytes = 128 * mib;
@@ -42,26 +42,26 @@ export function memoryPlanOf({ memoryLimitBytes: limitBytes = Number.POSITIVE_IN
     ownConnectionBytes: limitBytes / 8,
     /** All sorted and filtered ranges in progress. */
     selectionBytes: limitBytes / 4,
-    /** One response that has to be built whole, such as the events of one revision. */
+    /** One response that must be built in one piece, such as the events of one revision. */
     responseBytes: limitBytes / 8,
     /** The part of a write's response that is built at once. Further values are read as it is sent. */
     bufferedBytesMax: limitBytes / 4096,
     /** Values that wait for a commit. */
     unwrittenBytes: limitBytes / 16,
-    /** Applied entries that a start loads for followers. */
+    /** Applied entries that are loaded at startup to serve followers. */
     appliedLogBytes: Math.min(limitBytes / 64, 32 * mib),
     /** Entries that etcd may leave for the first start to apply. */
     unappliedLogBytes: limitBytes / 8,
     /** The children of prefixes whose usage is kept for `--quotas-file`. */
     quotaChildren: Math.ceil(Math.min(limitBytes / 16_384, 50_000)),
 
-    /** This member's unanswered writes. */
+    /** This member's pending writes. */
     writeBytes: buffer(writeBytes),
     /** Entries in flight to one follower. More would only wait in buffers, because the link is saturated long before. */
     appendBytes: buffer(64 * mib),
     /**
-     * A leader's uncommitted entries. It leaves room for all that five members admit, because raft drops a forwarded
-     * proposal beyond it, and its client would wait for a timeout.
+     * A leader's uncommitted entries. The limit covers all the writes that five members admit, because raft drops
+     * forwarded proposals beyond it, and their clients would time out.
      */
     uncommittedBytes: buffer(5 * writeBytes),
     /** Requests that wait for a restore or a login. */

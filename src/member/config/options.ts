@@ -15,9 +15,9 @@ export interface MemberOptions {
   readonly preVote: boolean;
   /** Shortens the first election timeout of a member that starts among others. */
   readonly initialElectionTickAdvance: boolean;
-  /** A leader hands over to a voter whose priority is higher. */
+  /** A leader transfers leadership to a voter whose priority is higher. */
   readonly leaderPriority: number;
-  /** For how long that voter must first be healthy. The other times of `preference.ts` are multiples of this one. */
+  /** How long that voter must be healthy first. The other delays in `preference.ts` are multiples of this. */
   readonly handOverWaitMs: number;
   readonly maxRequestBytes: number;
   /** Applying an entry for longer than this is logged. */
@@ -25,7 +25,7 @@ export interface MemberOptions {
   readonly learnersMax: number;
   /** `--replica`: while this member is a learner, it serves clients as a follower does, and never asks for its promotion. */
   readonly readReplica: boolean;
-  /** Refuses membership changes that would cost the cluster its quorum. */
+  /** Rejects membership changes that would cost the cluster its quorum. */
   readonly strictReconfigCheck: boolean;
   /** Interval at which a leader checks whether a downgrade is complete; 0 for never. */
   readonly downgradeCheckMs: number;
@@ -68,17 +68,17 @@ export interface MemberOptions {
   readonly compactHashCheckMs: number;
   /** Interval at which each member compares its hashes with the others', to repair itself; 0 for never. */
   readonly hashCheckMs: number;
-  /** The rest between two passes of the scrub over all files; 0 for no scrub. */
+  /** The pause between two passes of the scrub over all files; 0 for no scrub. */
   readonly scrubIntervalMs: number;
   /** Gate StopGRPCServiceOnDefrag: the health service reports "not serving" during a defragmentation. */
   readonly stopServingOnDefrag: boolean;
-  /** Keeps the keys in a plain list. This is for a member that a fault in its usual index keeps from running. */
+  /** Keeps the keys in a plain list. A fallback for a member that crashes on a bug in the usual key index. */
   readonly plainIndex: boolean;
   /** `--auto-repair`: a damaged member rebuilds itself from its peers. */
   readonly autoRepair: boolean;
   /** `--enable-v2`: serves etcd's v2 API. */
   readonly servesV2: boolean;
-  /** Committed requests to skip instead of applying. See `entry-mark.ts`. */
+  /** Committed requests to skip instead of applying. See `entry-ref.ts`. */
   readonly skippedEntries: readonly string[];
 }
 
@@ -139,7 +139,7 @@ export const memberDefaults = {
 /** A disk has stalled when a write has taken this many election timeouts. */
 export const stallElections = 2;
 
-/** Nobody else checks a replica, and it raises no alarm. So it must find wrong data and repair it by itself. */
+/** Validates `--replica`. No peer checks a replica and it raises no alarm, so it must detect and repair wrong data. */
 export function* replicaOptionErrors(
   options: Pick<MemberOptions, 'readReplica' | 'autoRepair' | 'hashCheckMs'>,
 ): Generator<string, undefined> {

@@ -1,4 +1,4 @@
-/** The records in the small files of a repair: a CRC-32C in hex, a space, JSON and a newline. */
+/** The record format of the repair state files: a CRC-32C in hex, a space, JSON and a newline. */
 import { type Bytes, text, utf8 } from '../../base/bytes.js';
 import { crc32c } from '../../base/crc32c.js';
 import { type JsonOut, jsonText, parseJson } from '../../base/json.js';
@@ -14,7 +14,7 @@ export function encodeLine(value: JsonOut): Bytes {
   return utf8(`${crcOf(utf8(json))} ${json}\n`);
 }
 
-/** Ignores what follows the line. Returns undefined if the line is damaged. */
+/** Decodes the first line of `bytes`, or returns undefined if it is damaged. */
 export function decodeLine(bytes: Bytes): unknown {
   const end = bytes.indexOf(newline);
   if (end <= crcLength) return undefined;
@@ -22,7 +22,7 @@ export function decodeLine(bytes: Bytes): unknown {
   return text(bytes.subarray(0, crcLength)) === crcOf(json) ? parseJson(text(json)) : undefined;
 }
 
-/** Returns undefined if the file does not exist, and no bytes if the disk cannot read it. */
+/** Reads a file. Returns undefined if it does not exist, and an empty array if it keeps failing with EIO. */
 export function readSmallFile(disk: Disk, path: string, attempts = 3): Bytes | undefined {
   try {
     const { bytes, length } = disk.read(path);

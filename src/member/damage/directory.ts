@@ -1,10 +1,10 @@
 /**
- * A data directory as repairs see it: the second copy of term and vote, and the marker of an unfinished repair. One
- * object lasts for the whole process, while the member is stopped and started again. `docs/internals/decisions/repair.md` has the
- * argument for the rules.
+ * The repair state of a data directory: the second copy of term and vote, and the marker of an unfinished repair. One
+ * object lasts for the whole process, while the member is stopped and started again.
+ * `docs/internals/decisions/repair.md` explains the rules.
  *
- * Rule: a term or a vote is in `member/identity` before a message promises it.
- * Rule: that the member abstains is durable before its log is replaced with one that lacks entries.
+ * Rule: a term or vote is written to `member/identity` before any message depends on it. Rule: the abstention is
+ * durable before the log is replaced with one that lacks entries.
  */
 
 import { check } from '../../base/check.js';
@@ -39,7 +39,7 @@ import type { Damage } from './status.js';
 export interface RepairDirectoryOptions extends MemberFiles, Clocks {
   /** `--auto-repair`. Without it, votes are still recorded, and a member that abstains still catches up first. */
   readonly isEnabled: boolean;
-  /** This start converts a directory of etcd, whose members count as witnesses. */
+  /** This start converts an etcd directory, whose data counts as independent and not as a copy. */
   readonly wasEtcd?: boolean;
   /** `--wal-dir`, or empty. */
   readonly walDir: string;
@@ -49,7 +49,7 @@ export interface RepairDirectoryOptions extends MemberFiles, Clocks {
 }
 
 export interface Replacement {
-  /** Without it, only the values are replaced. */
+  /** The new log. If undefined, only the values are replaced. */
   readonly log: NewLog | undefined;
   /** The new log may lack entries that were acknowledged. */
   readonly losesEntries: boolean;
@@ -80,7 +80,7 @@ export class RepairDirectory {
     this.#hasDifferingFiles = isMarkedDiffering(options);
   }
 
-  /** Whether the quarantined files may have writes that the cluster lacks. A person ends that by deleting them. */
+  /** Whether the quarantined files may have writes that the cluster lacks. True until an operator deletes them. */
   get hasDifferingFiles(): boolean {
     this.#hasDifferingFiles &&= isMarkedDiffering(this.options);
     return this.#hasDifferingFiles;
@@ -91,7 +91,7 @@ export class RepairDirectory {
     return this.#identity;
   }
 
-  /** Whether repairs are on, and the member knows another one to ask. */
+  /** Whether repairs are on, and the member knows a peer to repair from. */
   get canRepair(): boolean {
     return this.options.isEnabled && this.knowsPeers;
   }
@@ -113,7 +113,7 @@ export class RepairDirectory {
     return this.#marker?.isPending === true && !this.#isLogElsewhere ? this.#marker : undefined;
   }
 
-  /** With another `--wal-dir` than before, the log is not lost. */
+  /** Whether the log is missing only because `--wal-dir` has changed, which is not damage. */
   get #isLogElsewhere(): boolean {
     const { disk, logFolder, walDir } = this.options;
     return walDir !== this.#identity?.walDir && !walExists(disk, logFolder);
@@ -134,18 +134,18 @@ export class RepairDirectory {
     const logged = recovered.hardState ?? { term: this.abstains ? 1 : 0, vote: noMember, commit: 0 };
     const hardState = { ...logged, ...laterVote(logged, this.#identity) };
     const { term, vote } = hardState;
-    // Without the file, nothing says where values came from that the log does not cover.
+    // Without the identity file, values that predate the log are of unknown origin, so they count as a copy.
     const isCopy = recovered.snapshot.index > 0 && !isFromBackup(recovered) && this.options.wasEtcd !== true;
     this.#store({ members: [], isCopy, ...this.#identity, ...own, term, vote, walDir: this.options.walDir });
     const marker = this.#marker;
-    // A verdict that the files have not borne out is no repair.
+    // Recorded damage that the files have not confirmed does not count as a repair.
     const continues = marker !== undefined && (!isUnchanged(marker) || marker.cause === 'hash');
     if (continues && !this.progress.isActive) this.progress.start(marker, marker.beganAtMs, !this.abstains);
     if (marker !== undefined && marker.aside !== 'none') this.progress.update({ setAside: this.#quarantineFolder });
     return term === 0 ? recovered : { ...recovered, hardState };
   }
 
-  /** `--force-new-cluster`: the member goes on with what it has, unless that is only what it has caught up with so far. */
+  /** `--force-new-cluster`: ends any repair. Throws if the repair has refetched only part of the data. */
   forceNewCluster(): void {
     rejectIncomplete(this.options.disk, this.options.memberFolder);
     this.clearConflict();
@@ -160,7 +160,7 @@ export class RepairDirectory {
 
   recordMembers(members: readonly Member[]): void {
     const identity = this.#identity;
-    // A member that is alone has the only data there is.
+    // A member that is alone has the only copy, which is therefore the original.
     if (identity !== undefined) this.#store({ ...identity, members, isCopy: identity.isCopy && members.length > 1 });
   }
 
@@ -184,7 +184,7 @@ export class RepairDirectory {
     if (this.#identity !== undefined && this.#identity.members.length > 1) this.#write(this.#identity);
   }
 
-  /** Begins a repair of proven damage. Returns false if it has begun before. */
+  /** Starts a repair of proven damage. Returns false if it has already started. */
   startRepair({ cause, path, error }: Damage): boolean {
     const { abstains = false, aside = 'none', beganAtMs = 0, isPending = false } = this.#marker ?? {};
     if (isPending && this.progress.isActive && this.progress.status?.cause === cause) return false;
@@ -203,20 +203,20 @@ export class RepairDirectory {
     return true;
   }
 
-  /** The log is intact, but lacks entries. It stays, and a leader fills it up. */
+  /** Stops voting because the log, though intact, lacks entries. The log is kept, and a leader refills it. */
   abstain(damage: Damage): void {
     this.startRepair(damage);
     this.#updateMarker({ isPending: false, abstains: true });
     this.progress.update({ votes: false });
   }
 
-  /** All damaged blocks have their bytes again. */
+  /** Called when all damaged blocks have been rewritten. */
   blocksRewritten(): void {
     this.#recordIfPossible(() => this.#updateMarker({ isPending: false }));
     this.progress.update({ setAside: blocksFolderIn(this.options.memberFolder) });
   }
 
-  /** Frees the space of an earlier repair, if a quorum had its data then and has this member's now. */
+  /** Deletes an earlier repair's quarantined files, if a quorum had their data then and has this member's now. */
   freeQuarantine(isRedundant: boolean): void {
     if (isRedundant && this.#marker?.aside === 'none') clearQuarantine(this.options, true);
   }
@@ -225,7 +225,7 @@ export class RepairDirectory {
     const identity = this.#identity;
     check(identity !== undefined && this.#marker !== undefined, 'files are replaced only during a repair');
     const { aside } = this.#marker;
-    // The later files of a repair have nothing but what the peers have sent.
+    // Files written since this repair's first replacement hold only what the peers have sent.
     const keepsOld = aside !== 'done' || !isRedundant;
     if (keepsOld && (aside !== 'begun' || !isRedundant)) clearQuarantine(this.options, isRedundant);
     this.#updateMarker({ abstains: this.abstains || losesEntries, aside: keepsOld ? 'begun' : 'done' });
@@ -235,13 +235,13 @@ export class RepairDirectory {
     const hardState = log && { ...log.hardState, ...laterVote(log.hardState, identity) };
     replaceFiles(this.options, identity, log && hardState && { ...log, hardState }, keepsOld);
     if (log?.snapshot === undefined) this.recordCopy(false);
-    // After an interruption, nobody knows what the first attempt has moved.
+    // After an interruption, it is unknown which files the first attempt moved.
     if (aside === 'none' && isRedundant) markRedundant(this.options);
     this.#updateMarker({ isPending: false, aside: 'done' });
     this.progress.update({ setAside: this.#quarantineFolder, votes: !this.abstains });
   }
 
-  /** This comes before any file is moved, so that no crash leaves one without the mark. */
+  /** Must run before any file is moved, so that a crash never leaves a quarantined file without the marker. */
   #markDiffering(): void {
     markDiffering(this.options);
     this.#hasDifferingFiles = true;
@@ -252,12 +252,12 @@ export class RepairDirectory {
     });
   }
 
-  /** A crash may have left old segments beside the new log, which would purge them. */
+  /** Quarantines old segments that a crash has left beside the new log, which would otherwise purge them. */
   finishReplacement(): void {
     if (this.#marker?.aside === 'begun') moveReplacedSegments(this.options);
   }
 
-  /** The member has caught up with a leader. */
+  /** Ends the repair, once the member has caught up with a leader. */
   finish(): void {
     const isCancelled = this.#marker !== undefined && isUnchanged(this.#marker);
     this.#end();
@@ -287,7 +287,7 @@ export class RepairDirectory {
     removeMarker(this.options.disk, this.options.memberFolder);
   }
 
-  /** The log is a new one, so what the files say of an earlier one is void. */
+  /** Discards the identity and the repair marker, because they describe an earlier log. */
   #reset(): void {
     if (this.#isStored) removeIdentity(this.options.disk, this.options.memberFolder);
     this.#identity = undefined;
@@ -328,7 +328,7 @@ export function rejectIncomplete(disk: Disk, memberFolder: string): void {
   );
 }
 
-/** In doubt, the member abstains. */
+/** Reads the repair marker. If it is lost or damaged, the member abstains unless its identity file rules that out. */
 function unfinishedRepair(
   disk: Disk,
   memberFolder: string,

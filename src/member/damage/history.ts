@@ -1,7 +1,7 @@
 /**
- * Tells whether two members have the same committed history. Raft takes that for granted, but it fails when the volumes
- * of a quorum go back in time, or when empty members found their cluster a second time. Terms and indexes may then even
- * be equal, so contents are compared too.
+ * Checks whether two members have the same committed history. Raft assumes so, but that is false if a quorum's volumes
+ * are rolled back, or if empty members bootstrap the cluster again. Terms and indexes may then even be equal, so
+ * contents are compared too.
  */
 import { type Bytes, equalBytes } from '../../base/bytes.js';
 import { crc32c } from '../../base/crc32c.js';
@@ -11,14 +11,14 @@ import { countField } from './status.js';
 
 const lookBackEntries = 64;
 
-/** The end of a member's committed history. A field is 0 if the member cannot tell it. */
+/** The end of a member's committed history. A field is 0 if it is unknown. */
 export type HistoryMark = {
   readonly index: number;
   readonly term: number;
   /** The last entry up to `index` that has a request, and its checksum. */
   readonly entryIndex: number;
   readonly entrySum: number;
-  /** A revision that the entries up to `index` have made, and the checksum of its first value. */
+  /** A revision that the entries up to `index` have created, and the checksum of its first value. */
   readonly revision: number;
   readonly valueSum: number;
   /** The member's current term. Any leader from that term on has all that the member has committed. */
@@ -45,13 +45,13 @@ export interface LocalHistory {
 
 export const valueSumOf = (value: Bytes | undefined): number => (value === undefined ? 0 : crc32c(value) >>> 0);
 
-/** Each founder writes the first membership changes by itself, and a conversion empties requests to the v2 store. */
+/** Excludes membership changes, because each founder writes the first ones itself, and emptied v2 requests. */
 const isComparable = (entry: Entry | undefined): entry is Entry =>
   entry?.type === entryType.normal && entry.data.length > 0;
 
 const entrySumOf = (entry: Entry | undefined): number => (isComparable(entry) ? valueSumOf(entry.data) : 0);
 
-/** Each election adds an empty entry, so the last request may lie some way back. */
+/** Finds the last request up to `index`. It may be several entries back, because each election adds an empty one. */
 export function lastRequestOf(index: number, at: (index: number) => Entry | undefined) {
   for (let entryIndex = index; entryIndex > Math.max(0, index - lookBackEntries); entryIndex--) {
     const entry = at(entryIndex);
@@ -84,7 +84,7 @@ export const parseHistoryMark = (json: unknown): HistoryMark => ({
   currentTerm: countField(json, 'currentTerm'),
 });
 
-/** Whether no log that continues the committed entries can have this term at this index. Terms never fall in a log. */
+/** Whether `term` at `index` contradicts the committed entries, given that terms never decrease in a log. */
 function contradicts(log: CommittedLog, index: number, term: number): boolean {
   if (index === 0 || term === 0) return false;
   if (index > log.committed) return term < log.termOrZero(log.committed);
@@ -109,7 +109,7 @@ export function contradictionIn(message: Message, log: CommittedLog): number | u
   return undefined;
 }
 
-/** Says whether this member's history contains that of a peer. */
+/** Checks whether this member's history contains that of a peer. */
 export function compareHistory(mark: HistoryMark, { log, term, isLeader, store }: LocalHistory): HistoryMatch {
   const { index } = mark;
   if (contradicts(log, index, mark.term)) return 'conflict';
@@ -118,7 +118,7 @@ export function compareHistory(mark: HistoryMark, { log, term, isLeader, store }
   const differ = (one: number, other: number) => one !== 0 && other !== 0 && one !== other;
   const [entryTerm, entrySum] = [log.termOrZero(index), entrySumOf(entryAt(log, mark.entryIndex))];
   if (index > log.lastIndex() || differ(entryTerm, mark.term) || differ(entrySum, mark.entrySum)) return ifMissing;
-  // The entry has the id of a request, which no other history has.
+  // The entry contains a request ID, which is unique to this history.
   if (entrySum !== 0 && entrySum === mark.entrySum) return 'same';
   if (store === undefined || store.applied < index) return mustHave ? 'behind' : 'unknown';
   const isCurrent = mustHave && log.termOrZero(store.applied) === term;

@@ -6,9 +6,9 @@
  *     the rest        the members of the cluster, and `--wal-dir`
  *
  * Both parts are overwritten in place. A disk writes a sector completely or not at all, so the first part is never
- * torn. The second only says whom to ask for help, and the next start writes it again if it is.
+ * torn. The second only lists the peers to repair from, and the next start rewrites it if it is torn.
  *
- * Rule: if the file can be read, no vote or acknowledgement has left this member with a later term or vote than it has.
+ * Rule: if the file is readable, this member has sent no vote or acknowledgement newer than its term and vote.
  */
 
 import { type Bytes, concatBytes } from '../../base/bytes.js';
@@ -26,7 +26,7 @@ export interface StoredIdentity {
   readonly term: number;
   readonly vote: MemberId;
   readonly abstains: boolean;
-  /** Its values came from a peer's database, and no comparison with independent witnesses has confirmed them since. */
+  /** The values came from a peer's database, and no hash check against independent members has confirmed them. */
   readonly isCopy: boolean;
   /** Empty if that part of the file is damaged. */
   readonly members: readonly Member[];
@@ -45,7 +45,7 @@ export function decodeIdentity(bytes: Bytes): StoredIdentity | undefined {
   const head = decodeLine(bytes.subarray(0, sectorBytes));
   const [memberId, clusterId, vote] = ['member', 'cluster', 'vote'].map((name) => idFromHex(stringField(head, name)));
   if (memberId === undefined || clusterId === undefined || vote === undefined) return undefined;
-  // With term 0 instead, the member could vote twice.
+  // An invalid term must not default to 0, or the member could vote twice.
   if (countField(head, 'term') !== fieldOf(head, 'term')) return undefined;
   const rest = decodeLine(bytes.subarray(sectorBytes));
   return {
@@ -70,8 +70,8 @@ export function encodeIdentity(identity: StoredIdentity): Bytes {
 }
 
 /**
- * Returns when the file is durable. If it cannot be written, for example on a full disk, it is removed instead, because
- * a stale vote is worse than none. The result is then the failure.
+ * Writes the file durably. If that fails, for example on a full disk, it removes the file and returns the error,
+ * because a stale vote is worse than none.
  */
 export function writeIdentity(disk: Disk, memberFolder: string, identity: StoredIdentity): DiskFailure | undefined {
   const path = identityFileIn(memberFolder);

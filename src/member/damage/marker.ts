@@ -1,5 +1,5 @@
 /**
- * What a start must know of an earlier process. `member/repair` exists while a repair is unfinished, and
+ * Marker files that carry repair state across restarts. `member/repair` exists while a repair is unfinished, and
  * `member/conflict` while the member's history conflicts with a peer's.
  */
 
@@ -17,7 +17,7 @@ export type RepairMarker = Damage & {
   readonly isPending: boolean;
   /** `member/identity` says this too, so that the loss of one file does not let the member vote. */
   readonly abstains: boolean;
-  /** How far this repair has set files aside. With `none`, whatever is set aside belongs to an earlier repair. */
+  /** How far this repair has quarantined files. With `none`, any quarantined files belong to an earlier repair. */
   readonly aside: (typeof asideStages)[number];
 };
 
@@ -62,7 +62,7 @@ export function readConflict(disk: Disk, memberFolder: string): Conflict | undef
     : { error: stringField(json, 'error'), mark: parseHistoryMark(fieldOf(json, 'mark')) };
 }
 
-/** Without a conflict, the record is removed. */
+/** Writes the conflict record, or removes it if `conflict` is undefined. */
 export function writeConflict(disk: Disk, memberFolder: string, conflict: Conflict | undefined): void {
   const path = conflictPathIn(memberFolder);
   if (conflict === undefined) disk.removeNow(path);
@@ -77,7 +77,7 @@ interface NewFile {
   readonly sizeBytes?: number;
 }
 
-/** The file gets its name when its content is durable. The caller syncs the folder. */
+/** Writes a file atomically, by renaming it once its content is durable. The caller syncs the folder. */
 export function writeFileNow(disk: Disk, { path, tempPath, sizeBytes = 0 }: NewFile, bytes: Uint8Array): void {
   disk.removeNow(tempPath);
   const file = disk.open(tempPath);

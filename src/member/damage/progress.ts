@@ -1,4 +1,4 @@
-/** The repairs of one process, for its log, its metrics and whoever asks. It also slows down repairs on a bad disk. */
+/** Tracks this process's repairs for logs, metrics and status requests, and backs off if they keep recurring. */
 
 import { exponentialMs } from '../../base/backoff.js';
 import { printDuration } from '../../base/go-text.js';
@@ -83,14 +83,14 @@ export class RepairProgress {
     this.#log.warn('this member is damaged, and no peer can repair it yet', fields);
   }
 
-  /** The member serves on the files that it had. */
+  /** Cancels the repair: the member serves from its existing files. */
   cancel(): void {
     if (!this.isActive) return;
     this.status = undefined;
     this.#log.info('the repair has ended without a change to the files');
   }
 
-  /** An attempt has failed. Lack of space is logged once, because only an operator can end it. */
+  /** Records a failed attempt. Lack of space needs an operator, so it is logged, but only once. */
   blocked(failure: string, freeBytes: number): void {
     if (!this.isActive) return;
     if (failure === noSpaceFailure && this.status?.failure !== failure)

@@ -1,10 +1,10 @@
 /**
- * Sets a member's damaged files aside, and writes the log with which it starts again.
+ * Quarantines a member's damaged files, and writes the log with which it starts again.
  *
  *     member/damaged/member/{snap,wal}    a data directory of its own, which `quorateutl` can read
  *     member/damaged/redundant            exists if a quorum had all of it, so that the next repair may delete it
  *     member/damaged/differs              exists if it differed from the majority's data
- *     member/damaged/earlier-N            what earlier repairs have set aside without that mark; only a person deletes it
+ *     member/damaged/earlier-N            files of earlier repairs without that marker; only an operator deletes them
  *     member/damaged/blocks               what was in the place of each rewritten block
  *
  * Rule: the old log counts until the new one is complete. The new segment skips a sequence number, and a start reads
@@ -32,7 +32,7 @@ export interface MemberFiles {
 }
 
 export interface NewLog {
-  /** Its database has been received. Without a snapshot, the log is empty, and so are the values. */
+  /** A snapshot whose database has been received. If undefined, the log and the values are empty. */
   readonly snapshot: Snapshot | undefined;
   readonly entries: readonly Entry[];
   readonly hardState: HardState;
@@ -43,7 +43,7 @@ const redundantName = 'redundant';
 const differsName = 'differs';
 const blocksName = 'blocks';
 const earlierPrefix = 'earlier-';
-/** The text that keeps etcd out, and what a file system keeps at its root. */
+/** Never moved: the quarantine, the `db` file that locks etcd out, and the file system's `lost+found`. */
 const preservedNames = [quarantineName, 'db', 'lost+found'];
 
 export const snapFolderIn = ({ memberFolder }: MemberFiles): string => `${memberFolder}/snap`;
@@ -54,7 +54,7 @@ export const blocksFolderIn = (memberFolder: string): string => `${quarantineIn(
 export const markRedundant = (files: MemberFiles): void => createMarker(files, redundantName);
 export const markDiffering = (files: MemberFiles): void => createMarker(files, differsName);
 
-/** The mark moves with its files. */
+/** Looks for the `differs` marker, also in the folders of earlier repairs, where it moves with its files. */
 export function isMarkedDiffering({ disk, memberFolder }: MemberFiles): boolean {
   const folder = quarantineIn(memberFolder);
   const names = disk.list(folder) ?? [];
@@ -69,7 +69,7 @@ function createMarker({ disk, memberFolder }: MemberFiles, name: string): void {
   disk.syncDirectoryNow(folder);
 }
 
-/** Makes way for the files of a new repair. Those of the last one are deleted only if they are marked, and `mayDelete`. */
+/** Moves the last repair's files to `earlier-N`, or deletes them if they are marked redundant and `mayDelete`. */
 export function clearQuarantine(files: MemberFiles, mayDelete: boolean): void {
   const { disk, memberFolder, logFolder } = files;
   const folders = [logFolder, snapFolderIn(files), memberFolder].map(quarantineIn);
@@ -92,7 +92,7 @@ export function clearQuarantine(files: MemberFiles, mayDelete: boolean): void {
   }
 }
 
-/** Replaces the files. With `keepsOld` false, the old ones are deleted. Without `log`, only the values go. */
+/** Replaces the files. With `keepsOld` false, the old ones are deleted. Without `log`, only the values are replaced. */
 export function replaceFiles(files: MemberFiles, identity: WalMetadata, log: NewLog | undefined, keepsOld: boolean) {
   const { disk, logFolder } = files;
   const snapFolder = snapFolderIn(files);
@@ -118,7 +118,7 @@ export function replaceFiles(files: MemberFiles, identity: WalMetadata, log: New
   evict(logFolder, names, 'wal');
 }
 
-/** Sets aside the segments before the last gap. */
+/** Quarantines the segments before the last gap. */
 export function moveReplacedSegments(files: MemberFiles): void {
   const { segments } = listSegments(files.disk.list(files.logFolder) ?? []);
   const first = segments.findLastIndex(({ sequence }, at) => segments[at - 1]?.sequence !== sequence - 1);
@@ -128,7 +128,7 @@ export function moveReplacedSegments(files: MemberFiles): void {
 function quarantineFile({ disk, memberFolder }: MemberFiles, folder: string, name: string, kind: string): void {
   const moveTo = (target: string) => {
     disk.makeDirectoryNow(target);
-    // A power failure must not take the new folders, and the files with them.
+    // Sync the new folders, or a power failure could lose them with the files inside.
     for (let made = target; made !== memberFolder && made !== folder; made = parentOf(made))
       disk.syncDirectoryNow(parentOf(made));
     // A repair that was interrupted has already moved the original.

@@ -10,7 +10,7 @@ export type RepairCause = (typeof repairCauses)[number];
 
 export type Damage = {
   readonly cause: RepairCause;
-  /** Empty if no single file is at fault. */
+  /** Empty if no single file is damaged. */
   readonly path: string;
   /** What is wrong and where, in one line. */
   readonly error: string;
@@ -40,7 +40,7 @@ export type RepairStatus = Damage & {
   readonly endedAtMs: number;
   /** The folder with the damaged files. Empty while they are still in place. */
   readonly setAside: string;
-  /** The member waits for a person, because its history conflicts with a peer's. */
+  /** The member waits for an operator, because its history conflicts with a peer's. */
   readonly isDiverged?: boolean;
 };
 
@@ -64,7 +64,7 @@ export function damageOf(json: unknown): Damage | undefined {
   return cause && { cause, path: stringField(json, 'path'), error: stringField(json, 'error') };
 }
 
-/** Reads the repair from a member's answer to `GET /quorate/repair`. Returns undefined if there is none. */
+/** Reads the repair from a member's response to `GET /quorate/repair`. Returns undefined if there is none. */
 export function repairOf(response: unknown): RepairStatus | undefined {
   const json = fieldOf(response, 'repair');
   const damage = damageOf(json);

@@ -1,4 +1,4 @@
-/** etcd's regular checks of all members. A new run of a check never starts before its last one has ended. */
+/** etcd's periodic corruption checks. Runs of the same check never overlap. */
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import type { CorruptionChecker } from './corruption.js';

@@ -8,10 +8,10 @@
  * - The leader regularly compares its newest history with that of all others.
  * - The leader also compares the hashes that finished compactions have left, because these no longer change.
  *
- * Unlike in etcd, only voters are asked, because the alarm for a learner would stop the whole cluster.
+ * Unlike in etcd, only voters are checked, because the alarm for a learner would stop the whole cluster.
  *
- * If no key is alive, a hash depends only on how far compactions have come, and not on any data. etcd then reports
- * members that differ, this server does not.
+ * If no key is alive, a hash depends only on how far compactions have come, and not on any data. etcd then reports a
+ * mismatch, but this server does not.
  */
 
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
@@ -102,10 +102,7 @@ export class CorruptionChecker {
     }
   }
 
-  /**
-   * Compares the leader's newest history with that of all others. `done` gets the reason if the check could not be
-   * completed.
-   */
+  /** Compares the leader's newest history with its peers'. `done` gets an error if the check is incomplete. */
   checkNow(done: (error: string | undefined) => void): void {
     const { hashing, member } = this.#deps;
     hashing.hashKv(0, (first) => {

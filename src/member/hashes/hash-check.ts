@@ -1,15 +1,15 @@
 /**
- * Compares this member's data with that of the voters, by default. Every member does so, because the leader may be a Go
- * etcd, or the one that differs. Nobody waits for a learner's hash, and a learner acts only on its own difference.
+ * Compares this member's data with the voters'. Every member does so by default, because the leader may be a Go etcd,
+ * or the member that differs. Nobody waits for a learner's hash, and a learner acts only on its own mismatch.
  *
  *     this member differs from a majority      it rebuilds itself; if it cannot, CORRUPT names it
  *     another one does                         it is asked to check itself; if it does not do that, CORRUPT names it
- *     no majority, or only one with copies     once all voters have answered, CORRUPT names member 0, as in etcd
+ *     no majority, or only one with copies     once all voters have responded, CORRUPT names member 0, as in etcd
  *
- * The hash that a compaction leaves costs nothing, so each one is compared. But some versions of etcd remember a wrong
- * one after an interrupted compaction. So a difference only starts a full comparison, in which everybody hashes anew.
- * Those also run by themselves, less often the more data there is. In every interval, members also compare their
- * revisions at one applied index, which costs nothing, and a difference there brings the next one forward.
+ * Each compaction's hash is compared, because it is free. But some etcd versions keep a wrong one after an interrupted
+ * compaction, so a mismatch only triggers a full comparison, in which all members rehash. Full comparisons also run
+ * periodically, less often as the data grows. In every interval, members also compare their revisions at one applied
+ * index, which is free too. A mismatch there triggers the next full comparison early.
  *
  * Rule: nothing is done about a difference until full comparisons have found it twice in a row.
  */
@@ -29,26 +29,26 @@ import type { Repair } from '../repair/repair.js';
 import type { Survey } from '../repair/survey.js';
 import { compareHash, type HashQuery, type HashRound, type HashRoundDeps, probeAhead } from './hash-round.js';
 
-/** On the peer port. A member answers 200 if it checks itself now, and repairs itself if it differs. */
+/** The peer route that requests a self-check. Status 200: the member will check, and repair itself if it differs. */
 export const checkHashPath = '/quorate/check-hash';
 
 /** What each member may have to hash per interval, for itself and for the others: about 130 ms of work. */
 const bytesPerInterval = 64 << 20;
 /** A key costs as much as this many bytes. */
 const keyBytes = 1000;
-/** While nothing changes, only every so many full comparisons are made. */
+/** While nothing changes, full comparisons are this many times further apart. */
 const idleFactor = 60;
 /** A full comparison without a result is repeated after this share of the usual time. */
 const retryShare = 1 / 4;
 /** The time for the others to reach a revision, and between two comparisons of a difference. */
 const settleMsMax = 1000;
 const confirmations = 2;
-/** The requests of others to check this member may start this many comparisons per interval. */
+/** Peers' requests for a self-check may start at most this many comparisons per interval. */
 const requestsPerInterval = 4;
 const requestTimeoutMs = 10_000;
-/** A member that still differs after it was told so often, and so long ago, is not going to repair itself. */
+/** After this many requests and this much time, a member that still differs is assumed not to repair itself. */
 const selfRepairLimit = { times: 3, ms: 60_000 };
-/** While somebody looks at the result, it is renewed this often. */
+/** While the dashboard is open, `result` is refreshed this often. */
 const refreshMs = 60_000;
 
 export interface HashCheckDeps extends HashRoundDeps {
@@ -75,7 +75,7 @@ export class HashCheck {
   readonly #deps: HashCheckDeps;
   readonly #intervalMs: number;
   readonly #settleMs: number;
-  /** The next step, and its time. There is none while an answer is awaited. */
+  /** The next step, and its time. There is none while a response is pending. */
   #next: (() => void) | undefined = () => this.#start();
   #nextMs: number;
   #isIdle = true;
@@ -83,15 +83,15 @@ export class HashCheck {
   /** The last full comparison that had a result: when it ended, and what `#fingerprint` was then. */
   #fullMs = Number.NEGATIVE_INFINITY;
   #fullFingerprint = '';
-  /** When the last one began, with or without a result. */
+  /** When the last one started, with or without a result. */
   #triedMs = Number.NEGATIVE_INFINITY;
   #needsFull = false;
   #requestedMs = Number.NEGATIVE_INFINITY;
-  /** When a voter's revision last brought a full comparison forward. */
+  /** When a voter's revision last triggered an early full comparison. */
   #expeditedMs = Number.NEGATIVE_INFINITY;
   #surveyedRevision = 0;
   #probedIndex = 0;
-  /** The difference that the last comparisons have found, and how many of them. */
+  /** The mismatch that the latest comparisons found, and how many in a row found it. */
   #mismatch = '';
   #mismatchCount = 0;
 
@@ -108,7 +108,7 @@ export class HashCheck {
     return this.#deps.repair.hasDiffered && this.#intervalMs < Number.POSITIVE_INFINITY;
   }
 
-  /** Renews `result` soon, unless it is recent. A large database has only the hash of its last compaction compared. */
+  /** Refreshes `result` soon, unless it is recent. A large database compares only its last compaction's hash. */
   refresh(): void {
     const { member, store, mode, hashing } = this.#deps;
     // The dashboard calls this, and works during a restore too.
@@ -134,7 +134,7 @@ export class HashCheck {
       );
       this.result = { revision: round.revision, hashes: Object.fromEntries(entries) };
       if (!repair.isCopy && mismatchOf(compareHashes(round.hashes)) === '') return done(round);
-      // Now it matters who is a witness of its own. A member that does not say has no voice.
+      // Find out whose data is only a copy of another member's. The hash of an unresponsive member does not count.
       repair.survey((survey) => {
         const hashes = round.hashes.map((each) => {
           if (each.id === member.memberId) return { ...each, isCopy: repair.isCopy };
@@ -156,7 +156,7 @@ export class HashCheck {
     next();
   }
 
-  /** Another member says that this one differs. Returns false if this one will do nothing about it. */
+  /** Handles a peer's report that this member differs. Returns false if this member will not act on it. */
   requestCheck(): boolean {
     if (this.#intervalMs === Number.POSITIVE_INFINITY || !this.#deps.repair.isPossible) return false;
     const nowMs = this.#deps.member.nowMs();
@@ -188,10 +188,10 @@ export class HashCheck {
     );
   }
 
-  /** etcd does not report its applied index to peers, and hashes whenever it has the revision that it is asked for. */
+  /** Detects an etcd voter that is ahead by requesting the next revision's hash. etcd reports no applied index. */
   #probeEtcd(survey: Survey, done: (isAhead: boolean) => void): void {
     const { revision, applied } = this.#deps.member;
-    // etcd logs each such question, so it is asked only once after new entries, when the revision stands still.
+    // etcd logs each such request, so send only one after new entries, once the revision has stopped changing.
     const isUnchanged = revision === this.#surveyedRevision;
     this.#surveyedRevision = revision;
     const etcd = this.#voters.flatMap(({ id }) => (survey.get(id)?.state.kind === 'etcd' ? id : []));
@@ -271,7 +271,7 @@ export class HashCheck {
     this.#surveyedRevision = store.revision;
     this.#needsFull = false;
     this.#triedMs = this.#deps.member.nowMs();
-    // For the revision of a compaction, members answer with the hash that it has left. For 0, they do not.
+    // For the revision of a compaction, members return its cached hash. Revision 0 makes them rehash.
     const target = store.revision > store.compactedRevision ? store.revision : 0;
     hashing.hashKv(target, (own) => {
       if (own.ok && own.hasNoKeys === true) this.#deps.repair.hashMatched(false);
@@ -321,7 +321,7 @@ export class HashCheck {
     const fields = { revision, hashes: Object.fromEntries(hashes.map(({ id, hash }) => [idToHex(id), hash ?? null])) };
     if (result.kind === 'split') {
       log.error('the data of members differs, and no majority agrees', fields);
-      // A voter that has not answered may still decide the split.
+      // A voter that has not responded may still decide the split.
       if (result.isFinal && mayAlarm) this.#raise(noMember);
       return;
     }
@@ -333,7 +333,7 @@ export class HashCheck {
     else if (mayAlarm) for (const id of result.differing) this.#requestSelfCheck(id);
   }
 
-  /** A member that does not answer may have stopped to repair itself. If not, the next comparison finds it again. */
+  /** Asks a member to check itself. No response raises no alarm, because it may have halted to repair itself. */
   #requestSelfCheck(id: MemberId): void {
     const nowMs = this.#deps.member.nowMs();
     const { times = 0, sinceMs = nowMs } = this.#checkRequests.get(id) ?? {};
@@ -360,7 +360,7 @@ export class HashCheck {
   }
 }
 
-/** The same text for the same difference, and an empty one for none. */
+/** Returns a key that identifies the mismatch, or an empty string if there is none. */
 function mismatchOf(result: HashComparison): string {
   if (result.kind === 'majority') return result.differing.join();
   return result.kind === 'split' ? 'split' : '';

@@ -4,8 +4,8 @@
  * Two hashes can be compared only if they cover the same revisions: since the same compaction, up to the same revision,
  * and with at least one key alive (see `KvHash`).
  *
- * Members that have made different numbers of revisions from the same entries differ too, even if the revisions that both
- * have are equal. Read indexes tell that from lag: the others confirm one before they hash, and this member afterwards.
+ * Members also differ if the same entries gave them different numbers of revisions, even if the common revisions are
+ * equal. Read indexes distinguish that from lag: the peers confirm one before they hash, and this member afterwards.
  */
 import { type MemberId, noMember } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
@@ -32,11 +32,11 @@ export interface HashRoundDeps {
 
 export interface HashRound {
   readonly revision: number;
-  /** Of all members. */
+  /** One for each member. */
   readonly hashes: readonly MemberHash[];
 }
 
-/** No CRC has these values. They stand for the hash of a member that has fewer revisions than this one, or more. */
+/** Placeholder hashes, which no CRC can equal, for a member with fewer or more revisions than this one. */
 const [behindHash, aheadHash] = [-1, -2];
 /** The one request on etcd's peer port that waits for a read index. */
 const catchUpRequest = getRequest('/downgrade/enabled', 10_000);
@@ -82,8 +82,8 @@ export function compareHash(deps: HashRoundDeps, query: HashQuery, done: (round:
 }
 
 /**
- * Members that all have fewer revisions, or more, may differ from each other too. So each hashes its newest revision.
- * If an entry is applied meanwhile, different hashes prove nothing, and count as no answer.
+ * Compares the members that are behind or ahead with each other, by the hash of their newest revision. If an entry is
+ * applied meanwhile, different hashes prove nothing, and count as missing.
  */
 function compareOutliers(
   deps: PeerHashDeps & Pick<HashRoundDeps, 'member'>,
@@ -110,7 +110,7 @@ function compareOutliers(
   });
 }
 
-/** Calls `done` with whether a voter has a revision that this member has not made from the same entries. It costs an idle cluster no hashing. */
+/** Checks whether a voter has more revisions than this member from the same entries. An idle cluster hashes nothing. */
 export function probeAhead(deps: HashRoundDeps, ids: readonly MemberId[], done: (isAhead: boolean) => void): void {
   const { member, members } = deps;
   const targets = members.list().filter(({ id }) => ids.includes(id));
@@ -119,14 +119,14 @@ export function probeAhead(deps: HashRoundDeps, ids: readonly MemberId[], done: 
   );
 }
 
-/** A member that cannot answer is common here, and not worth a warning. */
+/** Uses a silent logger, because failed requests are common here. */
 function fetchDepsOf({ member, peers }: HashRoundDeps, targets: readonly Member[]): PeerHashDeps {
   const { memberId, clusterId } = member;
   const members = { list: () => targets };
   return { memberId, clusterId, members, peers, log: silentLogger, requestTimeoutMs: hashTimeoutMs };
 }
 
-/** After a read index, this member has applied every entry that the others had applied when they answered. */
+/** Finds the peers that are still ahead after a read index, when this member has applied all that they had. */
 function findAhead(
   member: HashRoundDeps['member'],
   results: readonly PeerHashResult[],
@@ -152,7 +152,7 @@ function hashesOf(own: KvHash, results: readonly PeerHashResult[], { revision, c
     const isShort = result.kind === 'hash' ? result.hash.current < revision : result.kind === 'futureRevision';
     if (isShort && caughtUp.get(result.id) === true) return behindHash;
     if (ahead.includes(result.id)) return aheadHash;
-    // One that lags may be about to make those further revisions too.
+    // A lagging member may be about to create the extra revisions too.
     return ahead.length > 0 && caughtUp.get(result.id) !== true ? undefined : hash;
   };
   return new Map(results.map((result) => [result.id, hashOf(result)]));

@@ -1,6 +1,4 @@
-/**
- * Hashes this member's store in slices: for `HashKV` requests of clients, for other members, and for its own checks.
- */
+/** Hashes this member's store in slices, for clients' `HashKV` requests, for peers and for its own checks. */
 
 import type { Slices, TaskQueue } from '../../base/task-queue.js';
 import { withBudget } from '../../base/work.js';

@@ -1,8 +1,8 @@
 /**
  * Shortens the first election timeout of a member that starts among others (`--initial-election-tick-advance`).
  *
- * Such a member need not wait a whole election timeout to find out that there is no leader. As soon as it is connected
- * to two other voters, most of that time counts as passed. The rest is long enough for a leader's heartbeat to arrive first.
+ * Such a member need not wait a full election timeout to find out that there is no leader. As soon as it is connected
+ * to two other voters, most of that time counts as passed. The rest leaves time for a leader's heartbeat to arrive.
  */
 import { printDuration } from '../../base/go-text.js';
 import { idToHex, noMember } from '../../base/ids.js';
@@ -13,7 +13,7 @@ import type { Peers } from '../ports/peers.js';
 import type { RaftLoop } from '../replica/raft-loop.js';
 import type { LocalMember } from '../replica/replica.js';
 
-/** A member that has not connected to the others within this time waits for the whole timeout. */
+/** A member that has not connected to the others within this time waits for the full timeout. */
 const waitMs = 5000;
 
 export interface ElectionAdvanceDeps {

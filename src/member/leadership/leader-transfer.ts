@@ -1,6 +1,6 @@
 /**
  * Transfers leadership, because a client requests it or because this leader is stopping. Raft does not report a failed
- * transfer, so each waiter waits until the new leader is known or its time is over.
+ * transfer, so each waiter waits until the new leader is known or it times out.
  */
 import type { AlarmStore } from '../../apply/alarm-store.js';
 import { printDuration } from '../../base/go-text.js';
@@ -50,7 +50,7 @@ export interface TransferDeps {
 export class LeaderTransfer {
   readonly #deps: TransferDeps;
   #pending: Transfer[] = [];
-  /** Stops that wait after their transfer. */
+  /** Shutdowns that have transferred leadership, and linger to forward proposals that are still arriving. */
   readonly #lingering: { readonly untilMs: number; readonly done: () => void }[] = [];
 
   constructor(deps: TransferDeps) {
@@ -151,8 +151,8 @@ export class LeaderTransfer {
   }
 
   /**
-   * The connected member with the highest priority among those that keep up, and then with the most entries. Among
-   * equals, as in etcd, the one that has been connected longest. One that may be installing a snapshot comes later.
+   * Picks a connected voter: first one that keeps up and is not installing a snapshot, then by priority, then by log
+   * length. As in etcd, ties go to the one that has been connected longest.
    */
   #chooseTransferee(ids: ReadonlySet<MemberId>): MemberId | undefined {
     const { member, node, appendTimes, snapshotSends, peers, alarms, heartbeatMs } = this.#deps;

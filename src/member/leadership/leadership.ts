@@ -2,14 +2,14 @@
  * Decides whether a member that considers itself the leader may act as one.
  *
  * A member that hung or is cut off does not know that it was deposed. By then, another leader may have revoked leases
- * that this one would renew. So it asks a quorum whether it still leads, with one read-index round. For an election
- * timeout after hearing from its leader, a member votes for no other. The confirmation is therefore valid for about
- * that long, counted from the question, by a clock that continues while the process hangs. etcd's `ensureLeadership`
- * asks only while its own ticks are late.
+ * that this one would renew. So it confirms its leadership with a read-index round. For an election timeout after
+ * hearing from its leader, a member votes for no other. The confirmation is therefore valid for about that long,
+ * counted from the request, by a clock that continues while the process hangs. etcd's `ensureLeadership` checks only
+ * while its own ticks are late.
  *
  * Leadership transfers are an exception. The members vote at once for a successor that the leader has chosen, and it
- * may campaign long after it was told to. So once a transfer has begun, the leader asks every time, until its term
- * ends.
+ * may campaign long after it was told to. So once a transfer has started, the leader confirms every time, until its
+ * term ends.
  *
  * Source: thesis section 6.4.1 for confirmations that stay valid, 3.10 for leadership transfers.
  */
@@ -19,7 +19,7 @@ export interface LeadershipMember extends Pick<MemberApi, 'isLeader' | 'nowMs' |
   readonly isTransferring: boolean;
 }
 
-/** A voter's first tick may be shorter than a whole one, and so may this member's. */
+/** A safety margin: the first tick may be shorter than a full interval, both on a voter and on this member. */
 const ticksUncertain = 2;
 
 export interface LeadershipTimes {
@@ -30,10 +30,10 @@ export interface LeadershipTimes {
 export class Leadership {
   readonly #member: LeadershipMember;
   readonly #validForMs: number;
-  /** When the newest successful question was asked. */
+  /** When the latest successful read-index round was requested. */
   #confirmedMs = Number.NEGATIVE_INFINITY;
 
-  /** The last term in which a transfer has begun. Confirmations in that term are valid only for the moment. */
+  /** The last term in which a transfer started. Confirmations are not reused in that term. */
   #transferTerm = 0;
   readonly #waiting = new Set<{ readonly waiter: Omit<ReadWaiter, 'context'> }>();
 
@@ -42,7 +42,7 @@ export class Leadership {
     this.#validForMs = electionMs - ticksUncertain * heartbeatMs;
   }
 
-  /** True if this member, provided that it leads, certainly still does. `whenConfirmed` then confirms at once. */
+  /** On a leader: whether the last confirmation is still valid, so that `whenConfirmed` needs no round. */
   get isConfirmed(): boolean {
     const member = this.#member;
     if (member.isTransferring || member.term === this.#transferTerm) return false;
@@ -78,7 +78,7 @@ export class Leadership {
     });
   }
 
-  /** This member no longer leads. Its waiters fail now, because a stalled disk would hold up their answers. */
+  /** Fails all waiters when leadership is lost, because a stalled disk would otherwise delay their results. */
   stepDown(): void {
     const waiting = [...this.#waiting];
     this.#waiting.clear();

@@ -1,10 +1,10 @@
 /**
- * Decides when a leader hands over to a voter with a higher `--leader-priority`.
+ * Decides when a leader transfers leadership to a voter with a higher `--leader-priority`.
  *
- * Each new leader restarts the time to live of all leases, so a transfer has to be rare. The voter must have been healthy
- * without a break for a whole waiting time, and that time is multiplied by four with each transfer to it, and with each
- * attempt that fails. A fault that repeats therefore soon falls into every waiting time, and a fault that only a leader
- * has costs one more transfer each time that the pause has grown fourfold.
+ * Each new leader restarts the time to live of all leases, so a transfer has to be rare. The voter must stay healthy
+ * for a full waiting period, which quadruples with each transfer to it and each failed attempt. A recurring problem
+ * therefore soon falls within every period. A problem that shows only while the voter leads causes exponentially rarer
+ * transfers.
  *
  * Every member keeps this record, because any of them may lead next. It is not stored.
  */
@@ -13,14 +13,14 @@ import { type MemberId, noMember } from '../../base/ids.js';
 const backoffFactor = 4;
 /** The longest wait, as a multiple of the first. A voter that has led for this long starts afresh. */
 const waitFactorMax = 2880;
-/** For how long an operator's choice stands, as a multiple of the first wait. */
+/** How long a `move-leader` overrides priorities, as a multiple of the first wait. */
 const manualHoldFactor = 120;
 
 export interface Preference {
   readonly firstWaitMs: number;
   /** The last leader that was known. */
   readonly leader: { readonly id: MemberId; readonly sinceMs: number; readonly priority: number };
-  /** How often each voter has followed a leader of lower priority, or has failed to. */
+  /** How often each voter has taken over from a leader of lower priority, or has failed to. */
   readonly attempts: ReadonlyMap<MemberId, number>;
   /** Only a leader knows this, and only for its own term. */
   readonly healthySinceMs: ReadonlyMap<MemberId, number>;

@@ -1,11 +1,11 @@
 /**
- * Makes a leader hand over when its disk has stalled. Its heartbeats do not depend on the disk, so no follower would
- * campaign. But it applies nothing, and so can neither answer its clients nor keep track of new leases.
+ * Transfers leadership away from a leader whose disk has stalled. Its heartbeats do not depend on the disk, so no
+ * follower would campaign. But it applies nothing, and so can neither serve its clients nor keep track of new leases.
  *
  * It waits until an entry has been on its way to the disk for two election timeouts, because each new leader restarts
  * the time to live of all leases. That takes one long write, or two slow ones in a row, and etcd's followers replace a
- * leader with such a disk too. It stays unless another voter would do better: a quorum must work without this member,
- * and the successor must be caught up and much quicker than the stall is long.
+ * leader with such a disk too. The leader stays unless a quorum works without it, and a successor is caught up and
+ * acknowledges entries in a fraction of the stall's duration.
  */
 import { printDuration } from '../../base/go-text.js';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
@@ -19,7 +19,7 @@ import type { LocalMember } from '../replica/replica.js';
 import type { StateCommitter } from '../state/state-committer.js';
 import type { LeaderTransfer } from './leader-transfer.js';
 
-/** A successor acknowledges entries in this share of the stall. */
+/** A successor must acknowledge entries within this fraction of the stall's duration. */
 const latencyShareMax = 1 / 4;
 const warnEveryMs = 60_000;
 /** A large commit of the values takes long on a healthy disk too. */
@@ -65,10 +65,10 @@ export class StalledLeader {
     const limitMs = stallElections * electionMs;
     // A failed transfer holds up all writes for an election timeout.
     if (nowMs - this.#transferMs < electionMs + limitMs) return;
-    // A late tick may come before the news that a write has ended. Only the time up to the previous one is certain.
+    // A late tick may run before a write's completion callback, so count time only up to when the tick was due.
     const certainMs = Math.min(nowMs, this.#tickMs + heartbeatMs);
     const logMs = certainMs - logWriter.pendingSinceMs;
-    // Values matter only once writes wait for them. A new leader gets the whole time, because the other members' disks
+    // Values matter only once writes wait for them. A new leader gets the full time, because the other members' disks
     // may be no better.
     const valuesMs = member.isStoreBehind ? certainMs - Math.max(committer.committingSinceMs, member.leaderSinceMs) : 0;
     if (logMs >= limitMs) this.#onStall('log', logMs, nowMs);
@@ -87,7 +87,7 @@ export class StalledLeader {
         appendTimes.latestMs(id) <= stalledMs * latencyShareMax,
     );
     const stored = progress.find(({ id }) => id === member.memberId)?.match ?? 0;
-    // This member cannot store a vote.
+    // The others must form a quorum by themselves, because this member cannot store a vote.
     const hasQuorum =
       writing === 'log' ? this.#committedAtTick > stored : responsive.length > configuration.voters.length / 2;
     const successor = responsive.find(({ id }) => id > this.#lastSuccessor) ?? responsive[0];

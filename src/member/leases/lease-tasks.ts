@@ -78,9 +78,7 @@ export class LeaseTasks {
     this.#run(nowMs);
   }
 
-  /**
-   * Whether a checkpoint may still be applied later. If its lease has been renewed by then, the recorded time is wrong.
-   */
+  /** Whether a checkpoint may still be applied, which would record a wrong time for a lease renewed meanwhile. */
   get hasPendingCheckpoint(): boolean {
     return this.#proposed > this.#settled;
   }

@@ -1,12 +1,12 @@
 /**
- * Lease requests on a member that does not lead. It asks the leader over its peer port, and retries until the leader
- * answers or the request times out. Renewals do not go through raft, so this is the only way.
+ * Forwards a follower's lease requests to the leader's peer port, and retries until the leader responds or the request
+ * times out. Renewals do not go through raft, so this is the only way.
  *
- * Renewals go in batches if the leader has announced that it takes them. A batch is whatever has gathered while the
- * previous ones were in flight. Otherwise each question is a request of etcd's `leasehttp`.
+ * Renewals go in batches if the leader has announced that it takes them. A batch is whatever has accumulated while the
+ * previous ones were in flight. Otherwise each one is a separate request of etcd's `leasehttp`.
  *
- * A question is asked again when its latest request fails, when that request is overdue, and when the leader changes.
- * The first answer from the current leader counts, however late, so a slow leader gets as long as in etcd.
+ * A request is resent when its latest attempt fails or is overdue, and when the leader changes. The first response from
+ * the current leader counts, however late, so a slow leader gets as long as in etcd.
  */
 import { create, toBinary } from '@bufbuild/protobuf';
 import { type Bytes, text } from '../../base/bytes.js';
@@ -33,9 +33,9 @@ export const leaseBodyType = 'application/protobuf';
 export const leaseNotFound = 'lease not found';
 
 const pauseMs = 50;
-/** Unlike etcd, we reuse connections, and one that has lost packets stays silent for seconds after the network is back. */
+/** When to resend. Unlike etcd, we reuse connections, which stall for seconds after packet loss has ended. */
 const overdueMs = 2000;
-/** Limit on the questions in flight, because each is an HTTP request of its own. The others are queued. */
+/** Limit on the unbatched requests in flight, because each is a separate HTTP request. The others are queued. */
 const inFlightMax = 256;
 const batchesMax = 4;
 const ok = 200;
@@ -50,7 +50,7 @@ export interface PeerLessorDeps {
   isPrimary(): boolean;
 }
 
-/** A question for the leader. */
+/** A lease request that only the leader can serve. */
 abstract class LeaderRequest<Waiter extends RenewWaiter | TimeToLiveWaiter = RenewWaiter | TimeToLiveWaiter> {
   abstract readonly path: string;
   abstract readonly body: Bytes;
@@ -73,14 +73,14 @@ abstract class LeaderRequest<Waiter extends RenewWaiter | TimeToLiveWaiter = Ren
   }
 
   abstract runLocally(lessor: LeaderLessor): void;
-  /** Delivers the answer. Returns false if the body does not answer this question. */
+  /** Delivers the response. Returns false if `body` is not a response to this request. */
   abstract deliver(body: Bytes): boolean;
   abstract noSuchLease(): void;
 }
 
 class Renewal extends LeaderRequest<RenewWaiter> {
   readonly path = leasesPath;
-  /** The leader could not answer it in a batch. */
+  /** The leader could not serve it in a batch. */
   skipsBatch = false;
 
   get body(): Bytes {
@@ -146,16 +146,16 @@ export class PeerLessor implements LeaderLessor {
   readonly #deps: PeerLessorDeps;
   readonly #retries: Task;
   #localLessor: LeaderLessor | undefined;
-  /** Questions that pause before their next attempt. */
+  /** Requests that wait for their next attempt. */
   #delayed: LeaderRequest[] = [];
-  /** The requests in flight that have not been repeated. */
+  /** The attempts in flight that have not been superseded by a retry. */
   readonly #inFlight = new Set<Attempt>();
   readonly #batches = new Set<Attempt>();
   /** Renewals for the next batch. */
   readonly #nextBatch: Renewal[] = [];
   /** True while more renewals are about to follow. */
   #isBatching = false;
-  /** Questions that wait until fewer are in flight, in the order of their arrival. */
+  /** Requests that wait until fewer are in flight, in the order of their arrival. */
   #queued: LeaderRequest[] = [];
 
   constructor(deps: PeerLessorDeps) {
@@ -163,7 +163,7 @@ export class PeerLessor implements LeaderLessor {
     this.#retries = deps.taskQueue.start(this.#retry());
   }
 
-  /** Sets the lessor that answers the questions if this member becomes the leader. */
+  /** Sets the lessor that serves the requests if this member becomes the leader. */
   setLocalLessor(lessor: LeaderLessor): void {
     this.#localLessor = lessor;
   }
@@ -193,7 +193,6 @@ export class PeerLessor implements LeaderLessor {
     this.#sendQueued();
   }
 
-  /** Retries the questions whose pause is over. */
   #retryDue(nowMs: number): void {
     const due = this.#delayed.filter(({ retryAtMs }) => retryAtMs <= nowMs);
     this.#delayed = this.#delayed.filter(({ retryAtMs }) => retryAtMs > nowMs);
@@ -251,7 +250,7 @@ export class PeerLessor implements LeaderLessor {
         // Each response lets its client send another renewal.
         this.#isBatching = true;
         this.#onBatchResponse(renewals, response, isLatest);
-        // The leader may have changed since these were gathered.
+        // The leader may have changed since these were queued.
         this.#sendAll(this.#nextBatch.splice(0));
       });
     }
@@ -273,7 +272,7 @@ export class PeerLessor implements LeaderLessor {
     }
   }
 
-  /** The request counts in `inFlight` until it has ended or is repeated. */
+  /** Sends one HTTP request, which stays in `inFlight` until it ends or is retried. */
   #post(
     inFlight: Set<Attempt>,
     requests: readonly LeaderRequest[],
@@ -306,7 +305,7 @@ export class PeerLessor implements LeaderLessor {
   }
 
   /**
-   * Only the head of the queue is checked, which is usually the oldest. A retried question may be older, but it fails
+   * Only the head of the queue is checked, which is usually the oldest. A retried request may be older, but it fails
    * only when it reaches the head.
    */
   #expireQueued(nowMs: number): void {

@@ -1,11 +1,11 @@
 /**
- * Keeps the [markers](../../v2/marker-leases.ts) of other members right, where these cannot do so themselves.
+ * Grants and revokes the [marker leases](../../v2/marker-leases.ts) of peers that cannot do so themselves.
  *
  *     it has never published     granted, so that a missing founder or a joining member stops no v2 write
- *     it has answered as etcd    revoked, whether it was new or has gone back. Silence proves nothing.
+ *     it has responded as etcd   revoked, whether it is new or was rolled back. A timeout proves nothing.
  *
- * Every member does this, because the leader may run etcd or an older release. A repeated request is refused, and does no
- * harm. A member that keeps the store grants its own marker again if it was revoked late.
+ * Every member does this, because the leader may run etcd or an older release. A repeated request is rejected, and does
+ * no harm. A member that keeps the store grants its own marker again if it was revoked late.
  */
 import type { LeaseId, MemberId } from '../../base/ids.js';
 import type { Member } from '../../cluster/member.js';
@@ -21,7 +21,7 @@ const retryMs = 1000;
 export interface PeerMarkerDeps extends MarkerStores {
   readonly member: Pick<LocalMember, 'memberId' | 'readIndex' | 'nowMs'>;
   readonly peers: Pick<Peers, 'activeSinceMs' | 'supports' | 'request'>;
-  /** Proposes the change, and calls `done` whatever becomes of it. */
+  /** Proposes the change, and calls `done` whether or not it succeeds. */
   change(action: 'grant' | 'revoke', lease: LeaseId, done: () => void): void;
 }
 
@@ -80,7 +80,7 @@ export class PeerMarkers {
     return this.#others().filter(({ id, name, clientUrls }) => {
       if (clientUrls.length > 0 || leases.has(memberMarker(id))) return false;
       // A founder has its name from the start, so it looks like a member that has published no client URLs. While it is
-      // connected, it speaks for itself.
+      // connected, it manages its own marker.
       return name === '' ? !this.#mayBeEtcd(id) : peers.activeSinceMs(id) === undefined;
     });
   }

@@ -1,6 +1,6 @@
 /**
  * The leases whose revocation is committed but not yet applied here. Followers commit ahead of a leader with a slow
- * disk, so a client may have been told of such a revocation already.
+ * disk, so a client may already have seen such a revocation.
  */
 import { requestField } from '../../apply/request-field.js';
 import { check } from '../../base/check.js';
@@ -28,7 +28,7 @@ export class PendingRevocations {
     this.#log = log;
   }
 
-  /** Only a leader that has applied an entry of its term may ask. It has all later entries in memory. */
+  /** Call this only on a leader that has applied an entry of its term, and so has all later entries in memory. */
   has(id: LeaseId): boolean {
     const { applied } = this.#member;
     const log = this.#log;

@@ -1,6 +1,6 @@
 /**
- * What a member does for the v2 store: it says that it keeps the store, looks after the markers of the others, and as the
- * leader ends the nodes that have expired.
+ * Background tasks for the v2 store. A member grants the marker lease which announces that it keeps the store, and
+ * maintains its peers' markers. The leader also deletes expired nodes.
  *
  * Nothing happens in a cluster that does not use the v2 API.
  */
@@ -65,13 +65,13 @@ export class V2Tasks {
   /** Also called when a member is added, because it may publish before the next tick. */
   updatePeerMarkers(): void {
     const { member, alarms, v2 } = this.#deps;
-    // Requests that an alarm refuses would only fill the log.
+    // Requests that an alarm rejects would only fill the log.
     if (member.leader === noMember || alarms.corrupt || !this.#isStoreUsed) return;
     this.#peerMarkers.revoke();
     if (!alarms.noSpace && v2.state !== 'lost') this.#peerMarkers.grant();
   }
 
-  /** Whether this member has said that it keeps the store, or has nothing to say. */
+  /** Whether this member's marker lease exists, or is not needed. */
   get isSettled(): boolean {
     const { leases, v2, member } = this.#deps;
     return !this.#isStoreUsed || v2.state === 'lost' || leases.has(memberMarker(member.memberId));
@@ -121,7 +121,7 @@ export class V2Tasks {
     this.#proposeOne(requestField.v2, writer.copy());
   }
 
-  /** If it fails, the next tick tries again. */
+  /** Proposes a request, and blocks further ones until it ends. If it fails, the next tick retries. */
   #proposeOne(field: RequestField, bytes: Bytes): void {
     this.#isProposing = true;
     this.#propose(field, bytes, () => {

@@ -1,8 +1,8 @@
 /**
- * Where a failed read ends. Every event that can make a server read its values enters through `run`. Storage throws,
- * the stack unwinds to here, and the lifecycle is told once.
+ * Catches storage errors. Every event that can make a server read its values enters through `run`. Storage throws, the
+ * stack unwinds to here, and the lifecycle is notified once.
  *
- * Invariant: a halted server runs no more code, because its memory may hold half of an entry.
+ * Invariant: a halted server runs no more code, because its memory may hold a partly applied entry.
  */
 
 import type { RepairDirectory } from '../damage/directory.js';
@@ -21,18 +21,18 @@ export interface LifecycleLink {
 }
 
 export class ErrorBoundary {
-  /** Called in order when the server halts. The member abandons its work, and requests in flight are refused. */
+  /** Called in order when the server halts. The member abandons its work, and requests in flight are rejected. */
   readonly listeners = new Set<() => void>();
   readonly #mode: Mode;
   readonly #link: LifecycleLink | undefined;
 
-  /** Without `link`, every exception passes. */
+  /** Without `link`, every exception propagates. */
   constructor(mode: Mode, link: LifecycleLink | undefined) {
     this.#mode = mode;
     this.#link = link;
   }
 
-  /** Returns undefined if the server has halted, before `action` or in it. */
+  /** Runs `action`. Returns undefined if the server has halted, either before or during the call. */
   run<Result>(action: () => Result): Result | undefined {
     try {
       if (this.#mode.current !== 'halted') return action();
@@ -42,7 +42,7 @@ export class ErrorBoundary {
     return undefined;
   }
 
-  /** For callers that cannot afford a closure, or that await. Throws `cause` again unless it reports damage. */
+  /** Handles an error for callers that await or cannot afford a closure. Rethrows `cause` unless it reports damage. */
   caught(cause: unknown): void {
     const damage = this.#link?.damageOf(cause);
     if (damage === undefined) throw cause;

@@ -1,4 +1,4 @@
-/** A dump reads all values, and so may find damage. Its reader must then fail, and not take what it has for the whole. */
+/** Wraps a dump so that damage found while reading it fails the reader, instead of yielding a truncated file. */
 import { noBytes } from '../../base/bytes.js';
 import type { DatabaseDump } from '../ports/database-dump.js';
 import type { ErrorBoundary } from './boundary.js';

@@ -1,6 +1,6 @@
 /**
- * The lifecycle of a member: its states, and the one function that leads from each to the next. `supervisor.ts` carries
- * the effects out, on a real machine and in the simulator. `docs/internals/decisions/repair.md` has the rules.
+ * The lifecycle of a member, as a state machine with a pure transition function. `supervisor.ts` carries the effects
+ * out, on a real machine and in the simulator. `docs/internals/decisions/repair.md` has the rules.
  *
  *                    published
  *         starting ------------> serving
@@ -14,7 +14,7 @@
  *          +--------- rebuilding ------+          any state ---> stopping
  *             rebuilt
  *
- * With `--replace-lost-member`, a member whose data belongs to a former member of the cluster sets it aside. Its next
+ * With `--replace-lost-member`, a member whose data belongs to a former member of the cluster quarantines it. Its next
  * `open` finds no data, and joins under a new ID:
  *
  *         starting --- removed, or the empty log of another ID ---> replacing --- quarantined ---> starting
@@ -35,7 +35,7 @@ const readErrorMs = 3000;
 const repeatWindowMs = 60_000;
 const retryElections = 5;
 const pauseMsMax = 30_000;
-/** A member that has found no help serves for this long before it halts again, and longer each time. */
+/** A member that no peer could repair serves for this long before it halts again, and longer each time. */
 const deferralMs = 15_000;
 const deferralMsMax = 600_000;
 
@@ -67,7 +67,7 @@ interface DamagedState {
   readonly damage: Damage;
   /** False if a server has failed to start on these files. */
   readonly mayOpen: boolean;
-  /** How often the rebuild has found no help. */
+  /** How often the rebuild has found no usable peer. */
   readonly retries: number;
   /** How often the member has gone back to serving on these files. */
   readonly deferrals?: number | undefined;
@@ -93,7 +93,7 @@ export type Lifecycle =
   | ServingState
   | HaltedState
   | RebuildingState
-  /** Halted until a person decides, because its committed history contradicts a peer's. */
+  /** Halted until an operator decides, because its committed history contradicts a peer's. */
   | { readonly state: 'diverged'; readonly conflict: Conflict }
   | { readonly state: 'replacing' }
   | { readonly state: 'stopping' };
@@ -118,7 +118,7 @@ export type LifecycleEvent =
   /** The member waits for space on the disk of `path`, and the others can do without it. */
   | { readonly kind: 'diskFull'; readonly path: string }
   | { readonly kind: 'hashMatched' }
-  /** The leader counts on entries that the log lacks. */
+  /** The log lacks entries that this member has acknowledged to the leader. */
   | { readonly kind: 'entriesLost'; readonly damage: Damage }
   | { readonly kind: 'examined'; readonly damage: Damage | undefined }
   /** `disproven`: just before they would have been replaced, the files could be read again. */
@@ -139,10 +139,10 @@ export type Effect =
   | { readonly do: 'halt' }
   /** Closes the files and the connections to peers. */
   | { readonly do: 'close' }
-  /** Reads the files past the cache. */
+  /** Rereads the files, bypassing the page cache. */
   | { readonly do: 'examine'; readonly damage: Damage }
   | { readonly do: 'checkSafeToHalt' }
-  /** Lets a suspect vote again. */
+  /** Lets a member whose hash had differed vote again. */
   | { readonly do: 'vote' }
   | { readonly do: 'abstain'; readonly damage: Damage }
   /** Gathers evidence from the peers, and follows `planRepair`. */
@@ -150,7 +150,7 @@ export type Effect =
   /** Records the conflict, raises CORRUPT, and keeps comparing histories. */
   | { readonly do: 'alarm'; readonly conflict: Conflict }
   | { readonly do: 'clearConflict' }
-  /** Sets the log and the values aside. */
+  /** Quarantines the log and the values. */
   | { readonly do: 'quarantine'; readonly wasRemoved: boolean }
   /** Makes this member a voter if it is a learner. */
   | { readonly do: 'promote' }
@@ -177,7 +177,7 @@ export type Transition = readonly [next: Lifecycle, ...effects: Effect[]];
 export interface RecordedState {
   readonly damage: Damage | undefined;
   readonly conflict: Conflict | undefined;
-  /** `--force-new-cluster`: a person has chosen this member's history. */
+  /** `--force-new-cluster`: an operator has chosen this member's history. */
   readonly isForced: boolean;
 }
 
@@ -193,7 +193,7 @@ const toStopping = (reason: StopReason, ...first: Effect[]): Transition => [
   { do: 'stop', reason },
 ];
 
-/** No recorded verdict is trusted. It only says what to check first. */
+/** Returns the initial state. Recorded damage is not trusted: it only selects what to check first. */
 export function firstTransition({ damage, conflict, isForced }: RecordedState, inputs: LifecycleInputs): Transition {
   if (conflict !== undefined && !isForced) return toDiverged(conflict, inputs);
   if (damage === undefined || !canRepair(inputs)) return [{ state: 'starting' }, open];
@@ -227,7 +227,7 @@ export function transition(from: Lifecycle, event: LifecycleEvent, inputs: Lifec
   }
 }
 
-/** A member that is removed while it serves just stops, because the operator wants it gone. */
+/** A member that is removed while it serves just stops, because the operator wants it out. */
 function isReplaced(from: StartingState, event: LifecycleEvent, { replaces, hasServed }: LifecycleInputs): boolean {
   if (replaces === undefined || hasServed === true || from.isPublished === true) return false;
   if (event.kind === 'end') return event.reason.kind === 'removed' && replaces === 'lostOrRemoved';
@@ -255,10 +255,10 @@ function whileRunning(
 ): Transition | undefined {
   if (event.kind === 'damaged' || event.kind === 'openFailed') {
     const { damage } = event;
-    // A member without peers cannot be repaired, but it can outlast a failed read.
+    // A member without peers cannot be repaired, but it can survive a transient read error.
     const canRecover = canRepair(inputs) || (inputs.isEnabled && damage.isReadError === true);
     if (!canRecover) return toStopping({ kind: 'damaged', damage }, halt, close);
-    // A failed read must not clear a suspicion.
+    // A failed read must not clear a suspected hash mismatch.
     const cause = from.state === 'starting' && from.isSuspect === true ? 'hash' : damage.cause;
     return toHalted({ damage: { ...damage, cause }, mayOpen: event.kind === 'damaged', unproven: from.unproven });
   }
@@ -308,10 +308,10 @@ function whileHalted(from: HaltedState, event: LifecycleEvent, inputs: Lifecycle
 function foundIntact(from: HaltedState, inputs: LifecycleInputs): Transition {
   const { damage, unproven: before } = from;
   const { nowMs } = inputs;
-  // No checksum shows this. Independent witnesses have proven it twice.
+  // No checksum can show a hash mismatch, but independent peers have confirmed it twice.
   if (damage.cause === 'hash') return toRebuilding(from, inputs);
   const times = before?.error === damage.error && nowMs - before.atMs < repeatWindowMs ? before.times + 1 : 1;
-  // One server after the other has read the same wrong bytes, in a place that the examination does not cover.
+  // Several servers in a row have read the same wrong bytes, in a place that the examination does not cover.
   if (times >= proofReads && damage.isReadError !== true) return toRebuilding(from, inputs);
   const atMs = nowMs + Math.min((times - 1) * pauseMsOf(inputs), pauseMsMax);
   return [{ ...from, unproven: { error: damage.error, times, atMs: nowMs }, due: { step: 'open', atMs } }];
@@ -345,7 +345,7 @@ function toRebuilding({ damage, mayOpen, retries, deferrals }: DamagedState, inp
 function whileRebuilding(from: RebuildingState, { kind }: LifecycleEvent, { nowMs }: LifecycleInputs): Transition {
   if (kind === 'rebuilt') return [{ state: 'starting' }, close, open];
   if (kind !== 'disproven' && (kind !== 'repairBlocked' || nowMs < from.retryAtMs)) return [from];
-  // The storage may have come back, or a person may have put the files right.
+  // The storage may have come back, or an operator may have fixed the files.
   const { damage, mayOpen, deferrals } = from;
   const retries = kind === 'disproven' ? 0 : from.retries + 1;
   const proof = { cause: damage.cause, reads: proofReads, sinceMs: nowMs - readErrorMs };

@@ -5,14 +5,14 @@
  *
  * A response goes to raft itself or to another member. It is delivered when everything written before it is durable. A
  * new commit index alone causes no write, because a restarted member can learn it again. It is written with the next
- * batch, or by itself once the log is quiet, because `--force-new-cluster` drops the entries after it.
+ * batch, or by itself once the log is idle, because `--force-new-cluster` drops the entries after it.
  *
  * Until raft knows that its log is stored, it asks for a confirmation in every message, even without new entries. Only
  * the first of several equal confirmations is delivered.
  *
  * A snapshot from the leader is acknowledged once the log has recorded it, because a start installs it from there.
- * Installing can take minutes, and entries and votes are written and answered meanwhile. Only raft's own confirmations
- * wait for the end. Until then it applies nothing and does not campaign, and it keeps the new entries in memory.
+ * Installing can take minutes. Entries and votes are stored and acknowledged meanwhile. Only raft's own confirmations
+ * wait for the end. Until then it applies nothing and does not campaign, and keeps new entries in memory.
  */
 import { check } from '../../base/check.js';
 import { noMember } from '../../base/ids.js';
@@ -27,8 +27,8 @@ export interface LogWriterDeps {
   readonly storage: MemoryStorage;
   readonly hasPeers: () => boolean;
   /**
-   * Called when a hard state is durable, before any promise that rests on it is delivered. The disk has just completed
-   * a write, so this is the safest moment for one that blocks.
+   * Called when a hard state is durable, before any response that depends on it is delivered. The disk has just
+   * completed a write, so this is the safest moment for one that blocks.
    */
   readonly stored: (hardState: HardState) => void;
   /** Receives each response as soon as it may be delivered. */
@@ -66,7 +66,7 @@ export class LogWriter {
   #receivedIndex = 0;
   /** The last confirmation to raft that its log is stored. */
   #lastConfirmation: Message | undefined;
-  /** No batch was begun since the last tick. */
+  /** No batch was started since the last tick. */
   #isIdle = false;
   /** The commit index and the term that a restart would find. */
   storedCommit: number;
@@ -79,7 +79,7 @@ export class LogWriter {
     this.storedTerm = hardState?.term ?? 0;
   }
 
-  /** Since when the oldest batch has waited for the disk, or `Infinity`. A large batch gets its time. */
+  /** When the oldest pending write started, plus an allowance for its size. `Infinity` if there is none. */
   get pendingSinceMs(): number {
     const [oldest] = this.#writing;
     if (oldest === undefined) return Number.POSITIVE_INFINITY;
@@ -92,7 +92,7 @@ export class LogWriter {
     return this.isHolding || this.#unconfirmed !== undefined;
   }
 
-  /** Whether nothing is answered until the log has recorded a snapshot. */
+  /** Whether all responses are held until the log has recorded a snapshot. */
   get isHolding(): boolean {
     return this.#held !== undefined;
   }
@@ -105,10 +105,7 @@ export class LogWriter {
     else this.#held = [message];
   }
 
-  /**
-   * Records the position of this member's own snapshot, in order with the other writes. Calls `durable` when it is on
-   * disk.
-   */
+  /** Records a local snapshot's position, in order with the other writes. Calls `durable` when it is on disk. */
   recordSnapshot(snapshot: Snapshot, durable: () => void): void {
     // The log already begins at a newer snapshot. If an older one were recorded after it, the next start would read the
     // log from the older one, and find a gap.
@@ -187,13 +184,11 @@ export class LogWriter {
     storage.setHardState(hardState);
   }
 
-  /**
-   * Responses without a write of their own wait for the writes before them, because they may refer to those entries.
-   */
+  /** Responses without a write of their own wait for earlier writes, because they may refer to those entries. */
   #respondInOrder(responses: readonly Message[]): void {
     const last = this.#writing.at(-1);
     if (last === undefined) return this.#deliver(responses);
-    // While the disk stalls, each heartbeat brings the same ones again.
+    // While the disk stalls, each heartbeat repeats the same responses.
     const fresh = responses.filter((response) => !last.responses.some((other) => isSame(response, other)));
     if (fresh.length > 0) last.responses = [...last.responses, ...fresh];
   }
@@ -216,9 +211,7 @@ export class LogWriter {
     }
   }
 
-  /**
-   * Repeating a confirmation has no effect, because an entry that was truncated in a term never returns in that term.
-   */
+  /** A repeated confirmation has no effect, because an entry truncated in a term never returns in that term. */
   #isRepeated({ term, index, logTerm, snapshot }: Message): boolean {
     const last = this.#lastConfirmation;
     return snapshot === undefined && last?.index === index && last.term === term && last.logTerm === logTerm;
@@ -226,7 +219,7 @@ export class LogWriter {
 
   /**
    * The snapshot file is durable before the log records its position. The record precedes the hard state, whose commit
-   * index depends on it. Whenever a start finds one of them, it also finds what that depends on.
+   * index depends on it. So recovery never finds one without its prerequisite.
    */
   #receive(message: Message, snapshot: Snapshot): void {
     const { world } = this.#deps;

@@ -1,9 +1,9 @@
 /**
- * Carries the v2 keys and users of an etcd up to 3.5 over into our v2 store. That etcd has them in its `.snap` file and
- * its log, so the store is rebuilt from both, with the indexes that its clients know.
+ * Migrates the v2 keys and users of etcd 3.5 or older into our v2 store. That etcd has them in its `.snap` file and its
+ * log, so the store is rebuilt from both, with the indexes that its clients know.
  *
- * The store is then ahead of the other values: it has everything up to the last committed entry. So this works only for a
- * member that goes on alone. Members that join later get the store with a snapshot, never from the log.
+ * The store is then ahead of the other values: it has everything up to the last committed entry. So this works only for
+ * a member that continues alone. Members that join later get the store with a snapshot, never from the log.
  */
 import { requestField } from '../../apply/request-field.js';
 import { writeV2 } from '../../apply/v2-requests.js';
@@ -37,7 +37,7 @@ import type { RecoveredLog } from './recovered-log.js';
  */
 const timeScale = 1000;
 
-/** `history` ends at `last`, the last committed entry. The caller commits the values. */
+/** Migrates the store. `history` must end at `last`, the last committed entry. The caller commits the values. */
 export function migrateV2Store(values: ValueStore, history: EtcdHistory, last: number): void {
   const old = rebuildStore({ ...history, entries: withoutRejectedLearners(history.entries, values) });
   const store = new V2Store(values);
@@ -128,7 +128,7 @@ function nodeOf(path: string, node: OldNode): Node {
   });
 }
 
-/** `2026-01-31T12:00:00` and `Z` or `+01:00`. */
+/** Parses a time such as `2026-01-31T12:00:00`, with a zone such as `Z` or `+01:00`. */
 function unixSecondsOf(time: string, zone: string): number {
   const [year = 0, month = 0, day = 0, hour = 0, minute = 0, second = 0] = time.split(/[-T:]/).map(Number);
   const [zoneHours = 0, zoneMinutes = 0] = zone === 'Z' ? [] : zone.slice(1).split(':').map(Number);

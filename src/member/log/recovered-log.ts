@@ -70,8 +70,8 @@ export function appliedPosition(values: ValueStore, { snapshot, entries }: Recov
 }
 
 /**
- * The index of the last applied addition of a learner that was refused, or 0. A restart may have raised `--max-learners`, and
- * a new member would then accept that entry. So it must get a snapshot instead.
+ * The index of the last applied addition of a learner that was rejected, or 0. A restart may have raised
+ * `--max-learners`, and a new member would then accept that entry. So it must get a snapshot instead.
  */
 function lastRejectedLearner(entries: readonly Entry[], { index, confState }: Omit<AppliedPosition, 'term'>): number {
   const later: ConfChange[] = [];
@@ -89,10 +89,7 @@ function lastRejectedLearner(entries: readonly Entry[], { index, confState }: Om
   return 0;
 }
 
-/**
- * The log as raft reads it. It has the membership as of the applied index, because raft applies only the entries after
- * that.
- */
+/** Builds raft's storage, with the membership as of the applied index, because raft applies only later entries. */
 export function raftStorage(
   recovered: RecoveredLog,
   applied: { readonly index: number; readonly confState: ConfState },

@@ -28,7 +28,7 @@ export class ClusterVersionMonitor {
     this.#downgradeCheckMs = downgradeCheckMs;
   }
 
-  /** This leader may propose from now on. */
+  /** Called when this leader has applied the first entry of its term, and so may propose. */
   termOpened(): void {
     const nowMs = this.#deps.world.nowMs();
     this.#nextMs = nowMs + monitorEveryMs;

@@ -1,10 +1,10 @@
 /**
  * Downgrades of the cluster by one minor version. A client requests a downgrade, the leader prepares it, and starting
- * older servers completes it. The way up is here too, because the version rises only on request.
+ * older servers completes it. Finalizing an upgrade is here too, because the version rises only on request.
  *
  * In the log, a canceled downgrade looks like a completed one. But none can complete while this server runs, because it
  * is newer than the target. So each member that has seen a downgrade in progress undoes it once it has ended, and keeps
- * trying while a server is silent. A restart forgets this, and leaves it to the other members.
+ * trying while a server is unresponsive. A restart forgets this, and leaves it to the other members.
  */
 import { create, toBinary } from '@bufbuild/protobuf';
 import { requestField } from '../../apply/request-field.js';
@@ -82,7 +82,7 @@ export class Downgrades {
     this.#undo(this.#seenTarget);
   }
 
-  /** A member that replays the log also passes through downgrades that were completed long ago. */
+  /** Records the target only after a read index, because log replay also passes through old, completed downgrades. */
   #recordTarget(): void {
     this.#isBusy = true;
     const done = (error?: ErrorName) => {
@@ -110,7 +110,7 @@ export class Downgrades {
     );
   }
 
-  /** Raises the cluster's version to that of its oldest server. It stays if a server is silent. */
+  /** Raises the cluster's version to that of its oldest server. Does nothing if a server is unresponsive. */
   finalize(done: OnDone, context: RequestContext): void {
     this.#setVersion((state) => decideClusterVersion({ ...state, isFinal: true }), done, context);
   }
@@ -154,7 +154,7 @@ export class Downgrades {
   }
 }
 
-/** Ignores the patch version. */
+/** Parses a target version, ignoring its patch number. */
 function targetOf(text: string): Version | undefined {
   const version = parseVersion(text) ?? parseVersion(`${text}.0`);
   return version === undefined ? undefined : minorOf(version);

@@ -1,7 +1,4 @@
-/**
- * Tells a follower how much of the log a learner has. A leader knows this of its followers, and a learner of itself. Go
- * members tell nothing.
- */
+/** Lets a follower fetch a learner's progress from the leader or the learner. Go members do not report it. */
 
 import { idToHex, type MemberId } from '../../base/ids.js';
 import { fieldOf, jsonText } from '../../base/json.js';
@@ -22,7 +19,7 @@ export function progressJson(
   return jsonText({ committed: member.committed, followers });
 }
 
-/** Calls `done` with the last index that the learner is known to have, or with undefined if nobody tells. */
+/** Calls `done` with the last index that the learner is known to have, or with undefined if nobody reports it. */
 export function fetchLearnerIndex(
   peers: Peers,
   { leader, learner }: { readonly leader: MemberId; readonly learner: MemberId },

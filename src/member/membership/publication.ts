@@ -66,7 +66,7 @@ export class Publication implements RestoreListener {
 
   tick(): void {
     const { leader, term } = this.#member;
-    // The leader can change in the middle of a restore, and `restoreEnded` asks the new one.
+    // The leader can change in the middle of a restore, and `restoreEnded` proposes to the new one.
     if (this.#state === 'published' || leader === noMember || this.#mode.current === 'restoring') return;
     if ((this.#state === 'proposed' && term === this.#proposedTerm) || !this.#mayStart()) return;
     const attempt = ++this.#attempts;

@@ -1,11 +1,11 @@
 /**
- * What a read replica does that a follower need not do.
+ * The tasks that are specific to a read replica.
  *
- * A follower drops its leader when it campaigns, and so refuses the requests that require one. A learner never
- * campaigns, so a replica drops a leader that has been silent for an election timeout.
+ * A follower drops its leader when it campaigns, and so rejects the requests that require one. A learner never
+ * campaigns, so a replica drops a leader that has sent nothing for an election timeout.
  *
- * v2 writes fail while a published member does not keep the v2 store. Members up to 0.6.0 grant no marker for another, so a
- * new replica catches up, and makes sure of its marker, before it publishes itself.
+ * v2 writes fail while a published member does not keep the v2 store. Members up to 0.6.0 grant no marker for another,
+ * so a new replica catches up, and waits for its own marker lease, before it publishes itself.
  */
 import { noMember } from '../../base/ids.js';
 import type { MembershipStore } from '../../cluster/store.js';

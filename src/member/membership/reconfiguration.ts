@@ -5,9 +5,9 @@
  * Rule: a change is proposed only while this member knows of no other that is pending. Otherwise it waits, and is then
  * checked from the start, because two changes that are each safe may cost the quorum together.
  *
- * Only the leader knows how much of the log a learner has. So the leader decides on promotions, and other members ask
- * it over its peer port. But the leader knows a user only by a token, which a user with a certificate lacks. Then the
- * member that has admitted the user asks how far the learner is, and proposes the promotion itself.
+ * Only the leader knows how much of the log a learner has. So the leader decides on promotions, and other members
+ * forward them to its peer port. But the leader knows a user only by a token, which a user with a certificate lacks. In
+ * that case, the member that authenticated the user fetches the learner's progress, and proposes the promotion itself.
  */
 
 import type { Guard } from '../../auth/guard.js';
@@ -75,11 +75,11 @@ export class Reconfiguration {
   readonly #deps: ReconfigurationDeps;
   readonly #strict: boolean;
   #forwarded: Promotion[] = [];
-  /** Each begins a change again that has met a pending one. */
+  /** Callbacks that retry the changes which were blocked by a pending one. */
   readonly #postponed: (() => void)[] = [];
   readonly #postponedUntilMs = new WeakMap<ChangeWaiter, number>();
 
-  /** `strict` refuses changes that would leave too few running members for a quorum. */
+  /** `strict` rejects changes that would leave too few running members for a quorum. */
   constructor(deps: ReconfigurationDeps, strict: boolean) {
     this.#deps = deps;
     this.#strict = strict;
@@ -174,7 +174,7 @@ export class Reconfiguration {
     this.#retryForwarded(nowMs);
   }
 
-  /** Asks the leader again for the promotions that it has not answered. */
+  /** Forwards the pending promotions to the leader, or fails those that have timed out. */
   #retryForwarded(nowMs: number): void {
     if (this.#forwarded.length === 0) return;
     const { leader } = this.#deps.member;
@@ -199,7 +199,7 @@ export class Reconfiguration {
     const path = `/members/promote/${id}`;
     const request = { method: 'POST', path, headers, body: noBytes, timeoutMs: untilMs - nowMs } as const;
     world.peers.request(member.leader, request, (response) => {
-      // A leader that has restarted has forgotten the token, and does not tell that this is the reason.
+      // A leader that has restarted has forgotten the token, and reports only status 500.
       if (token !== undefined && response?.status === 500) return this.#promoteLocally(promotion);
       promotion.isInFlight = false;
       const result = parsePromotion(response);
@@ -240,9 +240,9 @@ export class Reconfiguration {
   }
 
   /**
-   * `validate` makes etcd's checks. A refusal comes as early as possible, because it needs no quorum. But a change is
-   * proposed only if it passes once more after a read index, because this member's list of members may have been stale,
-   * and because a survey may take seconds.
+   * Proposes a change if `validate`, which runs etcd's checks, passes. It runs first, because rejecting needs no
+   * quorum. But a change is proposed only if it passes once more after a read index, because this member's list of
+   * members may have been stale, and because a survey may take seconds.
    */
   #proposeIfHealthy(change: Omit<ConfChange, 'id'>, validate: () => ErrorName | undefined, waiter: ChangeWaiter): void {
     const { member, members } = this.#deps;
@@ -257,7 +257,7 @@ export class Reconfiguration {
     const confirm = (survey?: Survey) => {
       const confirmed = () => {
         if (this.#postponeIfBusy(retry, waiter)) return;
-        // The learner that is to be removed has been promoted.
+        // Start over if the learner to be removed has been promoted meanwhile.
         if (survey === undefined && changesVoters()) retry();
         else if (passes(survey)) this.#propose(change, waiter);
       };
@@ -274,9 +274,7 @@ export class Reconfiguration {
     else confirm();
   }
 
-  /**
-   * Returns true if the change must not go on now. The next tick calls `retry`, unless the call has ended or timed out.
-   */
+  /** Returns true if the change cannot proceed now. The next tick calls `retry`, unless it is canceled or timed out. */
   #postponeIfBusy(retry: () => void, waiter: ChangeWaiter): boolean {
     const { member } = this.#deps;
     if (rejectIfStale(waiter, member.nowMs())) return true;
@@ -390,7 +388,7 @@ export class Reconfiguration {
 type PromotionResult =
   | { readonly kind: 'done'; readonly members: readonly ClusterMember[] }
   | { readonly kind: 'rejected'; readonly error: ErrorName }
-  /** There was no answer, or it says nothing about the learner. The next leader may know. */
+  /** There was no response, or it says nothing about the learner. The next leader may know. */
   | { readonly kind: 'retry' };
 
 function parsePromotion(response: PeerResponse | undefined): PromotionResult {

@@ -1,10 +1,10 @@
 /**
- * Disarms the alarms of members that have been removed. Otherwise the cluster would go on refusing writes because of a
- * member that is gone.
+ * Disarms the alarms of members that have been removed. Otherwise the cluster would keep rejecting writes because of a
+ * member that no longer exists.
  *
- * etcd keeps such alarms. If they ended when the removal is applied, its members would refuse entries that ours apply. So
- * they end by an ordinary request in the log. Every member proposes it, because the leader may be one of etcd's. Repeating
- * it does no harm, because a removed id never returns.
+ * etcd keeps such alarms. If they ended when the removal is applied, its members would reject entries that ours apply.
+ * So they end by an ordinary request in the log. Every member proposes it, because the leader may be one of etcd's.
+ * Repeating it does no harm, because a removed id never returns.
  */
 import type { AlarmStore } from '../../apply/alarm-store.js';
 import type { Alarm } from '../../apply/outcome.js';

@@ -18,10 +18,10 @@ export interface VersionDeps {
   readonly members: MembershipStore;
 }
 
-/** The version that each server reports; undefined if it did not answer. */
+/** The version that each server reports; undefined if it did not respond. */
 export type ServerVersions = readonly (string | undefined)[];
 
-/** Asks all members at once. Calls `done` when each of them has answered or timed out. */
+/** Queries all members in parallel. Calls `done` when each has responded or timed out. */
 export function fetchVersions(
   { member, members, world, log }: VersionDeps,
   done: (servers: ServerVersions) => void,

@@ -1,20 +1,20 @@
 /**
- * Measures, on a leader, how long entries take: until each follower has answered that it has them on disk, and until a
+ * Measures, on a leader, how long entries take: until each follower has acknowledged them as durable, and until a
  * quorum has them.
  *
- *     raft appends ──────► follower 1 answers
+ *     raft appends ──────► follower 1 acknowledges
  *                  ────────────► committed
- *                  ─────────────────► follower 2 answers
+ *                  ─────────────────► follower 2 acknowledges
  *
- * Only one entry at a time is followed to each of these ends, so that a busy leader seldom reads the clock.
+ * Each of these times is sampled for one entry at a time, so that a busy leader seldom reads the clock.
  */
 import type { MemberId } from '../../base/ids.js';
 import { RecentTimes } from '../../base/recent-times.js';
 
-/** An entry on its way. */
+/** Times one entry at a time. */
 class TimedEntry {
   readonly times = new RecentTimes();
-  /** 0 if no entry is followed. */
+  /** 0 if no entry is being timed. */
   #index = 0;
   #sinceMs = 0;
   #lastMs = Number.POSITIVE_INFINITY;
@@ -52,7 +52,7 @@ export class AppendTimes {
     this.#nowMs = nowMs;
   }
 
-  /** Since the last look. */
+  /** The commit times since they were last read. */
   get commits(): RecentTimes {
     return this.#commit.times;
   }
@@ -94,7 +94,7 @@ export class AppendTimes {
     this.#followers.get(id)?.reset();
   }
 
-  /** Another leader, or another term: earlier entries may never be committed. */
+  /** Called when the leader or the term changes, because earlier entries may never be committed. */
   reset(): void {
     this.#commit.reset();
     this.#followers.clear();

@@ -1,12 +1,12 @@
 /**
- * Saves the messages about a new commit index that nobody waits for.
+ * Avoids sending commit index updates that nobody waits for.
  *
  * After each commit, raft sends every follower an append without entries, and the follower acknowledges it. For a
  * client that writes one key after another, these notices are half of all messages between members. So:
  *
  * - During a burst of writes, a leader holds a notice back for a moment, because the next append will carry the index.
  *   It does not if the follower has forwarded the write or asked for a read index, or if members or users change.
- * - A follower does not answer a notice with an acknowledgement that it has sent before.
+ * - A follower does not respond to a notice if it has already sent the same acknowledgement.
  *
  * Both are safe, because raft allows any message to be late or lost.
  */
@@ -104,7 +104,7 @@ export class CommitNotices {
     this.#releaseTo(follower);
   }
 
-  /** Only one repetition is left out. If the first was lost, the leader's next question gets an answer. */
+  /** Skips only one duplicate. If the original was lost, the leader's next append gets a response. */
   #addAcknowledgement(message: Message): void {
     const before = this.#acknowledged;
     const { index, term } = message;

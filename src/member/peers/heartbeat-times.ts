@@ -1,6 +1,4 @@
-/**
- * Detects heartbeats that a leader sends late, because its disk is slow or it is overloaded. Source: etcd `contention`.
- */
+/** Detects late heartbeats from a leader with a slow disk or too much load. Source: etcd `contention`. */
 import type { ServerCounters } from '../../base/counters.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';

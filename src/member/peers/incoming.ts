@@ -1,9 +1,9 @@
 /**
- * Checks the messages of other members before raft sees them.
+ * Validates the messages of peers before raft sees them.
  *
  * The codec has already checked their format, and the transport has checked the sender's cluster. This module checks
  * what raft and the state machine rely on: no peer impersonates this member or its storage, no sender was removed, no
- * number is so high that counting on from it would overflow, and every member can read what is proposed.
+ * number is so high that incrementing it would overflow, and every member can read what is proposed.
  */
 import { kindOf } from '../../apply/request-table.js';
 import type { MemberId } from '../../base/ids.js';
@@ -16,7 +16,7 @@ import { decodeFailure } from '../../wire/proto/failure.js';
 import { hasRawBytes } from '../../wire/proto/raw-text.js';
 import { type Entry, entryType, type Message, messageType } from '../../wire/raftpb/types.js';
 
-/** No cluster ever counts this far, and a peer must not make this one continue from there. */
+/** No real cluster reaches this term or index, and a peer must not push this member close to overflow. */
 const termOrIndexMax = 2 ** 50;
 /** Length of the id that names a read index request, as in etcd. */
 const readIdBytes = 8;
@@ -62,7 +62,7 @@ function mayLoopBack(type: Message['type']): boolean {
   return type === messageType.prop || type === messageType.readIndex;
 }
 
-/** An entry that a member cannot decode would end it, at every start, once the entry is committed. */
+/** Once committed, an entry that cannot be decoded would crash every member at every start. */
 function isDecodable(entry: Entry): boolean {
   if (entry.type === entryType.normal) {
     if (request.decode(entry.data, 0, entry.data.length) !== decodeFailure.none || request.field === 0) return false;

@@ -9,7 +9,7 @@ import { decodeHashKvResponse, encodeHashKvRequest, type PeerHash } from '../../
 import { fanOut, type PeerResponse, type Peers } from '../ports/peers.js';
 
 export const hashKvPath = '/members/hashkv';
-/** The reasons for which a member refuses to return a hash. Members recognize etcd's exact texts. */
+/** The errors that a member returns instead of a hash. Members recognize etcd's exact texts. */
 export const hashKvErrors = {
   compacted: 'mvcc: required revision has been compacted',
   futureRevision: 'mvcc: required revision is a future revision',
@@ -23,7 +23,7 @@ export type PeerHashResult = {
 } & (
   | { readonly kind: 'hash'; readonly hash: PeerHash }
   | { readonly kind: HashKvError }
-  /** The member did not answer, or not in a known form. */
+  /** The member did not respond, or its response was not recognized. */
   | { readonly kind: 'unresponsive' }
 );
 
@@ -36,7 +36,7 @@ export interface PeerHashDeps {
   readonly requestTimeoutMs: number;
 }
 
-/** Asks all other members at once. Calls `done` when each of them has answered or timed out. */
+/** Queries all peers in parallel. Calls `done` when each has responded or timed out. */
 export function fetchPeerHashes(
   deps: PeerHashDeps,
   revision: number,

@@ -1,5 +1,5 @@
 /**
- * Raft's messages to the other members and from them. On their way they are checked, merged, counted and timed.
+ * Validates, merges, counts and times the raft messages that this member exchanges with its peers.
  *
  *     raft -> add() -> Outbox -> flush() once per turn -> CommitNotices -> World.send, or a snapshot
  *     peer -> accepts() -> raft
@@ -38,7 +38,7 @@ export class PeerMessages {
   manualTransferee = noMember;
   readonly #options: PeerOptions;
   readonly #deps: PeerMessagesDeps;
-  /** Whether this member answers no appends for now, because of a snapshot. */
+  /** Whether this member does not respond to appends for now, because of a snapshot. */
   readonly #ignoresAppends: () => boolean;
   readonly #heartbeats: HeartbeatTimes;
   readonly #notices = new CommitNotices(
@@ -121,7 +121,7 @@ export class PeerMessages {
     if (this.#isStopped || members.isRemoved(message.to)) return;
     if (message.type === messageType.snap) return snapshotSends.send(message);
     if (message.type === messageType.heartbeatResp && this.#ignoresAppends()) {
-      // A Go leader answers each with the same megabyte of entries, which would clog a slow link. Reads cause many.
+      // A Go leader responds to each with the same megabyte of entries, which would clog a slow link. Reads cause many.
       if (world.nowMs() < this.#respondAtMs) return;
       this.#respondAtMs = world.nowMs() + this.#options.electionMs / 3;
     }

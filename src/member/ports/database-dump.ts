@@ -1,6 +1,6 @@
 /**
- * A member's whole state at one applied index, as a file in bbolt's format. It is generated piece by piece while writes
- * continue. Followers that are too far behind receive it, and `Maintenance.Snapshot` streams it to clients.
+ * A member's entire state at one applied index, as a file in bbolt's format. It is generated piece by piece while
+ * writes continue. Followers that are too far behind receive it, and `Maintenance.Snapshot` streams it to clients.
  */
 import type { Bytes } from '../../base/bytes.js';
 import type { Histogram } from '../../base/histogram.js';
@@ -12,10 +12,7 @@ export interface DatabaseDump {
   readonly term: number;
   readonly revision: number;
   readonly confState: ConfState;
-  /**
-   * Plans the file, in slices of about `bytes` of values. Returns true when the plan is complete and `sizeBytes` is
-   * known.
-   */
+  /** Plans the file, in slices of about `bytes` of values. Returns true when done, and `sizeBytes` is then known. */
   plan(bytes: number): boolean;
   /** Leaves the revisions out, because they are sent as files. Must be called before `plan`. */
   omitRevisions(): void;
@@ -23,18 +20,15 @@ export interface DatabaseDump {
   readonly sizeBytes: number;
   /**
    * Returns the next piece, about `bytes` long, or undefined at the end of the file. The piece is empty if the slice
-   * was spent on passing dropped revisions.
+   * was spent on skipping dropped revisions.
    */
   next(bytes: number): Bytes | undefined;
   /**
-   * Registers a callback for the case that the dump is given up, because the disk needs the space that it holds. The
-   * dump must not be read after that.
+   * Registers a callback that runs if the dump is aborted because the disk needs the space that it holds. The dump must
+   * not be read after that.
    */
   whenLost(listener: () => void): void;
-  /**
-   * Ends the dump, at any time, and releases what was kept for it. The component that began the dump must call this
-   * once.
-   */
+  /** Ends the dump at any point, and releases its resources. The dump's creator must call this once. */
   close(): void;
 }
 

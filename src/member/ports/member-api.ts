@@ -12,7 +12,7 @@ import type { Span } from '../../wire/traces/span.js';
 
 export { type RequestField, requestField } from '../../apply/request-field.js';
 
-/** Who made a request, and for how long they wait. It decides whether a request goes on, never what its entry does. */
+/** A request's caller and deadline. It decides whether the request proceeds, never what its entry does. */
 export interface RequestContext {
   /** The caller that an entry is applied for. */
   readonly caller: Caller;
@@ -23,7 +23,7 @@ export interface RequestContext {
   /** Whether a proposal that was lost with a leader is proposed again. That is safe only while a client waits. */
   readonly hasClient: boolean;
   readonly span: Span | undefined;
-  /** Checks again what neither applying nor reading will check. Returns why the caller is no longer permitted. */
+  /** Rechecks the permissions that neither applying nor reading checks. Returns an error if they no longer hold. */
   authorize(): ErrorName | undefined;
 }
 
@@ -37,13 +37,13 @@ export const backgroundContext: RequestContext = {
   authorize: () => undefined,
 };
 
-/** A write of a client that has given up must be dropped, because it could undo the client's later writes. */
+/** Whether the client has given up. Its write must then be dropped, because it could undo its later writes. */
 export const isDone = (context: RequestContext, nowMs: number): boolean =>
   context.canceled || nowMs >= context.deadlineMs;
 
 /**
- * Fails a request that may not go on, and then returns true. The member calls this whenever it accepts a proposal or
- * confirms a read, so a service need not check again after its own waits.
+ * Fails a request that is canceled, expired or no longer authorized, and returns whether it did. The member calls this
+ * whenever it accepts a proposal or confirms a read, so a service need not check again after its own waits.
  */
 export function rejectIfStale(waiter: Waiter, nowMs: number): boolean {
   const { context } = waiter;
@@ -77,21 +77,18 @@ export interface MemberApi {
   /** `noMember` if no leader is known. */
   readonly leader: MemberId;
   readonly isLeader: boolean;
-  /** A leadership transfer has just begun, so being without a leader is no sign of a partition. */
+  /** A leadership transfer has just started, so being without a leader is no sign of a partition. */
   readonly expectsLeader?: boolean;
   /** The store's current revision. */
   readonly revision: number;
   /** The number of turns that have ended. A caller can use it to share work among the requests of one turn. */
   readonly turns: number;
 
-  /**
-   * Proposes the request encoded in `bytes[start, end)` as field `field` of an `InternalRaftRequest`. The bytes are
-   * copied.
-   */
+  /** Proposes a copy of the request encoded in `bytes[start, end)`, as `field` of an `InternalRaftRequest`. */
   propose(field: RequestField, bytes: Bytes, start: number, end: number, waiter: ProposalWaiter): void;
-  /** True if this member can answer a linearizable read from its state right now, without a round. */
+  /** True if this member can serve a linearizable read right now, without a read-index round. */
   readonly canReadLocally: boolean;
-  /** Waits until a linearizable read can be answered. All reads of a turn share one read-index round. */
+  /** Waits until a linearizable read can be served. All reads of a turn share one read-index round. */
   readIndex(waiter: ReadWaiter): void;
 
   nowMs(): number;

@@ -1,4 +1,4 @@
-/** Requests that a member makes by itself. They go through raft like those of a client. */
+/** Requests that originate in the member itself. They go through raft like those of a client. */
 
 import { type AlarmChange, encodeAlarmRequest } from '../../apply/alarm-store.js';
 import type { Outcome } from '../../apply/outcome.js';
@@ -10,7 +10,7 @@ import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../../gen/et
 import { type ErrorName, errors } from '../../wire/errors.js';
 import { backgroundContext, type MemberApi } from './member-api.js';
 
-/** Called with the error if the request was refused or failed, and otherwise with undefined. */
+/** Called with the error if the request was rejected or failed, and otherwise with undefined. */
 export type OnDone = (error: ErrorName | undefined) => void;
 
 export function proposeInternal(

@@ -2,7 +2,7 @@
  * The other members of the cluster: which of them are connected, and requests to them. Raft's messages do not go
  * through here.
  *
- * The peers follow the membership store, without this member itself. No call blocks: each answer arrives in a later
+ * The peers follow the membership store, without this member itself. No call blocks: each response arrives in a later
  * turn.
  */
 import { type Bytes, noBytes, text } from '../../base/bytes.js';
@@ -17,8 +17,8 @@ export interface PeerRequest {
   readonly body: Bytes;
   readonly timeoutMs: number;
   /**
-   * Also tries the URLs that the member has named in its own requests. That reaches one which has joined or moved while
-   * this member was away. The caller must check who answers.
+   * Also tries the URLs that the member has named in its own requests. This reaches a peer that joined or moved while
+   * this member was down. The caller must check who responds.
    */
   readonly triesAnnouncedUrls?: boolean;
 }
@@ -48,21 +48,18 @@ export interface Peers {
   /** Adds a peer that is reachable at any of `peerUrls`. */
   add(id: MemberId, peerUrls: readonly string[]): void;
   update(id: MemberId, peerUrls: readonly string[]): void;
-  /**
-   * Removes a peer for good. Its connections are closed, and its later messages are rejected as those of a removed
-   * member.
-   */
+  /** Removes a peer permanently: closes its connections, and rejects its later messages as a removed member's. */
   remove(id: MemberId): void;
   /** When the peer connected, by `World.nowMs`. Undefined if it is not connected, or is not a peer. */
   activeSinceMs(id: MemberId): number | undefined;
   /**
    * Whether the peer announced `feature` when it last connected. Another program may have replaced it a moment ago, so
-   * a request can still be answered with 404.
+   * a request can still get a 404.
    */
   supports(id: MemberId, feature: PeerFeature): boolean;
   /** The `--leader-priority` that the peer announced when it last connected, or 0. */
   priorityOf(id: MemberId): number;
-  /** Calls `answered` once. The answer is undefined if none arrived in time. */
+  /** Sends a request, and calls `onResponse` once: with undefined if no response arrived in time. */
   request(id: MemberId, request: PeerRequest, onResponse: (response: PeerResponse | undefined) => void): void;
 }
 
@@ -85,7 +82,7 @@ export const getRequest = (path: string, timeoutMs: number): PeerRequest => ({
   timeoutMs,
 });
 
-/** Asks all at once, and calls `done` when each has answered. The answers are in the order of their arrival. */
+/** Calls `send` for all peers in parallel, and then `done` with all results, in their order of arrival. */
 export function fanOut<Peer, Result>(
   peers: readonly Peer[],
   send: (peer: Peer, onResult: (result: Result) => void) => void,

@@ -15,7 +15,7 @@ import type { Peers } from './peers.js';
 
 export type { WalBatch };
 
-/** What a snapshot has of the revisions up to some point. */
+/** A snapshot's newest row up to a given revision, and its compacted revision. */
 export interface SnapshotSample {
   readonly newest: BoltEntry | undefined;
   readonly compactedRevision: number;
@@ -59,7 +59,7 @@ export interface World {
    * values are durable. Until then, the member begins no commit and reads nothing from `values` except its sizes.
    */
   restore(index: number, done: () => void): void;
-  /** What the received snapshot at `index` has up to `revision`. Undefined if it is unreadable. */
+  /** Samples the received snapshot at `index`, up to `revision`. Undefined if it is unreadable. */
   sampleReceived?(index: number, revision: number): SnapshotSample | undefined;
   /** Whether the database of the snapshot at `index` is stored. */
   hasReceived?(index: number): boolean;

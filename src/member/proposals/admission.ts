@@ -1,12 +1,12 @@
 /**
- * Whether a member accepts a write, lets it wait or refuses it, and why. Each wait and each refusal is counted under its
- * reason in `quorate_admission_verdicts_total`, and is logged at the level `debug`.
+ * Admission control: decides whether a member accepts, delays or rejects a write. Each delay and rejection is counted
+ * under its reason in `quorate_admission_verdicts_total`, and is logged at the level `debug`.
  *
- * A write is judged by its connection, when it arrives, when it is decoded, and when it is proposed. It can then still
- * stall on its way to a commit. `reasons` lists what can stop it at each of these points. `../config/memory-plan.ts` has
- * the limits in bytes, and `docs/how-to/monitoring.md` says what to do about each reason.
+ * A write is checked on its connection, when it arrives, when it is decoded, and when it is proposed. It can then still
+ * stall on its way to a commit. `reasons` lists what can stop it at each of these points. `../config/memory-plan.ts`
+ * has the limits in bytes, and `docs/how-to/monitoring.md` says what to do about each reason.
  *
- * These refusals are decided elsewhere, and are not counted here:
+ * These rejections are decided elsewhere, and are not counted here:
  *
  * - The request is invalid or not permitted, was sent to a learner, or asks for a leader where there is none.
  * - The member is stopping, or too many passwords wait to be hashed.
@@ -26,10 +26,10 @@ import type { ResourceMonitor } from '../resources/resource-monitor.js';
 import { copiedBytes, createsKey } from './growth.js';
 import type { InFlight, WritesInFlight } from './writes-in-flight.js';
 
-/** Each reason makes a request wait, or refuses it with an error. */
+/** Each reason makes a request wait, or rejects it with an error. */
 export const reasons = {
   // Before a method sees it. These concern reads too.
-  /** The member checks or repairs its data. Its port breaks the connection (`http/repair.ts`), and a call that has begun gets this error. */
+  /** The member checks or repairs its data. Open calls get this error, and `http/repair.ts` breaks connections. */
   repair: 'stopped',
   /** The client has not read the earlier responses on its connection (`wire/grpc/backlog.ts`). */
   connectionBacklog: 'wait',
@@ -45,7 +45,7 @@ export const reasons = {
   clientShare: 'wait',
   /** The requests that wait for one of these reasons fill their memory. */
   queueFull: 'tooManyRequests',
-  /** The write has waited for its client's share for a whole request timeout. */
+  /** The write has waited for its client's share for a full request timeout. */
   queueTimeout: 'tooManyRequests',
   /** The request may begin, but its client does not read its responses. */
   unreadResponses: 'tooManyRequests',
@@ -61,19 +61,19 @@ export const reasons = {
   // Once it is decoded: `Admission.admit`.
   /** NOSPACE is raised. It may have been disarmed through another member, so this one catches up first. */
   alarmCheck: 'wait',
-  /** NOSPACE is still raised. The entry would be refused when applied, but would take space on a full disk. */
+  /** NOSPACE is still raised. The entry would be rejected when applied, but would take space on a full disk. */
   alarm: 'noSpace',
   /** The voters are low on memory or disk space (`../resources/pressure.ts` has the rule), and the write adds something new. */
   lowResources: 'noSpace',
   /** The database would exceed `--quota-backend-bytes`. */
   quota: 'noSpace',
-  /** This member's disk has no room, and the cluster cannot do without the member. */
+  /** This member's disk has no space, and the cluster cannot do without the member. */
   disk: 'noSpace',
 
   // When it is proposed: `admitProposal`, and then `proposer.ts`.
   /** Too many committed entries wait to be applied. */
   applyLag: 'tooManyRequests',
-  /** This member's unanswered writes are at their limit. */
+  /** This member's pending writes are at their limit. */
   writesInFlight: 'tooManyRequests',
   /** The log entry would exceed `--max-request-bytes`. */
   tooLarge: 'requestTooLarge',
@@ -90,7 +90,7 @@ export const reasons = {
 type Reason = keyof typeof reasons;
 export type RejectionReason = { [Name in Reason]: (typeof reasons)[Name] extends 'wait' ? never : Name }[Reason];
 
-/** Counts and logs waits and refusals. */
+/** Counts and logs delays and rejections. */
 export class AdmissionDecisions {
   readonly #counts: Map<string, number>;
   readonly #log: Logger;
@@ -107,7 +107,7 @@ export class AdmissionDecisions {
     this.#log.debug(message, { reason, client: client?.name });
   }
 
-  /** Records a refusal, and returns the error for the client. */
+  /** Records a rejection, and returns the error for the client. */
   reject(reason: RejectionReason, client?: Usage): ErrorName {
     this.record(reason, client);
     return reasons[reason];
@@ -138,7 +138,7 @@ export class Admission {
   }
 
   /**
-   * Judges a write that may add `cost` bytes: see `apply/quota.ts`. Returns undefined to accept it, and otherwise the
+   * Checks a write that may add `cost` bytes: see `apply/quota.ts`. Returns undefined to accept it, and otherwise the
    * reason. After `alarmCheck`, the caller catches up with the leader and calls `afterAlarmCheck`.
    */
   admit(write: WriteKind, cost: number, client?: Usage): RejectionReason | undefined;
@@ -149,7 +149,7 @@ export class Admission {
     return reason;
   }
 
-  /** Returns undefined if the write must be judged again. */
+  /** Returns the error if NOSPACE is still raised, or undefined if the write must be checked again. */
   afterAlarmCheck(client?: Usage): ErrorName | undefined {
     return this.#deps.alarms.noSpace ? this.decisions.reject('alarm', client) : undefined;
   }
@@ -205,11 +205,11 @@ const urgentFields: ReadonlySet<RequestField> = new Set([
 ]);
 
 /**
- * Returns where a proposal must be counted, or why it is refused. An overloaded member refuses at once what it could
- * only let time out, and its memory stays bounded.
+ * Returns where a proposal must be counted, or why it is rejected. An overloaded member rejects at once what would only
+ * time out, so its memory stays bounded.
  *
- * At a limit, clients with more than a small share are refused, and at twice the limit all are. Clients' leases are counted apart, and so are
- * expiry, alarms, compactions and the members' own records, so no other load causes them to be refused.
+ * At a limit, clients with more than a small share are rejected, and at twice the limit all are. Clients' leases are
+ * counted apart, as are expiry, alarms, compactions and members' own records, so other load never blocks them.
  */
 export function admitProposal(
   writes: WritesInFlight,

@@ -1,6 +1,6 @@
 /**
  * Pending membership changes. Unlike other proposals, they wait for a leader as long as their client does. Once the
- * client has gone, a change is not proposed to a later leader, because the client may have changed its mind.
+ * client has canceled, a change is not proposed to a later leader, because the client may have changed its mind.
  *
  * Raft silently drops a change while an earlier one is pending, so one that it has taken times out.
  */
@@ -44,7 +44,7 @@ export class ConfChangeProposals {
     this.#queued.push({ ...change, id: (BigInt(this.#ids.prefix) << 48n) | BigInt(id) });
   }
 
-  /** Gives the changes to raft. Those that raft refuses stay here. */
+  /** Gives the changes to raft. Those that raft rejects stay here. */
   offer(node: RawNode, nowMs: number): void {
     if (this.#queued.length === 0) return;
     for (const change of this.#queued.splice(0)) {

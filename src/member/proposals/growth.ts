@@ -1,6 +1,6 @@
 /**
- * Tells growth from the writes that a client needs in order to shrink. Kubernetes updates a pod before it deletes it, its
- * controllers update their leases to stay active, and it writes a marker before it compacts.
+ * Separates writes that add keys from the updates that deleting data requires. Kubernetes updates a pod before it
+ * deletes it, its controllers update their leases to stay active, and it writes a marker before it compacts.
  */
 import { equalBytes } from '../../base/bytes.js';
 import { type KeyIndex, KeyState } from '../../mvcc/key-index.js';

@@ -17,7 +17,7 @@ import type { RequestIds } from './request-ids.js';
 /** Approximate size limit of a message that forwards proposals to the leader. Append messages have the same limit. */
 const forwardedBytesMax = 1 << 20;
 /**
- * Limit on the entries that a leader gives to raft at once. One turn never brings more, but entries that raft refused
+ * Limit on the entries that a leader gives to raft at once. One turn never brings more, but entries that raft rejected
  * in earlier turns add up.
  */
 const offeredMax = 8192;
@@ -94,12 +94,12 @@ export class ProposalBatch {
     this.#entryIds = lost.map(({ id }) => id).concat(this.#entryIds);
   }
 
-  /** Only a leader may propose the request `id`, which was just added. */
+  /** Marks the request `id`, which was just added, as one that only a leader may propose. */
   markLeaderOnly(id: number): void {
     this.#leaderOnly.add(id);
   }
 
-  /** Returns the ids of the requests that only a leader may propose, and forgets that. */
+  /** Returns the ids of the requests that only a leader may propose, and clears their marks. */
   takeLeaderOnly(): number[] {
     const ids = [...this.#leaderOnly];
     this.#leaderOnly.clear();
@@ -108,7 +108,7 @@ export class ProposalBatch {
 
   /**
    * Gives the entries to raft. A follower splits them into messages of limited size, because raft forwards them to the
-   * leader. Entries that raft refuses stay here. Returns how many it took.
+   * leader. Entries that raft rejects stay here. Returns how many it took.
    */
   offer(node: Pick<RawNode, 'propose'>, isLeader: boolean): number {
     if (this.#entries.length === 0) return 0;

@@ -1,9 +1,9 @@
 /**
  * Gets proposals into the leader's log, also across a change of leader, and never twice.
  *
- * A member binds each proposal to the current term: the leader appends it in that term or not at all. Terms never fall
- * within a log. So once this member has applied an entry of a later term, a proposal that it has not applied can never
- * be committed, and is sent again. Newer proposals wait until that is decided, which keeps their order.
+ * A member binds each proposal to the current term: the leader appends it in that term or not at all. Terms never
+ * decrease within a log. So once this member has applied an entry of a later term, a proposal that it has not applied
+ * can never be committed, and is sent again. Newer proposals wait until that is decided, which keeps their order.
  *
  *     applied:  ... | term 4: a | term 4: b | term 5 |      c was bound to term 4, so it is lost
  *
@@ -47,7 +47,7 @@ export class ProposalForwarding {
   #term = 0;
   /** Proposals up to this id are never sent again. */
   #noResendId = -1;
-  /** Proposals up to this id were counted when raft refused them. */
+  /** Proposals up to this id were counted when raft rejected them. */
   #rejectedId = -1;
   #held: Message[] = [];
   #heldBytes = 0;
@@ -57,7 +57,7 @@ export class ProposalForwarding {
     this.#deps = deps;
   }
 
-  /** Whether a new term has begun since the last `offer`, which decides the proposals of the one before. */
+  /** Whether an entry of a later term has been applied since the last `offer`, which settles the earlier proposals. */
   get isDue(): boolean {
     return this.#deps.applier.appliedTerm > this.#term;
   }
@@ -97,7 +97,7 @@ export class ProposalForwarding {
     this.#deps.send(message);
   }
 
-  /** The proposals in flight may be committed without this member seeing them in their term. */
+  /** Stops the proposals in flight from being resent, because they may commit without this member seeing it. */
   neverResend(): void {
     this.#noResendId = this.#deps.batch.highestTakenId;
   }

@@ -46,7 +46,7 @@ export class Proposals {
     return this.#pending.values();
   }
 
-  /** The request's `bytes` count in `inFlight` until it has ended. */
+  /** Registers a waiter. The request's `bytes` count in `inFlight` until it has ended. */
   register(id: number, waiter: ProposalWaiter, nowMs: number, inFlight?: InFlight, bytes = 0): PendingProposal {
     const pending = new PendingProposal(id, waiter, nowMs, inFlight, bytes);
     inFlight?.add(bytes, pending.usage);
@@ -54,7 +54,7 @@ export class Proposals {
     return pending;
   }
 
-  /** The proposals between two ids that may be repeated, oldest first. */
+  /** The proposals between two ids that may be resent, oldest first. */
   *resendable(afterId: number, beforeId: number): Generator<{ readonly id: number; readonly entry: Bytes }> {
     for (const { id, entry, waiter } of this.#pending.values()) {
       if (id >= beforeId) return;
@@ -112,7 +112,6 @@ export class Proposals {
     return true;
   }
 
-  /** Drops the proposals whose clients have gone. */
   dropCanceled(): void {
     for (const { id, waiter } of this.#pending.values()) if (waiter.context.canceled) this.#take(id);
   }

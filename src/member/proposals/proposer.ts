@@ -34,7 +34,7 @@ export class Proposer {
     this.#deps = deps;
   }
 
-  /** Adds a request to this turn's batch. Returns its id, or `noRequest` if it was refused. */
+  /** Adds a request to this turn's batch. Returns its id, or `noRequest` if it was rejected. */
   propose(field: RequestField, bytes: Bytes, start: number, end: number, waiter: ProposalWaiter): number {
     const { caller, span } = waiter.context;
     if (span !== undefined && !(waiter instanceof TracedProposal)) {
@@ -72,7 +72,7 @@ export class Proposer {
     this.#dropAbandoned();
   }
 
-  /** Go's client repeats a write after `contextDeadlineExceeded`, so only one that raft has never taken may get that error. */
+  /** Go's client retries on `contextDeadlineExceeded`, so only writes that raft never took may expire with it. */
   expire(nowMs: number, hasLeader: boolean, causeOf: (startedMs: number) => ErrorName): void {
     const { batch, proposals } = this.#deps;
     const errorOf = (startedMs: number, id: number) =>

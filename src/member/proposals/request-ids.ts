@@ -21,10 +21,7 @@ export class RequestIds {
     this.#suffix = (startedWallMs % 2 ** 40) * 256;
   }
 
-  /**
-   * Returns the low 48 bits of the next id. They are unique within one run of a member. With `prefix`, they form the
-   * whole id.
-   */
+  /** Returns the low 48 bits of the next id, which are unique within a run. With `prefix`, they form the full id. */
   next(): number {
     this.#suffix = (this.#suffix + 1) % lowBits;
     return this.#suffix;

@@ -1,5 +1,5 @@
 /**
- * Follows the proposal of a traced call: when it went to raft, and when its outcome came back. The difference is what
+ * Traces the proposal of a traced call: when it went to raft, and when its outcome came back. The difference is what
  * consensus and the disks took.
  */
 import type { Outcome } from '../../apply/outcome.js';
@@ -19,7 +19,7 @@ export class TracedProposal implements ProposalWaiter {
     return this.waiter.context;
   }
 
-  /** The request was not refused. */
+  /** Called once the request has been admitted. */
   sent(): void {
     (this.span ?? this.callSpan).event('Send raft proposal');
   }

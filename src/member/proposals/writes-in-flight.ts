@@ -1,22 +1,22 @@
 /**
- * Counts this member's unanswered writes, and sets the limit that `admission.ts` holds them to.
+ * Counts this member's pending writes, and sets the limit that `admission.ts` enforces.
  *
- * Once a backlog has lasted for a while, the limit is lowered to what the member gets done in half a request timeout. A
- * burst that is worked off in time is therefore taken whole.
+ * Once a backlog has lasted for a while, the limit is lowered to what the member applies in half a request timeout. A
+ * burst that drains in time is therefore admitted in full.
  *
- * While the value store lags by as many bytes, writes are held back until its next commit, and count as unanswered.
- * They must not wait for the lag to end, because other members' writes can keep it up.
+ * While the value store lags by as many bytes, writes are held back until its next commit, and count as pending. They
+ * must not wait for the lag to end, because other members' writes can keep it up.
  */
 
 import type { Usage } from '../../base/usage.js';
 
-/** The limit is not lowered below this, so an election or a stalled disk causes no refusals under an ordinary load. */
+/** The limit never drops below this, so an election or a stalled disk causes no rejections under an ordinary load. */
 const backlogBytesMax = 8 << 20;
 /** The memory of a call that waits, apart from its request. */
 export const callBytes = 1024;
 const measuredMs = 1000;
 
-/** Counts the bytes of unanswered writes of one kind. */
+/** Counts the bytes of pending writes of one kind. */
 export class InFlight {
   bytes = 0;
   /** Since the present measurement began: the lowest value of `bytes`, and how much was applied. */
@@ -68,7 +68,7 @@ export class WritesInFlight {
     this.#measuredTicks = Math.min(10, Math.floor(measuredMs / options.tickMs));
   }
 
-  /** An urgent write takes the others of its batch along. */
+  /** Whether the batch must wait for the value store's next commit. An urgent or lease write releases the batch. */
   holdsBack(durableIndex: number): boolean {
     const hasCommitted = durableIndex !== this.#durableIndex;
     this.#durableIndex = durableIndex;
@@ -81,7 +81,7 @@ export class WritesInFlight {
     if (passedMs < measuredMs) return;
     const writes = this.ordinary;
     const backlogBytes = Math.min(backlogBytesMax, this.bytesMax / 2);
-    // Only a member that was never short of work has shown how much it can do.
+    // Throughput shows the member's capacity only if there was a backlog throughout the measurement.
     if (writes.lowestBytes < backlogBytes / 2) this.limitBytes = this.bytesMax;
     else if (this.#ticks < this.#measuredTicks && passedMs < this.#waitMsMax) return;
     else {

@@ -1,7 +1,4 @@
-/**
- * Waiters for the moment when this member has applied everything that it knew to be committed when they began to wait.
- * Each waits for a limited time.
- */
+/** Lets callers wait, with a timeout, until this member has applied everything that it now knows to be committed. */
 import type { ErrorName } from '../../wire/errors.js';
 import type { ReadWaiter } from '../ports/member-api.js';
 

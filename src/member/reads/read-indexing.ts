@@ -1,6 +1,6 @@
 /**
- * Asks raft for read indexes at the end of a turn, and again if no answer arrives. `reads.ts` tracks which reads wait
- * for which round.
+ * Requests read indexes from raft at the end of a turn, and retries if no response arrives. `reads.ts` tracks which
+ * reads wait for which round.
  */
 import { type Bytes, readUint32, writeUint32 } from '../../base/bytes.js';
 import type { ServerCounters } from '../../base/counters.js';
@@ -25,7 +25,6 @@ export interface ReadIndexerDeps {
 export class ReadIndexer {
   readonly #deps: ReadIndexerDeps;
   readonly #reads = new Reads();
-  /** The last question to raft. */
   #lastRequestId = 0;
 
   constructor(deps: ReadIndexerDeps) {
@@ -57,9 +56,7 @@ export class ReadIndexer {
     this.#request(id);
   }
 
-  /**
-   * Repeats the question for all unanswered reads. A message may have been lost, or the leader could not answer yet.
-   */
+  /** Requests a read index again for all pending reads. A message may be lost, or the leader was not ready. */
   retry(): void {
     if (!this.#reads.hasPendingRound) return;
     const id = this.#deps.ids.next();
@@ -102,7 +99,7 @@ export class ReadIndexer {
     this.#reads.confirm(applied, this.#deps.nowMs);
   }
 
-  /** The leader that was asked no longer leads. etcd fails the reads then, but the new leader can answer them too. */
+  /** Retries the pending reads with the new leader. etcd fails them instead. */
   leaderChanged(): void {
     if (this.#reads.hasPendingRound) this.#deps.counters.readIndexesFailed++;
     this.retry();
@@ -112,10 +109,7 @@ export class ReadIndexer {
     this.#reads.failAll(error);
   }
 
-  /**
-   * Encodes a question's id as raft carries it: 8 bytes, big-endian. The leader tells the questions of all members
-   * apart by it.
-   */
+  /** Encodes a request id as raft's read context: 8 bytes, big-endian, and unique across members. */
   #encodeId(id: number): Bytes {
     const bytes = new Uint8Array(8);
     writeUint32(bytes, 0, this.#deps.ids.high(id));

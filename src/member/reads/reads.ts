@@ -1,19 +1,19 @@
 /**
- * Linearizable reads. All reads that arrive in one turn share a read-index round. They are answered together, once this
+ * Linearizable reads. All reads that arrive in one turn share a read-index round. They are served together, once this
  * member has applied the index that the round returned. Source: thesis section 6.4; etcd's `linearizableReadLoop`.
  *
- *     add -> gathering -> begin -> round without an index -> answered -> confirm, once that index is applied
+ *     add -> queued -> startRound -> pending round -> resolve -> confirm, once that index is applied
  *
  * A read cannot join a round that is already in flight, because the returned index might miss a write that precedes the
- * read. But the index of a later round also answers all earlier rounds. So usually one round is in flight. If it takes
- * long, the next one starts anyway, and a repeated question stands for all unanswered rounds.
+ * read. But the index of a later round also serves all earlier rounds. So usually one round is in flight. If it takes
+ * long, the next one starts anyway, and a retried request covers all pending rounds.
  */
 import type { ErrorName } from '../../wire/errors.js';
 import { type ReadWaiter, rejectIfStale } from '../ports/member-api.js';
 
 /** A round that takes longer than this no longer delays the next one, because its message may be lost. */
 const overlapAfterMs = 20;
-/** A question that raft has not answered for this long is repeated. Source: etcd `readIndexRetryTime`. */
+/** A read index request without a response is retried after this long. Source: etcd `readIndexRetryTime`. */
 export const retryMs = 500;
 /** A member may take long to catch up. But on a stalled disk, reads must not pile up for ever. */
 const applyWaitMsMax = 60_000;
@@ -23,7 +23,7 @@ interface Round {
   readonly startedMs: number;
   /** What this member knew to be committed then. */
   readonly committed: number;
-  /** The index that must be applied before the round is answered. Undefined until raft returns it. */
+  /** The index that must be applied before the round's reads are served. Undefined until raft returns it. */
   index: number | undefined;
 }
 
@@ -33,11 +33,11 @@ export function confirmRead(waiter: ReadWaiter, nowMs: number): void {
 
 export class Reads {
   #queued: ReadWaiter[] = [];
-  /** When the first of the gathering reads arrived. */
+  /** When the first queued read arrived. */
   #queuedSinceMs = 0;
   /** In the order of their start. */
   #rounds: Round[] = [];
-  /** The questions that raft has not answered, oldest first. Each covers its newest round and all rounds before it. */
+  /** The pending read index requests, oldest first. Each covers its newest round and all rounds before it. */
   #requests: { readonly id: number; readonly newest: Round }[] = [];
   #requestedMs = 0;
 
@@ -64,26 +64,24 @@ export class Reads {
     this.#queued.push(waiter);
   }
 
-  /** True if the gathering reads should start a round now. */
   mayStartRound(nowMs: number): boolean {
     if (this.#queued.length === 0) return false;
     const before = this.#newestPending;
     return before === undefined || nowMs - before.startedMs >= overlapAfterMs;
   }
 
-  /** Turns the gathering reads into a round. `id` names the question to raft. */
+  /** Turns the queued reads into a round. `id` identifies the request to raft. */
   startRound(id: number, nowMs: number, committed = 0): void {
     this.#rounds.push({ waiters: this.#queued, startedMs: nowMs, committed, index: undefined });
     this.#queued = [];
     this.recordRequest(id, nowMs);
   }
 
-  /** True if raft has not answered a question for too long. */
   shouldRetry(nowMs: number): boolean {
     return this.hasPendingRound && nowMs - this.#requestedMs >= retryMs;
   }
 
-  /** Records that raft is asked again, under `id`, for all unanswered rounds. */
+  /** Records a read index request with `id`, which covers all pending rounds. */
   recordRequest(id: number, nowMs: number): void {
     const newest = this.#newestPending;
     if (newest === undefined) return;
@@ -91,10 +89,7 @@ export class Reads {
     this.#requests.push({ id, newest });
   }
 
-  /**
-   * Records raft's answer: the question's rounds can be answered once `index` is applied. Returns false if the question
-   * is no longer open.
-   */
+  /** Records raft's response: the request's rounds wait for `index`. Returns false if the request is outdated. */
   resolve(id: number, index: number): boolean {
     const at = this.#requests.findIndex((request) => request.id === id);
     const request = this.#requests[at];
@@ -123,10 +118,7 @@ export class Reads {
     for (const { waiters } of ready) for (const waiter of waiters) confirmRead(waiter, nowMs);
   }
 
-  /**
-   * Fails the reads that have waited too long. Returns how many rounds timed out without an answer, including one that
-   * could not start.
-   */
+  /** Fails the reads that have timed out. Returns how many rounds got no response or could not start. */
   expire(nowMs: number, timeoutMs: number): number {
     let expired = 0;
     this.#fail((round) => round.index !== undefined && nowMs - round.startedMs >= applyWaitMsMax, 'timeout');

@@ -1,6 +1,6 @@
 /**
- * Corrects the membership in records that a Go etcd has written. Each version trusts other places, and lets the rest
- * go stale:
+ * Corrects the membership in records that a Go etcd has written. Each version has its own source of truth, and lets the
+ * other copies go stale:
  *
  *     etcd    members                                            raft's voters
  *     3.5     the `.snap` file, then the log                     the snapshot, then the log
@@ -50,7 +50,7 @@ export interface EtcdHistory {
   readonly entries: readonly Entry[];
 }
 
-/** `history` must end at the entry that the values have applied. */
+/** Corrects the records. `history` must end at the entry that the values have applied. */
 export function reconcileMembers(values: ValueStore, history: EtcdHistory): void {
   const replayed = replayedMembers({ ...history, entries: withoutRejectedLearners(history.entries, values) });
   const version = values.getRecord(buckets.meta, storageVersionKey);
@@ -69,7 +69,7 @@ export function hasOldClientData({ image, entries }: EtcdHistory): boolean {
   });
 }
 
-/** Says how the recorded voters and learners differ from the members, or returns undefined if they do not. */
+/** Describes how the recorded voters and learners differ from the members, or returns undefined if they do not. */
 export function validateConfState(members: readonly Member[], recorded: ConfState): string | undefined {
   const list = (ids: readonly MemberId[]) => `(${ids.map(idToHex).sort().join(' ')})`;
   const format = ({ voters, learners }: ConfState) => `voters ${list(voters)} and learners ${list(learners)}`;
@@ -132,7 +132,7 @@ function replaceMembers(values: ValueStore, store: MembershipStore): void {
   if (store.version !== undefined) values.setRecord(buckets.cluster, utf8(clusterVersionKey), utf8(store.version));
 }
 
-/** The members as etcd 3.5 would find them at a start. Undefined if that cannot be told. */
+/** The members as etcd 3.5 would find them at a start. Undefined if they are unknown. */
 function replayedMembers({ image, entries }: EtcdHistory): MembershipStore | undefined {
   if (image === undefined) return undefined;
   const store = image === 'fresh' ? new MembershipStore(Number.POSITIVE_INFINITY) : readOldStore(image)?.members;
@@ -142,8 +142,8 @@ function replayedMembers({ image, entries }: EtcdHistory): MembershipStore | und
 }
 
 /**
- * Empties the entries whose learner `--max-learners` has refused. etcd logs them like any other, and a tool that reads the
- * log does not know the limit of that time. Nobody learns the id of a refused learner, so it leaves no trace.
+ * Empties the entries whose learner `--max-learners` has rejected. etcd logs them like any other, and a tool that reads
+ * the log does not know the limit of that time. Nobody learns the id of a rejected learner, so it leaves no trace.
  */
 export function withoutRejectedLearners(entries: readonly Entry[], values: ValueStore): readonly Entry[] {
   const changes = entries.flatMap((entry) => {
@@ -170,7 +170,7 @@ export function withoutRejectedLearners(entries: readonly Entry[], values: Value
       .filter(({ nodeId, type }) => nodeId === change.nodeId && type === confChangeType.addNode);
     if (next.length > 0 && next.every((each) => urlsOf(each).length > 0) && voters.includes(change.nodeId)) return true;
     if (hasTrace(change.nodeId)) return false;
-    // The values know nothing of later entries. There, it is proof that a member with the same URL has started.
+    // Unapplied entries leave no trace. For those, the proof is that a later member with the same URL has started.
     const isRepeated = (later: ConfChange) =>
       urlsOf(later).some((url) => urlsOf(change).includes(url)) &&
       (seen.isRemoved(later.nodeId) || Boolean(seen.member(later.nodeId)?.name));
@@ -192,7 +192,7 @@ export function replayMembers(store: MembershipStore, entries: readonly Entry[])
   }
 }
 
-/** Returns the change, unless the store refuses it. It then has no effect, here as when the entry is applied. */
+/** Applies a membership change and returns it. Returns undefined if the store rejects it, as it would at runtime. */
 export function applyChange(members: MembershipStore, entry: Entry): ConfChange | undefined {
   const change = changeIn(entry);
   if (change === undefined || members.validate(change) !== undefined) return undefined;

@@ -1,7 +1,7 @@
 /**
- * What a member does while its history conflicts with a peer's. It takes no part in raft, but proposes the CORRUPT
- * alarm to the others, so that they stop building on a history that may lack acknowledged writes. A read replica only
- * halts, because it must never stop the voters.
+ * The task of a member whose history conflicts with a peer's. The member takes no part in raft, but proposes the
+ * CORRUPT alarm to the others, so that they stop building on a history that may lack acknowledged writes. A read
+ * replica only halts, because it must never stop the voters.
  */
 import { create, toBinary } from '@bufbuild/protobuf';
 import { idToHex, type MemberId } from '../../base/ids.js';

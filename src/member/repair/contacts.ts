@@ -1,4 +1,4 @@
-/** The peers of a member whose server does not run. It follows their membership, because its own may be stale. */
+/** The peers of a halted member. It adopts the member list that they report, because its own may be stale. */
 import type { MemberId } from '../../base/ids.js';
 import type { Member } from '../../cluster/member.js';
 import type { HistoryMark } from '../damage/history.js';
@@ -10,7 +10,7 @@ export type PeerConnection = Pick<World['peers'], 'add' | 'update' | 'request'> 
 
 export class RepairPeers {
   members: readonly Member[] = [];
-  /** It grows whenever it runs out, because hashing 8 GiB on a slow disk takes minutes. */
+  /** Grows whenever a hash request is slow, because hashing 8 GiB on a slow disk takes minutes. */
   hashTimeoutMs = 30_000;
   readonly #knownUrls = new Map<MemberId, string>();
 
@@ -47,7 +47,7 @@ export class RepairPeers {
   }
 }
 
-/** The answer of the peer that has applied most. A list without this member, or without another one, is of no use. */
+/** The result of the peer that has applied most, among those that list this member and at least one other. */
 function newestResult(survey: Survey, own: MemberId, { index }: HistoryMark): SurveyResult | undefined {
   const appliedOf = ({ state }: SurveyResult) => (state.kind === 'intact' ? state.applied : index);
   return [...survey.values()]

@@ -1,4 +1,4 @@
-/** Gathers what `planRepair` asks for. Nothing here changes a file. */
+/** Gathers the evidence that `planRepair` requests. Nothing here changes a file. */
 
 import { equalBytes } from '../../base/bytes.js';
 import type { MemberId } from '../../base/ids.js';
@@ -25,11 +25,11 @@ export function gatherHashes(
     const state = survey.get(id)?.state;
     return state?.kind === 'intact' && state.revision > 0 ? [{ id, ...state }] : [];
   });
-  // A hash at the lowest revision would not show that a member has made fewer revisions from the same entries.
+  // A hash at the lowest revision would not show that a member has created fewer revisions from the same entries.
   const diverged = known.filter((one) =>
     known.some((other) => one.applied >= other.applied && one.revision < other.revision),
   );
-  // Only this shows that a member which does not compare histories has less than this one.
+  // For a peer that does not compare histories, only its revision shows that it is behind this member.
   const isBehind = ({ id, current }: { readonly id: MemberId; readonly current: number }) =>
     survey.get(id)?.history === undefined && current < mark.revision;
   const fetchAt = (revision: number, next: (hashes: readonly PeerHashAt[]) => void) =>

@@ -1,4 +1,4 @@
-/** Reads the files of a halted member again: to prove damage, and to learn what the member can still prove. */
+/** Rereads the files of a halted member, to confirm the damage and to find out which of its data is still intact. */
 
 import type { Bytes } from '../../base/bytes.js';
 import { silentLogger } from '../../base/logger.js';
@@ -14,12 +14,12 @@ import type { RevisionRange, Revisions, Row } from './revisions.js';
 
 const payloadBytesMax = 8 << 20;
 
-/** What would replace a damaged block. `isProven`: what is left of the block shows that these were its bytes. */
+/** A replacement for a damaged block. `isProven`: the block's intact remains confirm that these were its bytes. */
 export type BlockCandidate = { readonly bytes: Bytes; readonly isProven: boolean };
 
 export interface DamagedBlock {
   readonly range: RevisionRange;
-  /** Makes the block from a peer's revisions. Returns undefined if they do not fit. */
+  /** Rebuilds the block from a peer's revisions. Returns undefined if they do not fit. */
   candidateFrom(revisions: Revisions): BlockCandidate | undefined;
   /** Overwrites the block durably, after it has kept a copy. Returns false if the disk does not allow that. */
   rewrite(bytes: Bytes): boolean;
@@ -27,7 +27,7 @@ export interface DamagedBlock {
 
 export interface ExaminedValues {
   readonly damage: Damage | undefined;
-  /** Empty unless these blocks are all that is damaged. */
+  /** The blocks to rewrite. Empty if anything else is damaged too. */
   readonly damagedBlocks: readonly DamagedBlock[];
   /** The index of the last commit. 0 without a catalog. */
   readonly applied: number;
@@ -41,15 +41,15 @@ export interface ExaminedValues {
 }
 
 export interface StoppedFiles {
-  /** Reads past the cache, and ignores all writes. */
+  /** Bypasses the page cache, and ignores all writes. */
   readonly uncachedDisk: Disk;
-  /** `reported` is what has halted the member. */
+  /** `reported` is the damage that halted the member. */
   examineValues(reported: Damage, done: (values: ExaminedValues) => void): void;
   freeBytes(): number;
 }
 
 export interface Examination {
-  /** That of the log, if both are damaged. */
+  /** The damage found. If both the log and the values are damaged, this is the log's. */
   readonly damage: Damage | undefined;
   readonly values: ExaminedValues;
   /** Undefined if the log is damaged. Most entries may lack their data. */
@@ -59,7 +59,7 @@ export interface Examination {
   readLogAfter(index: number): OpenWal | Damage;
 }
 
-/** A bad sector is damage, too. */
+/** Whether `cause` is a failed read, such as from a bad sector, which counts as damage. */
 export const isUnreadable = (cause: unknown): cause is DiskFailure =>
   cause instanceof DiskFailure && cause.code === 'EIO' && cause.message.endsWith('read');
 

@@ -1,9 +1,9 @@
 /**
- * Keeps a leader with another history from changing this member, or from confirming its reads. Each message is checked
- * against the committed entries, and the leader is asked whether it has the last of them: when it is new,
- * when it reconnects, and before each snapshot. If it cannot tell, the snapshot itself is compared.
+ * Prevents a leader with a different history from changing this member, or from confirming its reads. Each message is
+ * checked against the committed entries, and the leader is asked whether it has the last of them: when it is new, when
+ * it reconnects, and before each snapshot. If it cannot tell, the snapshot itself is compared.
  *
- * Invariant: raft accepts a snapshot only if its database is there.
+ * Invariant: raft accepts a snapshot only if its database has been stored.
  */
 
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
@@ -21,7 +21,7 @@ import { contradictedRevision } from './snapshot-history.js';
 import { surveyPeer } from './survey.js';
 
 const timeoutMs = 2000;
-/** A leader that sends messages but answers no request is followed all the same, as in etcd. */
+/** After this long, a leader that sends messages but responds to no history check is followed anyway, as in etcd. */
 const unverifiedMsMax = 30_000;
 
 export interface HistoryGuardDeps {
@@ -51,7 +51,7 @@ interface HistoryCheck {
   readonly mark: HistoryMark;
   readonly sinceMs: number;
   isInFlight: boolean;
-  /** A snapshot would replace all that could be compared, so it waits for the answer. */
+  /** A snapshot would replace all that could be compared, so it is held until the response arrives. */
   held: Message | undefined;
 }
 
@@ -77,7 +77,7 @@ export class HistoryGuard {
     const { raft } = this.#deps.node;
     const { log } = raft;
     if (term < raft.term) return true;
-    // A leader confirms reads at an entry of its own term. The read is asked for again once this member has one.
+    // A leader confirms reads at an entry of its own term. The read is retried once this member has one.
     if (type === messageType.readIndexResp)
       return message.index > log.committed || log.termOrZero(log.committed) === term;
     if (type !== messageType.app && type !== messageType.heartbeat && type !== messageType.snap) return true;
@@ -110,7 +110,7 @@ export class HistoryGuard {
     this.#leader = leader;
     this.#term = term;
     if (directory === undefined || node.raft.log.committed === 0) return;
-    // An unanswered question stays, because later entries may already be those of another history.
+    // A pending check keeps its mark, because later entries may already be those of another history.
     const mark = this.#check?.mark ?? this.#mark();
     const held = this.#check?.held?.term === term ? this.#check.held : undefined;
     this.#check = { mark, sinceMs: member.nowMs(), isInFlight: false, held };
@@ -119,7 +119,7 @@ export class HistoryGuard {
 
   tick(): void {
     const isConnected = this.#deps.world.peers.activeSinceMs(this.#leader) !== undefined;
-    // It may come back with another disk, and lead the same term again.
+    // The leader may come back with another disk, and lead the same term again.
     if (this.#wasConnected && !isConnected) this.#term = 0;
     this.#wasConnected = isConnected;
     if (this.#check?.isInFlight === false) this.#send(this.#check);

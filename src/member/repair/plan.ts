@@ -1,9 +1,9 @@
 /**
- * Decides what a member with proven damage does next, from the evidence that it has gathered so far. It prefers what
- * keeps most of its own data, because only that makes it a witness of its own.
+ * Decides what a member with proven damage does next, from the evidence that it has gathered so far. It prefers to keep
+ * as much of its own data as possible, because a copy does not count as independent in hash checks.
  *
  * Rule: data is taken only if a quorum of independent voters has it, or if it agrees with all that the member can still
- * prove. A silent peer never counts as an answer.
+ * prove. An unresponsive peer is never evidence.
  */
 import { type Bytes, equalBytes } from '../../base/bytes.js';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
@@ -20,7 +20,7 @@ import { canCommit, type Survey, type SurveyResult } from './survey.js';
  */
 export type Agreement = 'agrees' | 'differs' | 'forked' | 'disjoint' | 'unresponsive';
 
-/** Each field is missing until the plan has asked for it. */
+/** Each field is missing until a plan has requested it. */
 export interface Evidence {
   readonly hasTriedBlocks?: boolean;
   /** The hashes of the running peers, as far as they can be compared. */
@@ -38,7 +38,7 @@ export interface PlanInputs extends Evidence {
   readonly applied: number;
   /** How many blocks of the values are damaged. 0 if anything else is. */
   readonly damagedBlocks: number;
-  /** The member's data differs from a quorum's, so it proves nothing, and the same entries may give it again. */
+  /** The member's data differs from a quorum's, so it proves nothing, and replaying the log may reproduce the error. */
   readonly differs: boolean;
 }
 
@@ -57,7 +57,7 @@ export type RepairPlan =
 type Peer = Member & SurveyResult;
 type Verified = { readonly kind: 'verified'; readonly peers: readonly Peer[]; readonly isRedundant: boolean };
 
-/** Each block costs a request and a sync. With more damage, a whole database is the faster way. */
+/** Each block costs a request and a sync. With more damage, fetching a full database is faster. */
 const rewriteBlocksMax = 1024;
 
 const idsOf = (peers: readonly Peer[]) => peers.map(({ id }) => id);
@@ -66,7 +66,7 @@ const isRunning = ({ state }: Peer) => state.kind === 'intact' || state.kind ===
 const leads = ({ state }: SurveyResult) => state.kind === 'intact' && state.isLeader;
 const wait = (reason: string): RepairPlan => ({ kind: 'wait', reason });
 
-/** Learners are left out while a quorum of voters can vouch for the data and send it, because a read replica may be distant or far behind. */
+/** Omits learners, which may be distant or far behind, if a quorum of voters can verify and send the data. */
 function peersOf({ own, members, survey }: PlanInputs): Peer[] {
   const peers = members
     .filter(({ id }) => id !== own)
@@ -90,7 +90,7 @@ export function planRepair(inputs: PlanInputs): RepairPlan {
   return rewrites ? { kind: 'rewriteBlocks', peers: idsOf(offering) } : fullPlan;
 }
 
-/** Returns what to do unless the peers can be taken to have this member's history. */
+/** Returns undefined if the peers can be assumed to share this member's history, and otherwise the next step. */
 function checkHistory({ members, differs, agreements }: PlanInputs, peers: readonly Peer[]): RepairPlan | undefined {
   const conflict = ({ id }: Peer): RepairPlan => ({
     kind: 'conflict',
@@ -120,7 +120,7 @@ function planValues(inputs: PlanInputs, peers: readonly Peer[], logStart: number
   const isByQuorum = verified.kind === 'verified' || verified.kind === 'compareHashes';
   if (mayReplay && !isByQuorum) return { kind: 'replay' };
   if (verified.kind !== 'verified') return verified;
-  // The leader is spared if a follower can do it. A learner may be a read replica behind a slow link.
+  // Prefer a follower to the leader as the source. A learner may be a read replica behind a slow link.
   const costOf = (peer: Peer) =>
     8 * Number(peer.lacksV2 === true) +
     4 * Number(peer.hasLatentDamage === true) +
@@ -170,15 +170,15 @@ function verifyPeers(inputs: PlanInputs, peers: readonly Peer[]): Verified | Rep
   const isRedundant = !differs && current.some(({ history, lacksV2 }) => history === 'same' && lacksV2 !== true);
   if (result.kind !== 'majority') return verifyByOwnData(inputs, peers, hashOf);
   const majority = current.filter((peer) => hashOf(peer) === result.hash);
-  // A quorum of witnesses has outvoted a member that differs. Some of them may have taken a snapshot since, and would
-  // stay copies for as long as it is halted.
+  // A quorum of independent voters has outvoted a member that differs. Some of them may have taken a snapshot since,
+  // and would stay copies for as long as it is halted.
   const wasVerified =
     differs && majority.length === peers.length && majority.some(({ isCopy, isLearner }) => !isCopy && !isLearner);
   if (result.isConfirmed || wasVerified) return { kind: 'verified', peers: majority, isRedundant };
   return verifyByOwnData(inputs, peers, hashOf);
 }
 
-/** No quorum stands behind this choice, so the member's old files are kept for good. */
+/** Verifies peers against the member's readable data. No quorum confirms this, so its old files are never deleted. */
 function verifyByOwnData(
   { agreements, differs }: PlanInputs,
   peers: readonly Peer[],
@@ -198,7 +198,7 @@ function verifyByOwnData(
     return wait('the data of the other members differs, and this one cannot tell which is right');
   const peersWith = (agreement: Agreement) => unrefuted.filter(({ id }) => agreements.get(id) === agreement);
   const isProven = peersWith('agrees').length > 0;
-  // A member that can prove nothing takes the only data there is, but not while a silent voter may have other data.
+  // A member that can prove nothing takes the only data there is, unless an unresponsive voter may have other data.
   const isOnlyData =
     unrefuted.every((peer) => hashOf(peer) !== undefined) &&
     peers.every(({ state, isLearner, mayBeIntact }) => isLearner || (state.kind !== 'unresponsive' && !mayBeIntact));

@@ -1,6 +1,6 @@
 /**
- * The part of a repair in which raft does not run. The member surveys its peers again and again, and does what
- * `planRepair` says: it gathers more evidence, changes its files, or waits.
+ * The offline phase of a repair, during which raft does not run. The member surveys its peers repeatedly, and follows
+ * `planRepair`: it gathers more evidence, changes its files, or waits.
  */
 
 import { utf8 } from '../../base/bytes.js';
@@ -23,9 +23,9 @@ import { repairPath, type Survey } from './survey.js';
 
 /** The pause before a database is requested again doubles up to this. A peer ignores the request while it is sending. */
 const requestMsMax = 30_000;
-/** For the record of the repair, the folders of the damaged files, and an empty log. */
+/** The disk space needed for the repair marker, the quarantine folders and an empty log. */
 const replacementBytes = 64 << 10;
-/** Evidence that has led nowhere is gathered again after this many times as long as it took. */
+/** Inconclusive evidence is gathered again after this multiple of the time that gathering it took. */
 const backoffFactor = 4;
 
 export interface RebuildDeps {
@@ -38,7 +38,7 @@ export interface RebuildDeps {
   readonly report: (event: LifecycleEvent) => void;
 }
 
-/** What is known of the peers for as long as the same voters run. */
+/** The evidence about the peers, which is valid while no voter changes its state. */
 interface Round {
   readonly peers: string;
   readonly startedMs: number;
@@ -58,7 +58,7 @@ export class Rebuild {
   #round: Round | undefined;
   #isStopped = false;
   #nextSurveyMs = 0;
-  /** A database that is on the disk. It is installed once the plan names its sender. */
+  /** A database that has been received and stored. It is installed once the plan names its sender. */
   #received: { readonly from: MemberId; readonly snapshot: Snapshot } | undefined;
   /** The peer that was last asked for its database, and when to ask again. */
   #request = { source: noMember, retryAtMs: 0, pauseMs: 0, isAccepted: false };
@@ -95,7 +95,6 @@ export class Rebuild {
     if (this.#round?.isGathering === false) this.#decide(this.#round);
   }
 
-  /** Does nothing more from now on. */
   stop(): void {
     this.#isStopped = true;
     this.#round = undefined;
@@ -107,7 +106,7 @@ export class Rebuild {
 
   #onSurvey(survey: Survey): void {
     this.#survey = survey;
-    // A learner vouches for nothing, and one that comes and goes must not restart the gathering.
+    // A learner verifies nothing, and one that keeps reconnecting must not restart the gathering.
     const voters = this.#deps.repairPeers.members.filter(({ isLearner }) => !isLearner);
     const peers = voters.map(({ id }) => survey.get(id)?.state.kind).join();
     if (this.#round?.peers !== peers)
@@ -167,7 +166,7 @@ export class Rebuild {
     }
   }
 
-  /** Answers that arrive after the round are dropped. */
+  /** Responses that arrive after the round are dropped. */
   #gather(round: Round, gather: (done: (found: Evidence) => void, fetch: FetchRevisions) => void): void {
     const { repairPeers, electionMs } = this.#deps;
     const fetch = revisionFetcher(repairPeers.connection, repairPeers.own.clusterId);

@@ -1,6 +1,6 @@
 /**
- * A running server's part in repairs. It tells the lifecycle what it finds, helps damaged peers, and catches up after
- * its own repair.
+ * A running server's part in repairs. It reports damage to the lifecycle, helps damaged peers, and catches up after its
+ * own repair.
  *
  * Rule: a repair ends when the member has applied its own publication. That entry was proposed after the damage, so
  * every committed entry that the member acknowledged before lies before it.
@@ -35,7 +35,7 @@ import { type RevisionRange, type Revisions, readRevisions } from './revisions.j
 import { parseReport, type RepairReport, reportJson, type Survey, surveyPeers, withPressure } from './survey.js';
 
 const surveyTimeoutMs = 2000;
-/** A single stray heartbeat proves nothing. After many more, the leader may have lost its quorum. */
+/** Ticks until entries count as lost. One stray heartbeat proves nothing, but a long wait risks the leader's quorum. */
 const missingTicksMax = 3;
 
 export interface RepairDeps extends Pick<ReplicatedState, 'store' | 'alarms' | 'members'> {
@@ -55,14 +55,14 @@ export interface RepairDeps extends Pick<ReplicatedState, 'store' | 'alarms' | '
 }
 
 export class Repair {
-  /** Set once it exists, for the member's report. */
+  /** The resource monitor, which is created later and then set here. `describe` uses it. */
   resources: Pick<ResourceMonitor, 'isFull' | 'reportedBy'> | undefined;
   readonly directory: RepairDirectory | undefined;
   readonly #deps: RepairDeps;
   readonly #options: MemberOptions;
   #isPublished = false;
   #recorded: readonly Member[] | undefined;
-  /** For how many ticks the leader has counted on entries that this member does not have. */
+  /** For how many ticks the log has lacked entries that this member acknowledged to the leader. */
   #missingTicks = 0;
   #transfers = 0;
   #nextSurveyMs = 0;
@@ -124,7 +124,7 @@ export class Repair {
     this.#deps.node.abstains = false;
   }
 
-  /** This member's hash is that of a majority. `isConfirmed`: independent witnesses have all of its data. */
+  /** This member's hash is that of a majority. `isConfirmed`: independent members have all of its data. */
   hashMatched(isConfirmed: boolean): void {
     const isReplaced = this.#deps.node.raft.log.unstable.snapshot !== undefined;
     // The member may have halted while it waited for the hashes of its peers.
@@ -136,14 +136,14 @@ export class Repair {
     this.#deps.boundary.report({ kind: 'damaged', damage: { cause: 'hash', path: '', error } });
   }
 
-  /** Asks the other members for their state. A member in memory has nothing to repair, and asks nobody. */
+  /** Asks the other members for their state. A member in memory has nothing to repair, and sends no requests. */
   survey(done: (survey: Survey) => void): void {
     this.#surveyMembers(this.directory === undefined ? [] : this.#deps.members.list(), done);
   }
 
   /**
-   * Asks the connected members for their state, and adds this member's own. A member of 0.4.0 tells of a shortage only in
-   * its reports of pressure, so these count too.
+   * Asks the connected members for their state, and adds this member's own. A member of 0.4.0 reveals a shortage only
+   * in its pressure reports, so these count too.
    */
   surveyAll(done: (survey: Survey) => void): void {
     const { member, members } = this.#deps;
@@ -154,7 +154,7 @@ export class Repair {
     });
   }
 
-  /** A member that is not connected is silent. */
+  /** A member that is not connected counts as unresponsive. */
   #surveyMembers(targets: readonly Member[], done: (survey: Survey) => void): void {
     const { member, world } = this.#deps;
     const { peers } = world;
@@ -221,7 +221,7 @@ export class Repair {
 
   #abandon(): void {
     const { member, committer } = this.#deps;
-    // An exception may have left half of an entry in the values.
+    // An exception may have left a partly applied entry in the values.
     committer.pause(() => {});
     if (member.isLeader) this.#transferNow();
     member.abandon();
@@ -257,11 +257,11 @@ export class Repair {
     directory.recordMembers(list);
   }
 
-  /** A leader of etcd forgets what a follower has acknowledged only when its term ends. */
+  /** Requests a leadership transfer, because an etcd leader resends acknowledged entries only in a new term. */
   #requestTransfer(directory: RepairDirectory): void {
     const { member, loop, members, world, log } = this.#deps;
     const known = directory.identity?.members ?? members.list();
-    // Our own leaders send them again, unless this member cannot store them. That must not cost the voters their leader.
+    // Quorate leaders resend lost entries. A learner that cannot store them must not cost the voters their leader.
     const isVoter = known.some(({ id, isLearner }) => id === member.memberId && !isLearner);
     if (!isVoter && world.peers.supports(member.leader, 'lease-batches')) return;
     const others = known.filter(

@@ -2,8 +2,8 @@
  * Stored revisions as members send them to each other, at `/quorate/revisions` on the peer port. A revision has the
  * same bytes on every member, whatever block and file it is in.
  *
- *     answer   checksum 8 | revision 8 | compacted 8 | is complete 8 | rows
- *     row      main 8 | sub 8 | 1 for a tombstone, plus 2 if dropped 8 | length 8 | value
+ *     response   checksum 8 | revision 8 | compacted 8 | is complete 8 | rows
+ *     row        main 8 | sub 8 | 1 for a tombstone, plus 2 if dropped 8 | length 8 | value
  */
 
 import { type Bytes, concatBytes, uint64Bytes, uint64Of, utf8 } from '../../base/bytes.js';
@@ -20,7 +20,7 @@ const headBytes = 32;
 const timeoutMs = 5000;
 
 export type RowPosition = { readonly main: number; readonly sub: number };
-/** Without `to`. */
+/** `to` is exclusive. */
 export type RevisionRange = { readonly from: RowPosition; readonly to: RowPosition };
 
 export type Row = RowPosition & {
@@ -39,7 +39,7 @@ export interface Revisions {
   readonly compacted: number;
 }
 
-/** Peers read longer numbers in JSON as text, and would take the range for empty. */
+/** The upper bound of all ranges. Peers parse longer JSON numbers as text, and would treat the range as empty. */
 export const endOfRevisions: RowPosition = { main: 10 ** 15 - 1, sub: 0 };
 export const compareRevisions = (a: RowPosition, b: RowPosition): number => a.main - b.main || a.sub - b.sub;
 export const successorOf = ({ main, sub }: RowPosition): RowPosition => ({ main, sub: sub + 1 });

@@ -1,4 +1,4 @@
-/** How members tell each other about their state, at `/quorate/repair` on the peer port. */
+/** Surveys: members fetch each other's state from `/quorate/repair` on the peer port. */
 
 import { type ClusterId, idToHex, type MemberId, noMember } from '../../base/ids.js';
 import { fieldOf, type JsonOut, jsonText } from '../../base/json.js';
@@ -13,10 +13,10 @@ import { fanOut, getRequest, jsonOf, type Peers } from '../ports/peers.js';
 import { isFull, type SpaceStatus } from '../resources/pressure.js';
 
 export const repairPath = '/quorate/repair';
-/** Has a `HistoryMark` in JSON. The report then says whether the member has that history. */
+/** A request header with a `HistoryMark` in JSON. The report then says whether the member has that history. */
 export const historyHeader = 'x-quorate-history';
 
-/** What a member says about itself. */
+/** The state that a member reports about itself. */
 export interface RepairReport extends WalMetadata {
   readonly enabled: boolean;
   /** Both are 0 while raft does not run. */
@@ -70,7 +70,7 @@ export function reportJson(report: RepairReport): JsonOut {
 /** What a peer can do for a damaged member. */
 export type PeerState =
   | { readonly kind: 'unresponsive' }
-  /** It votes, and sends its database on request. `revision` is 0 if it does not say. */
+  /** It votes, and sends its database on request. `revision` is 0 if it does not report this. */
   | { readonly kind: 'intact'; readonly applied: number; readonly revision: number; readonly isLeader: boolean }
   /** It votes, but only sends its data as a leader: etcd, or an older Quorate. */
   | { readonly kind: 'etcd' }
@@ -88,11 +88,11 @@ export interface SurveyResult {
   readonly isHealthy?: boolean;
   readonly isStarting?: boolean;
   readonly isFull?: boolean;
-  /** Their IDs in hexadecimal. */
+  /** If it leads: the hex IDs of the followers that need a snapshot. */
   readonly needingSnapshot?: readonly unknown[];
-  /** Their IDs in hexadecimal. Undefined if it does not say. */
+  /** The hex IDs of the members that it is connected to. Undefined if it does not report them. */
   readonly connected?: readonly unknown[] | undefined;
-  /** Undefined if it does not say. */
+  /** Undefined if it does not report this. */
   readonly hasLeader?: boolean;
   readonly isCopy?: boolean;
   readonly hasLatentDamage?: boolean;

@@ -13,13 +13,13 @@ import type { RaftLog } from '../../raft/raft-log.js';
 import type { Entry, Message } from '../../wire/raftpb/types.js';
 import type { StateCommitter } from '../state/state-committer.js';
 
-/** Between two ticks, it measures again whenever this share of the limit has arrived. */
+/** Between two ticks, the backlog is measured again whenever this share of the limit has arrived. */
 const unmeasuredShare = 1 / 4;
-/** A leader of the same size holds its clients back before its followers get this far. */
+/** The value store may lag by this multiple of the limit. A leader of the same size throttles its clients earlier. */
 const valuesFactor = 2;
-/** What an entry takes beside its data. That matters during an installation, when entries wait for minutes. */
+/** The memory overhead of an entry. It matters during an installation, when entries wait for minutes. */
 const entryOverheadBytes = 512;
-/** The same in the log's file: the entry's record, and that of a hard state after it. */
+/** The overhead of an entry in the WAL: the entry's record, and that of a hard state after it. */
 const recordOverheadBytes = 64;
 
 export class AppendBacklog {

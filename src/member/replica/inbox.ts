@@ -19,7 +19,7 @@ export interface InboxDeps {
 }
 
 export class Inbox {
-  /** Keeps the messages of a leader with another history from raft. */
+  /** Blocks the messages of a leader with a different history. */
   historyGuard: { readonly heldIndex: number | undefined; admits(message: Message): boolean; tick(): void } | undefined;
   readonly #deps: InboxDeps;
 
@@ -59,8 +59,8 @@ export class Inbox {
 
   /**
    * Whether this leader ignores acknowledgements, because its followers have committed far more than its own disk has
-   * stored. The first entry that they commit without it still counts, because that tells it to hand over. So do all
-   * acknowledgements during the transfer, which needs them.
+   * stored. The first entry that they commit without it still counts, because that triggers a leadership transfer. So
+   * do all acknowledgements during the transfer, which needs them.
    */
   get #isBacklogged(): boolean {
     const { loop, backlog, writes, committer } = this.#deps;

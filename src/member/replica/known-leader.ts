@@ -4,7 +4,7 @@
  * A new leader may not yet have applied everything that earlier leaders committed, although clients may know of it. It
  * has done so when it applies the first entry of its own term. That opens the term.
  *
- * Rule: until the term is open, no read is answered from the leader's state without a round.
+ * Rule: until the term is open, the leader serves no read without a read-index round.
  */
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 
@@ -14,9 +14,9 @@ export class KnownLeader {
   isSelf = false;
   /** When this member last became the leader, or `-Infinity`. */
   electedMs = Number.NEGATIVE_INFINITY;
-  /** Since when this leader is known. */
+  /** When this leader became known. */
   sinceMs = 0;
-  /** When this member last heard of an election that the leader had asked for. */
+  /** When this member last heard of an election caused by a leadership transfer. */
   transferMs = Number.NEGATIVE_INFINITY;
   /** The last term for which an operator chose this member as the leader, and when. */
   manualMove = { term: 0, atMs: Number.NEGATIVE_INFINITY };

@@ -42,7 +42,7 @@ export interface RaftListener {
   install(snapshot: Snapshot, listener: InstallListener): void;
   /** Whether this member has no memory for more entries. */
   dropsAppends(): boolean;
-  /** Raft asks for nothing more. */
+  /** Raft has no more `Ready` to handle. */
   settled(): void;
 }
 
@@ -51,7 +51,7 @@ export class RaftLoop {
   readonly leader: KnownLeader;
   readonly logWriter: LogWriter;
   readonly peerMessages: PeerMessages;
-  /** It is set once, because the listener needs parts that need this loop. */
+  /** Set once, after construction, because the listener depends on this loop. */
   listener: RaftListener | undefined;
   term: number;
   committed: number;
@@ -94,10 +94,7 @@ export class RaftLoop {
     return term === this.term ? atMs : Number.NEGATIVE_INFINITY;
   }
 
-  /**
-   * Resumes the work that the log left unfinished. A sole voter then campaigns at once, because it needs no other
-   * votes.
-   */
+  /** Resumes the work left in the log. A sole voter then campaigns at once, because it needs no other votes. */
   start(): void {
     this.drive();
     this.#campaignIfSole();
@@ -150,8 +147,8 @@ export class RaftLoop {
   }
 
   /**
-   * A value store that is ahead of the log could not be opened after a crash. A membership change also waits until its
-   * commit is stored: after a crash, the members that could tell of it again may be gone.
+   * Applies only stored entries, because a value store ahead of the log could not be opened after a crash. A membership
+   * change also waits until its commit index is stored: after a crash, the members that knew it may be gone.
    */
   #apply(message: Message): void {
     const newest = message.entries.at(-1)?.index ?? 0;
@@ -200,10 +197,7 @@ export class RaftLoop {
     if (!this.isStopped) this.drive();
   }
 
-  /**
-   * Records a snapshot's position in the log, in order with the other writes. Calls `durable` when the record is on
-   * disk.
-   */
+  /** Records a snapshot's position in the log, in order with the other writes. Calls `durable` once on disk. */
   persistSnapshot(snapshot: Snapshot, durable: () => void): void {
     if (!this.isStopped) this.logWriter.recordSnapshot(snapshot, durable);
   }
@@ -274,16 +268,14 @@ export class RaftLoop {
     this.drive();
   }
 
-  /** Makes this follower do without a leader until it hears from one again. */
+  /** Makes this follower forget its leader until it hears from one again. */
   forgetLeader(): void {
     if (this.isStopped) return;
     this.node.forgetLeader();
     this.drive();
   }
 
-  /**
-   * Transfers leadership to the voter `to`. `isManual`: an operator asks for it, so priorities do not undo it at once.
-   */
+  /** Transfers leadership to `to`. `isManual`: an operator requested it, so priorities do not undo it at once. */
   transferLeader(to: MemberId, isManual = false): void {
     if (isManual && to === this.#memberId) this.leader.manualMove = { term: this.term, atMs: this.#deps.world.nowMs() };
     this.peerMessages.manualTransferee = isManual ? to : noMember;

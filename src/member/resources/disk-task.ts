@@ -1,4 +1,4 @@
-/** Lets a member on a tight disk take the snapshots after which it can shorten its log. */
+/** Triggers a snapshot on an idle member that is short of disk space, so that it can truncate its log. */
 import type { DiskSpace } from '../../base/disk-space.js';
 import { noMember } from '../../base/ids.js';
 import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
@@ -18,7 +18,7 @@ export class DiskTask {
     this.#deps = deps;
   }
 
-  /** A snapshot needs a new entry, and an idle cluster has none. Listing the alarms is one that changes nothing. */
+  /** A snapshot needs a new entry, and an idle cluster has none. So this proposes a no-op: listing the alarms. */
   tick(): void {
     const { member, values } = this.#deps;
     if (this.#isProposing || values.space?.wantsSnapshot !== true) return;

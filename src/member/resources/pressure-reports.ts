@@ -1,6 +1,6 @@
 /**
- * Voters tell the other members while they are low on memory or disk space. A report is repeated for as long as it holds, and
- * expires otherwise, so a member that has died or was cut off holds nobody up.
+ * Voters notify their peers while they are low on memory or disk space. A report is repeated for as long as it holds,
+ * and expires otherwise, so a member that has died or was cut off blocks nobody.
  */
 import { noBytes } from '../../base/bytes.js';
 import { type ClusterId, idToHex, type MemberId } from '../../base/ids.js';
@@ -12,10 +12,10 @@ import { isFull, type SpaceStatus, type Voter } from './pressure.js';
 export const pressurePrefix = '/members/pressure/';
 const repeatMs = 1000;
 const lifetimeMs = 5000;
-/** A voter reports only a shortage, so its silence means that it has room only after it has been connected for this long. */
+/** A voter reports only shortages. Once it has been connected for this long, no report means that it has space. */
 export const reportGraceMs = 2000;
 
-/** Version 0.3.0 takes `low` as an order to refuse growth, and `short` as a hint not to count on the sender's disk. */
+/** Version 0.3.0 takes `low` as an order to reject growth, and `short` as a hint not to count on the sender's disk. */
 export type PressureReport = SpaceStatus | 'short';
 
 export interface PressureReportDeps {
@@ -57,8 +57,8 @@ export class PressureReports {
   }
 
   /**
-   * What is known of the voters, with `own` as this member's status. Another one is present if it has been connected for
-   * `connectedMs`. A negative time also counts those that had room, and have left within that time.
+   * Returns the state of all voters, with `own` as this member's status. A peer is present if it has been connected for
+   * `connectedMs`. A negative value also counts peers that were not full and disconnected within that time.
    */
   voters(own: SpaceStatus, connectedMs: number): readonly Voter[] {
     const { member, members, peers } = this.#deps;
@@ -77,7 +77,7 @@ export class PressureReports {
     return members.list().flatMap(({ id, isLearner }) => (isLearner ? [] : voterOf(id)));
   }
 
-  /** Tells the peers for which it is news, or about to expire. */
+  /** Sends the status to each peer whose last report is outdated or about to expire. */
   send(status: SpaceStatus, rejectsGrowth: boolean): void {
     const { member, members, peers } = this.#deps;
     const nowMs = member.nowMs();

@@ -4,8 +4,8 @@
  *     |            ok            |  warning  |  low: kept for updates  |  full
  *                                2           1                         0         headroom
  *
- * One rule then holds for both. While most voters are low, members refuse growth before they propose it. While too few
- * voters are left that are not full, NOSPACE stops updates too. Both end when a quorum has room again. A learner or a
+ * One rule then holds for both. While most voters are low, members reject growth before they propose it. While too few
+ * voters are left that are not full, NOSPACE stops updates too. Both end when a quorum has space again. A learner or a
  * minority stops nobody: it goes on for as long as it can, like a member of etcd.
  */
 import type { MemberId } from '../../base/ids.js';
@@ -28,7 +28,7 @@ export function levelOf(headroom: number, before: Level): Level {
 export const memoryHeadroomOf = (usedBytes: number, budgetBytes: number): number =>
   (1 - usedBytes / budgetBytes) / (1 - unreservedShare);
 
-/** What a voter tells the others. `waiting`: it is full, and its writes wait for space. */
+/** The status that a voter reports to its peers. `waiting`: it is full, and its writes wait for space. */
 export const spaceStatuses = ['ok', 'low', 'full', 'waiting'] as const;
 export type SpaceStatus = (typeof spaceStatuses)[number];
 
@@ -37,15 +37,15 @@ export interface Voter {
   /** A member that has sent no report, such as one of etcd, is `ok`. */
   readonly status: SpaceStatus;
   readonly isPresent: boolean;
-  /** False from its report of a shortage until it is seen to have room, however long it is away. */
+  /** False from its report of a shortage until it is seen to have space, however long it is disconnected. */
   readonly hadSpace: boolean;
 }
 
 export interface LocalPressure extends Readonly<Record<Resource, Level>> {
-  /** The file system has refused a write, or the data has grown beyond the memory budget. */
+  /** The file system has rejected a write, or the data has grown beyond the memory budget. */
   readonly isExhausted: boolean;
   readonly isWaiting: boolean;
-  /** Whether a disk counts as full at its margin. Otherwise it is only low until it refuses a write. */
+  /** Whether a disk counts as full at its margin. Otherwise it is only low until it rejects a write. */
   readonly keepsMargin: boolean;
 }
 
@@ -64,8 +64,8 @@ export const withStatus = (voters: readonly Voter[], own: MemberId, status: Spac
   voters.map((voter) => (voter.id === own ? { ...voter, status } : voter));
 
 /**
- * If the others have room, the quorum needs this member only while one of them is away. It then uses its margin, so that
- * a restart stops no writes, and raises NOSPACE at its reserve. When disks fill together or in turn, it keeps both.
+ * Whether this member must leave its disk margin free. If the others have space, the quorum needs it only while one of
+ * them is down. It then uses its margin, so that a restart stops no writes, and raises NOSPACE at its reserve.
  */
 export function mustKeepMargin(own: MemberId, voters: readonly Voter[]): boolean {
   const isOtherWithSpace = (voter: Voter) => voter.id !== own && voter.hadSpace;
@@ -79,13 +79,13 @@ export function ownStatusOf(own: LocalPressure): SpaceStatus {
   return isLow(own.memory) || isLow(own.disk) ? 'low' : 'ok';
 }
 
-/** `low` refuses growth, and `full` also calls for NOSPACE. */
+/** `low` rejects growth, and `full` also calls for NOSPACE. */
 export function clusterStatusOf(voters: readonly Voter[]): Exclude<SpaceStatus, 'waiting'> {
   if (hasQuorum(voters, () => true) && !hasQuorum(voters, (voter) => !isFull(voter))) return 'full';
   return areMostLow(voters) ? 'low' : 'ok';
 }
 
-/** Unlike a cluster that is `ok`, this also needs a quorum to be present. */
+/** Whether the cluster is `ok` and a quorum is present. */
 export const hasRecovered = (voters: readonly Voter[]): boolean =>
   hasQuorum(voters, () => true) && clusterStatusOf(voters) === 'ok';
 

@@ -1,7 +1,7 @@
 /**
- * Measures this member's memory and disk, exchanges the result with the other voters, and carries out what `pressure.ts`
- * decides from all of them: whether to refuse new keys, whether this disk may use its margin, and whether to raise or end
- * NOSPACE.
+ * Measures this member's memory and disk, exchanges the result with the other voters, and carries out what
+ * `pressure.ts` decides from all of them: whether to reject new keys, whether this disk may use its margin, and whether
+ * to raise or end NOSPACE.
  *
  * Rule: only requests that have not been proposed yet are affected. A committed entry is applied however little memory
  * or disk space is left, because all members must reach the same state.
@@ -81,7 +81,7 @@ export class ResourceMonitor {
     this.#alarm = new SpaceAlarm(deps, () => this.#logAlarm());
   }
 
-  /** The memory that watchers may take now. They never borrow so much that new keys are refused. */
+  /** The memory that watchers may take now. They never borrow so much that new keys are rejected. */
   get watcherBytes(): number {
     const { watcherBytes, ownWatcherBytes, stateBytes } = this.budget;
     return Math.min(watcherBytes, ownWatcherBytes + Math.max(0, lentShareMax * stateBytes - this.#stateBytes));
@@ -112,7 +112,7 @@ export class ResourceMonitor {
     return hasQuorum(this.#reports.voters('waiting', 0), ({ status }) => status !== 'waiting');
   }
 
-  /** Whether new keys must be refused now. `cost` is the size of the request that is being admitted, in bytes. */
+  /** Whether new keys must be rejected now. `cost` is the size of the request that is being admitted, in bytes. */
   rejectsGrowth(cost: number): boolean {
     this.#sawWriteRequest = true;
     this.#unmeasuredCost += cost;
@@ -120,7 +120,7 @@ export class ResourceMonitor {
     return this.#rejectsGrowth;
   }
 
-  /** A request was refused, because it exceeds the quota or a disk that the quorum needs. NOSPACE may follow. */
+  /** Called when a request exceeds the quota, or the space on a disk that the quorum needs. NOSPACE may follow. */
   outOfSpace(limit: 'quota' | 'disk'): void {
     const { background, member } = this.#deps;
     if (limit === 'quota') background.quotaExceeded();
@@ -136,10 +136,7 @@ export class ResourceMonitor {
     return this.#reports.received(idInHex, report);
   }
 
-  /**
-   * Writes from the leader do not pass `rejectsGrowth`. Near a limit, a member therefore measures after each turn that
-   * applied any.
-   */
+  /** Near a limit, measures after each turn that applied entries, because peers' writes bypass `rejectsGrowth`. */
   endTurn(): void {
     const { memory, disk } = this.#levels;
     if ((memory !== 'ok' || disk !== 'ok') && this.#deps.member.applied !== this.#measuredIndex) this.#measure();

@@ -1,10 +1,10 @@
 /**
- * Raises NOSPACE while no quorum has room in memory and on disk, and disarms it when one has again. The alarm is the
- * only refusal that etcd's members obey.
+ * Raises NOSPACE while no quorum has enough memory and disk space, and disarms it when one has again. The alarm is the
+ * only way to make etcd members reject writes.
  *
  * The leader decides, because it reaches every voter that counts. Under a leader of etcd or of an older version, each
  * member raises the alarm for itself. The cause is part of the replicated alarm, so any member can end it, also after a
- * restart, and an alarm without that mark is left to the operator.
+ * restart, and an alarm without that flag is left to the operator.
  */
 import type { AlarmStore } from '../../apply/alarm-store.js';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
@@ -44,7 +44,7 @@ export class SpaceAlarm {
     const isClusterFull = clusterStatusOf(voters) === 'full';
     this.#awaitsWrite = isClusterFull && (alarms.noSpace || (this.#awaitsWrite && !hasSeenWrite));
     if (!isClusterFull || this.#awaitsWrite || !this.#isResponsible) return;
-    // It could not be committed now, and would arrive just when a quorum has room again.
+    // The alarm could not be committed now, and would take effect just when a quorum has space again.
     if (!hasQuorum(voters, ({ status }) => status !== 'waiting')) return;
     const full = voters.filter((voter) => voter.isPresent && isFull(voter));
     const fullVoter = full.find(({ id }) => id === member.memberId) ?? (member.isLeader ? full[0] : undefined);

@@ -40,13 +40,10 @@ export function stateFits(values: ValueStore, bytesMax: number): boolean {
   return fits();
 }
 
-/** Recent values are not on the disk yet. In a small database, that would pass for compression. */
+/** Allows for recent values that are not on disk yet, which in a small database would look like compression. */
 const unwrittenBytes = 8 << 20;
 
-/**
- * Estimates the size of `values` at which the state takes `stateBytesMax` or the disk is low, if further data is like
- * the present data.
- */
+/** Extrapolates the size of `values` at which the state would take `stateBytesMax`, or the disk would be low. */
 export function estimateSizeLimit(values: ValueStore, stateBytes: number, stateBytesMax: number): number {
   const sizeBytes = Math.max(1, values.sizeBytes());
   const perMemoryByte = Math.max(sizeBytes / Math.max(1, stateBytes), 1 / memoryPerStoredByte);

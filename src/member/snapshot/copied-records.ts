@@ -1,7 +1,4 @@
-/**
- * Copies of records, stored one after the other in a single buffer. A member may have too many leases to keep an object
- * for each.
- */
+/** Copies of records, packed into one buffer, because a member may have too many leases for an object each. */
 import type { Bytes } from '../../base/bytes.js';
 
 const headBytes = 8;

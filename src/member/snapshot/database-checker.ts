@@ -23,7 +23,7 @@ import { validateConfState } from '../records/trusted-members.js';
 import type { DatabaseSink } from './database-import.js';
 
 export class DatabaseChecker implements DatabaseSink {
-  /** The first fault that was found. */
+  /** The first error that was found. */
   error: string | undefined;
   readonly #index: number;
   readonly #kv = new KeyValue();

@@ -15,10 +15,7 @@ import type { BoltPage } from '../../wire/bolt/bolt-page.js';
 import { BoltError } from '../../wire/bolt/format.js';
 import { storeKey } from './long-names.js';
 
-/**
- * The cost of an entry in addition to its bytes. Records cost more, because each is kept as an object until it is
- * committed.
- */
+/** The overhead of an entry. Records cost more, because each is kept as an object until it is committed. */
 const entryBytes = 200;
 const recordBytes = 600;
 const recordBuckets: ReadonlySet<string> = new Set([...etcdBuckets.filter((name) => name !== buckets.key), buckets.v2]);

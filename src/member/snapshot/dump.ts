@@ -52,7 +52,7 @@ export function beginDump(values: ValueStore, at: DumpPosition): DatabaseDump {
 
 type DumpedBucket = EtcdBucket | typeof buckets.v2;
 const dumpedBuckets: readonly DumpedBucket[] = [...etcdBuckets, buckets.v2];
-/** These may have millions of records. */
+/** These buckets may have millions of records. */
 const copiedBuckets = [buckets.lease, buckets.v2] as const;
 type Copies = { readonly [Name in (typeof copiedBuckets)[number]]: CopiedRecords };
 
@@ -142,10 +142,7 @@ class ValuesDump implements DatabaseDump {
     this.#layout = plan.end();
   }
 
-  /**
-   * Copies records, so that the view of them can be closed. It must not stay open until a slow client has received
-   * the whole dump.
-   */
+  /** Copies the records, so that their view need not stay open until a slow client has received the entire dump. */
   *#copyRecords(): Work<void> {
     for (const bucket of copiedBuckets) {
       yield* scanRecords(this.#view, bucket, this.#budget, (key, value) => {
@@ -153,7 +150,7 @@ class ValuesDump implements DatabaseDump {
         if (bucket === buckets.lease || compareBytes(key, v2TakenKey) !== 0) this.#copies[bucket].add(key, value);
       });
     }
-    // A member that finds more entries in the rest of the database got it from one that does not keep the v2 store.
+    // Stamps the v2 store with its index. A later applied index then reveals a sender that does not keep the store.
     const { v2 } = this.#copies;
     if (v2.end > 0) v2.add(v2TakenKey, uint64Bytes(this.index));
     if (this.#hasRevisions) this.#view.closeRecords();

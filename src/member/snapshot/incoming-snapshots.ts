@@ -1,5 +1,5 @@
 /**
- * Decides about the snapshots that arrive at a member. `net/peers/snapshot-inbox.ts` carries the decisions out.
+ * The state machine for the snapshots that a member receives. `net/peers/snapshot-inbox.ts` carries the decisions out.
  *
  * A transfer is either one post of a database, or all of one sender's requests for value files:
  *
@@ -10,9 +10,9 @@
  * 2. A transfer ends when it has made no progress for the read timeout, whatever the others do.
  * 3. If one does not fit, the databases that raft does not need are removed, and its sender tries again.
  * 4. The member waits for space, and so may exit, only if a snapshot that it needs did not fit by itself.
- * 5. If the member's own writes wait for space, all transfers give way.
+ * 5. If the member's own writes wait for space, all transfers are aborted.
  *
- * So a member with room for one snapshot catches up once the faults end, and no discarded transfer keeps its space.
+ * So a member with space for one snapshot catches up once the failures end, and no discarded transfer keeps its space.
  */
 import type { MemberId } from '../../base/ids.js';
 import { StallDetector } from './transfer-progress.js';
@@ -86,7 +86,7 @@ export class IncomingSnapshots {
   #filesLastIndex: number | undefined;
   /** The index of the snapshot for which the member waits for space. */
   #awaitedIndex = Number.POSITIVE_INFINITY;
-  /** The value files have fitted, but their records have not. More files are then no sign of room. */
+  /** The value files have fitted, but their records have not. More files are then no sign of free space. */
   #recordsDidNotFit = false;
 
   /** `raft` is undefined while the member is halted. No complete database is removed then: it may be the last copy. */
@@ -135,7 +135,7 @@ export class IncomingSnapshots {
     }
   }
 
-  /** The disk may still report on a transfer that was broken off. */
+  /** The disk may still report on a transfer that was aborted. */
   #withTransfer(id: TransferId, decide: (transfer: Transfer) => TransferEffect[]): TransferEffect[] {
     const transfer = this.#transfers.get(id);
     return transfer === undefined ? [] : decide(transfer);
@@ -145,7 +145,7 @@ export class IncomingSnapshots {
     return [...this.#transfers.values()];
   }
 
-  /** There is one folder for value files, and it belongs to the sender that began last. */
+  /** There is one folder for value files, and it belongs to the sender that started last. */
   #filesAccepted(transfer: Transfer, raft: RaftPosition | undefined): TransferEffect[] {
     if (transfer.phase === 'files') return [];
     for (const other of this.#all) if (other.phase === 'files') other.phase = 'open';
@@ -161,7 +161,7 @@ export class IncomingSnapshots {
     transfer.database = database;
     this.#noteSharing();
     const ignored = this.#ignoreBelow(Math.max(...this.#all.map((each) => each.database?.term ?? 0)));
-    // A whole database has no use for the files of an interrupted transfer, and may need their space.
+    // A full database has no use for the files of an interrupted transfer, and may need their space.
     return [...ignored, ...this.#removeFiles()];
   }
 
@@ -182,7 +182,7 @@ export class IncomingSnapshots {
     return [...removals, ...waiting, { do: 'reportPosition', to: transfer.from, term: database.term }];
   }
 
-  /** Records get a second chance, because etcd's format follows them too. Version 0.5.0 sends the same again instead. */
+  /** Records that do not fit get a second attempt: the sender retries in etcd's format (0.5.0 resends the same). */
   #waitForSpace({ index, usesFiles }: PostedDatabase): TransferEffect[] {
     const isFinal = !usesFiles || this.#recordsDidNotFit;
     this.#recordsDidNotFit ||= usesFiles;
@@ -248,9 +248,9 @@ const isInUse = (index: number, { held, durable, committed }: RaftPosition): boo
 const missedBytesMin = 256 << 20;
 
 /**
- * Whether an etcd sender must still wait for the answer to its post. It keeps its log until 30 s after that answer, and
- * a long installation needs the entries that did not fit into this member's memory. They take the leader's memory, so
- * the wait ends once they outweigh a new snapshot. Our own leaders keep them on disk, without being asked.
+ * Whether an etcd sender must still wait for the response to its post. It keeps its log until 30 s after that response,
+ * and a long installation needs the entries that did not fit into this member's memory. They take the leader's memory,
+ * so the wait ends once they outweigh a new snapshot. Our own leaders keep them on disk, without being asked.
  */
 export function keepsEtcdWaiting(databaseBytes: number, raft: RaftPosition | undefined): boolean {
   const missedBytes = raft?.held === undefined ? raft?.missedBytes : 0;

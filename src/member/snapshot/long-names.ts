@@ -1,8 +1,8 @@
 /**
- * Users and roles whose names are too long to be keys of a bbolt file. Such names are refused, but earlier versions
+ * Users and roles whose names are too long to be keys of a bbolt file. Such names are rejected, but earlier versions
  * accepted them, so a store may have some.
  *
- * In a snapshot, such a record has a shorter key. The record itself contains the whole name, so an import restores the
+ * In a snapshot, such a record has a shorter key. The record itself contains the full name, so an import restores the
  * original key. A Go etcd lists these users and roles, but cannot look them up.
  *
  *     beginning of the name | 0xff | SHA-256 of the name        no name has the byte 0xff, because names are UTF-8

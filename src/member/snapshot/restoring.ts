@@ -1,10 +1,10 @@
 /**
  * Replaces this member's state with a snapshot that the leader sent, and rebuilds everything that is kept in memory.
  *
- *     begin -> committer at rest -> World.restore -> store loaded, slice by slice -> stores, position, watchers, peers -> `installed`
+ *     start -> committer paused -> World.restore -> store loaded, slice by slice -> stores, position, watchers, peers -> `installed`
  *
- * Until the end, nothing may use the store: no entry is applied, no read is answered and no other work runs in slices.
- * Components with such work are notified as followers. Afterwards, the member is in the same state as if it had applied
+ * Until the end, nothing may use the store: no entry is applied, no read is served and no other work runs in slices.
+ * Components with such work register as listeners. Afterwards, the member is in the same state as if it had applied
  * every entry up to the snapshot's index.
  */
 
@@ -77,16 +77,13 @@ export class Restorer {
     this.#listeners.push(listener);
   }
 
-  /**
-   * Runs `callback` when the store may be used: now, or once it is complete again. Callbacks run in the order of these
-   * calls.
-   */
+  /** Runs `callback` now, or after the running installation has ended. Callbacks run in order. */
   afterInstall(callback: () => void): void {
     if (this.#snapshot !== undefined) this.#waiting.push(callback);
     else callback();
   }
 
-  /** Begins to replace the state. The log already begins at `snapshot`, and the snapshot's database is on disk. */
+  /** Starts to replace the state. The log already begins at `snapshot`, and the snapshot's database is on disk. */
   start(snapshot: Snapshot, installed: () => void): void {
     const { committer, world, log, counters } = this.#deps;
     check(this.#snapshot === undefined, 'one snapshot is restored at a time');
@@ -112,7 +109,7 @@ export class Restorer {
     log.info('applySnapshot: opened snapshot backend');
     const recorded = readRecordedNumber(store.values, appliedKey);
     check(recorded <= snapshot.metadata.index, 'the database of a snapshot is not newer than the snapshot');
-    // The old index must be free to go before another is loaded.
+    // Release the old index before loading another, so that both are never in memory.
     store.reset(state.newIndex());
     const saved = store.index instanceof PagedKeyIndex ? this.#deps.world.loadIndex?.() : undefined;
     if (saved !== undefined) store.reset(saved.index);

@@ -3,7 +3,7 @@
  * with the matching database. That is newer than the snapshot that raft asked for. Source: etcd's merged snapshots.
  *
  * While a snapshot is in flight, and for a while after it has arrived, the entries after it are kept. Otherwise the
- * follower would find them gone and need another snapshot, over and over.
+ * follower would find them compacted and need another snapshot, over and over.
  */
 import { printBytes, printDuration } from '../../base/go-text.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
@@ -21,7 +21,7 @@ import type { World } from '../ports/world.js';
  * may be waiting for that follower.
  */
 const pauseMs = 1000;
-/** An installation reads and writes what the transfer has only written. */
+/** Installing is assumed to take this many times as long as the transfer, because it both reads and writes. */
 const installFactor = 4;
 
 export interface OutgoingSnapshotsDeps {
@@ -51,10 +51,7 @@ export class OutgoingSnapshots {
     this.#deps = deps;
   }
 
-  /**
-   * The followers that count and were sent a snapshot may need the entries after this index. `Infinity` if there are no
-   * such followers.
-   */
+  /** The index after which the selected followers need entries once they have their snapshots, or `Infinity`. */
   neededAfter(includes: (id: MemberId) => boolean): number {
     const nowMs = this.#deps.world.nowMs();
     while ((this.#delivered[0]?.untilMs ?? nowMs) < nowMs) this.#delivered.shift();
@@ -66,12 +63,12 @@ export class OutgoingSnapshots {
     return this.#inFlight.has(to);
   }
 
-  /** A follower acknowledges entries while it installs a snapshot, but cannot lead. This is a guess. */
+  /** Estimates whether a follower is still installing a snapshot. It then acknowledges entries, but cannot lead. */
   mayBeInstalling(id: MemberId): boolean {
     return this.#deps.world.nowMs() < (this.#installedByMs.get(id) ?? 0);
   }
 
-  /** This member no longer leads, so its followers would discard what it sends. */
+  /** Cancels raft's snapshots when this member stops leading, because the followers would discard them. */
   cancel(): void {
     for (const to of this.#forRaft) this.#deps.world.cancelSnapshot?.(to);
     this.#forRaft.clear();

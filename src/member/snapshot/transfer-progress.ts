@@ -1,6 +1,6 @@
-/** When a snapshot's transfer has stalled, for both of its ends, and what the sender changes after a failure. */
+/** Stall detection for both ends of a snapshot transfer, and the sender's fallbacks after a failure. */
 
-/** Silence is counted in ticks, so a pause of this process counts as one tick at most. */
+/** Idle time is counted in ticks, so a pause of this process counts as one tick at most. */
 export const transferTickMs = 500;
 
 export class StallDetector {
@@ -20,13 +20,13 @@ export class StallDetector {
 
 export type SendOutcome = 'arrived' | 'stalled' | 'noSpace' | 'failed';
 
-/** A receiver that has everything syncs and checks it before it answers. This allows for a slow disk. */
+/** A receiver that has everything syncs and checks it before it responds. This allows for a slow disk. */
 const savedBytesPerMs = 4000;
 const doublingsMax = 4;
 
 /** What a sender has learned from its attempts to reach one peer. */
 export class SendAttempts {
-  /** The next snapshot then uses etcd's format, which omits dropped rows. */
+  /** The value files did not fit, so the next snapshot uses etcd's format, which omits dropped rows. */
   filesDidNotFit = false;
   #stalls = 0;
 

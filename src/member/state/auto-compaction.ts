@@ -106,7 +106,7 @@ export class AutoCompactionTask {
   }
 }
 
-/** Keeps the record small under a long retention. It goes by age, so that thinning again after a restart loses little. */
+/** Keeps the record small under a long retention. It goes by age, so repeating it after a restart loses little. */
 function downsample(samples: readonly Sample[]): Sample[] {
   const distanceMs = (samples[0]?.ageMs ?? 0) / savedSamplesMax;
   const kept: Sample[] = [];

@@ -1,6 +1,6 @@
 /**
- * What a member does when the membership store changes: it logs the change, updates its connections to peers, and stops
- * if it cannot stay. The store itself is changed by the applied entry. Nothing here is replicated.
+ * Reacts to changes in the membership store: logs them, updates the connections to peers, and stops a member that was
+ * removed or is too old for the cluster. The store itself is changed by the applied entry. Nothing here is replicated.
  */
 import { check } from '../../base/check.js';
 import { idToHex } from '../../base/ids.js';

@@ -10,15 +10,12 @@ import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import type { Unservable } from '../../base/unservable.js';
 
-/**
- * A member that has applied its own removal runs for this much longer, so that the others learn of the commit. Source:
- * etcd.
- */
+/** How long a member runs after applying its own removal, so that its peers learn of the commit. Source: etcd. */
 const lingerMs = 1000;
 
 /**
  * A peer that was forced into a new cluster also says that the others were removed, although only they may have the
- * latest writes. So a peer's word is no reason to delete data, as etcd advises.
+ * latest writes. So unlike etcd, this warning does not advise deleting the data.
  */
 export function warnOfReportedRemoval(log: Logger, peer: MemberId, name = ''): void {
   log.warn('a peer reports that this member was removed', {
@@ -43,10 +40,7 @@ export class PermanentStop {
     this.#nowMs = nowMs;
   }
 
-  /**
-   * Registers a callback that runs once, when the member must stop. If there is a refusal, no request is answered after
-   * it.
-   */
+  /** Registers a callback that runs once, when the member must stop. After an `error`, no request is served. */
   onStop(listener: (error?: Unservable) => void): void {
     this.#listeners.push(listener);
   }
@@ -56,7 +50,7 @@ export class PermanentStop {
     this.#stopAtMs = Math.min(this.#stopAtMs, this.#nowMs() + lingerMs);
   }
 
-  /** A peer answered that this member was removed. */
+  /** A peer reported that this member was removed. */
   removedByPeer(peer: MemberId): void {
     const isInOwnLog = Number.isFinite(this.#stopAtMs);
     this.#stopRemoved(isInOwnLog ? undefined : peer);

@@ -113,7 +113,7 @@ export class ReplicatedState {
   }
 }
 
-/** The limit was lowered, or the data came from a larger member. The kernel would kill this one without a word. */
+/** Avoids a silent OOM kill if the memory limit was lowered, or the data came from a larger member. */
 function rejectTooLarge(index: KeyIndex, { indexBytes, limitBytes }: MemoryPlan): void {
   if (!(index instanceof PagedKeyIndex) || index.usedBytes <= indexBytes) return;
   throw new Unservable(
@@ -140,7 +140,7 @@ function openWithLease(leases: LeaseStore, store: V2Store): void {
   });
 }
 
-/** Follows the store only after it is loaded, because the metrics count only leases that are granted from now on. */
+/** Must run after the store is loaded, because the metrics count only leases that are granted from now on. */
 function countLeases(store: LeaseStore, counters: LeaseCounters): void {
   store.addListener({
     granted(slot) {

@@ -31,7 +31,7 @@ const laggingEntriesMax = 1_000_000;
 /** About as much as `--max-wals` keeps on disk anyway. */
 const onDiskBytesMax = 256 << 20;
 
-/** Where followers can be served from the log's files, this share of `logBytesMax` causes a commit, and then leaves memory. */
+/** If the log has files, entries that total this share of `logBytesMax` trigger a commit and then leave memory. */
 const inMemoryShare = 1 / 4;
 
 /** Below a second, because a commit that is due waits for the next tick. */
@@ -46,10 +46,7 @@ export interface CommittedState {
   readonly versionLoweredAt?: number;
   /** Increases with everything that changes the values: applied entries and slices of a compaction. */
   readonly changes: number;
-  /**
-   * True while an entry is partly applied. Nothing is committed then, so that a crash never leaves half an entry
-   * behind.
-   */
+  /** True while an entry is partly applied. Nothing is committed then, so a crash never leaves half an entry. */
   readonly isPartlyApplied: boolean;
   /** Writes the applied index, the term and the membership to the value store's records. */
   record(): void;
@@ -57,7 +54,7 @@ export interface CommittedState {
   image(): Uint8Array;
 }
 
-/** Followers are waited for. Read replicas are served only from as much of the log as is kept on disk anyway. */
+/** The log is retained for followers. Read replicas get only what is kept on disk anyway. */
 export type LogReaders = 'followers' | 'replicas';
 
 export interface StateCommitterDeps {
@@ -91,10 +88,7 @@ export class StateCommitter {
   readonly #retained: RetainedLog;
   /** When the commit in progress began, or `Infinity`. */
   committingSinceMs = Number.POSITIVE_INFINITY;
-  /**
-   * Bytes of entries in memory that trigger the next early snapshot. The limit is raised if many had to stay after the
-   * last one.
-   */
+  /** Bytes of entries in memory that trigger an early snapshot. It is raised if many stayed after the last one. */
   #bytesMax: number;
   /** Bytes of entries that have left memory since the last snapshot. They count towards the next one. */
   #movedBytes = 0;
@@ -110,10 +104,7 @@ export class StateCommitter {
   #isSaving = false;
   /** Callbacks of `finish` and `pause`, which wait for the work in progress. */
   #afterWork: (() => void)[] = [];
-  /**
-   * True while a snapshot from the leader replaces the state. Nothing is committed, and earlier work has no further
-   * effect.
-   */
+  /** True while a leader's snapshot replaces the state. Nothing is committed, and earlier work has no effect. */
   #paused = false;
   /** True if the last attempt to commit found an entry partly applied. */
   #waitsForEntry = false;
@@ -162,8 +153,8 @@ export class StateCommitter {
   }
 
   /**
-   * It stays true if a running commit is in the way. The next tick then starts one, because writers that are held back
-   * apply nothing more.
+   * Whether a commit is due. It stays true while another commit runs. The next tick then starts one, because writers
+   * that are held back apply nothing more.
    */
   get #isDue(): boolean {
     const { commitEntries, logBytesMax } = this.#limits;
@@ -196,7 +187,7 @@ export class StateCommitter {
     this.commit();
   }
 
-  /** Called when an entry of several slices is complete. Under a load of those, no tick falls between two entries. */
+  /** Called when an entry of several slices is complete. Under such load, no tick falls between entries. */
   longEntryApplied(): void {
     if (this.#waitsForEntry) this.commit();
   }
@@ -380,7 +371,7 @@ export class StateCommitter {
     this.#retained.moveToDisk(keepFrom);
     // A follower that can catch up at all misses less than the size of the database while it receives a snapshot.
     const diskBytesMax = Math.max(onDiskBytesMax, hasLagging ? 2 * values.sizeBytes() : 0);
-    // A voter is nearly always awaited for its last few entries, which must not extend what is kept for replicas.
+    // Some voter nearly always lags by a few entries, which must not extend what is kept for replicas.
     const forReplicas = Math.max(this.#deps.neededAfter('replicas'), this.#retained.indexBefore(onDiskBytesMax));
     this.#retained.compact(
       values.space?.wantsSnapshot === true ? index : Math.min(dropUpTo, forReplicas),

@@ -52,7 +52,7 @@ export class Compaction {
     return this.#garbage;
   }
 
-  /** Continues with a chain that another index had not freed completely. */
+  /** Resumes freeing a chain from a saved index. */
   adopt(garbage: number): void {
     this.#garbage = garbage;
   }
@@ -97,7 +97,7 @@ export class Compaction {
     const entry = this.#entry;
     const { main } = entry;
     if (main <= revision) {
-      // The key has not changed since the target, so everything older than its current revision goes.
+      // The key has not changed since the target, so everything older than its current revision is dropped.
       this.#garbage = entry.history;
       entry.history = noRecord;
       if (!entry.isDead || main === revision) return false;

@@ -1,6 +1,4 @@
-/**
- * A buffer in which keys are assembled. Its memory is reused from key to key, so that assembling one allocates nothing.
- */
+/** A reusable buffer for assembling keys without allocating. */
 import type { Bytes } from '../../base/bytes.js';
 
 /** Views of keys up to this length are cached. Longer ones are created on demand. */
@@ -11,7 +9,7 @@ export class KeyBuffer {
   length = 0;
   #views: (Bytes | undefined)[] = [];
 
-  /** Makes room for `length` bytes and keeps the current content. */
+  /** Ensures capacity for `length` bytes and keeps the current content. */
   reserve(length: number): void {
     if (length <= this.bytes.length) return;
     const larger = new Uint8Array(Math.max(length, 2 * this.bytes.length));

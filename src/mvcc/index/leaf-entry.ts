@@ -11,7 +11,7 @@
  * A key that was put once, without a lease, as the first change of its transaction has no tails. A tail is never
  * removed; its numbers are zero when they are not needed. `sinceMilestone` is the number of older revisions since the
  * last milestone of the key's history, or slightly more. A dead entry keeps creation revision and version of the
- * generation that it ended, for reads of the past.
+ * generation that it ended, for historical reads.
  */
 
 import { joinHalves } from '../../base/bytes.js';

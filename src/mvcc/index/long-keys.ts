@@ -41,7 +41,7 @@ export class LongKeys {
     }
   }
 
-  /** Copies the whole key into `into`. */
+  /** Copies the key into `into`. */
   read(first: number, length: number, into: KeyBuffer): void {
     into.reserve(length);
     into.length = length;

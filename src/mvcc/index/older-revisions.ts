@@ -15,8 +15,8 @@
  * both follow from the next newer record of its generation. Record 0 means "no record". A freed record is reused before
  * new memory is allocated.
  *
- * A long history has a milestone at every 16th record, so that the number of steps to a revision grows with the
- * logarithm of the length:
+ * A long history has a milestone (a skip list node) at every 16th record, so that the number of steps to a revision
+ * grows with the logarithm of the length:
  *
  *     newest -> r r r M r r r M r r r M r r r M r r r M r r r     each links to the previous one, and one further back:
  *                     5       4       3       2       1           5 -> 4, 4 -> 3, 3 -> none (it spans 2 and 1), 2 -> 1
@@ -40,7 +40,7 @@ const tombstoneBit = 0x8000_0000;
 const defaultChunkRecordsLog2 = 19;
 
 export class OlderRevisions {
-  /** Told of each existing record before it is changed. */
+  /** Called before an existing record is changed. */
   beforeChange: ((record: number) => void) | undefined = undefined;
   readonly #chunks: Uint32Array[] = [];
   readonly #shift: number;
@@ -130,10 +130,7 @@ export class OlderRevisions {
     return this.#level(record) > 0;
   }
 
-  /**
-   * Goes back from `milestone` to the last one whose revision is newer than `revision`. Returns `milestone` itself if
-   * there is none.
-   */
+  /** Returns the oldest milestone before `milestone` that is newer than `revision`, or else `milestone` itself. */
   seek(milestone: number, revision: number): number {
     let at = milestone;
     for (;;) {
@@ -220,10 +217,7 @@ export class OlderRevisions {
     return first === 0 && second === 0 ? noLease : joinLease(first, second);
   }
 
-  /**
-   * For a tombstone, the creation revision of the generation that it ends. For a milestone, that of the generation it
-   * is in.
-   */
+  /** The creation revision of the generation that a tombstone ends, or that a milestone is in. */
   create(record: number): number {
     const words = this.#chunkOf(record);
     const at = this.#at(record);
@@ -248,7 +242,7 @@ export class OlderRevisions {
     for (let record = this.#freeHead; record !== noRecord; record = this.older(record)) visit(record);
   }
 
-  /** The state beside the records. */
+  /** The allocator's state. */
   get poolState(): PoolState {
     return { allocated: this.#allocated, freeHead: this.#freeHead, freeCount: this.#freeCount };
   }

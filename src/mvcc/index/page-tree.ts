@@ -3,9 +3,9 @@
  *
  * `locate` searches for a key and records the path: the pages from the root down, the leaf, and the position in it. The
  * methods that follow (`insertHere`, `widenHere`, `addLive`, `rankHere`...) work on that path. When a page is full, one
- * page is split at a time, starting at the first level whose parent has room, and then the key is located again.
+ * page is split at a time, starting at the first level whose parent has space, and then the key is located again.
  *
- * Invariant: a page's prefix begins every key that may ever be added to the page. Its two fences, which are the
+ * Invariant: every key that may ever be added to a page begins with the page's prefix. Its two fences, which are the
  * separators around it in the inner pages above, both begin with the prefix. They may share more than that.
  */
 import type { Bytes } from '../../base/bytes.js';
@@ -88,10 +88,7 @@ export class PageTree {
     return leaf.found;
   }
 
-  /**
-   * Inserts the located key. Returns the start of its entry in the leaf's chunk. The entry's fields and tails are
-   * uninitialized.
-   */
+  /** Inserts the located key. Returns the offset of its uninitialized entry in the leaf's chunk. */
   insertHere(key: Bytes, tails: number): number {
     const { leaf } = this;
     while (!leaf.hasSpace(leaf.entryBytesFor(key.length, tails))) {
@@ -115,10 +112,7 @@ export class PageTree {
     return leaf.widen(this.position, tails, this.#scratch);
   }
 
-  /**
-   * Removes the entry at `position` of the located leaf. The caller calls `rebalanceHere` when it has finished with the
-   * leaf.
-   */
+  /** Removes the entry at `position` of the located leaf. Call `rebalanceHere` after the last removal. */
   removeAt(position: number): void {
     this.leaf.remove(position);
   }
@@ -152,10 +146,7 @@ export class PageTree {
     return rank + liveEntries(this.leaf, this.position);
   }
 
-  /**
-   * Copies the lowest key that belongs to the next leaf into `into`. Returns false when the located leaf is the last
-   * one.
-   */
+  /** Copies the lower bound of the next leaf into `into`. Returns false when the located leaf is the last. */
   nextLeafKey(into: KeyBuffer): boolean {
     this.#highFence(this.height, into);
     return into.length !== unbounded;
@@ -169,7 +160,7 @@ export class PageTree {
     this.#scratch.open(scratchPage);
   }
 
-  /** The page that sweeps and splits use as scratch space. It holds no key of the tree. */
+  /** The page that defragmentation and splits use as scratch space. It holds no key of the tree. */
   get scratchPage(): number {
     return this.#scratchPage;
   }
@@ -198,8 +189,8 @@ export class PageTree {
   }
 
   /**
-   * Splits the page that the path has at `level`. If its parent has no room, splits the first page above whose parent
-   * has room. `key` is the key to be inserted.
+   * Splits the page that the path has at `level`. If its parent is full, splits the first page above whose parent has
+   * space. `key` is the key to be inserted.
    */
   #split(level: number, key: Bytes): void {
     if (level === 0) {
@@ -280,7 +271,7 @@ export class PageTree {
   /** Appends the child at `position` of `source` to `to`, under another key. */
   #adoptChild(to: SlottedPage, key: Bytes, keyLength: number, source: SlottedPage, position: number): void {
     const read = source.entryAt(position) >>> 2;
-    // A page that was just written has no garbage, so `insert` does not sweep it and needs no real scratch page.
+    // A page that was just written has no garbage, so `insert` does not defragment it and needs no scratch page.
     const entry = to.insert(to.count, key, keyLength, 0, to) >>> 2;
     to.chunk.words[entry] = source.chunk.words[read] as number;
     to.chunk.words[entry + 1] = source.chunk.words[read + 1] as number;

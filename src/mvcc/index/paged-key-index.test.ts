@@ -191,7 +191,7 @@ class Twin {
     deepEqual(kept, this.compacted === 0 ? kept : alive.map(({ main, sub }) => `${main}/${sub}`));
   }
 
-  /** Loads the stored revisions into another index, which must answer every read in the same way. */
+  /** Loads the stored revisions into another index, which must return the same result for every read. */
   restored(): PagedKeyIndex {
     const rows = [...this.plain.lists].flatMap(([key, list]) => list.map((revision) => ({ key, ...revision })));
     rows.sort((a, b) => a.main - b.main || a.sub - b.sub);

@@ -1,6 +1,6 @@
 /**
- * The key index in memory pages of its own. No object exists per key or revision, so the garbage collector has nothing
- * to walk.
+ * The key index, as a B+tree in off-heap pages. No object exists per key or revision, so the garbage collector has
+ * nothing to walk.
  *
  * A tree entry holds a key's newest revision, and `older-revisions.ts` the older ones. A deleted key stays in the tree
  * as a dead entry until a compaction passes its tombstone. Inner pages know the number of live keys below them, so the
@@ -41,7 +41,7 @@ export class PagedKeyIndex implements KeyIndex {
   readonly #entry = new LeafEntry();
   /** The entry of the last put, until `setStoredBytes` is called. */
   readonly #lastPut = new LeafEntry();
-  /** Number of active scans. A visitor may start another scan, so each depth has its own window. */
+  /** Number of active scans. A visitor may start another scan, so each depth has its own cursor. */
   #scans = 0;
   #beforePageChange: ((page: number) => void) | undefined;
   readonly #scanCursors: ScanCursor[] = [];
@@ -75,7 +75,7 @@ export class PagedKeyIndex implements KeyIndex {
     this.#liveKeys = liveKeys;
   }
 
-  /** The watcher is told of each page and record before it changes, and of some pages that are only read. */
+  /** Calls `observer` before each page or record changes, and also for some pages that are only read. */
   observeChanges(observer: { page(page: number): void; record(record: number): void } | undefined): void {
     this.tree.pool.beforeUse = this.#beforePageChange = observer?.page;
     this.history.beforeChange = observer?.record;
@@ -264,10 +264,7 @@ export class PagedKeyIndex implements KeyIndex {
     if (addsGeneration) entry.setGeneration(main, version, noRecord);
   }
 
-  /**
-   * Moves the newest revision to a record, because a newer one follows at (main, sub). Returns the record, or its
-   * milestone.
-   */
+  /** Moves the newest revision to a record before (main, sub) replaces it. Returns the record or its milestone. */
   #moveToHistory(entry: LeafEntry, main: number, sub: number): number {
     const mainBefore = entry.main;
     check(main > mainBefore || (main === mainBefore && sub > entry.sub), "a key's revisions only increase");
@@ -299,10 +296,7 @@ export class PagedKeyIndex implements KeyIndex {
     this.#entry.setGeneration(create, version, this.#entry.history);
   }
 
-  /**
-   * Restores a tombstone whose puts were dropped. The index keeps it, so that the next compaction drops it from the
-   * disk too.
-   */
+  /** Restores a tombstone whose puts were dropped, so that the next compaction drops it from the disk too. */
   #restoreTombstone(key: Bytes, main: number, sub: number): void {
     const tails = generationTail | (sub === 0 ? 0 : subTail);
     const entry = this.#entry;
@@ -323,7 +317,7 @@ export class PagedKeyIndex implements KeyIndex {
   }
 }
 
-/** The position of a scan, and the data that its visitor is shown. */
+/** The position of a scan, and the data passed to its visitor. */
 class ScanCursor {
   readonly key = new KeyBuffer();
   readonly state = new KeyState();

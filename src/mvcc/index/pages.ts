@@ -2,7 +2,7 @@
  * Memory of the key index: pages of 4 KiB in large chunks, outside the garbage-collected heap.
  *
  * A page is identified by its number; 0 means "no page". A freed page is reused before new memory is allocated. Numbers
- * inside a page are in the machine's byte order, so `saved-index.ts` refuses a file from a machine with the other one.
+ * inside a page are in the machine's byte order, so `saved-index.ts` ignores a file with another byte order.
  */
 import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
@@ -16,7 +16,7 @@ export const noPage = 0;
  */
 const defaultChunkPagesLog2 = 10;
 
-/** The state of a pool beside its pages: how many were ever allocated, and the list of free ones. */
+/** The allocator's state: how many pages were ever allocated, and the free list. */
 export interface PoolState {
   readonly allocated: number;
   readonly freeHead: number;
@@ -38,7 +38,7 @@ export class Chunk {
 }
 
 export class PagePool {
-  /** Told of each page before it is read or changed. */
+  /** Called before a page is read or changed. */
   beforeUse: ((page: number) => void) | undefined = undefined;
   readonly #chunks: Chunk[] = [];
   readonly #chunkShift: number;
@@ -98,7 +98,6 @@ export class PagePool {
       visit(page);
   }
 
-  /** The state of the pool beside its bytes. */
   get poolState(): PoolState {
     return { allocated: this.#allocated, freeHead: this.#freeHead, freeCount: this.#freeCount };
   }

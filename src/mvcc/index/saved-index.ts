@@ -1,14 +1,14 @@
 /**
- * The index as a file, so that a start need not read all values. It has pages and records exactly as they are in memory.
+ * Saves and loads the key index, so that startup need not read all values. Pages and records are stored as in memory.
  *
  *     header 128   magic, version, then state as doubles in the machine's byte order
  *     batches      count 4 | the numbers of up to 63 units, 4 each | their bytes
  *     checksum 4   CRC-32C of everything before
  *
- * A unit is a page or a run of records. The index may change while it is saved: a unit is copied before its first change,
- * out of its turn. So the file shows the moment at which it began.
+ * A unit is a page or a run of records. The index may change while it is saved: a unit is copied early if it is about
+ * to change. So the file is a snapshot of the index from when saving started.
  *
- * A defective file is ignored, and so is one from a machine with another byte order, because the index can be rebuilt.
+ * A corrupt file is ignored, and so is one from a machine with another byte order, because the index can be rebuilt.
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { crc32c } from '../../base/crc32c.js';
@@ -37,7 +37,7 @@ const allocatedMax = 0x4000_0000;
 export interface IndexedRevisions {
   readonly revision: number;
   readonly compactRevision: number;
-  /** The checksum of the first value of `revision`. It tells this history from another. */
+  /** The checksum of the first value of `revision`. It distinguishes this history from another. */
   readonly valueCrc?: number | undefined;
 }
 
@@ -235,8 +235,8 @@ function readBatches(units: Units, read: (bytes: Bytes) => boolean): boolean {
 }
 
 /**
- * True if the values have reached the index, and still have every later revision. A compaction beyond the index may have
- * dropped deletions that it has not seen.
+ * True if the values have reached the index, and still have every later revision. A compaction beyond the index may
+ * have dropped deletions that the index has not seen.
  */
 export function isUsable({ revision, compactRevision, valueCrc = -1 }: IndexedRevisions, values: ValueStore): boolean {
   const { scheduled, finished } = readCompactions({ values });
@@ -245,7 +245,7 @@ export function isUsable({ revision, compactRevision, valueCrc = -1 }: IndexedRe
   return isInRange && valueCrcAt(revision, values) === valueCrc;
 }
 
-/** Repeats the compactions that the values have finished since an index that `isUsable` was saved. */
+/** Replays the compactions that finished after the index was saved. `isUsable` must be true. */
 export function compactSaved(saved: SavedIndex, values: ValueStore): SavedIndex {
   const { finished } = readCompactions({ values });
   if (finished > saved.compactRevision) saved.index.compact(finished, undefined, Number.POSITIVE_INFINITY, () => {});

@@ -29,10 +29,7 @@ const headerBytes = 16;
 export const pageCapacity = pageBytes - headerBytes;
 /** Four entries of any length must fit into a page. Otherwise it could not be split. */
 export const inlineKeyBytesMax = 960;
-/**
- * Slightly shorter than any long key, so that the first 22 bits after the prefix can always be read from existing
- * bytes.
- */
+/** Slightly shorter than any long key, so that a long key always has 22 bits after the prefix. */
 const prefixBytesMax = 956;
 
 /** Tails of an entry, in the order in which they are stored. Entries of inner pages can have only `long`. */
@@ -228,8 +225,8 @@ export class SlottedPage {
   }
 
   /**
-   * Completes a key in `into`, which already holds the page's prefix of `prefixLength` bytes. A long key is copied as a
-   * whole; it begins with the same prefix.
+   * Completes a key in `into`, which already holds the page's prefix of `prefixLength` bytes. A long key is copied in
+   * full; it begins with the same prefix.
    */
   suffixInto(entry: number, prefixLength: number, into: KeyBuffer): void {
     const { bytes, words } = this.chunk;
@@ -247,23 +244,21 @@ export class SlottedPage {
     into.length = prefixLength + suffixLength;
   }
 
-  /**
-   * Size of an entry for a key of `keyLength` bytes in a page of this kind with the given prefix, including its slot.
-   */
+  /** Size of the entry and slot for a key of `keyLength` bytes, in a page of this kind with the given prefix. */
   entryBytesFor(keyLength: number, tails: number, prefixLength = this.prefixLength): number {
     const long = keyLength > inlineKeyBytesMax;
     const suffixLength = long ? 0 : Math.max(0, keyLength - prefixLength);
     return this.#sizeOf(suffixLength | ((long ? tails | longTail : tails) << 10)) + 4;
   }
 
-  /** True when `bytes` more would fit after a sweep. */
+  /** True when `bytes` more would fit after defragmenting. */
   hasSpace(bytes: number): boolean {
     return this.usedBytes + bytes <= pageCapacity;
   }
 
   /**
    * Inserts an entry for `key` at `position` and returns its start. Its fields and tails are uninitialized. The caller
-   * has checked that there is room. If the page must be swept first, `scratch` is overwritten.
+   * has checked that it fits. If the page must be defragmented first, `scratch` is overwritten.
    */
   insert(position: number, key: Bytes, keyLength: number, tails: number, scratch: SlottedPage): number {
     const long = keyLength > inlineKeyBytesMax;
@@ -300,14 +295,12 @@ export class SlottedPage {
     return this.base + top;
   }
 
-  /**
-   * Adds zeroed tails to the entry at `position` and returns its new start. The caller has checked that there is room.
-   */
+  /** Adds zeroed tails to the entry at `position` and returns its new start. They must fit in the page. */
   widen(position: number, moreTails: number, scratch: SlottedPage): number {
     const tailsBefore = tailsOf(this.shapeOf(this.entryAt(position)));
     const grown = (tailBytes[tailsBefore | moreTails] as number) - (tailBytes[tailsBefore] as number);
     const sizeBefore = this.#sizeOf(this.shapeOf(this.entryAt(position)));
-    // The entry moves, and its old bytes are only freed by a later sweep, so the gap must hold all of it.
+    // The entry moves, and its old bytes are only freed by defragmenting, so the gap must hold all of it.
     if (this.#gapBytes < sizeBefore + grown) return this.#widenAndDefragment(position, moreTails, scratch);
     const before = this.entryAt(position);
     const half = this.base >>> 1;
@@ -322,7 +315,7 @@ export class SlottedPage {
     return entry;
   }
 
-  /** Like `widen`, but sweeps the page and drops the old entry in the same pass. */
+  /** Like `widen`, but defragments the page and drops the old entry in the same pass. */
   #widenAndDefragment(position: number, moreTails: number, scratch: SlottedPage): number {
     scratch.copyOf(this);
     this.create(this.page, this.kind, scratch.#prefix(), scratch.prefixLength, scratch.next);
@@ -376,9 +369,7 @@ export class SlottedPage {
     this.append(scratch, 0, scratch.count);
   }
 
-  /**
-   * Makes this page a copy of `source`. Both pages then refer to the same long keys, so one of them must be rewritten.
-   */
+  /** Copies `source` into this page. Both then share the same long keys, so one of them must be rewritten. */
   copyOf(source: SlottedPage): void {
     this.chunk.bytes.set(source.chunk.bytes.subarray(source.base, source.base + pageBytes), this.base);
     this.shapeAt = source.shapeAt;
@@ -398,7 +389,7 @@ export class SlottedPage {
 
   /**
    * Length of the prefix for a page that takes over entries [from, to). It is `shared` if they fit into the page that
-   * way, or else the prefix length of this page. A longer prefix can need more room than it saves, because entries are
+   * way, or else the prefix length of this page. A longer prefix can cost more bytes than it saves, because entries are
    * padded and long keys do not shrink.
    */
   prefixLengthFor(shared: number, from: number, to: number): number {

@@ -1,7 +1,4 @@
-/**
- * Revisions, versions and leases as 32-bit words. The pages and records of the index store them this way; JavaScript
- * has numbers and bigints.
- */
+/** Converts revisions, versions and lease IDs to and from the 32-bit words that the index stores. */
 import type { LeaseId } from '../../base/ids.js';
 
 const wordSize = 0x1_0000_0000;

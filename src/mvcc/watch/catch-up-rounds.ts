@@ -35,9 +35,9 @@ export class CatchUpRounds {
   #round: Watcher[] = [];
   #roundSlices = 0;
   readonly #picker = new RoundPicker();
-  /** The client for whom the current or last round began. */
+  /** The client whose watcher started the current or last round. */
   servedClient: Usage | undefined;
-  /** Whether that round's watchers asked for history. Otherwise they were synced, and have fallen behind. */
+  /** True if that round's watchers started at a past revision, false if they were synced and fell behind. */
   isReplaying = false;
   /** The history that the round reads. */
   readonly #scan: HistoryScan;
@@ -94,7 +94,7 @@ export class CatchUpRounds {
     const scan = this.#scan;
     if (!scan.isComplete) {
       if (!this.#isReadable(scan.cursor)) return this.#abandonRound();
-      // A round that collects few events goes on for long, so others on its way join it.
+      // A round that finds few events runs for a long time, so watchers just ahead of its cursor may join.
       if (++this.#roundSlices % this.#limits.slicesMax === 0) this.#addWatchers(scan.cursor + 1);
       scan.events.batch.oldest = this.#round.reduce((least, { oldest }) => Math.min(least, oldest), Infinity);
       scan.step(this.#scanOptions());
@@ -127,7 +127,7 @@ export class CatchUpRounds {
     return this.isBehind;
   }
 
-  /** Clients that do not read can keep others only from revisions that are unusually large. */
+  /** Unread responses count only against unusually large revisions, so a stalled client cannot block ordinary ones. */
   #isTooLarge({ heldBytes }: EventBatch): boolean {
     const { responseBytes } = this.#limits;
     return heldBytes > responseBytes / 4 && heldBytes + this.#sender.unread.bytes / 2 > responseBytes;
@@ -135,13 +135,13 @@ export class CatchUpRounds {
 
   /**
    * The revision at the cursor does not fit in memory, and must not be split. The watchers of the range with the most
-   * events lose it, which clients handle by reading the keys again. The other watchers get another round.
+   * events are canceled as compacted, so their clients relist. The other watchers get another round.
    */
   #dropLargest(): boolean {
     const { cursor, events } = this.#scan;
     const sizes = events.indexes.slice(0, events.count).map((indexes) => events.batch.heldBytesOf(indexes));
     const largest = events.groups[sizes.indexOf(Math.max(...sizes))];
-    // Those that begin after this revision go first, or a round would collect it for them again.
+    // Serve watchers that start after this revision first, or a round would collect it for them again.
     this.#picker.skipPast(cursor);
     for (const watcher of this.#round) {
       if (watcher.state === 'catching' && watcher.group === largest && watcher.next <= cursor)
@@ -171,7 +171,7 @@ export class CatchUpRounds {
     if (this.#round.length > 0) this.#scan.begin(Math.min(...this.#round.map((watcher) => watcher.next)));
   }
 
-  /** Adds the waiting watchers that begin at `from` or a little later, and settles those with nothing to read. */
+  /** Adds the waiting watchers that begin at `from` or a little later, and dequeues those with nothing to read. */
   #addWatchers(from: number, first = this.#round[0] as Watcher): void {
     const { watchersMax, spreadMax } = this.#limits;
     let left = watchersMax - Math.max(1, this.#round.length);

@@ -2,12 +2,12 @@
  * The events of one transaction or of one slice of history, and their encoded form.
  *
  * Events are collected once. For each group with events they are encoded once per variant of watcher, and all watchers
- * of that variant share the bytes. The room before `start` is for the parts that differ between watchers.
+ * of that variant share the bytes. The headroom before `start` is for the fields that differ between watchers.
  *
  *     | headroom (header, id)  | 5a len event | 5a len event | ...
  *                              ^start         ^endOf(0)      ^endOf(1)
  *
- * A watcher that begins later gets the end of a large buffer, or a small one that is encoded again.
+ * A watcher that starts at a later revision gets a suffix of a large buffer. A small buffer is encoded again for it.
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { KeyValue, keyOfKeyValue } from '../../wire/messages/key-value.js';
@@ -23,7 +23,7 @@ const sliceBytesMax = 4 << 20;
 const presizeEvents = 2000;
 /** Maximum size of an event beside its one or two `KeyValue`s. */
 const eventBytesMax = 20;
-/** What an event takes in the columns. */
+/** The memory of one event in the column arrays. */
 export const columnBytes = 64;
 const eventsTag = 0x5a;
 const typeTag = 0x08;
@@ -50,10 +50,10 @@ export class EventBatch {
   #encoded = 0;
   /** The number of encoded events that the current watcher does not get. */
   #skipped = 0;
-  /** The place of each encoded event. */
+  /** The batch index of each encoded event. */
   #encodedIndexes = new Uint32Array(16);
   #writer = new Writer(4096);
-  /** The places that are being encoded, and the next one of them. */
+  /** The indexes of the events that are being encoded. */
   #indexes: readonly number[] = noIndexes;
   #from = 0;
   #variant = 0;
@@ -137,7 +137,7 @@ export class EventBatch {
     if (this.#mains.length > reusedEventsMax) this.#resize(16);
   }
 
-  /** Adds a change and returns its place. `value` is copied. */
+  /** Adds a change and returns its index. `value` is copied. */
   add(main: number, tombstone: boolean, key: Bytes, value: Bytes): number {
     const index = this.#count++;
     if (index === this.#mains.length) this.#resize(2 * index);
@@ -148,7 +148,7 @@ export class EventBatch {
     return index;
   }
 
-  /** The place of the n-th encoded event. */
+  /** The batch index of the n-th encoded event. */
   indexAt(n: number): number {
     return this.#encodedIndexes[this.#skipped + n] as number;
   }
@@ -161,10 +161,7 @@ export class EventBatch {
     return this.#tombstones[index] === 1;
   }
 
-  /**
-   * The encoded `KeyValue` of the event. For a deletion, it has only key and revision. Valid while the batch is being
-   * sent.
-   */
+  /** The event's encoded `KeyValue` (only key and revision for a deletion). Valid while the batch is being sent. */
   keyValueOf(index: number): Bytes {
     const number = this.#kvOf[index] as number;
     return this.#kvs.memoryOf(number).subarray(this.#kvs.startOf(number), this.#kvs.endOf(number));
@@ -216,10 +213,7 @@ export class EventBatch {
     return low;
   }
 
-  /**
-   * Does part of the work of `encode` for all `indexes`: about `eventsMax` events. Returns true when everything is
-   * encoded.
-   */
+  /** Encodes about `eventsMax` more of `indexes`. Returns true when all of them are encoded. */
   encodeSome(indexes: readonly number[], variant: number, eventsMax: number): boolean {
     if (this.#indexes !== indexes || this.#from !== 0 || this.#variant !== variant) this.#begin(indexes, 0, variant);
     this.#encodeTo(Math.min(indexes.length, this.#next + eventsMax), this.end + sliceBytesMax);

@@ -1,4 +1,4 @@
-/** Events to be sent to watchers: a batch, and for each group the places of its events in that batch. */
+/** Events to be sent to watchers: a batch, and for each group the indexes of its events in that batch. */
 import type { History } from '../changes.js';
 import { EventBatch } from './event-batch.js';
 import type { WatcherGroup } from './watcher.js';
@@ -23,7 +23,7 @@ export class EventCollector {
     (this.indexes[group.collectorIndex] as number[]).push(index);
   }
 
-  /** Clears the marks on the groups, because other events are collected before this collection continues. */
+  /** Resets each group's `collectorIndex`, because other events are collected before this collection continues. */
   suspend(): void {
     for (let i = 0; i < this.count; i++) (this.groups[i] as WatcherGroup).collectorIndex = -1;
   }

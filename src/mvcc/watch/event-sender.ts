@@ -117,8 +117,7 @@ export class EventSender {
 
   /**
    * Sends the events at `indexes` to the watchers of one variant in a list. `liveRev` is the revision of the
-   * transaction, or 0 for history. Returns false if the slice of history is over before all of them have been sent
-   * theirs.
+   * transaction, or 0 for history. Returns false if the slice of history is over before all watchers are served.
    */
   #sendVariant(
     batch: EventBatch,
@@ -168,8 +167,8 @@ export class EventSender {
   }
 
   /**
-   * A stream that one batch has filled still takes the rest of it while there is memory. Otherwise the same history
-   * would be read again for each of its watchers.
+   * A stream that fills up during a batch still accepts the rest of the batch while memory allows. Otherwise the same
+   * history would be read again for each of its watchers.
    */
   #acceptsHistory(stream: WatchStream): boolean {
     if (!stream.sink.writable) return stream.batch === this.#batches && this.freeBytes > 0;

@@ -1,5 +1,5 @@
 /**
- * Reads the history that a round of catching-up watchers is sent next. It is collected in slices.
+ * Reads history in slices, and collects the next events for the watchers of a catch-up round.
  *
  * A slice counts all of its work, including values that no watcher wants and lookups of previous values. It ends when
  * its limit is reached, even in the middle of a revision. As in etcd, nothing is sent before the scan has reached the
@@ -39,9 +39,7 @@ export class HistoryScan {
   cursor = 0;
   /** True when the events, if there are any, are to be sent now. They then end with a complete revision. */
   isComplete = false;
-  /**
-   * The sub revision at which the next slice continues in the revision at the cursor. 0 if that revision was not begun.
-   */
+  /** The sub revision at which the next slice continues within `cursor`, or 0 at the start of a revision. */
   #sub = 0;
   readonly #history: History;
   readonly #ranges: Ranges;

@@ -1,21 +1,16 @@
-/** What bounds the time and the memory that the watch hub takes in one call. */
+/** Limits on the time and the memory that the watch hub takes in one call. */
 import type { ScanLimits } from './history-scan.js';
 
 export type HubLimits = ScanLimits & {
-  /**
-   * Number of watchers that catch up together in a round and share one pass over the history.
-   */
+  /** The most watchers that share a round's pass over the history. */
   readonly watchersMax: number;
-  /**
-   * Maximum distance between the start revisions of a round's watchers, so that none waits long for one that is far
-   * behind.
-   */
+  /** Maximum spread of a round's start revisions, so that no watcher waits long for one that is far behind. */
   readonly spreadMax: number;
   /** A round ends with the first response after this many slices. Watchers that are still behind return to the queue. */
   readonly slicesMax: number;
   /** After this many slices, a round sends what it has if other watchers wait. */
   readonly collectingSlicesMax: number;
-  /** The events that a round of resuming watchers collects. Unread responses lower this, down to `bytesMax`. */
+  /** The event bytes that a round of resuming watchers may collect. Unread responses lower this, down to `bytesMax`. */
   readonly collectedBytesMax: number;
   /** The memory for collected events and unread responses. It is at most a quarter of `responseBytes`. */
   readonly unreadBytesMax: number;
@@ -25,9 +20,9 @@ export type HubLimits = ScanLimits & {
   readonly liveEventsMax: number;
   /** Number of bytes that one call sends, including a fixed cost per watcher. A single response may be larger. */
   readonly sentBytesMax: number;
-  /** The time for sending in a slice of history, and for sending to synced watchers in a whole turn. */
+  /** The time for sending in a slice of history, and for sending to synced watchers in one turn. */
   readonly sendMsMax: number;
-  /** The clock is read after this many sends. So each call makes progress, and a few watchers never fall behind by time. */
+  /** Sends between clock reads. Each call thus makes progress, and a few watchers never hit the time limit. */
   readonly sendsPerClockRead: number;
   /** Watchers that need a revision with more events than fit in this are canceled, as if it were compacted. */
   readonly responseBytes: number;

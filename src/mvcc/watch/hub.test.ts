@@ -47,7 +47,7 @@ class RecordingSink implements WatchSink {
   readonly sent = new Map<Watcher, Sent[]>();
   readonly compactedAt = new Map<Watcher, number>();
   readonly headers = new Map<Watcher, number>();
-  /** The header of the last response for which there was room. */
+  /** The header of the last response that fit in the stream. */
   #lastHeader = 0;
 
   events(watcher: Watcher, batch: EventBatch): void {

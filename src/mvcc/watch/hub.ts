@@ -10,9 +10,9 @@
  *                                    drained
  *
  * A synced watcher is sent a transaction's events when the transaction commits. A watcher whose stream is full is sent
- * nothing and buffers nothing. It remembers the next revision that it needs, and reads on from the store when the
- * stream has drained. (etcd keeps the events of such a watcher in memory, as a "victim". The client sees the same
- * events.) A compaction does not cancel it while its client reads, see `lagging-stream.ts`.
+ * nothing and buffers nothing. It remembers the next revision that it needs, and resumes from the store when the stream
+ * has drained. (etcd keeps the events of such a watcher in memory, as a "victim". The client sees the same events.) A
+ * compaction does not cancel it while its client reads, see `lagging-stream.ts`.
  *
  * The header of a response has the revision up to which its watcher has been sent everything.
  *
@@ -174,17 +174,14 @@ export class WatchHub implements ChangeListener {
     if (this.rounds.isBehind) this.onBehind();
   }
 
-  /**
-   * True when a progress notification for this watcher would be correct, because it has been sent everything up to the
-   * current revision.
-   */
+  /** True when the watcher has been sent everything up to the current revision, so it may be notified of progress. */
   isCurrent(watcher: Watcher): boolean {
     return watcher.state === 'synced' && this.#history.revision >= watcher.startRevision;
   }
 
   /**
    * True when the stream has watchers and all of them are current. A watcher whose history was compacted does not count
-   * here. In etcd, such a watcher stops the stream's progress notifications for good.
+   * here. In etcd, such a watcher stops the stream's progress notifications permanently.
    */
   areAllCurrent(stream: WatchStream): boolean {
     let active = 0;
@@ -196,7 +193,7 @@ export class WatchHub implements ChangeListener {
     return active > 0;
   }
 
-  /** True when watchers of the stream have fallen behind, and none began at a past or future revision. etcd's would be current. */
+  /** True when some watchers lag, and none is resuming or starts in the future. In etcd they would be synced. */
   isOnlyLagging({ watchers }: WatchStream): boolean {
     const active = [...watchers.values()].filter(({ state }) => state !== 'compacted');
     return (

@@ -1,8 +1,8 @@
 /**
- * The watchers of one stream that a compaction has overtaken. They read on from a view while their client reads.
+ * The watchers of one stream that a compaction has overtaken. They use a view while their client keeps reading.
  *
- * etcd copies the events of an up-to-date watcher when they happen, so no compaction can take them. Here, such a watcher
- * may have to read them from the store, because a transaction was large or its stream was full for a moment.
+ * etcd copies the events of an up-to-date watcher when they happen, so a compaction cannot drop them. Here, such a
+ * watcher may have to read them from the store, because a transaction was large or its stream was full for a moment.
  */
 import type { DetachStatus, PinnedReader } from '../pins.js';
 import { type Watcher, type WatchStream, wantsPrevKvs } from './watcher.js';
@@ -18,7 +18,7 @@ const fullMsMin = 1000;
 const isStalled = ({ state, group, parkedAt, stream }: Watcher, nowMs: number): boolean =>
   state === 'parked' && group.revisions - parkedAt > missedRevisionsMax && nowMs - stream.fullSinceMs >= fullMsMin;
 
-/** Groups those of `lagging` that are in the way of a compaction to `until` by their streams. */
+/** Returns the lagging watchers that block a compaction to `until`, grouped by stream. */
 export function laggingStreams(lagging: Iterable<Watcher>, until: number, nowMs: number): PinnedReader[] {
   const streams = new Map<WatchStream, LaggingStream>();
   for (const watcher of lagging) {
@@ -47,7 +47,7 @@ class LaggingStream implements PinnedReader {
     return this.watchers.reduce((oldest, watcher) => Math.min(oldest, neededBy(watcher)), Number.POSITIVE_INFINITY);
   }
 
-  /** A stream that has room waits for the member, and has not stalled. */
+  /** A writable stream counts as advancing, because it is waiting for the member and not for its client. */
   get progress(): number {
     const { sink, drains } = this.#stream;
     const state = `${drains} ${sink.queuedBytes}`;

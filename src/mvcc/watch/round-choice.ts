@@ -1,9 +1,9 @@
 /**
  * Chooses the watcher at whose revision the next round of catching up begins. Others join it if they are a little ahead.
  *
- * Two rules alternate. A sweep moves from the oldest revision to the newest and collects the watchers on its way, so a
- * crowd that resumes from scattered revisions reads the history once. The other rounds rotate by client, and take its
- * longest waiting watcher, so nobody waits for a whole sweep or for another client's crowd.
+ * Two rules alternate. A sweep moves from the oldest revision to the newest and collects the watchers on its way, so
+ * many watchers that resume from scattered revisions share one read of the history. The other rounds rotate by client,
+ * and take its longest waiting watcher, so no client waits for a full sweep or behind another client's watchers.
  */
 import type { History } from '../changes.js';
 import type { Watcher } from './watcher.js';
@@ -19,7 +19,7 @@ export class RoundPicker {
     return this.#rounds % 2 === 0;
   }
 
-  /** `waiting` has the longest waiting first. */
+  /** `waiting` is in queue order, oldest first. */
   pick(waiting: Iterable<Watcher>, revision: number): Watcher | undefined {
     this.#rounds++;
     this.#revision = revision;

@@ -22,7 +22,7 @@ export class UnreadResponses {
     this.#byStream.set(stream, responses);
   }
 
-  /** The stream has drained, or is closed. */
+  /** Called when the stream has drained or closed. */
   release(stream: WatchStream): void {
     for (const response of this.#byStream.get(stream) ?? []) if (--response.streams === 0) this.bytes -= response.bytes;
     this.#byStream.delete(stream);

@@ -36,7 +36,7 @@ export class Watcher {
    * always the next revision.
    */
   next: number;
-  /** It must not read below this: the compacted revision when it began, or a later one whose view it has lost. */
+  /** The lowest revision it may read: the compacted revision at its creation, or a later one if it lost a view. */
   oldest = -1;
   /** True from its creation at a past revision until it has caught up. */
   isResuming = false;
@@ -109,7 +109,7 @@ export class WatcherGroup {
 export interface WatchSink {
   /** The client of the stream. It must not change. */
   readonly usage?: Usage | undefined;
-  /** Follows the number of the stream's live watchers. */
+  /** Tracks the number of the stream's live watchers. */
   readonly count?: { add(change: number): void } | undefined;
   /** False while the stream has too much data queued. */
   readonly writable: boolean;
@@ -127,11 +127,11 @@ export class WatchStream {
   readonly parked = new WatcherList();
   /** The smallest id that the server has not assigned itself. */
   nextId = 0;
-  /** How often the client has made room. */
+  /** How many times the stream has drained. */
   drains = 0;
   /** When the first of the parked watchers found the stream full. */
   fullSinceMs = 0;
-  /** The number of the last batch of history for which the stream had room. */
+  /** The number of the last batch of history for which the stream was writable. */
   batch = -1;
 
   constructor(readonly sink: WatchSink) {}

@@ -15,7 +15,7 @@ export interface DnsConfig {
   readonly attempts: number;
   /** Whether to rotate the server that is queried first. */
   readonly rotates: boolean;
-  /** The query for IPv6 addresses waits for the answer to the one for IPv4. */
+  /** The query for IPv6 addresses waits for the response to the IPv4 query. */
   readonly isSingleRequest: boolean;
 }
 

@@ -1,8 +1,8 @@
 /**
- * Asks name servers, in the order and with the timeouts of Go's resolver.
+ * Queries name servers, in the order and with the timeouts of Go's resolver.
  *
  * Each query has a `Resolver` of `node:dns` to itself. That needs a socket and no thread, so any number of queries can
- * wait for a silent server at the same time, and each can be cancelled.
+ * wait for an unresponsive server at the same time, and each can be cancelled.
  */
 import type { SrvRecord } from 'node:dns';
 import { Resolver } from 'node:dns/promises';
@@ -79,7 +79,7 @@ export async function search<Found>(
 
 let rotation = 0;
 
-/** Asks the servers in turn, until one has the records or says that there are none. */
+/** Queries the servers in turn, until one has the records or says that there are none. */
 async function queryServers<Found>(
   name: string,
   query: Query<Found>,

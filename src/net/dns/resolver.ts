@@ -1,8 +1,8 @@
 /**
  * Looks up names as Go's own resolver does: in the hosts file and in DNS. All programs look up names here.
  *
- * Node's `dns.lookup` calls `getaddrinfo` on the threads that also serve the disk. Only two such calls run at a time, and
- * none can be cancelled, so two lookups of a name that gets no answer would hold up all other names.
+ * Node's `dns.lookup` calls `getaddrinfo` on the threads that also serve the disk. Only two such calls run at a time,
+ * and none can be cancelled, so two lookups of a name that gets no response would hold up all other names.
  *
  * Invariant: a name that is in the hosts file or in DNS never waits for a thread, or for another lookup.
  */
@@ -129,7 +129,7 @@ function reverseName(ip: Ip): string {
 
 let sharedResolver: NameResolver | undefined;
 
-/** The resolver that the whole process shares. */
+/** The resolver that the entire process shares. */
 export function resolver(): NameResolver {
   sharedResolver ??= new NameResolver(thisSystem());
   return sharedResolver;

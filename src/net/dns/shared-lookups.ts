@@ -1,14 +1,11 @@
 /**
- * Callers that want the same name at the same time share one lookup. A peer whose name gets no answer is dialled again
- * and again, and would otherwise pile up queries.
+ * Callers that want the same name at the same time share one lookup. A peer whose name gets no DNS response is dialled
+ * again and again, and would otherwise pile up queries.
  *
  * A lookup is cancelled soon after its last caller has left, so that it does not keep the process running.
  */
 
-/**
- * How long a lookup outlives its callers. It exceeds the redial delay, so a lookup slower than the dial timeout still
- * completes.
- */
+/** How long a lookup outlives its callers. It exceeds the redial delay, so a slow lookup survives dial timeouts. */
 const lingerMs = 250;
 
 interface Lookup<Found> {

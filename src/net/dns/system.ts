@@ -10,8 +10,8 @@ export interface NameSystem {
   dns(): DnsConfig;
   order(): Sources['order'];
   /**
-   * When the C library is asked for a name. On macOS and Windows it comes first, because only it knows the name servers
-   * of a VPN. Elsewhere it comes last, and only for sources such as mDNS.
+   * When a name is looked up through the C library. On macOS and Windows it comes first, because only it knows the name
+   * servers of a VPN. Elsewhere it comes last, and only for sources such as mDNS.
    */
   libcOrder(name: string): 'first' | 'last' | 'never';
   /** Calls `getaddrinfo`, which occupies one of Node's few threads and cannot be cancelled. */
@@ -37,7 +37,7 @@ export function reloadingFile<Content>(
       if (cached?.version !== version) cached = { content: parse(readFileSync(path, 'utf8')), version };
       return cached.content;
     } catch (cause) {
-      // Keep the previous content unless the file is gone, because errors such as EMFILE are temporary.
+      // Keep the previous content unless the file is missing, because errors such as EMFILE are temporary.
       const isMissing = cause instanceof Error && 'code' in cause && ['ENOENT', 'EACCES'].includes(String(cause.code));
       if (cached === undefined || isMissing) cached = { content: parse(''), version: '' };
       return cached.content;

@@ -4,7 +4,7 @@
  * Requests are served one at a time. Pipelined requests are buffered, and the socket is paused if the buffer grows too
  * large. No new request starts while too much output is waiting for the client.
  *
- * Rule: a request never begins within the call that answers the one before it, because endpoints reuse their memory.
+ * Rule: a request never begins within the call that responds to the previous one, because endpoints reuse their memory.
  */
 
 import { performance } from 'node:perf_hooks';
@@ -32,10 +32,7 @@ const bufferedBytesMax = 64 * 1024;
 const unsentBytesMax = 128 * 1024;
 /** Longer parts are sent without copying them. */
 const copiedBytesMax = 8 * 1024;
-/**
- * How long the socket stays open after our last byte has left. Destroying it while the client still sends would lose the
- * response.
- */
+/** The delay before a finished socket is destroyed. Doing so while the client still sends would lose the response. */
 const lingerMs = 1000;
 
 /** When the server stops, a client that is sending a request has this long to complete it. */
@@ -126,7 +123,7 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     const exchange = this.#exchange;
     if (exchange?.ended !== false) return this.#finish();
     exchange.respond(tooSlow);
-    // The endpoint has not answered, so it still holds what it has received, such as part of a snapshot.
+    // The endpoint has not responded, so it still holds what it has received, such as part of a snapshot.
     exchange.receiver.canceled?.(true);
   }
 
@@ -244,7 +241,7 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     this.#deps.turn.begin();
   }
 
-  /** A write that still waits for a leader could otherwise undo what its client has written elsewhere since. */
+  /** Cancels a request whose client has left. A write waiting for a leader could undo its later writes. */
   #cancelIfAbandoned(): void {
     const { halfCloseMs = Number.POSITIVE_INFINITY } = this.#deps.limits;
     if (this.#exchange?.hasResponseStarted !== false || performance.now() - this.#lastReceivedMs < halfCloseMs) return;

@@ -52,7 +52,7 @@ export class Http1Exchange extends Exchange {
   receiver: Receiver = pendingReceiver;
   ended = false;
   isPaused = false;
-  /** The whole request has arrived. */
+  /** The entire request has arrived. */
   isReceived = false;
   /** The endpoint has switched to another protocol. It gets everything that the client sends from now on. */
   isUpgraded = false;
@@ -181,12 +181,12 @@ export class Http1Exchange extends Exchange {
     }
   }
 
-  /** Called when the output buffer has room again. */
+  /** Called when the output buffer has drained. */
   drained(): void {
     if (!this.ended) this.receiver.drained?.();
   }
 
-  /** Called when the connection ends. `byServer`: the client has not closed it. */
+  /** Called when the connection ends. `byServer` is true if the client did not close it. */
   cancel(byServer = false): void {
     if (this.ended) return;
     this.ended = true;

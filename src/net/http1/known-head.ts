@@ -41,7 +41,7 @@ export class CachedHead {
     this.headers = headers;
   }
 
-  /** `bytes` is a whole head. */
+  /** `bytes` is a complete head. */
   static of(bytes: Buffer, request: RequestHead, head: HttpHead | undefined): CachedHead {
     const headersAt = bytes.indexOf('\n') + 1;
     const headers = new CachedHeaders(bytes.subarray(headersAt), request.body);

@@ -16,19 +16,19 @@ import type { Http1Exchange } from './exchange.js';
 import { ResponseHeads } from './response-head.js';
 
 export type Http1Limits = {
-  /** Handlers that need the whole body refuse a larger one with 413. */
+  /** Handlers that need the entire body reject a larger one with 413. */
   readonly bodyBytesMax: number;
   /** Timeout for the headers of a request. It keeps slow senders from holding connections open. */
   readonly headersTimeoutMs: number;
-  /** Timeout for receiving a whole request. Long-lived requests are exempt. */
+  /** Timeout for receiving a complete request. Long-lived requests are exempt. */
   readonly requestTimeoutMs: number;
   /** Each part of a request renews its timeout. Snapshots may take long, but a sender must not stall. */
   readonly renewsTimeout?: boolean;
   /** How long a connection may be idle between requests. Go's server sets no limit. */
   readonly idleMs: number;
   /**
-   * TCP does not tell a client that has left from one that has only ended its side. The latter does so right after its
-   * request, so a later end cancels the request, as any end does in Go's server. By default, no end does.
+   * TCP does not distinguish a close from a half-close. A client half-closes right after its request, so a FIN later
+   * than this cancels the request, as any FIN does in Go's server. By default, no FIN cancels it.
    */
   readonly halfCloseMs?: number | undefined;
 };

@@ -19,8 +19,8 @@ import { streamErrorText } from './refusals.js';
 
 const redialMs = 100;
 /**
- * Appends may arrive out of order. One that leaves a gap waits for the missing ones until the stream has been silent
- * for `gapIdleMs`, but no longer than `gapMsMax`.
+ * Appends may arrive out of order. One that leaves a gap waits for the missing ones until the stream has been idle for
+ * `gapIdleMs`, but no longer than `gapMsMax`.
  */
 const gapIdleMs = 20;
 const gapMsMax = 200;

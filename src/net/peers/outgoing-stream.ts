@@ -26,7 +26,7 @@ const socketBytesMax = 1024 * 1024;
 const bufferBytesMax = 1024 * 1024;
 /** How long the peer may take to read the end of a stream that we have closed. */
 const lingerMs = 1000;
-/** Room for the chunk's length, up to eight hex digits and `\r\n`, which is filled in once it is known. */
+/** Space for the chunk's length, up to eight hex digits and `\r\n`, which is filled in once it is known. */
 const sizeLineBytes = 10;
 
 export class OutgoingStream implements Flushable {
@@ -39,7 +39,7 @@ export class OutgoingStream implements Flushable {
   #writer = new Writer(16 * 1024);
   #heartbeatDue = false;
   #dirty = false;
-  /** At the last check: the bytes of finished writes, and what was left of the present one. Then when either last changed. */
+  /** The bytes written and the rest of the current write, as of the last check, and when either last changed. */
   #writtenBytes = 0;
   #pendingBytes = 0;
   #progressMs = 0;
@@ -101,7 +101,7 @@ export class OutgoingStream implements Flushable {
     this.#markDirty();
   }
 
-  /** Whether queued bytes have not moved for the whole timeout. */
+  /** Whether queued bytes have not moved for the entire timeout. */
   isStalled(): boolean {
     if (this.#socket === undefined) return false;
     this.#noteProgress(this.#socket);
@@ -184,7 +184,7 @@ export class OutgoingStream implements Flushable {
     return true;
   }
 
-  /** Flushes the queue first, so that a member that is being removed is told of it. */
+  /** Flushes the queue first, so that a member that is being removed learns of its removal. */
   stop(): void {
     const { log } = this.#deps;
     const socket = this.#socket;
@@ -212,7 +212,7 @@ interface Handle {
   readonly _parent?: Handle;
 }
 
-/** On a thin link, one write can outlast the timeout. Node has no public API for its progress. */
+/** On a slow link, one write can outlast the timeout. Node has no public API for its progress. */
 function pendingWriteBytes(socket: Socket): number {
   const handle = Reflect.get(socket, '_handle') as Handle | null;
   return (handle?._parent ?? handle)?.writeQueueSize ?? 0;
@@ -235,7 +235,7 @@ function supersedes(message: Message, before: Message): boolean {
   );
 }
 
-/** Writes `length`, which is not 0, at the end of the room for it. Returns where the line begins. */
+/** Writes `length`, which is not 0, at the end of the space reserved for it. Returns where the line begins. */
 function writeSizeLine({ bytes }: Writer, length: number): number {
   let at = sizeLineBytes;
   bytes[--at] = 0x0a;

@@ -14,7 +14,7 @@ export interface PeerHttpRequest {
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Bytes | undefined;
-  /** Timeout for the whole request. 0 means none. */
+  /** Timeout for the entire request. 0 means none. */
   readonly timeoutMs: number;
   /** Receives the request's connection, whether it is new or reused. */
   readonly onSocket?: (socket: Socket) => void;
@@ -34,7 +34,7 @@ export type HttpResult =
     }
   | { readonly ok: false; readonly reason: string };
 
-/** Longer answers count as failures. One may list all keys of a lease. Source: etcd `maxLeaseHTTPResponseSize`. */
+/** Longer responses count as failures. One may list all keys of a lease. Source: etcd `maxLeaseHTTPResponseSize`. */
 const responseBytesMax = 100 * 1024 * 1024;
 export const bodyTooLarge = 'request body too large';
 
@@ -98,14 +98,14 @@ export class PeerHttp {
  * Whether a failed request may be sent again.
  *
  * Raft must not receive a message twice, because a forwarded proposal would be applied twice. So a POST is repeated
- * only if the kernel refused to take all of it. A GET may always be repeated. Source: `isReplayable` in Go's net/http,
+ * only if the kernel did not accept all of it. A GET may always be repeated. Source: `isReplayable` in Go's net/http,
  * which etcd uses.
  */
 function isReplayable({ method }: PeerHttpRequest, error: NodeJS.ErrnoException): boolean {
   return method === 'GET' || error.code === 'EPIPE';
 }
 
-/** Reads the whole body, up to `bytesMax`. Calls `onResult` once. */
+/** Reads the entire body, up to `bytesMax`. Calls `onResult` once. */
 export function readResponse(message: IncomingMessage, bytesMax: number, onResult: (result: HttpResult) => void): void {
   const pieces: Bytes[] = [];
   let bytes = 0;

@@ -16,10 +16,7 @@ export function peerAddress(url: string): PeerAddress {
   return { ...address, url, authority: authority.replace(/^[^:]+/, asciiName) };
 }
 
-/**
- * Parses the URLs and skips invalid ones, because the membership may contain any text. Without a valid URL, a member
- * cannot be reached.
- */
+/** Skips invalid URLs, because the membership may contain any text. A member without a valid one is unreachable. */
 function addressesOf(urls: readonly string[]): readonly PeerAddress[] {
   return urls.flatMap((url) => {
     try {
@@ -39,7 +36,7 @@ export class UrlPicker {
     this.#addresses = addressesOf(urls);
   }
 
-  /** Begins with the one in use, so that a request does not wait for one that is known to be unreachable. */
+  /** All addresses, starting with the one in use, so that a request does not wait for an unreachable one. */
   get addresses(): readonly PeerAddress[] {
     return [...this.#addresses.slice(this.#picked), ...this.#addresses.slice(0, this.#picked)];
   }

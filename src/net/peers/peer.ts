@@ -74,8 +74,8 @@ export class Peer {
   }
 
   /**
-   * Closes both streams if either is stuck, because they share a network path. Messages then go by POST. Otherwise the
-   * other stream would lose messages until its socket buffer filled up too.
+   * Closes both streams if either has stalled, because they share a network path. Messages then go by POST. Otherwise
+   * the other stream would lose messages until its socket buffer filled up too.
    */
   #checkStreams(): void {
     const streams = [this.#appends, this.#messages];

@@ -1,7 +1,4 @@
-/**
- * Posts messages one by one to a peer that has not opened its streams. At most four are in flight, and a few more are
- * queued.
- */
+/** Posts messages singly to a peer that has not opened its streams. Four may be in flight, and a few more queued. */
 import { text } from '../../base/bytes.js';
 import { idToHex } from '../../base/ids.js';
 import { Writer } from '../../wire/proto/writer.js';

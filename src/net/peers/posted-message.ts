@@ -14,7 +14,7 @@ export interface BodyCallbacks {
 
 export class PostedMessage implements Receiver {
   readonly #callbacks: BodyCallbacks;
-  /** The body is `#room[0, #inRoom)`, followed by the pieces. */
+  /** The body is `#buffer[0, #bufferedBytes)`, followed by the pieces. */
   readonly #buffer: Bytes;
   #bufferedBytes = 0;
   readonly #pieces: Bytes[] = [];

@@ -10,10 +10,7 @@ import type { HttpResult, PeerHttp } from './peer-http.js';
 import { type PeerDeps, streamTimeoutMsMin } from './peer-setup.js';
 import type { UrlPicker } from './peer-url.js';
 
-/**
- * Must be shorter than a peer's read timeout, or the connection would be closed between probes. Source: etcd
- * `proberInterval`.
- */
+/** Below a peer's read timeout, so that the connection stays open between probes. Source: etcd `proberInterval`. */
 const probeEveryMs = streamTimeoutMsMin - 1000;
 /** Interval at which results are reported. The shorter one applies at first and while the peer is unhealthy. */
 const reportEveryMs = 30_000;
@@ -98,7 +95,7 @@ export class Prober {
     this.#recentMs = [...this.#recentMs.slice(-3), tookMs];
     this.#roundTripMs = this.#roundTripMs * (1 - smoothingFactor) + tookMs * smoothingFactor;
     this.#driftMs = Date.now() - serverMs - tookMs / 2;
-    // The peer read its clock at some time during the round trip, so a slow answer must not look like a wrong clock.
+    // The peer read its clock at some time during the round trip, so a slow response must not look like a wrong clock.
     this.#counters.clockOffsetMs = Math.max(0, -this.#driftMs - tookMs / 2) - Math.max(0, this.#driftMs - tookMs / 2);
   }
 
@@ -116,7 +113,7 @@ export class Prober {
   }
 }
 
-/** Reads the peer's time from a valid answer. */
+/** Reads the peer's time from a valid response. */
 function timeOf(body: string): number | undefined {
   try {
     const health = parseJson(body);

@@ -1,7 +1,7 @@
 /**
  * Serves `/raft` on the peer port: message streams, posted messages, snapshots and probes.
  *
- * Requests are checked as etcd checks them, and refused with its texts.
+ * Requests are checked as etcd checks them, and rejected with its texts.
  */
 
 import { Socket } from 'node:net';
@@ -178,7 +178,7 @@ export class RaftEndpoints {
     return this.#snapshots.serve(exchange, sender ?? noMember);
   }
 
-  /** Passes a message to the member, or returns the reason why not. */
+  /** Passes a message to the member, or returns why it was rejected. */
   process(message: Message): string | undefined {
     const error = this.#checkMessage(message);
     if (error === undefined) this.#deliver(message);
@@ -216,7 +216,7 @@ export class RaftEndpoints {
     if (urls !== '') this.#peers.addRemote(id, urls.split(','));
   }
 
-  /** Returns false if the request was refused. */
+  /** Returns false if the request was rejected. */
   #checkCluster(exchange: Exchange): boolean {
     const { memberId, clusterId } = this.#deps;
     exchange.addHeaders({ 'X-Etcd-Cluster-ID': idToHex(clusterId) });
@@ -249,7 +249,7 @@ function parseId(text: string): MemberId | undefined {
 const headerOf = ({ head }: Exchange, name: string) => head.headers[name] ?? '';
 
 const closeHeader = { Connection: 'close' };
-/** The receiver of an exchange that has been refused. */
+/** The receiver of an exchange that has been rejected. */
 const noReceiver: Receiver = {};
 
 function reject(exchange: Exchange, status: number, text: string): Receiver {

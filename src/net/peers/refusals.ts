@@ -9,7 +9,7 @@ export const removedText = 'the member has been permanently removed from the clu
 const incompatible = 'incompatible version';
 const otherCluster = 'cluster ID mismatch';
 
-/** The reason why a peer refused a stream. */
+/** Explains why a peer rejected a stream. */
 export function streamErrorText(
   deps: PeerDeps,
   peer: MemberId,
@@ -50,7 +50,7 @@ export interface PostResponse {
   readonly body: string;
 }
 
-/** The reason why a peer refused a post, or undefined if it accepted it. */
+/** Explains why a peer rejected a POST, or returns undefined if it was accepted. */
 export function checkPostResponse(deps: PeerDeps, peer: MemberId, response: PostResponse): string | undefined {
   const { status, body } = response;
   if (status === 204) return undefined;

@@ -153,7 +153,7 @@ export class SnapshotInbox {
       case 'abort':
         return this.#abortTransfer(effect.id, effect.reason);
       case 'reportPosition':
-        // Raft answers an outdated append with its commit index.
+        // Raft responds to an outdated append with its commit index.
         return void this.#deps.process({
           ...newMessage(messageType.app, memberId),
           from: effect.to,

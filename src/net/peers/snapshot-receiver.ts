@@ -1,7 +1,4 @@
-/**
- * Receives a posted snapshot: a message, then a database that is written to disk as it arrives, no faster than the disk
- * allows.
- */
+/** Receives a posted snapshot: a message, then a database that is streamed to disk with backpressure. */
 
 import { performance } from 'node:perf_hooks';
 import type { Bytes } from '../../base/bytes.js';
@@ -35,7 +32,7 @@ export interface SnapshotExchange
 
 export interface ReceiverDeps extends Pick<PeerDeps, 'memberId' | 'log' | 'counters'> {
   readonly store: SnapshotStore;
-  /** Passes the message to the member, or returns the reason why not. */
+  /** Passes the message to the member, or returns why it was rejected. */
   process(message: Message): string | undefined;
 }
 
@@ -59,7 +56,7 @@ export class SnapshotReceiver implements Receiver {
   #checksum = 0;
   #databaseBytes = 0;
   #writing = false;
-  /** The whole body has arrived. */
+  /** The entire body has arrived. */
   #isComplete = false;
   /** Why the body ended early. */
   #truncationReason: string | undefined;
@@ -73,8 +70,8 @@ export class SnapshotReceiver implements Receiver {
   }
 
   /**
-   * Removes the partial file, and ignores the rest. The sender sees a snapshot that raft has ignored, because etcd would
-   * take a refusal to mean that this member is down, and then refuse changes of membership.
+   * Removes the partial file, and ignores the rest. The sender sees a snapshot that raft has ignored, because etcd
+   * would take an error to mean that this member is down, and then reject membership changes.
    */
   discard(): void {
     this.#isDiscarded = true;
@@ -100,7 +97,7 @@ export class SnapshotReceiver implements Receiver {
     if (piece.length > 0 && !this.#isDiscarded) this.#write(piece);
   }
 
-  /** Handles the message before the database. Returns false if it was refused. */
+  /** Handles the message before the database. Returns false if it was rejected. */
   #start(message: Message): boolean {
     const { log, store } = this.#deps;
     const ids = this.#logFields();
@@ -140,10 +137,7 @@ export class SnapshotReceiver implements Receiver {
     });
   }
 
-  /**
-   * Called at the end of the body. The last piece may still be being written, because `pause` does not hold back data
-   * already received.
-   */
+  /** Called at the end of the body. A write may be pending, because `pause` does not hold back received data. */
   received(): void {
     if (this.#isDone) return;
     if (this.#reader.message === undefined)
@@ -206,7 +200,7 @@ export class SnapshotReceiver implements Receiver {
     this.#exchange.end();
   }
 
-  /** The connection was lost before the whole body arrived. */
+  /** The connection was lost before the entire body arrived. */
   canceled(): void {
     this.bodyFailed(unexpectedEof);
   }
@@ -241,7 +235,7 @@ export class SnapshotReceiver implements Receiver {
     this.#reject(500, `failed to save KV snapshot (${error})`);
   }
 
-  /** Refuses the post and then closes the connection, because the rest of the body may be gigabytes. */
+  /** Rejects the post and then closes the connection, because the rest of the body may be gigabytes. */
   #reject(status: number, reason: string): void {
     this.#isDone = true;
     this.#listener.ended(reason);

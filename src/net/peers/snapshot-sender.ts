@@ -86,7 +86,7 @@ export class SnapshotSender {
     this.#deps.log.warn('failed to send database snapshot', { ...transfer.fields(), error });
     counters.snapshotSendErrors++;
     if (error === canceled) return;
-    // The other format must go to the URL that has answered. With two URLs, it would always go to the other one.
+    // The other format must go to the URL that has responded. With two URLs, it would always go to the other one.
     if (!this.#status.snapshotAttempts.filesDidNotFit) this.#picker.unreachable(address);
     this.#status.deactivate('sendMsgSnap', 'post', error);
     this.#deps.events.unreachable(id);
@@ -106,7 +106,7 @@ class Transfer {
   /** When the rate limit allows the next bytes. */
   #dueMs = 0;
   #request: ClientRequest | undefined;
-  /** Cancels each request for files that has no answer yet. */
+  /** The cancel function of each pending file request. */
   readonly #pendingRequests = new Set<() => void>();
   readonly #stall = new StallDetector();
   readonly #ticker = new Ticker(transferTickMs, () => this.#tick());

@@ -25,7 +25,7 @@ export class PeerTransport implements Peers {
   readonly #deps: PeerDeps;
   readonly #http: PeerHttp;
   readonly #peers = new Map<MemberId, Peer>();
-  /** Senders that are not in our membership yet. A member that is catching up must be able to answer them. */
+  /** Senders that are not in our membership yet. A member that is catching up must be able to respond to them. */
   readonly #remotes = new Map<MemberId, Remote>();
   readonly #announcedUrls = new Map<MemberId, readonly string[]>();
   readonly #endpoints: RaftEndpoints;
@@ -128,7 +128,7 @@ export class PeerTransport implements Peers {
     else setImmediate(onResponse, undefined);
   }
 
-  /** Tries the URLs one after the other until one answers. */
+  /** Tries the URLs one after the other until one responds. */
   #requestAt(
     [address, ...others]: readonly PeerAddress[],
     request: PeerRequest,

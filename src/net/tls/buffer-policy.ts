@@ -5,12 +5,12 @@
  * measurement must confirm the shortage. Closing a connection does not lower that measurement, because the allocator
  * keeps what is freed. So the allocator is trimmed first, or connections would be closed for ever.
  *
- * Invariant: no connection is closed while the buffers fit into their room, whatever is measured.
+ * Invariant: no connection is closed while the buffers fit into their budget, whatever is measured.
  */
 
 /**
- * What must stay free, as a share of the limit and at least. Closing connections is too slow for a burst of large writes,
- * which takes up to 40 % of the limit. A tool in the same container takes about 100 MiB.
+ * The memory that must stay free: a share of the limit, with a minimum. Closing connections is too slow for a burst of
+ * large writes, which takes up to 40 % of the limit. A tool in the same container takes about 100 MiB.
  */
 const freeShare = 0.45;
 const freeBytesMin = 128 << 20;
@@ -26,9 +26,9 @@ export interface ProcessMemory {
 }
 
 export interface BufferUsage {
-  /** The large buffers of the connections that stay. */
+  /** The large buffers of the connections that are not closing. */
   readonly retainedBytes: number;
-  /** What those buffers may always take. */
+  /** The memory that those buffers may always use. */
   readonly budgetBytes: number;
   /** All that open connections hold, including those that are closing. */
   readonly totalBytes: number;
@@ -89,8 +89,8 @@ export interface BufferHolder {
 }
 
 /**
- * Chooses connections that keep `excessBytes`, from `holders` in the order of their last large message. Those that wait
- * come last. The newest always stays, so that a response of any size can be sent.
+ * Chooses connections to close that free `excessBytes`. `holders` is ordered by last large message. Those with a watch
+ * or a lock wait are chosen last. The newest always stays, so that a response of any size can be sent.
  */
 export function chooseToClose<T extends BufferHolder>(holders: ReadonlySet<T>, excessBytes: number): T[] {
   const chosen: T[] = [];

@@ -1,7 +1,4 @@
-/**
- * The hosts that a certificate is valid for: its subject alternative names. As in Go, the common name never counts as a
- * host.
- */
+/** A certificate's subject alternative names. As in Go, the common name never counts as a host. */
 import type { X509Certificate } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { errorText } from '../../base/fault.js';
@@ -14,10 +11,7 @@ export interface CertificateHosts {
   readonly names: readonly string[];
 }
 
-/**
- * Matches the subject alternative names. Node quotes a value that contains a comma, so it cannot be mistaken for
- * several.
- */
+/** Matches the subject alternative names. Node quotes a value with a comma, so it is not taken for several. */
 const alternativeNames = /(?:^|, )([^:,"]+):("(?:[^"\\]|\\.)*"|[^,]*)/g;
 
 export function hostsOf({ subjectAltName = '' }: Pick<X509Certificate, 'subjectAltName'>): CertificateHosts {
@@ -30,9 +24,8 @@ export function hostsOf({ subjectAltName = '' }: Pick<X509Certificate, 'subjectA
 }
 
 /**
- * Resolves to the reason why `address` does not belong to the owner of the certificate, or to undefined if it does. It
- * must be one of the certificate's addresses, or belong to one of its names. A certificate without hosts is valid from
- * everywhere.
+ * Checks that `remoteAddress` belongs to the certificate's owner, and resolves to an error or undefined. It must be one
+ * of the certificate's addresses, or belong to one of its names. A certificate without hosts is valid from everywhere.
  */
 export async function checkRemoteAddress(
   certificate: Pick<X509Certificate, 'subjectAltName'>,

@@ -61,10 +61,7 @@ export function checkChain(chain: Chain, { trusted, host, isAllowed, revocations
   return rejection === undefined ? { ok: true, leaf } : { ...failure(rejection), leaf };
 }
 
-/**
- * Returns a predicate that checks a certificate against the allowed common names or hosts. Throws etcd's error if both
- * lists are set.
- */
+/** Returns a predicate for the allowed common names or hosts. Throws etcd's error if both lists are set. */
 export function allowListOf({ allowedCommonNames: names = [], allowedHosts: hosts = [] }: TlsSettings) {
   const shown = (texts: readonly string[]) => `[${texts.map(quote).join(' ')}]`;
   if (names.length > 0 && hosts.length > 0) {

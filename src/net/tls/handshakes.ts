@@ -97,7 +97,7 @@ export class Handshakes {
   }
 
   begin(socket: Socket): void {
-    connectionInfoOf(socket); // Read the facts now, because a failure may be reported after the socket has closed.
+    connectionInfoOf(socket); // Read the addresses now, because a failure may be reported after the socket has closed.
     this.#inProgress.add(socket);
     socket.on('error', () => socket.destroy());
     this.#waiting.push(socket);

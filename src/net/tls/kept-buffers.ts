@@ -5,7 +5,8 @@
  * read or write, and keeps two of each ring until the connection closes. Smaller writes would slow large responses.
  *
  * So the buffers are counted. If `buffer-policy.ts` finds that they cost too much, connections are closed as at a
- * shutdown: their requests in flight are answered first. A client that is still in use connects again, with small buffers.
+ * shutdown: their requests in flight are served first. A client that is still in use connects again, with small
+ * buffers.
  */
 import { performance } from 'node:perf_hooks';
 import type { Duplex } from 'node:stream';
@@ -42,7 +43,7 @@ export class TlsBuffers {
   readonly #nowMs: () => number;
   /** The connections that keep large buffers, in the order of their last large read or write. */
   readonly #holders = new Set<Holder>();
-  /** When each connection was told to leave, for those that are still expected to. */
+  /** When each connection was told to close, for those that are still expected to. */
   readonly #closing = new Map<Holder, number>();
   #retainedBytes = 0;
   #totalBytes = 0;
@@ -55,7 +56,7 @@ export class TlsBuffers {
     this.#nowMs = nowMs;
   }
 
-  /** Observes a TLS socket below its stream, which joins the writes that have had to wait. */
+  /** Observes a TLS socket below its stream layer, because the stream merges queued writes. */
   observe(socket: Duplex, raw: { readonly bytesRead: number }, close: () => void, isWaiting = () => false): void {
     const holder: Holder = { bytes: 0, close, isWaiting, isClosing: false };
     const largest = { read: 0, write: 0 };
@@ -85,7 +86,7 @@ export class TlsBuffers {
     this.#grow(secureConnectionBytes);
   }
 
-  /** Closes the connections whose buffers cost too much. Call it if their room may have shrunk. */
+  /** Closes the connections whose buffers cost too much. Call it if their budget may have shrunk. */
   shed(): void {
     const startedMs = this.#nowMs();
     const excessBytes = this.#policy.excessBytes(this.#usage(), this.#closingBytes(startedMs));

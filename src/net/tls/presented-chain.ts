@@ -3,7 +3,7 @@
  *
  * Only `getPeerX509Certificate` returns all of them, but in older versions of Node it leaks the memory of all but the
  * first. `getPeerCertificate` does not leak, but returns only those that OpenSSL identifies as the leaf's issuers. On
- * those versions, the complete list is therefore read once per leaf certificate, and refused connections may leak only
+ * those versions, the complete list is therefore read once per leaf certificate, and rejected connections may leak only
  * a fixed amount. Beyond that amount, a new certificate is accepted only if the issuers that OpenSSL has found are
  * enough.
  */
@@ -32,9 +32,7 @@ export class PresentedChains {
     this.#leakBudgetBytes = leakBudgetBytes;
   }
 
-  /**
-   * Runs `verifyPeer` on the socket's chain. Call it only once per socket, because Node returns the chain only once.
-   */
+  /** Runs `verifyPeer` on the socket's chain. Call it once per socket, because Node returns the chain only once. */
   verify<Result extends { readonly ok: boolean }>(socket: TLSSocket, verifyPeer: (chain: Chain) => Result): Result {
     if (!this.leaks) return verifyPeer(orEmpty(() => completeChain(socket)));
     const linked = orEmpty(() => linkedChain(socket.getPeerCertificate(true)));
@@ -60,7 +58,7 @@ export class PresentedChains {
   }
 }
 
-/** Shared by all connections, because the leak limit applies to the whole process. */
+/** Shared by all connections, because the leak limit applies to the entire process. */
 export const presentedChains = new PresentedChains();
 
 /** Returns an empty chain if Node cannot parse the certificates, which are untrusted input. */

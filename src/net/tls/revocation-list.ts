@@ -1,8 +1,8 @@
 /**
  * Reads the serial numbers of revoked certificates from a certificate revocation list (CRL).
  *
- * Like etcd, it does not check who signed the list, or whether the list is up to date: the operator vouches for the
- * file. Source: RFC 5280, section 5.1.
+ * Like etcd, it does not check who signed the list, or whether the list is up to date: the operator is trusted to
+ * provide a valid file. Source: RFC 5280, section 5.1.
  */
 import { type Bytes, plainBytes } from '../../base/bytes.js';
 import { readPem } from './x509/pem.js';

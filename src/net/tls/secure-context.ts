@@ -31,10 +31,7 @@ export interface TlsContext {
  */
 const secureOptions = () => constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION;
 
-/**
- * Throws if the settings or the files are invalid. Errors from later reloads are passed to `onError`, and the previous
- * context stays in use.
- */
+/** Throws on invalid settings or files. A failed reload calls `onError`, and keeps the previous context. */
 export function reloadingContext(
   tls: TlsSettings,
   { cert, key, ca, verifies }: ContextFiles,
@@ -92,7 +89,7 @@ export function withRoot(cert: string, trusted: CertificatePool): string {
  * defaults to level 2.
  */
 function withSecurityLevel(ciphers: string): string {
-  // Bun has BoringSSL, which has no levels and refuses the setting.
+  // Bun has BoringSSL, which has no levels and rejects the setting.
   if ('bun' in process.versions) return ciphers;
   return /(^|:)(?!TLS_)/.test(ciphers) ? `${ciphers}:@SECLEVEL=1` : ciphers;
 }

@@ -1,8 +1,8 @@
 /**
  * Opens TLS connections that verify the server's certificate by our rules instead of OpenSSL's.
  *
- * Node still enforces the verdict: after a refusal, it destroys the socket before `secureConnect`, and sends nothing that
- * was written to it.
+ * Node still enforces the result: after a rejection, it destroys the socket before `secureConnect`, and sends nothing
+ * that was written to it.
  */
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import type { VerifyResult } from './certificate-rules.js';
@@ -29,8 +29,9 @@ export function connectSecurely({ verifyPeer, ...options }: SecureOptions): TLSS
   };
   const socket = connect({ ...options, session: undefined, rejectUnauthorized: true, checkServerIdentity: verify });
   socket.on('keylog', (line) => noteSecret(socket, 'client', line));
-  // Override the internal method from which Node gets OpenSSL's verdict, because there is no public API. If the event,
-  // the handle or the method goes away, a certificate has to pass OpenSSL's rules, and then ours in `checkServerIdentity`.
+  // Override the internal method from which Node gets OpenSSL's result, because there is no public API. If the event,
+  // the handle or the method goes away, a certificate has to pass OpenSSL's rules, and then ours in
+  // `checkServerIdentity`.
   socket.prependOnceListener('secure', () => {
     const error = verify();
     Reflect.set(Object(Reflect.get(socket, '_handle')), 'verifyError', () => error);

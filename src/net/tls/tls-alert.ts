@@ -1,9 +1,10 @@
 /**
- * Tells the other side of a handshake why its certificate is refused.
+ * Tells the other side of a handshake why its certificate is rejected.
  *
- * Node cannot refuse during a handshake, and has no call that sends an alert. But it reports the end of the handshake
- * before it writes its own last messages. So the alert is written here, straight to the connection, and takes their
- * place. In TLS 1.3 it is encrypted with a secret from Node's `keylog` event, as the first record under that secret.
+ * Node cannot reject a certificate during a handshake, and has no call that sends an alert. But it reports the end of
+ * the handshake before it writes its own last messages. So the alert is written here, straight to the connection, and
+ * takes their place. In TLS 1.3 it is encrypted with a secret from Node's `keylog` event, as the first record under
+ * that secret.
  *
  * Source: RFC 8446, sections 5.2, 6 and 7.3.
  */
@@ -25,10 +26,7 @@ const descriptions = {
 export type Alert = keyof typeof descriptions;
 export type Side = 'server' | 'client';
 
-/**
- * The traffic secret with which each side must encrypt an alert. A server has already sent `Finished`, but a client has
- * not.
- */
+/** The traffic secret that encrypts each side's alert. A server has already sent `Finished`, but a client has not. */
 const secretLabels = { server: 'SERVER_TRAFFIC_SECRET_0', client: 'CLIENT_HANDSHAKE_TRAFFIC_SECRET' } as const;
 const secrets = new WeakMap<TLSSocket, Buffer>();
 

@@ -37,7 +37,7 @@ const contextTexts: Readonly<Record<string, string>> = {
     'tls: a CA in the local certificate chain has an insecure key: RSA needs at least 1024 bits',
 };
 
-/** Formats the error of a handshake that a client has begun. */
+/** Formats the error of an incoming handshake. */
 export function tlsErrorText(error: TlsError): string {
   const { code = '', reason, message, syscall } = error;
   // Node reports this code also for a client that just disconnected, but then without a system call.
@@ -53,7 +53,7 @@ export function dialErrorText(error: TlsError): string {
   return goTextOfCode(code) ?? errorText(error);
 }
 
-/** Formats the error for a local certificate that OpenSSL refuses to use. */
+/** Formats the error for a local certificate that OpenSSL rejects. */
 export function contextErrorText(cause: unknown): string {
   const { code = '', message }: TlsError = cause instanceof Error ? cause : new Error(String(cause));
   return contextTexts[code] ?? message;

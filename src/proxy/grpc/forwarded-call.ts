@@ -196,7 +196,7 @@ export class ForwardedCall extends RequestCall {
     else this.#client.fail(code, text);
   }
 
-  /** Clients repeat no write after `Unavailable`. Go's does after a deadline's code, and ours after "no leader". */
+  /** No client retries a write after `Unavailable`, so Go's gets `DeadlineExceeded`, and ours "no leader". */
   #forClient(error: EtcdError): ApiError {
     if (!error.is('unreachable') || this.isStream || retryableMethods.has(this.settings.traits.path)) return error;
     return this.settings.needsLeader ? errors.noLeader : { code: grpcCode.deadlineExceeded, text: error.text };

@@ -5,7 +5,7 @@ import type { Call } from '../../wire/grpc/service.js';
 /** The client's token, or an empty string. */
 export const tokenOf = (call: Call): string => call.metadata('token') ?? call.metadata('authorization') ?? '';
 
-/** Whether the cluster refuses a call because its token is missing, has expired or is out of date. */
+/** Whether the cluster rejects a call because its token is missing, has expired or is out of date. */
 export const requiresLogin = (error: EtcdError): boolean =>
   error.is('invalidAuthToken', 'authOldRevision', 'userEmpty');
 

@@ -80,8 +80,8 @@ async function bestResponse({ endpoints, dialing }: Members, target: string): Pr
   const query = async (url: string) => {
     const response = await get(url, target, { ...direct, timeoutMs, dialing });
     if (response.status === 200) return response;
-    // A gRPC-only port responds to all other requests with 415.
-    // A member under repair answers HTTP even there, and knows nothing about the others.
+    // A gRPC-only port responds to all other requests with 415. A member under repair serves HTTP even there, and knows
+    // nothing about the others.
     if (response.status !== 415 && !response.body.startsWith('[-]repair ')) failure = response;
     throw new Error(`status ${response.status}`);
   };

@@ -80,7 +80,7 @@ const checkMethod: Method<{ readonly service: string }, { readonly status: numbe
 };
 const serving = 1;
 
-/** Asks the member whether its quorum commits. etcd does not know the question, but there the read has failed already. */
+/** Checks that a quorum commits writes. etcd lacks this check, but there the preceding read would have failed. */
 export async function quorumFault(caller: Caller): Promise<string | undefined> {
   const isServing = await caller.call(checkMethod, { service: quorumService }, { timeoutMs: readMs }).then(
     ({ status }) => status === serving,

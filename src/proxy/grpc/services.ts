@@ -126,7 +126,7 @@ const request = new QuickRangeRequest();
 
 /**
  * `--experimental-serializable-ordering`: a read never returns older state than an earlier read, whichever member
- * answers.
+ * serves it.
  *
  * The proxy guarantees this by making every read linearizable. (etcd's proxy compares revisions instead, and asks other
  * members until one is recent enough.)

@@ -29,7 +29,6 @@ export class Span {
     return !isBefore(this.key, this.end);
   }
 
-  /** Whether the ranges overlap. */
   overlaps(other: Span): boolean {
     return isBefore(this.key, other.end) && isBefore(other.key, this.end);
   }

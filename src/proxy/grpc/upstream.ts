@@ -21,8 +21,8 @@ export const callOptionsOf = (call: Call): CallOptions => ({
 });
 
 /**
- * The limits of the main connection. Each token has its own watch stream, so one large event arrives once for each token.
- * Those that exceed the window arrive in turn.
+ * The limits of the main connection. Each token has its own watch stream, so one large event arrives once for each
+ * token. Events that exceed the window arrive one at a time.
  */
 export const upstreamLimits = { streamWindowBytes: 256 << 10, loanBytesMax: 8 << 20 };
 /** A large response to a forwarded call arrives in parts, without a loan, and gets a window of 1 MiB in all. */

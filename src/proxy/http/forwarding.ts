@@ -1,7 +1,7 @@
 /**
  * Forwards requests to a member, and its response to the client.
  *
- * The members are tried in turn until one responds, whatever its response is. Like etcd's proxy, this reads the whole
+ * The members are tried in turn until one responds, whatever its response is. Like etcd's proxy, this reads the entire
  * request first, so that it can be sent again. Unlike etcd's, it never repeats a POST that a member may have seen,
  * because each POST to a v2 directory makes another key.
  */
@@ -77,8 +77,8 @@ class Forwarding implements Receiver {
   }
 
   /**
-   * The client has probably left. A late write could replace its newer ones, and a lock or a watch would be held for
-   * nobody. etcd cancels plain reads too, but some health probes end their side and still wait for the response.
+   * The client has probably left. A late write could replace its newer ones, and a lock or a watch would be orphaned.
+   * etcd cancels plain reads too, but some health probes end their side and still wait for the response.
    */
   halfClosed(): void {
     const { head } = this.#exchange;
@@ -112,7 +112,7 @@ class Forwarding implements Receiver {
     if (url === undefined) return this.#giveUp(urls.length);
     const { head } = this.#exchange;
     const { http, timeouts, upstreams, counts, log } = this.#deps;
-    // A member under repair breaks the connection, and so leaves it open whether it has seen the POST.
+    // Probe before a POST: a member under repair drops the connection, and the POST could then not be retried.
     const isProbe = head.method === 'POST' && !wasProbed && !upstreams.isResponsive(url);
     const request = isProbe
       ? { method: 'GET', path: '/version', headers: { via: `1.1 ${this.#deps.name}` }, body: noBytes }

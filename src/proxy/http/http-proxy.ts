@@ -82,7 +82,7 @@ export class HttpProxy {
       this.#follow([...new Set(members.flatMap(({ peerUrls }) => peerUrls))].sort());
       this.#upstreams.replace([...new Set(members.flatMap(({ clientUrls }) => clientUrls))]);
     } else {
-      // Keep the known members. etcd forgets them, and refuses all requests until a peer answers again.
+      // Keep the known members. etcd forgets them, and rejects all requests until a peer responds again.
       log.warn('failed to get cluster from remote peers', { 'peer-urls': this.#peerUrls, error: result.why });
     }
     const needsQuickRefresh = refreshMs >= slowRefreshMs && this.#upstreams.available.length === 0;

@@ -32,7 +32,7 @@ export class Upstreams {
     return this.#urls.filter((url) => (this.#failedUntilMs.get(url) ?? 0) <= nowMs);
   }
 
-  /** Whether the URL has answered so recently that its member probably still serves. */
+  /** Whether the URL has responded so recently that its member probably still serves. */
   isResponsive(url: string): boolean {
     return this.#nowMs() - (this.#respondedMs.get(url) ?? Number.NEGATIVE_INFINITY) < recentMs;
   }

@@ -5,8 +5,8 @@
  * The gateway has no client certificate, so it cannot ask for `/readyz`. It sends the first bytes of a request instead:
  *
  *     protocol    the gateway sends                  a member under repair
- *     plaintext   GET /version                       closes the connection. Version 0.4.0 answers with status 503
- *     TLS         a ClientHello without HTTP/1.1     refuses the protocols that it offers
+ *     plaintext   GET /version                       closes the connection. Version 0.4.0 responds with status 503
+ *     TLS         a ClientHello without HTTP/1.1     rejects the protocols that it offers
  *
  * A member that serves logs no warning for either, nor does etcd 3.7.
  */
@@ -73,7 +73,7 @@ export class MemberCheck {
         socket.once('data', (reply: Buffer) => {
           clearTimeout(timer);
           resolve(!isRejection(reply));
-          // The rest of the answer is read, because a reset would be logged.
+          // The rest of the response is read, because a reset would be logged.
           socket.end();
         });
         socket.unref().write(request ?? '');
@@ -100,7 +100,7 @@ function clientHello(): Promise<Buffer> {
   });
 }
 
-/** Looks at a client's first byte without taking it. Resolves to undefined if none arrives in time. */
+/** Peeks at a client's first byte. Resolves to undefined if none arrives in time. */
 export function protocolOf(client: Socket, timeoutMs: number): Promise<Protocol | undefined> {
   return new Promise((resolve) => {
     const peek = () => {

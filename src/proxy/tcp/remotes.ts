@@ -3,7 +3,7 @@
  *
  * Endpoints with the lowest priority number come first. Among them, weights are shares of the connections (RFC 2782),
  * and without weights the endpoints take turns. An endpoint that failed is marked inactive, and is used again only once
- * it responds, or if no other is left. In that case etcd refuses all connections, although the cluster may have
+ * it responds, or if no other is left. In that case etcd rejects all connections, although the cluster may have
  * restarted.
  */
 export interface Endpoint {

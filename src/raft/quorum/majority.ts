@@ -7,7 +7,7 @@ export type VoteResult = 'pending' | 'lost' | 'won';
 
 /**
  * Returns the highest index that a majority has acknowledged. `acked` holds one index per voter, or 0 for a voter that
- * has not answered. It is sorted in place.
+ * has not responded. It is sorted in place.
  *
  *   acked 7 3 9 0 5 -> 0 3 5 7 9 -> 5: three of five have acknowledged 5 or more.
  */

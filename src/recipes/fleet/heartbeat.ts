@@ -1,4 +1,4 @@
-/** Reports the state of a machine from time to time. */
+/** Reports the state of a machine periodically. */
 import { EventEmitter } from 'node:events';
 import { timerMsMax } from '../../base/timer-limit.js';
 import { abortable, type Comparison, type Limits, type Namespace } from '../../client/index.js';
@@ -65,7 +65,7 @@ export class Heartbeat<State> extends EventEmitter<HeartbeatEvents> implements A
     const { id, isAlive, state } = this.#deps;
     const report: Report<State> = { state: await state(), atMs: Date.now(), id };
     const value = JSON.stringify(report);
-    // The condition keeps a late copy of the first report from bringing back a machine that has left.
+    // The condition stops a delayed duplicate of the first report from restoring a machine that has left.
     if (!(await this.#writes.put(value, [isAlive]))) await this.#writes.put(value);
   }
 

@@ -21,7 +21,7 @@ export class Bookmark {
     return pair && Number(pair.text());
   }
 
-  /** After an abort, the position is still saved if the cluster answers, but this rejects with the signal's reason. */
+  /** Saves the position. After an abort it rejects, but still saves the position if the cluster responds. */
   async save(position: number, signal: AbortSignal): Promise<void> {
     const saved = retryOverQuota(() => this.#writes.put(String(position)), signal);
     await awaitCleanup(saved, signal);

@@ -1,7 +1,7 @@
 /**
  * A shared lease for expiring keys, which is replaced periodically.
  *
- * A lease costs as much as a key. So all keys of a period share one, which is never renewed.
+ * A lease costs as much as a key, so all keys written in one period share a lease, which is never renewed.
  */
 import { abortable, EtcdError, type Leases, retry } from '../../client/index.js';
 

@@ -85,7 +85,7 @@ export class Topic<Value> {
 
   async #put(key: string, value: Value, options: { lease: bigint; signal: AbortSignal | undefined }): Promise<number> {
     const ref = this.#messages.at(key);
-    // If the key exists, an earlier attempt has succeeded, but its answer was lost.
+    // If the key exists, an earlier attempt has succeeded, but its response was lost.
     const txn = this.#keys.txn().if(ref.version.equals(0)).then(ref.put(value, options)).else(ref.get());
     const done = await txn.commit({ signal: options.signal });
     return done.succeeded ? done.revision : (done.results[0]?.createRevision ?? done.revision);

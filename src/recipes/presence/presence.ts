@@ -83,7 +83,7 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
 
   /**
    * Creates the key, and resolves when other clients can see it. While the cluster is unreachable, the call keeps
-   * retrying. Rejects if the cluster refuses the write.
+   * retrying. Rejects if the cluster rejects the write.
    */
   static async begin<Value>(keys: Namespace, spec: PresenceSpec<Value>): Promise<Presence<Value>> {
     const presence = new Presence(keys, spec);
@@ -115,7 +115,7 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
   }
 
   /**
-   * Settles when the process has left, or can no longer return because its client was closed.
+   * Settles when the process has left, or can no longer register again because its client was closed.
    * @internal
    */
   get over(): Promise<void> {
@@ -164,9 +164,7 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
     }
   }
 
-  /**
-   * Emits an event. A listener's exception becomes an unhandled rejection, so that it cannot prevent re-registration.
-   */
+  /** Turns a listener's exception into an unhandled rejection, so that it cannot prevent re-registration. */
   async #emitSafely(emit: () => void): Promise<void> {
     emit();
   }

@@ -1,7 +1,7 @@
 /** Computes the delays and due times of items, by the local clock. */
 import { exponentialMs } from '../../base/backoff.js';
 
-/** Keys have room for 15 digits. */
+/** A due time has 15 digits in a key. */
 const dueMsMax = 1e15 - 1;
 
 export function dueAfter(delayMs: number): number {

@@ -51,7 +51,7 @@ class Settlement {
 
   wait(limits: Limits = {}): Promise<void> {
     this.#settled ??= this.#settle(this.outcome).catch((cause: unknown) => {
-      // A release that the cluster has refused can be repeated.
+      // A release that the cluster has rejected can be retried.
       if (!('also' in this.outcome) && this.#entry.lease.isAlive) this.#settled = undefined;
       throw cause;
     });

@@ -1,16 +1,16 @@
 /**
- * Where the items of a queue are, and how they move:
+ * The key layout of a queue, and how an item moves between its sections:
  *
  *     later/DUE/ITEM ──► ready/ITEM ◄──► taken/ITEM ──► done
  *                                        worker/ITEM
  *
- * An item that was given back may also go to `later` again. `attempts/ITEM` is put whenever an item goes back, so that
- * its version counts them, and stays until the item is done.
+ * A released item may also return to `later`. `attempts/ITEM` is put each time that the item returns, so its version
+ * counts the attempts. It is deleted when the item is done.
  *
- * `worker/ITEM` belongs to the lease of the worker. It appears and disappears together with `taken/ITEM`, unless the
- * lease ends. An item without a worker therefore goes back.
+ * `worker/ITEM` is attached to the worker's lease. It is created and deleted together with `taken/ITEM`, unless the
+ * lease ends. A taken item without a worker key is therefore an orphan, and returns to `ready`.
  *
- * `ITEM` is made so that the first key is the next item: priority, then the revision of the store when it was added.
+ * `ITEM` sorts by priority, and then by the store's revision when it was added, so the first key is the next item.
  */
 import { randomUUID } from 'node:crypto';
 import { check } from '../../base/check.js';
@@ -52,9 +52,7 @@ const keyPattern = new RegExp(String.raw`^(?:ready|taken|worker|later/\d{15})/${
 
 const digits = (value: number, length: number) => String(value).padStart(length, '0');
 
-/**
- * A worker's claim on an item. It needs no watch, because it is lost only with the lease, which reports that itself.
- */
+/** A worker's claim on an item. It needs no watch, because it is lost only when its lease ends. */
 class ItemEntry extends WaitQueueEntry {
   override untilDeleted(signal: AbortSignal): Promise<void> {
     return abortable(new Promise(() => {}), signal);
@@ -174,7 +172,7 @@ export class QueueLayout {
       commits++;
       return txn.commit();
     };
-    // The caller's own operations may never fit.
+    // Do not wait for quota with the caller's own operations, because they may never fit.
     const { succeeded } = await ('also' in outcome ? retry : retryOverQuota)(commit, lease.signal);
     if (succeeded) return;
     // No other client settles the item while our lease exists, so an earlier attempt must have succeeded.

@@ -15,7 +15,7 @@ import {
 import { firstOwnKeys, numericRange, type Range } from '../names.js';
 import { batchSizeMax, type QueueLayout } from './layout.js';
 
-/** While a quota refuses its watch, the queue is scanned this often. Other consumers wait in line behind this one. */
+/** The polling interval while a quota rejects the watch. Other consumers are queued behind this one. */
 const pollMs = 500;
 
 /** The key range that holds the next items. */
@@ -103,9 +103,7 @@ export class QueueMonitor {
     return pairs.every(({ key }) => this.#layout.isOwn(key));
   }
 
-  /**
-   * Returns this queue's pairs from a listing. Rereads the range if keys of a nested queue may have crowded them out.
-   */
+  /** Returns this queue's pairs from a listing. Rereads the range if a nested queue's keys may have displaced them. */
   async #ownPairs(listing: Listing<Uint8Array>, range: Range, signal: AbortSignal): Promise<readonly Pair[]> {
     if (this.#areOwn(listing)) return listing.pairs;
     const options = { isOwn: this.#layout.isOwn, limit: listing.pairs.length, signal };
@@ -115,8 +113,7 @@ export class QueueMonitor {
   /** Resolves when an item may have become available since `revision`. */
   async untilAvailable(revision: number, signal: AbortSignal): Promise<void> {
     const dueMs = await this.#nextDue(signal);
-    // This range spans the sections from `later` to `worker`. It excludes irrelevant keys, such as those of idle
-    // workers.
+    // This range spans the sections from `later` to `worker`, and excludes the keys of idle workers.
     const watch = this.#keys.watch(
       { from: this.#layout.later(), to: this.#layout.worker('~') },
       { revision: revision + 1, signal, waitsForRoom: false },
@@ -129,8 +126,7 @@ export class QueueMonitor {
         if (!this.#layout.isOwn(key)) continue;
         const item = this.#layout.itemOf(key);
         const isAdded = type === 'put' && (key === this.#layout.ready(item) || key.startsWith(this.#layout.later()));
-        // An item that is deleted together with its worker key is not orphaned: it is done, or has moved to another
-        // section.
+        // An item that is deleted together with its worker key is not orphaned: it is done, or has moved.
         const isOrphaned = type === 'delete' && key === this.#layout.worker(item) && item !== moved;
         if (isAdded || isOrphaned) return;
         if (type === 'delete' && key === this.#layout.taken(item)) moved = item;

@@ -39,7 +39,7 @@ export class StartGate {
   async open(signal?: AbortSignal): Promise<void> {
     await retry(() => this.#keys.put(this.#key, '', { signal }), signal).catch(async (cause: unknown) => {
       if (!(cause instanceof QuotaExceededError)) throw cause;
-      // Only the start can make room in a full queue. A put that depends on one of its keys may use the quota's margin.
+      // A full queue drains only once started. A put conditional on one of its keys may use the quota's margin.
       const first = { limit: 1, keysOnly: true, signal };
       const [own] = (await retry(() => this.#keys.list({ prefix: this.#prefix }, first), signal)).pairs;
       if (own === undefined) throw cause;
@@ -49,9 +49,7 @@ export class StartGate {
     });
   }
 
-  /**
-   * Resolves when the queue has started. Only one worker waits here, and it starts the queue once the condition is met.
-   */
+  /** Waits for the queue to start. Only one worker waits here, and it starts the queue once the condition is met. */
   async waitUntilOpen(signal: AbortSignal): Promise<void> {
     while (!(await this.isOpen(signal)))
       if (await this.#isReached(signal)) await retryOverQuota(() => this.open(signal), signal);

@@ -88,7 +88,7 @@ export class Worker<Value> {
     const idle = `${name}/idle`;
     const waitQueue = new WaitQueue(keys, idle, { key: `${idle}/${randomUUID()}`, filter: childOf(`${idle}/`) });
     const acquired = await waitQueue.wait('', { lease, signal }).catch((cause: unknown) => {
-      // Without room for a place in the line, the worker watches the queue by itself.
+      // If a quota rejects the waiter's key, this worker watches the queue itself.
       if (!(cause instanceof QuotaExceededError)) throw cause;
     });
     try {

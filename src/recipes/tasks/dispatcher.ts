@@ -10,9 +10,7 @@ import { inboxKey, taskRefs } from './task-keys.js';
 
 /** The maximum number of transactions in flight. */
 const inFlightMax = 64;
-/**
- * Short, because a member that still follows a dead leader responds late. Claims are conditional, so retrying is safe.
- */
+/** The timeout of a claim. It is short, because a member with a dead leader responds late, and retrying is safe. */
 const timeoutMs = 2_000;
 /** The pause after a failed claim, which lets the mirror catch up. */
 const pauseMs = 100;
@@ -22,7 +20,7 @@ export class Dispatcher {
   readonly #signal: AbortSignal;
   readonly #mirror: Mirror;
   readonly #plan = new Assignments();
-  /** The revisions of accepted claims that the mirror has yet to reach. If it lists the keys again, it may skip a claim. */
+  /** The revisions of accepted claims that the mirror has not reached yet. A reload of the mirror may skip a claim. */
   readonly #claimedAt = new Map<string, number>();
   #inFlight = 0;
 
@@ -91,7 +89,7 @@ export class Dispatcher {
     if (!this.#mirror.has(`claims/${task}`)) this.#plan.release(task, this.#mirror.has(`tasks/${task}`));
   }
 
-  /** Resolves to the claim's revision, or to undefined if the task or the worker is gone, or somebody else has the task. */
+  /** Resolves to the claim's revision, or to undefined if the task is claimed, or it or the worker is gone. */
   async #claim({ task: id, worker }: Assignment): Promise<number | undefined> {
     const lease = this.#mirror.get(`workers/${worker}`)?.lease;
     if (lease === undefined) return undefined;

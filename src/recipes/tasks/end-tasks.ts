@@ -12,7 +12,7 @@ export interface TaskEnd {
   readonly lease: bigint;
 }
 
-/** If the task has ended already, its result stays. */
+/** Stores the outcome and deletes the task's other keys. A task that has already ended keeps its result. */
 export async function forceEndTask(keys: Namespace, end: TaskEnd, signal: AbortSignal | undefined): Promise<void> {
   const { id, createRevision, outcome, lease } = end;
   const { task, claim } = taskRefs(keys, id);

@@ -64,7 +64,7 @@ interface HandlerResult {
 
 const failed = (error: string): HandlerResult => ({ outcome: failure(error), hasFailed: true });
 
-/** How long a worker that leaves waits to hear of its last tasks. */
+/** How long a departing worker waits for its last assignments to reach its inbox. */
 const drainTimeoutMs = 10_000;
 
 interface Running {
@@ -124,7 +124,7 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
     await this.#deps.presence.leave();
   }
 
-  /** Resolves when all tasks that were assigned have started. One that is left behind would lose an attempt. */
+  /** Resolves when all tasks that were assigned have started. A task left unstarted would waste an attempt. */
   async #stopAccepting(): Promise<void> {
     const { keys, name, presence } = this.#deps;
     await presence.set(0);
@@ -168,13 +168,13 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
     let reports = results[2]?.version ?? 0;
     const report = async (value: Progress, limits: Limits = {}) => {
       const stop = anySignal(signal, signalOf(limits));
-      // The key's version counts the reports, so a late copy of one cannot replace the next.
+      // The key's version counts the reports, so a delayed duplicate cannot overwrite a later report.
       const txn = keys
         .txn()
         .if(claim.createRevision.equals(claimed.createRevision), progress.version.lessThan(++reports));
       const put = progress.put(JSON.stringify(value), { lease: claimed.lease });
       await asWrite(retry(() => txn.then(put).commit({ signal: stop }), stop)).catch((cause: unknown) => {
-        // A report is not worth failing its task for.
+        // Drop a report that exceeds the quota, rather than fail the task.
         if (!(cause instanceof QuotaExceededError)) throw cause;
       });
     };
@@ -182,7 +182,7 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
     if (signal.aborted) return;
     const store = (result: HandlerResult, retryWith: typeof retryOverQuota) =>
       this.#store(result, pair.createRevision, { id, claimed: claimed.createRevision }, retryWith);
-    // A result or an error may never fit. The task then fails with a short message, which waits for room.
+    // A result or error may never fit the quota. The task then fails with a short message, whose write waits for quota.
     const storing = store(result, retry).catch((cause: Error) =>
       store(failed(`its result cannot be stored: ${cause.message}`), retryOverQuota),
     );

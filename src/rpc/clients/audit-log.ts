@@ -77,7 +77,7 @@ const [put, deletion] = [new PutRequest(), new DeleteRangeRequest()];
 
 export class AuditLog {
   readonly #sink: AuditSink;
-  /** The beginning of the last line. Most lines come from the same connection as the one before. */
+  /** The prefix of the last line. Most lines come from the same connection as the one before. */
   #last = { client: '', address: '', text: '' };
 
   constructor(sink: AuditSink) {
@@ -91,7 +91,7 @@ export class AuditLog {
     this.#sink(`${this.#last.text}${method}"${details}`);
   }
 
-  /** Notes what the request in `bytes[start, end)` asks for, if it is audited. */
+  /** If the request in `bytes[start, end)` is audited, records its fields and observes the call until it ends. */
   observe(call: Call, bytes: Bytes, start: number, end: number): void {
     const method = audited.get(call.path);
     if (method === undefined) return;

@@ -1,4 +1,4 @@
-// Proves: a flood waits, and is then refused, while another client's requests begin at once. A lone client's writes
+// Proves: a flood waits, and is then rejected, while another client's requests begin at once. A lone client's writes
 // never wait by time, and its reads are never rejected.
 
 import { deepEqual, equal, ok } from 'node:assert/strict';

@@ -1,16 +1,16 @@
 /**
  * Keeps a flood of requests from slowing other clients, and other classes of work.
  *
- * Each turn has a budget of time. A client's first request of a turn begins at once, and further ones only within the
- * budget. The rest wait here for the scheduler, and begin in rotation, one of each client. Writes also wait while their
- * client has enough in flight to keep the disks busy, because everybody's writes would queue behind more.
+ * Each turn has a budget of time. A client's first request of a turn starts at once, and further ones only within the
+ * budget. The rest wait here for the scheduler, and start round-robin by client. Writes also wait while their client
+ * has enough in flight to keep the disks busy, because everybody's writes would queue behind more.
  *
  * A lone client's writes wait only at the limit of writes in flight, and its reads are never rejected.
  *
  * A read also waits while its connection has unread responses. Such reads are rejected first when the queue is full.
  *
  * A request is rejected if the waiting ones fill their memory and its client holds more than its share of that. A write
- * is also rejected after a whole request timeout, or if its client does not read its responses. Streams, such as
+ * is also rejected after a full request timeout, or if its client does not read its responses. Streams, such as
  * keep-alives and watches, never wait.
  */
 
@@ -33,13 +33,13 @@ export const lanes: Readonly<Record<string, Lane>> = {
   '/etcdserverpb.Lease/LeaseRevoke': 'lease',
 };
 
-/** The time for requests that begin at once in a turn, and for one slice of those that have waited. */
+/** The time for requests that start at once in a turn, and for one slice of those that have waited. */
 const budgetMs = 1;
 /** Clients compete for this long after two of them have sent a request. */
 const contentionMs = 10_000;
 /**
- * The writes that one client may have in flight while others compete. It is fixed, because the time of a write cannot
- * tell a slow disk from a flood's own queue.
+ * The writes that one client may have in flight while others compete. It is fixed, because write latency cannot
+ * distinguish a slow disk from the queue that a flood causes.
  */
 const windowBytes = 8 << 20;
 /** Even a small member holds the burst of several thousand callers. */
@@ -82,7 +82,7 @@ export class FairShares {
     return this.#lastMs - this.#otherMs < contentionMs;
   }
 
-  /** Returns true if the request may begin now. Then `charge` must follow, and otherwise `delay`. */
+  /** Returns true if the request may start now. The caller must then call `charge`, and otherwise `delay`. */
   admit(usage: Usage, lane: Lane | undefined, atMs: number): boolean {
     if (usage !== this.#lastClient) {
       this.#lastClient = usage;
@@ -105,7 +105,7 @@ export class FairShares {
     return (lane === 'write' ? writeBytes : leaseBytes) < Math.min(windowBytes, this.#deps.writeBytesMax / 4);
   }
 
-  /** `pendingBytes` is the size of the request if it is not answered yet, and otherwise 0. */
+  /** `pendingBytes` is the size of the request if it is still pending, and otherwise 0. */
   charge(usage: Usage, lane: Lane | undefined, startedMs: number, pendingBytes: number): void {
     const workMs = this.#count(usage, lane, startedMs, pendingBytes);
     if (lane === 'read' || this.#isContended) this.#spentMs += workMs;
@@ -172,7 +172,7 @@ export class FairShares {
     return false;
   }
 
-  /** Whether `step` would begin a request. */
+  /** Whether `step` would start a request. */
   get hasWork(): boolean {
     if (this.#roundRobin.size === 0) return false;
     for (const queue of this.#roundRobin) if (this.#nextOf(queue) !== undefined) return true;
@@ -188,7 +188,7 @@ export class FairShares {
     this.#spentMs = 0;
   }
 
-  /** Begins one slice of waiting requests. */
+  /** Starts one slice of waiting requests. */
   step(): void {
     let spentMs = 0;
     for (const queue of this.#roundRobin) {

@@ -1,4 +1,4 @@
-/** Which requests the quotas limit, and what each of them writes. A method that is not named here is never held back. */
+/** Which requests the quotas limit, and what each of them writes. A method that is not named here is never limited. */
 import { create, toBinary } from '@bufbuild/protobuf';
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import type { LeaseId } from '../../base/ids.js';
@@ -96,7 +96,7 @@ function guardedPut(
   return classifyTxn(toBinary(TxnRequestSchema, txn), limits);
 }
 
-/** Looks into both branches of a transaction, at any depth. */
+/** Searches both branches of a transaction, at any depth. */
 export function hasOperation(op: RequestOp, matches: (op: RequestOp) => boolean): boolean {
   if (op.kind !== 'txn') return matches(op);
   const has = (inner: RequestOp) => hasOperation(inner, matches);

@@ -8,9 +8,9 @@ import type { Call } from '../../wire/grpc/service.js';
 import { Reader } from '../../wire/proto/reader.js';
 import type { AuditLog } from './audit-log.js';
 
-/** Prefixes are counted exactly for so many requests between two ticks, and then from a sample. */
+/** Prefixes are counted exactly for this many requests between two ticks, and then from a sample. */
 const exactMax = 10;
-/** A prime, so that the sample does not follow a client's rhythm. */
+/** A prime, so that the sample does not alias with a client's periodic pattern. */
 const sampleEvery = 61;
 const nameLengthMax = 200;
 const slash = 0x2f;
@@ -85,7 +85,7 @@ export class Meter {
   }
 }
 
-/** Its first two folders, such as `/registry/pods/`. Empty for a key in no folder. */
+/** The key's first two folders, such as `/registry/pods/`. Empty for a key in no folder. */
 function prefixOf(key: Bytes): Bytes {
   const first = key.indexOf(slash, 1);
   return key.subarray(0, 1 + Math.max(first, first < 0 ? -1 : key.indexOf(slash, first + 1)));

@@ -1,13 +1,13 @@
 /**
  * Lets a request pass, wait or fail by the rules of `--quotas-file`, just before its method sees it.
  *
- *     above a size    this member catches up with the leader, judges again, and only then refuses
+ *     above a size    this member catches up with the leader, checks again, and only then rejects
  *     below a size    a member that lags catches up first, because its counts lack the writes that it has forwarded
- *     above a rate    the request waits for its turn, or is refused after half a second if its turn would come later
+ *     above a rate    the request waits for its turn, or is rejected after half a second if its turn would come later
  *
- * An update passes after that half second instead, while the reserve for its kind lasts. A member cannot tell a leader's
- * claim from a flood of the same kind, so the operator can also exempt keys. A write that its caller may not make is not
- * judged by any prefix, and fails as it always does. So nobody learns another tenant's usage, or spends its rate.
+ * An update passes after that half second instead, while the reserve for its kind lasts. A member cannot tell a
+ * leader's claim from a flood of the same kind, so the operator can also exempt keys. A write that its caller may not
+ * make skips the prefix rules, and fails as usual. So nobody learns another tenant's usage, or spends its rate.
  */
 
 import type { Caller } from '../../auth/caller.js';
@@ -37,7 +37,7 @@ export interface QuotaGateDeps extends RequestLimits {
   readonly quotas: Quotas;
   readonly responder: Responder;
   readonly decisions: AdmissionDecisions;
-  /** The memory for waiting requests. Small writes may use up to twice as much, and refusals only half. */
+  /** The memory for waiting requests. Small writes may use up to twice as much, and rejections only half. */
   readonly waitingBytesMax: number;
 }
 
@@ -56,7 +56,7 @@ export class QuotaGate {
   readonly #putKeys = new Set<string>();
   #clearedMs = 0;
   #lastWriteMs = -Infinity;
-  /** Since when this member has waited to hear that it is up to date. */
+  /** When this member started to wait for a read index that confirms that it is up to date. */
   #checkStartedMs = Infinity;
   #isChecking = false;
 
@@ -64,7 +64,7 @@ export class QuotaGate {
     this.#deps = deps;
   }
 
-  /** Returns true if the request may begin now. Otherwise it is refused, or is later passed to `resume`. */
+  /** Returns true if the request may start now. Otherwise it is rejected, or is later passed to `resume`. */
   admits(call: Call, bytes: Bytes, resume: Resume, hasCaughtUp = false): boolean {
     const { quotas, responder } = this.#deps;
     const request = quotas.rules.length === 0 ? 'exempt' : classifyRequest(call.path, bytes, this.#deps);
@@ -106,7 +106,7 @@ export class QuotaGate {
 
   /** Checks in the background, so that the writes on a healthy member wait for nothing. */
   #checkLag(nowMs: number): void {
-    // The checks go on after the last write, because one that overtook it would say nothing about it.
+    // The checks continue after the last write, because one that overtook it would say nothing about it.
     if (this.#isChecking || (nowMs - this.#lastWriteMs > 2 * waitMsMax && this.#checkStartedMs === Infinity)) return;
     this.#isChecking = true;
     this.#checkStartedMs = Math.min(this.#checkStartedMs, nowMs);
@@ -118,7 +118,7 @@ export class QuotaGate {
     member.readIndex({ context: backgroundContext, confirmed: () => onDone(true), failed: () => onDone(false) });
   }
 
-  /** The client may just have created the key, or made room, through another member. */
+  /** The client may just have created the key, or freed space, through another member. */
   #catchUp(call: Call, copy: Bytes, resume: Resume): void {
     const { responder } = this.#deps;
     if (responder.rejectIfNoLeader(call)) return;
@@ -161,7 +161,7 @@ export class QuotaGate {
     else send();
   }
 
-  /** Records a refusal, and returns the function that sends it. */
+  /** Records a rejection, and returns the function that sends it. */
   #prepareRejection(call: Call, reason: 'tenantSize' | 'tenantRate', exceeded: TenantLimit): () => void {
     const { quotas, decisions } = this.#deps;
     const { code, text } = errors[decisions.reject(reason, call.usage)];
@@ -197,7 +197,7 @@ export class QuotaGate {
   }
 }
 
-/** Covers the keys whose state a verdict can reveal. */
+/** Covers the keys whose state a quota decision can reveal. */
 function isForbidden(op: RequestOp, guard: Guard, caller: Caller): boolean {
   if (op.kind === 'txn') return op.compare.some(({ key, rangeEnd }) => guard.read(caller, key, rangeEnd) !== undefined);
   if (op.kind === 'put') return guard.write(caller, op.key, noBytes) !== undefined;

@@ -1,6 +1,6 @@
 /**
- * The waiting requests of one client in one lane. They begin in their order, except that reads rotate by connection. So
- * a get does not wait behind the lists of another process that happens to have the same user or address.
+ * The waiting requests of one client in one lane. They start in order, except that reads go round-robin by connection.
+ * So a get does not wait behind the lists of another process that happens to have the same user or address.
  */
 import type { Usage } from '../../base/usage.js';
 import { callBytes } from '../../member/proposals/writes-in-flight.js';
@@ -33,7 +33,7 @@ export class RequestQueue {
     readonly lane: Lane,
   ) {}
 
-  /** The request that has its turn. A read waits while its connection has unread responses. */
+  /** The next request to start. A read waits while its connection has unread responses. */
   get next(): QueuedRequest | undefined {
     for (const { first } of this.#lists.values()) if (!this.isBlocked(first)) return first;
     return undefined;

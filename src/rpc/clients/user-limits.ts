@@ -1,5 +1,5 @@
 /**
- * Counts each user's leases and watches on this member, and refuses a new one at a limit. It counts even while no rule
+ * Counts each user's leases and watches on this member, and rejects a new one at a limit. It counts even while no rule
  * limits them, so that a rule which is added during a leak finds the true number.
  */
 import type { Caller } from '../../auth/caller.js';
@@ -34,7 +34,7 @@ export function userOf(
 }
 
 /**
- * The live watches of one call. They all count for the user who last asked for one. A call without any counts as one,
+ * The live watches of one call. They all count for the user who last created one. A call without any counts as one,
  * because it takes more memory than a watch does.
  */
 export class WatchCount {
@@ -76,12 +76,12 @@ export class UserLimits {
     this.#deps = deps;
   }
 
-  /** Returns the waiter with which to propose the grant, or undefined if the call was refused. */
+  /** Returns the waiter with which to propose the grant, or undefined if the call was rejected. */
   admitGrant(call: Call, id: LeaseId, waiter: ProposalWaiter): ProposalWaiter | undefined {
     const { quotas, guard, leases } = this.#deps;
     const user = userOf(quotas, guard, call, waiter.context.caller);
     if (user === undefined) return waiter;
-    // A client that repeats a grant must learn that its lease exists.
+    // A client that retries a grant must learn that its lease exists.
     const isNew = !leases.has(id);
     const reason = isNew ? this.#checkLimit(call, user, 'leases') : undefined;
     if (reason !== undefined) return void call.fail(errors.quotaExceeded.code, reason);

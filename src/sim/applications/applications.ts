@@ -1,4 +1,4 @@
-/** Three programs with a client each, and what a workload needs to run in them and to judge them. */
+/** Three programs with a client each, and what a workload needs to run in them and check them. */
 import type { Random } from '../../base/random.js';
 import { type Etcd, EtcdError, LeaseEndedError, type Limits, LockEndedError } from '../../client/index.js';
 import type { Fact } from '../../server/fixtures/naive-store.js';
@@ -19,14 +19,14 @@ export type Outcome = 'applied' | 'unknown' | 'rejected';
 
 /** What the faults so far allow a client to expect. */
 export interface Conditions {
-  /** `single`: one faulty member at a time. `slow`: all answers are slow. `mixed`: anything. */
+  /** `single`: one faulty member at a time. `slow`: all responses are slow. `mixed`: anything. */
   readonly kind: 'single' | 'slow' | 'mixed';
   /** The last time at which a fault began, the cluster lacked a healthy leader, or a member served badly. */
   lastUnstableMs: number;
   /** The longest time without a healthy leader. */
   leaderlessMsMax: number;
   faults: number;
-  /** How many calls and streams the members have refused, or lost with their connections. */
+  /** How many calls and streams the members have rejected, or lost with their connections. */
   retries: number;
 }
 
@@ -34,7 +34,6 @@ const settleMsMax = 60_000;
 
 export class Applications {
   readonly random: Random;
-  /** Set when the faults have ended. */
   isEnding = false;
   steps = 0;
   readonly #pending: { readonly property: Property; readonly problem: () => string | false }[] = [];
@@ -58,7 +57,7 @@ export class Applications {
     this.deployment.fail(new Violation(text));
   }
 
-  /** After the faults, `problem` must come to return false. */
+  /** After the faults, `problem` must eventually return false. */
   eventually(property: Property, problem: () => string | false): void {
     this.#pending.push({ property, problem });
   }
@@ -84,7 +83,7 @@ export class Applications {
     return sleep(this.random.below(1500));
   }
 
-  /** Some callers give up early. */
+  /** Draws call options, some with a short timeout. */
   limits(): Limits {
     return this.random.oneIn(4) ? { timeoutMs: this.random.pick([2, 5, 300, 2500]) } : {};
   }
@@ -132,7 +131,7 @@ export async function outcomeOf(call: Promise<unknown>): Promise<Outcome> {
   }
 }
 
-/** Repeats a call until it succeeds, also while a quota refuses it. */
+/** Repeats a call until it succeeds, also while a quota rejects it. */
 export async function untilApplied<Result>(call: () => Promise<Result>): Promise<Result> {
   for (; ; await sleep(500)) {
     const result = call();
@@ -140,7 +139,7 @@ export async function untilApplied<Result>(call: () => Promise<Result>): Promise
   }
 }
 
-/** Names the first write whose number of copies does not fit what its caller was told. */
+/** Describes the first write that took effect more or less often than its reported outcome allows. */
 export function misreported(outcomes: readonly Outcome[], copiesOf: (at: number) => number, copiesMax = 1) {
   const allowed = { applied: [1, copiesMax], unknown: [0, copiesMax], rejected: [0, 0] } as const;
   const at = outcomes.findIndex(

@@ -1,4 +1,4 @@
-/** A watch that does without the client's help. Each response is compared with the committed history. */
+/** A watch on a raw stream, without the client's resumption. Each response is compared with the committed history. */
 import { text, utf8 } from '../../base/bytes.js';
 import type { Caller, Stream } from '../../client/caller.js';
 import type { Etcd } from '../../client/index.js';
@@ -20,17 +20,17 @@ export interface WatchSpec {
 }
 
 export class CheckedWatch {
-  /** The first revision that it has not been told of. 0 until a watch from now on has been created. */
+  /** The first revision not yet delivered. Without a start revision, 0 until the watch is created. */
   next: number;
   state: 'creating' | 'running' | 'compacted' | 'ended' = 'creating';
   notifications = 0;
-  /** When it made the oldest progress request that has no answer yet. */
+  /** When the oldest pending progress request was sent. */
   requestedMs: number | undefined;
   readonly stream: Stream<WatchRequest>;
   /** The watches of its stream, by ID. */
   readonly #all: CheckedWatch[];
 
-  /** It opens a stream with a client, or joins that of another watch. */
+  /** Opens a new stream if `via` is a client, or shares the stream of the watch `via`. */
   constructor(
     readonly deployment: Deployment,
     via: Etcd | CheckedWatch,

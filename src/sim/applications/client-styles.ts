@@ -1,4 +1,4 @@
-/** The ways in which programs differ without any right to fare worse: the client's options, and their use of the event loop. */
+/** Variations of programs that must not weaken any guarantee: client options, and a blocked event loop. */
 import type { Random } from '../../base/random.js';
 import type { Interceptor } from '../../client/index.js';
 import type { ClientOptions, Deployment } from './deployment.js';
@@ -9,7 +9,7 @@ const delayRequest: Interceptor = (next) => async (request) => {
   return next({ ...request });
 };
 
-/** Each puts a wrapper around the channel, or gives it more to do. */
+/** Client options that wrap the channel, or add work to each call. */
 export const clientStyles = {
   ordered: { ordered: true },
   intercepted: { interceptors: [delayRequest] },
@@ -21,13 +21,10 @@ export function drawStyles(random: Random): { readonly names: string[]; readonly
   return { names: drawn.map(([name]) => name), options: Object.assign({}, ...drawn.map(([, options]) => options)) };
 }
 
-/** Their failover may take a few of their pauses longer. */
+/** Programs that block their event loop. Their failover may take a few pauses longer. */
 export const busyPrograms = new WeakSet<Program>();
 
-/**
- * Makes a program compute for `blockMs` at a time, for as long as `isActive` says. In between, its event loop runs
- * briefly.
- */
+/** Blocks a program's event loop for `blockMs` at a time, with short breaks, while `isActive` returns true. */
 export function keepBusy(deployment: Deployment, program: Program, blockMs: number, isActive = () => true): void {
   busyPrograms.add(program);
   deployment.spawn(async () => {

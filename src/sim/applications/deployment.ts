@@ -6,7 +6,7 @@
  *       ...
  *     });
  *
- * The members' own checkers watch throughout, and inspect every member at the end.
+ * The cluster's checkers run throughout, and inspect every member at the end.
  */
 import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
@@ -72,7 +72,7 @@ export class Deployment {
   digest = 0;
   readonly #routes: { readonly server: Server; readonly path: Path }[] = [];
   readonly #closeables: { close(): unknown }[] = [];
-  /** The servers' ends of all connections, and the proxies. It is never paused. */
+  /** The program that runs the proxies and the server end of every connection. It is never paused. */
   readonly #servers: Program;
   #auth: ConnectOptions['auth'];
   #failure: { readonly cause: unknown } | undefined;

@@ -1,8 +1,8 @@
 /**
  * Gives the proxy's upstream watch streams the order and pace that etcd may have.
  *
- * etcd confirms watches through one queue, and sends events and progress through another, so a confirmation can overtake
- * an earlier progress answer. It catches watches up slowly, and meanwhile drops the progress requests of their stream.
+ * etcd confirms watches through one queue, and sends events and progress through another, so a confirmation can
+ * overtake earlier progress. While it slowly catches a watch up, it drops the progress requests of that stream.
  */
 import type { CallOptions, StreamEvents } from '../../client/caller.js';
 import { Channel } from '../../client/channel/channel.js';

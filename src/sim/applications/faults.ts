@@ -1,4 +1,4 @@
-/** The faults that applications meet. Each lasts for `ms`, and its promise resolves when it has ended. */
+/** Faults for application runs. Each lasts for `ms`, and its promise resolves when it has ended. */
 import type { Connected, Deployment } from './deployment.js';
 import type { MemberPort } from './member-port.js';
 import { sleep } from './runtime.js';

@@ -1,4 +1,4 @@
-/** The client port of a simulated member. It reports each request, and can limit their rate or answer in the member's place. */
+/** The client port of a simulated member. It records each request, and can throttle, fail or hang it. */
 import type { Bytes } from '../../base/bytes.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
 import type { ServerConnection } from '../../wire/grpc/server-connection.js';
@@ -20,7 +20,7 @@ export interface SeenRequest {
 
 export class MemberPort {
   requestsPerSecond = Number.POSITIVE_INFINITY;
-  /** Scripts use it for the ways in which a member of etcd fails. Undefined leaves the request to the member. */
+  /** Lets a script fail or hang a request, as an etcd member might. Undefined passes it on to the member. */
   override: (method: string, call: Call) => ErrorName | 'hang' | undefined = () => undefined;
   readonly #connections = new Map<SimSocket, ServerConnection>();
   #host: SimHost | undefined;

@@ -1,4 +1,4 @@
-/** Mistakes to plant in the client and the recipes. A property that no mistake can break proves nothing. */
+/** Bugs to plant in the client and the recipes, to prove that the check of each property can fail. */
 import { Router } from '../../client/channel/router.js';
 import { UnaryCall } from '../../client/channel/unary-call.js';
 import { Lease, retry } from '../../client/index.js';
@@ -53,7 +53,7 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
     workload: 'leases',
     plant: (runtime) =>
       runtime.replace(Renewals.prototype, {
-        // A copy made in the stream would get an answer that the client takes for that of its next request.
+        // If the stream made the copy, the client would match its response to the next request.
         renew(id: bigint, waiter: RenewalWaiter, ttlSeconds: number | undefined, nowMs: number) {
           const copy = { isCanceled: false, renewed() {}, failed() {} };
           for (const each of [waiter, copy]) renew.call(this, id, each, ttlSeconds, nowMs);

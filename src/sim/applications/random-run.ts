@@ -100,7 +100,7 @@ class RandomRun {
     return [connect('a'), connect('b'), connect('c')];
   }
 
-  /** Counts at the prototypes, because the proxy retries too. */
+  /** Patches the prototypes to count retries, because the proxy retries too. */
   #countRetries(): void {
     const count = (text: string) => this.#log(`retry ${++this.#conditions.retries}: ${text}`);
     const [{ retrying }, { ended }] = [Monitor.prototype, StreamCall.prototype];

@@ -2,8 +2,8 @@
  * Runs code that was written for Node on the simulator's schedule, by replacing Node's timers, clocks, random sources and
  * `net.connect` until the runtime is disposed.
  *
- * Each event ends with the promises that it has settled. So whatever runs between two events belongs to the program that
- * got the first of them, provided that no program awaits a promise of another.
+ * After each event, all promises that it has settled run. So all code between two events belongs to the program that
+ * got the first, provided that no program awaits another's promise.
  */
 import crypto from 'node:crypto';
 import { syncBuiltinESMExports } from 'node:module';

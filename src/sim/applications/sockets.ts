@@ -42,7 +42,6 @@ export class Path {
     this.requests.blockedUntilMs = this.responses.blockedUntilMs = ms;
   }
 
-  /** Breaks the open connections. */
   reset(): void {
     for (const socket of this.sockets) socket.resetAndDestroy();
   }

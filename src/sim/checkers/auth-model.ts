@@ -1,6 +1,6 @@
 /**
- * The users and roles that a member must have after each entry, by etcd's rules. Every state is kept, because a read
- * or a login may be judged by any state between its request and its answer.
+ * The users and roles that a member must have after each entry, by etcd's rules. Every state is kept, because a read or
+ * a login may be checked against any state between its request and its response.
  *
  * While authentication is on, the simulated roles have permissions for single keys only.
  */
@@ -63,7 +63,7 @@ export class AuthState {
     return this.users.get(username)?.hash === btoa(`plain:${password}`);
   }
 
-  /** Changes this state, which must be a fresh copy. It is dropped if the result is a refusal. */
+  /** Changes this state, which must be a fresh copy. It is dropped if the result is an error. */
   change(request: InternalRaftRequest): ErrorName | undefined {
     const { authEnable, authDisable, authUserAdd, authUserDelete, authUserChangePassword } = request;
     const { authUserGrantRole, authUserRevokeRole } = request;

@@ -1,9 +1,9 @@
 /**
- * The rules that all checkers share. A simple model executes the log, and every answer to a client is compared with it.
+ * The rules that all checkers share. A simple model executes the log, and every response is compared with it.
  *
  *     an acknowledged write     is in the log, once, with the outcome that the model computes
- *     a refused write           is in the log with that outcome, or never
- *     revisions                 an answer is no older than the state when the request was sent, and not from the future
+ *     a rejected write           is in the log with that outcome, or never
+ *     revisions                 a response is no older than the state when the request was sent, and not from the future
  *     leases                    no lease ends before the time last promised for it, or is renewed once it has ended
  *
  * The subclasses decide where the log comes from: `solo-checker.ts`, `cluster-checker.ts`.
@@ -18,7 +18,6 @@ import type { SimHost } from '../machine/host.js';
 import { authChangeOf } from './auth-model.js';
 import { fullRange, Model, rangeLine } from './model.js';
 
-/** A broken rule. */
 export class Violation extends Error {
   override readonly name = 'Verdict';
 }
@@ -58,16 +57,12 @@ export abstract class Checker {
     this.nowMs = nowMs;
   }
 
-  /** The last known index of the log. */
   abstract get lastIndex(): number;
 
-  /** Applies everything that `host` has applied. Must be called before its answers are checked. */
+  /** Applies everything that `host` has applied. Must be called before its responses are checked. */
   abstract catchUp(host: SimHost): void;
 
-  /**
-   * Whether a leader's answer is authoritative. It answered in `term`; the newest known term was `requestTerm` when it
-   * was asked.
-   */
+  /** Whether to trust a response from `term`. `requestTerm` was the newest term when the request was sent. */
   isAuthoritative(_term: number, _requestTerm: number): boolean {
     return true;
   }
@@ -86,12 +81,12 @@ export abstract class Checker {
     return seconds * 1000;
   }
 
-  /** The oldest revision from which a request sent now may be answered. */
+  /** The oldest revision at which a request sent now may be served. */
   get floor(): number {
     return this.seenRevision;
   }
 
-  /** The revision that a process has reached. Its answers must not go back before it. */
+  /** The revision that a process has reached. Its responses must not be older. */
   revisionOn(host: SimHost): number {
     return this.model.revisionAt(host.assembled.member.applied);
   }
@@ -104,7 +99,7 @@ export abstract class Checker {
     this.#sentAfter.set(number, this.model.applied);
   }
 
-  /** Checks a write that was answered with `line`. */
+  /** Checks a write whose response is formatted as `line`. */
   checkWrite(number: number, line: string): void {
     const index = this.indexOf.get(number);
     if (line.endsWith(errors.noSpace.text)) {
@@ -123,19 +118,18 @@ export abstract class Checker {
     this.seenRevision = Math.max(this.seenRevision, Number(/@(\d+)$/.exec(line)?.[1] ?? 0));
   }
 
-  /** Returns the outcome that the model computed for a request. */
   outcomeOf(number: number): string {
     return this.model.outcomes[this.indexOf.get(number) ?? 0] ?? '';
   }
 
-  /** Checks a revision in an answer. `asked` is the newest revision known when the request was sent. */
+  /** Checks a revision in a response. `floor` is the newest revision known when the request was sent. */
   checkRevision(revision: number, floor: number): void {
     assert(revision >= floor, () => `revision ${revision} is from before ${floor}`);
     assert(revision <= this.revision, () => `revision ${revision} is not there yet`);
     this.seenRevision = Math.max(this.seenRevision, revision);
   }
 
-  /** Checks a range that was read at a revision named by the answer or the request. */
+  /** Checks a range that was read at a revision named by the response or the request. */
   checkRange(range: KeysRead, line: string): void {
     const { key, end, revision } = range;
     const expected = this.model.store.range({ ...fullRange, ...range });
@@ -159,7 +153,7 @@ export abstract class Checker {
     return events;
   }
 
-  /** The change of a key before this one, unless that deleted it. */
+  /** Returns the previous change of the same key, or undefined if that was a deletion. */
   previous({ key, main, sub }: Fact): Fact | undefined {
     const { history } = this.model.store;
     let at = positionOf(history, main) + sub - 1;

@@ -35,17 +35,12 @@ import { StateChecks } from './state-checks.js';
 /** How far the fastest clock advances while the world's clock advances by 1. */
 export const clockRateMax = 1.03;
 
-/**
- * A node's own invariants are checked only once in this many looks, because they are many and a broken one stays
- * broken.
- */
+/** A node's own invariants are verified on every nth check only: they are many, and a broken one stays broken. */
 const thoroughEvery = 4;
 
-/** The text that identifies an entry, and the text that compares its content. */
 const keyOf = ({ term, index }: Pick<Entry, 'term' | 'index'>): string => `${term}/${index}`;
 const entryText = ({ type, data }: Entry): string => `${type} ${data.length} ${crc32c(data)}`;
 
-/** One member as the checker sees it. */
 export class MemberView implements LogObserver {
   /** By index: the last entry written there. */
   written: (Entry | undefined)[] = [];
@@ -60,7 +55,7 @@ export class MemberView implements LogObserver {
   digests = new Map<number, number>();
   /** The last vote that the member has sent. */
   voted = { term: 0, vote: noMember };
-  /** The durable log when the checker last looked. */
+  /** The durable log at the last check. */
   storage: MemoryStorage | undefined;
   /** Raft's configuration and the model's membership when they were last compared. */
   compared: readonly unknown[] = [];
@@ -227,13 +222,12 @@ export class ClusterChecker extends Checker {
     return view;
   }
 
-  /** Records the entries that all founders start with. */
+  /** Records the entries that all initial members start with. */
   bootstrap(entries: readonly Entry[]): void {
     this.raft.bootstrap(entries);
     this.#founders ||= entries.length;
   }
 
-  /** Called when a process has started. */
   onStart(host: SimHost): void {
     const { member, storage, node } = host.assembled;
     const view = this.viewOf(host.id);
@@ -262,7 +256,7 @@ export class ClusterChecker extends Checker {
     };
   }
 
-  /** Called when `host` has done something. */
+  /** Runs the checks after each step of `host`. */
   check(host: SimHost): void {
     const observed = this.#nodes.get(host.id);
     if (observed === undefined) return;
@@ -296,7 +290,6 @@ export class ClusterChecker extends Checker {
     assertEq(`entry ${keyOf(entry)} as member ${id.toString(16)} finds it`, entryText(entry), found ?? 'nothing');
   }
 
-  /** Called when a member sends a message. */
   onSend(from: MemberId, message: Message): void {
     const observed = this.#nodes.get(from);
     if (observed === undefined) return;
@@ -386,14 +379,14 @@ export class ClusterChecker extends Checker {
     this.#appliedMs[this.revision] ??= this.nowMs();
   }
 
-  /** Checks that Raft counts the voters that the log has made. */
+  /** Checks that Raft's configuration matches the model's membership. */
   #checkConfig({ id, assembled }: SimHost): void {
     const { member, node } = assembled;
     // Raft has a snapshot's configuration before the member has installed its state.
     const position = Math.max(member.applied, node.raft.log.firstIndex() - 1);
     const [view, { configuration }] = [this.viewOf(id), node.raft.tracker];
     const membership = this.model.members.at(position);
-    // A founder begins with the whole configuration.
+    // An initial member starts with the full configuration.
     if (position < this.#founders || (view.compared[0] === configuration && view.compared[1] === membership)) return;
     view.compared = [configuration, membership];
     checkVoters(`configuration of member ${id.toString(16)} at ${position}`, configuration, membership);

@@ -10,11 +10,11 @@ export type CodecMeter = (work: CodecWork, bytes: number) => void;
 
 export const unmetered: CodecMeter = () => {};
 
-/** The process on the call stack, and the one whose promises are settling. */
+/** The meters of the process on the call stack, and of the one whose promises are settling. */
 let syncMeter: CodecMeter | undefined;
 let asyncMeter = unmetered;
 
-/** Charges all that `fn` does before it returns. */
+/** Charges the synchronous work of `fn` to `meter`. */
 export function withMeter<T>(meter: CodecMeter, fn: () => T): T {
   const before = syncMeter;
   syncMeter = meter;

@@ -1,6 +1,6 @@
 /**
  * Checks that debt is bounded while clients write and compact. Background work may lag by `lagMs`, so the bounds follow
- * from the model's rows that a compaction of that age keeps:
+ * from the model's rows that survive the last compaction of at least that age:
  *
  *     data in use   those rows
  *     index         a record for each of them, and pages that are a quarter full
@@ -100,7 +100,7 @@ export class DebtUnderLoad {
     atMost('the number of log segments', firsts.length, Math.max(walsMax + 1, needed));
   }
 
-  /** A leader keeps whatever its followers still need. */
+  /** The index after which the log must be kept. A leader also keeps whatever its followers need. */
   #neededAfter(host: SimHost, catchUpEntries: number): number {
     const { previous, snapshot, released } = host.logPositions;
     return this.#leaders.has(host) ? released : Math.min(previous, snapshot - catchUpEntries);

@@ -1,4 +1,4 @@
-/** Checks that the background work of a store ends: without load, its files shrink to their floor. */
+/** Checks that the background work of a store ends: without load, its files shrink to their minimum size. */
 import type { Manifest } from '../../disk/values/manifest.js';
 import { defaultFileBytes, StoredValues } from '../../disk/values/stored-values.js';
 import type { SimHost } from '../machine/host.js';
@@ -21,7 +21,6 @@ export function debtOf(host: SimHost, { disk }: SimWorld): string | undefined {
   return stored > values.openFiles ? `${stored - values.openFiles} value files are not in use` : undefined;
 }
 
-/** Returns the catalog's file if most of it is outdated. */
 export function outdatedCatalogOf({ values, io }: SimHost): Manifest | undefined {
   if (!(values instanceof StoredValues)) return undefined;
   const { files, manifest } = values;

@@ -1,12 +1,12 @@
 /**
- * Checks that a power failure would do no harm at moments when none happens. A real one costs a run seconds of recovery,
- * and few hit the short time between two calls of the disk.
+ * Checks crash consistency without crashing. A simulated power failure costs a run seconds of recovery, and seldom
+ * falls between two given disk calls.
  *
  * An image is a copy of what a power failure would leave. The production storage opens it, and must find the log that
  * was reported as durable, and exactly the model's state at an entry that is no older than the last commit of the values.
  *
  * Images are sampled for each kind of moment, such as a rename in the folder of the values, so rare steps get as many
- * as frequent ones. They are opened after the run, because that takes promises of its own.
+ * as frequent ones. They are opened after the run, because opening is asynchronous.
  */
 
 import { SimpleTokens } from '../../auth/simple-tokens.js';
@@ -28,7 +28,6 @@ import type { ClusterChecker } from './cluster-checker.js';
 import { type DurablePrefix, hardStateText, keepsHardState } from './durable-log.js';
 import { checkVoters, ExpectedState } from './member-state.js';
 
-/** How many images of a run are opened. */
 const imagesMax = 10;
 const readingCalls: ReadonlySet<string> = new Set(['read', 'list', 'work']);
 
@@ -55,7 +54,7 @@ export class DiskImages {
     this.#random = new Random(seed + 0x50000);
   }
 
-  /** Looks just before each call that changes the disk, and after each report that something is durable. */
+  /** Samples just before each call that changes the disk, and after each report that something is durable. */
   watch(machine: Machine): void {
     machine.world.disk.onCall = ({ kind, path }: DiskCall) => {
       if (!readingCalls.has(kind)) this.#sample(machine, `${kind} ${path.replace(/\d[\da-f-]*/g, '')}`);

@@ -8,7 +8,7 @@ import type { WalBatch } from '../../member/ports/world.js';
 import type { HardState } from '../../wire/raftpb/types.js';
 import { assert } from './checker.js';
 
-/** What a start must find. The last entry stands for all before it, because of log matching. */
+/** What recovery must find in the WAL. By log matching, the last entry implies all earlier ones. */
 export interface DurablePrefix {
   readonly hardState: HardState;
   readonly index: number;
@@ -17,7 +17,7 @@ export interface DurablePrefix {
 
 export class DurableLog {
   hardState: HardState = { term: 0, vote: noMember, commit: 0 };
-  /** By index. Entries before the snapshot from which the log was read or replaced have none. */
+  /** The term at each index. Undefined before the snapshot at which the log starts. */
   #terms: (number | undefined)[] = [0];
   #snapshotIndex = 0;
   #writing: WalBatch[] = [];

@@ -1,8 +1,8 @@
 /**
- * Checks that a member does not pass a write on once its call has ended there. The client may have repeated the write
+ * Checks that a member does not propose a write after it has seen its call end. The client may have repeated the write
  * and moved on, so a late one would overwrite newer data.
  *
- * Raft has a write when a leader appends it to its log, or a follower forwards it.
+ * A write counts as proposed when a leader appends it to its log, or a follower forwards it.
  */
 import type { Entry } from '../../wire/raftpb/types.js';
 import type { SimCall } from '../clients/calls.js';
@@ -11,7 +11,7 @@ import { assert, numberOf } from './checker.js';
 import { decodeRequest } from './model.js';
 
 export class CanceledWrites {
-  /** By number: the writes that Raft has not had yet, and whose calls are open. */
+  /** By number: the writes that are not proposed yet, and whose calls are open. */
   readonly #open = new Map<number, { readonly host: SimHost; readonly call: SimCall }>();
   readonly #canceled = new Set<number>();
 
@@ -19,7 +19,7 @@ export class CanceledWrites {
     if (call.hasEndedAtMember !== undefined) this.#open.set(number, { host, call });
   }
 
-  /** Must be called whenever a process has done something. */
+  /** Must be called after each step of a process. */
   check(host: SimHost): void {
     for (const [number, open] of this.#open) {
       if (open.host.id !== host.id || (open.host === host && !open.call.hasEndedAtMember)) continue;

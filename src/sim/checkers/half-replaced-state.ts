@@ -1,6 +1,6 @@
 /**
  * Checks that nothing uses a member's state while a snapshot replaces it, whether for a request, a peer, a task or a
- * callback. The checker sits on the state itself, so it needs no list of those.
+ * callback. The checker traps access to the state itself, so it needs no list of callers.
  *
  *     `World.restore` is called      the values are forbidden
  *     it calls back                  so are the keys, the leases and the v2 store, which are loaded in slices
@@ -12,7 +12,7 @@ import type { AssembledMember } from '../../member/assembly.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
 import { assert } from './checker.js';
 
-/** What says nothing about the content: the use of memory and disk, and the lists of readers that wait. */
+/** Properties that reveal no content: memory and disk usage, and the lists of waiting readers. */
 const allowed = {
   values: new Set(['space', 'memoryBytes', 'diskBytes', 'backlogBytes', 'checksum', 'sizeBytes', 'sizeInUseBytes']),
   store: new Set(['values', 'counters', 'log', 'pins', 'compactor', 'resets', 'isChanging', 'sizes']),
@@ -87,7 +87,7 @@ function namesOf(object: object): Set<string> {
   return names;
 }
 
-/** Calls `read` whenever a field, a getter or a method of the object is read. The result ends that. */
+/** Calls `read` whenever the property is read. Returns a function that removes the trap. */
 function trap(object: object, name: string, read: () => void): () => void {
   const own = Object.getOwnPropertyDescriptor(object, name);
   Object.defineProperty(object, name, {

@@ -1,6 +1,6 @@
 /**
  * Checks a restarted member: reads everything that it holds through its services, at every revision that is left. The
- * checker compares the answers with the model.
+ * checker compares the responses with the model.
  */
 
 import {
@@ -35,19 +35,18 @@ import { checkLeaseList, isInternalLease } from './lease-list.js';
 import { responseLine } from './model.js';
 import { checkQuotaUsage, checkUserCounts } from './quota-usage.js';
 
-/** The default for `Drive.revisionsMax`. */
+/** The default for `InspectionDriver.revisionsMax`. */
 const revisionsMax = 24;
 /** If there are many keys, fewer revisions are read. */
 const keysReadMax = 8000;
 const everyKey = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
-/** How time passes while the inspection waits for an answer. */
+/** Advances time while the inspection waits for a response. */
 export interface InspectionDriver {
   /** If more revisions than this are left, only a selection is read. */
   readonly revisionsMax?: number;
   until(holds: () => boolean, what: string): Promise<void>;
   settle(): Promise<void>;
-  /** Runs something in the process. */
   enter(fn: () => void): void;
 }
 
@@ -66,7 +65,7 @@ export class Inspection {
     this.#random = random;
   }
 
-  /** Runs the inspection. The member must be at rest, with its whole log applied. */
+  /** Runs the inspection. The member must be idle, with its entire log applied. */
   async run(): Promise<void> {
     const checker = this.#checker;
     checker.catchUp(this.#host);
@@ -182,7 +181,7 @@ export class Inspection {
     watch.close();
   }
 
-  /** Returns the answer, or the text of the refusal. */
+  /** Returns the response, or the error text. */
   async #call<Q extends DescMessage, A extends DescMessage>(
     name: string,
     schema: Q,

@@ -1,10 +1,10 @@
-/** Checks a member's list of leases. It may take several turns, in which leases begin and end. */
+/** Checks a member's list of leases. Listing may take several turns, during which leases are granted and revoked. */
 import type { LeaseLeasesResponse } from '../../gen/etcdserverpb/rpc_pb.js';
 import { markerBits } from '../../v2/marker-leases.js';
 import { assert } from './checker.js';
 import type { Model } from './model.js';
 
-/** `applied` is the member's applied index when it was asked. */
+/** `applied` is the member's applied index when the request was sent. */
 export function checkLeaseList(model: Model, applied: number, { leases }: LeaseLeasesResponse): void {
   const listed = new Set(leases.map(({ ID }) => ID));
   assert(listed.size === leases.length, () => 'leases: one is listed twice');
@@ -18,5 +18,5 @@ export function checkLeaseList(model: Model, applied: number, { leases }: LeaseL
   }
 }
 
-/** Members take these for the v2 store, and hide them from clients. */
+/** Whether members granted the lease for the v2 store. Such leases are hidden from clients. */
 export const isInternalLease = (id: bigint): boolean => id >> 48n === BigInt(markerBits);

@@ -3,7 +3,7 @@
  *
  *     a renewal      is done by a leader, after the request arrived. A quorum has followed that leader within an election
  *                    timeout before the request, or after it if the leader was handing over.
- *                    The lease has not expired, gets its whole time, and keeps no earlier checkpoint.
+ *                    The lease has not expired, gets its full TTL, and keeps no earlier checkpoint.
  *     an expiry      is proposed by a leader whose quorum has followed it until an election timeout before the lease's
  *                    end. That end counts from the grant, the last renewal, and the election of this leader.
  */
@@ -88,7 +88,7 @@ export class LeaseSteps {
     };
   }
 
-  /** Every renewal that a client asks for passes here, whichever member leads. */
+  /** Intercepts every renewal that a client requests, whichever member leads. */
   #watchRequests(host: SimHost): void {
     const { lessor } = host.server.services;
     const { renew } = lessor;

@@ -1,7 +1,7 @@
 /** Who held a lock, or led an election, at each revision: the oldest key below its name, by the model's history. */
 import type { NaiveStore } from '../../server/fixtures/naive-store.js';
 
-/** From this revision on, the key holds the name. Undefined if nobody does. */
+/** From `revision` on, `key` holds the lock. The key is undefined while the lock is free. */
 interface Ownership {
   readonly revision: number;
   readonly key: string | undefined;
@@ -27,7 +27,7 @@ export class LockQueue {
     return this.#owners.at(-1) as Ownership;
   }
 
-  /** Whether the key has held the name at `revision` or later. Without a key: whether the name was free. */
+  /** Whether the key has held the lock at `revision` or later. Without a key: whether the lock was free. */
   heldSince(key: string | undefined, revision: number): boolean {
     this.#catchUp();
     const from = this.#owners.findLastIndex((owner) => owner.revision <= revision);

@@ -1,5 +1,5 @@
 /**
- * What must hold between the parts of one member. The other checkers judge what clients and peers see, which a broken
+ * What must hold between the parts of one member. The other checkers verify what clients and peers see, which a broken
  * counter or a stale copy may change only much later, or only under a load that no simulation reaches.
  *
  *     log         snapshot <= durable <= applied <= committed <= last entry; none of them goes back

@@ -1,6 +1,6 @@
 /**
  * Compares the complete replicated state of a member with the model's after the same entry, including what is derived
- * or cached. Responses show only a part of that state, and often only after a second coincidence.
+ * or cached. Responses show only a part of that state, and often only after a second fault.
  *
  * Nothing here reads the disk, so a check changes nothing in the run. `disk-images.ts` checks the values.
  */
@@ -53,7 +53,7 @@ export function checkMember(model: Model, host: SimHost, when: string): void {
   if (quotas?.isCounting === false) checkQuotaUsage(quotas, expected.history.live);
 }
 
-/** What a start would load from the records, if they were committed now. */
+/** What a restart would load from the records, if they were committed now. */
 function recordedState(values: ValueStore): RecordedState {
   const [leases, members] = [new LeaseStore(values, 0), new MembershipStore(0)];
   leases.load(Number.POSITIVE_INFINITY);
@@ -93,7 +93,7 @@ export class ExpectedState {
     this.#checkLogins(what, state.auth);
   }
 
-  /** A signed token cannot be revoked, so the member must know from which auth revision on it accepts each user's. */
+  /** A signed token cannot be revoked, so the member must know the oldest auth revision that is valid for each user. */
   #checkLogins(what: string, auth: AuthStore): void {
     const model = this.#model.auth;
     for (const name of model.at(this.#index).users.keys()) {
@@ -181,7 +181,7 @@ function checkAuth(what: string, auth: AuthStore, model: AuthState): void {
   if (model.isEnabled) checkDecisions(what, auth, model);
 }
 
-/** The store caches what each user may do. Asking also fills that cache, so the next check finds it if it is stale. */
+/** The store caches what each user may do. This check fills that cache, so the next one notices stale entries. */
 function checkDecisions(what: string, auth: AuthStore, expected: AuthState): void {
   for (const name of expected.users.keys())
     for (const key of protectedKeys)
@@ -204,7 +204,6 @@ function membershipText({ members, removed, version }: Membership): string {
   return `${listText(lines)}; removed ${listText(removed)}; version ${version}`;
 }
 
-/** Checks Raft's view of the membership. */
 export function checkVoters(
   what: string,
   found: { readonly [Kind in 'voters' | 'learners']: Readonly<ConfState[Kind]> },

@@ -1,9 +1,9 @@
 /**
  * The state that a member must have after each entry of its log, computed in the simplest way. Generated code decodes
- * every request, and a `NaiveStore` and a map of leases execute it. The model keeps the whole history, so it can
+ * every request, and a `NaiveStore` and a map of leases execute it. The model keeps the full history, so it can
  * distinguish compacted revisions from lost ones.
  *
- * Outcomes are lines of text. The clients format their answers as the same lines.
+ * Outcomes are lines of text. The clients format their responses as the same lines.
  */
 import { fromBinary } from '@bufbuild/protobuf';
 import { text } from '../../base/bytes.js';
@@ -74,16 +74,15 @@ export class Model {
   readonly v2 = new V2Model(this.members);
   readonly auth = new AuthModel();
   readonly leases = new Map<bigint, number>();
-  /** Leases that were granted and have ended. */
+  /** Leases that were granted, and then revoked or expired. */
   readonly revoked = new Set<bigint>();
   /** For each lease, the index of the last entry that granted or revoked it. */
   readonly leaseChanges = new Map<bigint, number>();
-  /** The members with a NOSPACE alarm, and whether that ends by itself when they have room again. */
+  /** The members with a NOSPACE alarm, and whether it is disarmed automatically once they have space. */
   readonly spaceAlarms = new Timeline<ReadonlyMap<bigint, boolean>>(new Map());
   /** How often an alarm was raised, and how many checkpoints of leases were set or cleared. */
   alarms = 0;
   leaseCheckpoints = 0;
-  /** The index of the last applied entry. */
   applied = 0;
   /** The outcome of each request, by index. */
   readonly outcomes: string[] = [];
@@ -222,7 +221,7 @@ export class Model {
     return ops.flatMap((op) => (op.request.case === 'requestTxn' ? this.#chosenOps(op.request.value) : op));
   }
 
-  /** Why an operation cannot be done, and with it none of its transaction. */
+  /** Returns the error with which an operation fails its entire transaction, if any. */
   #errorOf({ request }: RequestOp): ErrorName | undefined {
     if (request.case === 'requestPut') return this.#isValidLease(request.value.lease) ? undefined : 'leaseNotFound';
     const revision = request.case === 'requestRange' ? Number(request.value.revision) : 0;
@@ -295,7 +294,7 @@ function compares<T extends string | bigint>(found: T, result: CompareResult, ex
   return (found === expected) === (result === CompareResult.EQUAL);
 }
 
-/** A transaction counts if either branch has a put. */
+/** Whether a NOSPACE alarm blocks the request. A transaction counts if either branch has a put. */
 function addsData({ put, txn, leaseGrant }: InternalRaftRequest): boolean {
   const ops = txn === undefined ? [] : [...txn.success, ...txn.failure];
   return (put ?? leaseGrant) !== undefined || ops.some(({ request }) => request.case === 'requestPut');
@@ -305,10 +304,7 @@ function errorLine(name: ErrorName): string {
   return `refused: ${errors[name].text}`;
 }
 
-/**
- * Converts the end of a range in a request. An empty end means a single key (undefined), and a zero byte means all keys
- * from the first one on (an empty string).
- */
+/** Converts a request's range end: undefined for a single key, and an empty string for an open end. */
 export function endOf(rangeEnd: Uint8Array): string | undefined {
   if (rangeEnd.length === 0) return undefined;
   return rangeEnd.length === 1 && rangeEnd[0] === 0 ? '' : keyText(rangeEnd);

@@ -2,7 +2,7 @@
  * Checks each step of Raft in one process against the messages that have arrived there, and against its durable log.
  *
  *     asking for votes     the term and the member's own vote are durable
- *     voting               the candidate has asked, its log is up to date, and the vote is durable
+ *     voting               the candidate has requested it, its log is up to date, and the vote is durable
  *     leading              a quorum has sent its votes of this term
  *     acknowledging        the term is durable, and so are the leader's entries up to the index
  *     committing           the entry is of this term, and a quorum has acknowledged it in this term
@@ -29,7 +29,6 @@ export interface Moment {
 const never: Moment = { step: 0, atMs: Number.NEGATIVE_INFINITY };
 const later = (a: Moment, b: Moment): Moment => (a.step > b.step ? a : b);
 
-/** What the checks need to know of the whole cluster. */
 export interface ClusterContext {
   /** Each call returns a later moment. */
   now(): Moment;
@@ -41,13 +40,13 @@ export interface ClusterContext {
 
 /** What a process has sent and received in one term. */
 class TermMessages {
-  /** The candidates that have asked with a log that was up to date. */
+  /** The candidates that have requested a vote with an up-to-date log. */
   readonly candidates = new Set<MemberId>();
   readonly votes = new Set<MemberId>();
   readonly acknowledged = new Map<MemberId, number>();
   /** By context: when the first heartbeat with it was sent. */
   readonly heartbeats = new Map<string, Moment>();
-  /** By member: the sending of the newest heartbeat to which it has responded. */
+  /** By member: when the newest heartbeat to which it has responded was sent. */
   readonly responded = new Map<MemberId, Moment>();
   /** Until then, a quorum was certainly in this term. */
   confirmed = never;
@@ -67,7 +66,7 @@ export class RaftSteps {
   /** By context: the read index requests that this process has sent, and those that it has received. */
   readonly #sentReads = new Map<string, Moment>();
   readonly #receivedReads = new Map<string, Moment & { readonly committed: number }>();
-  /** The sending of the newest read index request to which a leader has responded. */
+  /** When the newest read index request that got a response was sent. */
   #responded = never;
   /** One step may both use a quorum and change the membership, so the configuration before it counts as well. */
   #prevConfig: Configuration;
@@ -86,7 +85,7 @@ export class RaftSteps {
     return later(this.lastLed, this.#responded);
   }
 
-  /** When this leader began to hand over in its present term. */
+  /** When this leader started a leadership transfer in its current term. */
   get transfer(): Moment | undefined {
     return this.#terms.get(this.#raft.term)?.transfer;
   }

@@ -1,5 +1,5 @@
 /**
- * Checks each linearizable read of a process at the moment when the member lets it go on. A response shows a wrong
+ * Checks each linearizable read of a process at the moment when the member lets it proceed. A response shows a wrong
  * confirmation only if another leader has committed a write in the meantime.
  */
 import type { SimHost } from '../machine/host.js';

@@ -11,7 +11,7 @@ import { BoltFile } from '../../wire/bolt/bolt-file.js';
 import { assert, assertEq } from './checker.js';
 import { factLine, kvLine, type Model } from './model.js';
 
-/** `applied` is the member's applied index when it was asked. */
+/** `applied` is the member's applied index when the request was sent. */
 export function checkSavedSnapshot(model: Model, applied: number, messages: readonly Bytes[]): void {
   const blobs = messages.map((message) => fromBinary(SnapshotResponseSchema, message).blob);
   const bytes = concatBytes(blobs.slice(0, -1));

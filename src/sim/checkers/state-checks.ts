@@ -1,4 +1,4 @@
-/** Decides when a member's state is compared with the model: after every start, repair and installation, and between. */
+/** Compares a member's state with the model after every start, repair and installation, and periodically. */
 import type { SimHost } from '../machine/host.js';
 import type { Checker } from './checker.js';
 import { checkMember } from './member-state.js';
@@ -23,7 +23,7 @@ export class StateChecks {
     host.assembled.restorer.addListener({ restoreEnded: () => this.#check(host, 'after an installation') });
   }
 
-  /** Called when `host` has done something. */
+  /** Compares the state if that is due. Called after each step of `host`. */
   poll(host: SimHost): void {
     const { member, mode, betweenEntries } = host.assembled;
     if (member.applied < (this.#dueAt.get(host) ?? 0) || mode.current !== 'running') return;

@@ -57,7 +57,7 @@ export class TurnMeter {
     assert(used <= this.limits[name], () => `a turn blocks on ${used} ${name}, the last for ${what}`);
   }
 
-  /** A copy has waited for the next turn. Without peers, several of those pass at one instant. */
+  /** Called when a copy resumes after yielding. Without peers, several turns pass at one simulated instant. */
   resumed(): void {
     this.#used.compressedBytes = this.#used.unpackedBytes = 0;
   }

@@ -1,6 +1,6 @@
 /**
- * Checks that whatever waits gets its turn, on a healthy cluster under steady load: each call ends, each watcher gets
- * its events, each lock goes to its next waiter, and each lease ends after its time.
+ * Checks that nothing starves on a healthy cluster under steady load: each call ends, each watcher gets its events,
+ * each lock goes to its next waiter, and each lease ends after its time.
  *
  * A change of leader delays or drops all of these, so only waits that began under the present leader count.
  */
@@ -20,7 +20,7 @@ export class Waits {
   #term: number | undefined;
   #ledSinceMs = 0;
 
-  /** `term` is that of the leader, or undefined while there is none. */
+  /** `term` is the leader's term, or undefined while there is none. */
   check(nowMs: number, term: number | undefined, waits: Iterable<Wait>): void {
     if (term === undefined || term !== this.#term) this.#ledSinceMs = nowMs;
     this.#term = term;

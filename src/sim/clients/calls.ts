@@ -12,7 +12,6 @@ import { ChunkPool } from '../../wire/http2/output.js';
 import { certificateUser, type SimHost } from '../machine/host.js';
 import type { Schedule } from '../schedule.js';
 
-/** A call as the client sees it. */
 export interface SimCall {
   readonly sent: readonly Bytes[];
   readonly ended: boolean;
@@ -28,7 +27,7 @@ export interface SimCall {
 
 export type Metadata = Readonly<Record<string, string>>;
 
-/** Runs something in a process that comes from outside, such as a request. */
+/** Runs an external event, such as a request, in a process. */
 export type RunInProcess = (host: SimHost, fn: () => void) => void;
 
 const none: readonly Bytes[] = [];
@@ -82,7 +81,6 @@ export interface WireDeps {
   readonly schedule: Schedule;
   readonly random: Random;
   readonly enter: RunInProcess;
-  /** Called when the client has received something. */
   readonly onReceive: (host: SimHost) => void;
 }
 
@@ -135,7 +133,6 @@ export class ClientWire {
     });
   }
 
-  /** Sends the client's output. */
   flushClient(): void {
     const bytes = takeOutput(this.#client);
     if (bytes.length === 0) return;

@@ -1,7 +1,7 @@
 /**
- * The clients of simulated members. They send requests to any member that serves, and submit the answers to the checker.
+ * The clients of simulated members. They call any serving member, and pass the responses to the checker.
  *
- * When a process dies, the outcome of its unanswered requests is unknown, and its watches continue on another process.
+ * When a process dies, the outcome of its pending requests is unknown, and its watches continue on another process.
  */
 import { utf8 } from '../../base/bytes.js';
 import type { Random } from '../../base/random.js';
@@ -17,7 +17,7 @@ import { Watches } from './watches.js';
 const callsMax = { few: 6, ordinary: 1000 };
 
 export interface ClientsOptions extends Pick<ExchangeDeps, 'open' | 'givesUpEarly' | 'after'> {
-  /** Whether one of the clients uses the keys as people do. */
+  /** Whether one of the clients has a realistic access pattern. */
   readonly ordinary: boolean;
 }
 
@@ -72,13 +72,12 @@ export class Clients {
     this.join(host);
   }
 
-  /** Adds a process that serves. */
   join(host: SimHost): void {
     this.exchange.join(host);
     this.watches.reopen();
   }
 
-  /** Removes a process that has ended. Its open requests get no answer. */
+  /** Removes a process that has ended. Its open requests get no response. */
   leave(host: SimHost): void {
     this.exchange.leave(host);
     this.watches.leave(host);
@@ -97,7 +96,7 @@ export class Clients {
     this.#nextCompaction = this.#checker.seenRevision;
   }
 
-  /** Handles the output of `host` after its turn, and submits its answers to the checker. */
+  /** Handles the output of `host` after its turn, and submits its responses to the checker. */
   poll(host: SimHost): void {
     this.#checker.catchUp(host);
     this.exchange.poll(host);

@@ -1,7 +1,7 @@
 /**
- * The exchange between clients and members: which processes serve, what they were asked, and what they answered.
+ * The exchange between clients and members: which processes serve, what they were sent, and how they responded.
  *
- *     ask -> waiting -> answered: the checker checks the answer
+ *     send -> pending -> responded: the checker checks the result
  *                    -> given up, or the process has ended: the outcome is unknown
  */
 import {
@@ -28,7 +28,6 @@ const requireLeader = { hasleader: 'true' };
 const noMetadata = {};
 export const keepAlive = 'Lease/LeaseKeepAlive';
 
-/** Starts a call of a method. */
 export type OpenCall = (host: SimHost, path: string, metadata: Metadata) => SimCall;
 const openDirect: OpenCall = (host, path, metadata) => host.call(path, metadata);
 
@@ -37,7 +36,7 @@ export interface ExchangeDeps {
   readonly checker: Checker;
   readonly nowMs: () => number;
   readonly open?: OpenCall;
-  /** The limit on open calls to one process. A few clients send their request although it is reached. */
+  /** The limit on open calls to one process. A few clients exceed it. */
   readonly callsMax: number;
   /** Many clients give up within milliseconds, and send their write again. */
   readonly givesUpEarly?: boolean;
@@ -48,14 +47,14 @@ export interface ExchangeDeps {
 export interface SendOptions {
   /** The number that identifies a write. */
   readonly number?: number;
-  /** The process to ask. Any serving process if undefined. */
+  /** The process to call. Any serving process if undefined. */
   readonly host?: SimHost | undefined;
   readonly metadata?: Metadata;
-  /** Called last, whether the call was answered or not. It is not called if no request was sent. */
+  /** Called last, whether or not there was a response. It is not called if no request was sent. */
   readonly ended?: (hasGivenUp: boolean) => void;
 }
 
-/** How far the process had come when it was asked. */
+/** The applied index and revision of the process when the request was sent. */
 export interface Position {
   readonly applied: number;
   readonly revision: number;
@@ -66,7 +65,7 @@ export type OnResponse = (call: SimCall, position: Position) => void;
 export interface Write<Q extends DescMessage, A extends DescMessage> {
   readonly schemas: readonly [Q, A];
   readonly request: MessageInitShape<Q>;
-  /** Formats the answer as the model formats the outcome. */
+  /** Formats the response as the model formats the outcome. */
   format(response: MessageShape<A>, number: number): string;
 }
 
@@ -85,7 +84,6 @@ export class Exchange {
   unknown = 0;
   /** The number of the last write. */
   number = 0;
-  /** The processes that serve. */
   hosts: readonly SimHost[] = [];
   readonly #deps: ExchangeDeps;
   readonly #open: OpenCall;
@@ -113,7 +111,7 @@ export class Exchange {
     this.hosts = [...this.hosts, host];
   }
 
-  /** Removes a process that has ended. Its open requests get no answer. */
+  /** Removes a process that has ended. Its open requests get no response. */
   leave(host: SimHost): void {
     const lost = this.#pending.filter((pending) => pending.host === host);
     this.unknown += lost.length;
@@ -122,7 +120,7 @@ export class Exchange {
     for (const { ended } of lost) ended?.(false);
   }
 
-  /** Handles the output of `host` after its turn, and submits its answers to the checker. */
+  /** Handles the output of `host` after its turn, and submits its responses to the checker. */
   poll(host: SimHost): void {
     const nowMs = this.#deps.nowMs();
     const settled = this.#pending.filter(
@@ -150,17 +148,17 @@ export class Exchange {
     return random.oneIn(5) ? random.below(timeoutMs) : Number.POSITIVE_INFINITY;
   }
 
-  /** Some clients want an answer only from a member that has a leader. */
+  /** Some clients require the member to have a leader. */
   drawMetadata(): Metadata {
     return this.#deps.random.oneIn(4) ? requireLeader : noMetadata;
   }
 
-  /** `name` is a whole path, or one within `etcdserverpb`. */
+  /** `name` is a full path, or one within `etcdserverpb`. */
   open(host: SimHost, name: string, metadata: Metadata): SimCall {
     return this.#open(host, name.startsWith('/') ? name : `/etcdserverpb.${name}`, metadata);
   }
 
-  /** Sends a write, and checks its answer against the model's outcome. */
+  /** Sends a write, and checks its response against the model's outcome. */
   write<Q extends DescMessage, A extends DescMessage>(
     name: string,
     write: Write<Q, A>,
@@ -200,7 +198,7 @@ export class Exchange {
     return call;
   }
 
-  /** Returns the answer, or the refusal as text. Returns undefined if the outcome is unknown. */
+  /** Returns the response, or the error as text. Returns undefined if the outcome is unknown. */
   responseOf<A extends DescMessage>(call: SimCall, schema: A): MessageShape<A> | string | undefined {
     const { status } = call;
     checkIdentified(call);
@@ -213,7 +211,7 @@ export class Exchange {
   }
 }
 
-/** Of the stream of renewals, only the first answer matters. */
+/** On a keep-alive stream, only the first response matters. */
 const isDone = ({ call, name }: PendingCall): boolean => call.ended || (name === keepAlive && call.sent.length > 0);
 
 /** Authentication is turned on only where all clients have a certificate. So the user of every call is known. */

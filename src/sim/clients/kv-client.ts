@@ -1,4 +1,4 @@
-/** Reads and writes of keys. It formats answers as lines, which the checker compares with the outcomes of the model. */
+/** Reads and writes of keys. Responses are formatted as lines, which the checker compares with the model. */
 import { create, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import {
   CompactionRequestSchema,
@@ -28,7 +28,7 @@ import type { Exchange, OnResponse, SendOptions } from './exchange.js';
 
 type Header = { readonly header?: ResponseHeader | undefined };
 export const revisionOf = ({ header }: Header) => Number(header?.revision ?? 0n);
-/** Formats the revision of an answer: `@5`. */
+/** Formats the revision of a response: `@5`. */
 export const at = (reply: Header) => `@${revisionOf(reply)}`;
 
 export interface RangeSpec {
@@ -73,7 +73,7 @@ export class KvClient {
       request: { revision: BigInt(revision), physical },
       format: (reply, number) => {
         if (!physical) return `compacted ${at(reply)}`;
-        // A physical compaction answers with the revision at the time when it has finished.
+        // A physical compaction responds with the revision at the time when it has finished.
         this.#checker.checkRevision(revisionOf(reply), revision);
         const outcome = this.#checker.outcomeOf(number);
         return outcome.startsWith('compacted') ? outcome : 'compacted';
@@ -98,9 +98,9 @@ export class KvClient {
     this.#exchange.send('KV/Range', bytes, verify, { host, ...(ended && { ended }) });
   }
 
-  /** Checks why a range at `revision` was refused. `local`: it was serializable. */
+  /** Checks why a range at `revision` was rejected. `local`: it was serializable. */
   checkReadError(revision: number, local: boolean, error: string): void {
-    // A member that lags may refuse a revision as future although other members have already returned it.
+    // A member that lags may reject a revision as future although other members have already returned it.
     if (local && error.endsWith(errors.futureRevision.text)) return;
     if (error.endsWith(errors.notSupportedForLearner.text)) return;
     // Users or roles have changed while it ran.

@@ -1,4 +1,4 @@
-/** Grants, renews, queries and revokes leases, and checks the answers. */
+/** Grants, renews, queries and revokes leases, and checks the responses. */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { noBytes } from '../../base/bytes.js';
 import {

@@ -32,7 +32,7 @@ const removalOverMs = 15_000;
 
 export interface OperatorPlan {
   /**
-   * With `learners` and `downToOne`, it makes one change at a time, and often the next as soon as it has the answer.
+   * With `learners` and `downToOne`, it makes one change at a time, and often the next as soon as it has the response.
    * `learners` leaves the voters alone. `downToOne` keeps between one and three of them.
    */
   readonly changes: 'any' | 'learners' | 'downToOne';
@@ -87,10 +87,7 @@ export class Operator implements Workload {
     this.#calls = this.#calls.filter((each) => each.host !== host);
   }
 
-  /**
-   * Completes everything that was started, now that nothing fails any more. Returns true when every member of the store
-   * has a working machine.
-   */
+  /** Finishes pending changes after the faults. Returns true once every member has a working machine. */
   reconcile(): boolean {
     this.#reapCalls();
     this.startAdded();
@@ -144,7 +141,7 @@ export class Operator implements Workload {
     const { leader } = this.#cluster;
     const changesVoters = this.#plan.changes === 'downToOne';
     const { nowMs, plan } = this.#cluster;
-    // A member that does not answer must not hold up all changes of learners.
+    // A member that does not respond must not hold up all changes of learners.
     const waitsMs = changesVoters || plan.isHealthy ? timeoutMs : 300;
     if (this.#calls.some(({ sinceMs }) => nowMs < sinceMs + waitsMs)) return;
     if (random.oneIn(6)) this.#update(random.pick(voters));
@@ -155,7 +152,7 @@ export class Operator implements Workload {
     else if (leader !== undefined) this.#shrinkToLeader(leader, voters);
   }
 
-  /** Only the voter that stays can say that it no longer needs the other one, whose machine is then turned off. */
+  /** Removes the other voter and turns it off. Only the voter that stays can confirm that this is safe. */
   #shrinkToLeader({ id, host }: Machine, voters: readonly ClusterMember[]): void {
     const other = this.#cluster.machine(voters.find((voter) => voter.id !== id)?.id ?? id);
     if (other !== undefined) this.#remove(other.id, host, () => other.destroy());

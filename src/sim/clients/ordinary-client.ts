@@ -1,6 +1,6 @@
 /**
- * A client that uses its keys as people do. `src/server/fixtures` decides what it does; this module sends the requests to the
- * members.
+ * A client with a realistic access pattern. `src/server/fixtures` decides what it does; this module sends the requests
+ * to the members.
  *
  * It has hundreds to thousands of keys with realistic names, so that pages of the index are split, merged and
  * compacted. Some of these keys are passed to the random client too.
@@ -18,7 +18,6 @@ import { ordinaryUse } from '../../server/fixtures/ordinary-use.js';
 import { valuesOf } from '../../server/fixtures/workloads.js';
 import { type ClientDeps, op } from './random-client.js';
 
-/** Every eighth run has such a client. */
 export const isOrdinary = (seed: number): boolean => seed % 8 === 0;
 
 /** With the smallest slices, compactions in such a run would not finish, and the smallest files would be thousands. */
@@ -85,7 +84,6 @@ export class OrdinaryClient {
     }
   }
 
-  /** Passes some keys to the random client. */
   #shareKey(key: Uint8Array): void {
     if (this.#random.oneIn(20)) this.#sharedKeys[this.#random.below(this.#sharedKeys.length)] = key;
   }

@@ -29,7 +29,6 @@ export interface ClientDeps {
   readonly kv: KvClient;
   readonly leases: LeaseClient;
   readonly watches: Watches;
-  /** The keys that the client uses. */
   readonly keys: readonly Uint8Array[];
   /** Whether the client often deletes all keys after a given one. A run with many keys would lose them too soon. */
   readonly deletesRanges: boolean;

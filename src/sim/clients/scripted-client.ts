@@ -71,10 +71,7 @@ export class ScriptedClient {
     this.kv.range({ key: openEnd, rangeEnd: openEnd, revision: 0, limit: 0, serializable: false });
   }
 
-  /**
-   * Watches all keys from a revision on; 0 starts with the next event. If the member's process ends, the watch
-   * continues with its next process.
-   */
+  /** Watches all keys from revision `next`, or from now if it is 0. The watch survives restarts of the member. */
   watch(next = 0): WatchClient {
     const watch = new WatchClient(this.#checker, { key: '', end: '' }, next);
     this.#watches.add(watch);

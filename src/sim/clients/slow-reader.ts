@@ -76,7 +76,7 @@ export class SlowReader {
 
   check(): void {
     const { status } = this.#call;
-    // As in etcd, each chunk of a stream is a read of its own, which a compaction refuses.
+    // As in etcd, each chunk of a stream is a read of its own, which a compaction can fail.
     const isCut = this.#shape === 'stream' && status?.text === errors.compacted.text;
     assert(isCut || status?.code === 0, () => `a slow ${this.#shape} ended with ${status?.text}`);
     const found = this.#received();
@@ -142,7 +142,7 @@ export class SlowReader {
     };
   }
 
-  /** Most of the keys. */
+  /** Draws a range that covers most of the keys. */
   #drawKeys(): { key: string; end: string } {
     const { random, keys } = this.#deps;
     return { key: keys[random.below(50)] ?? '', end: keys.at(-1 - random.below(50)) ?? '' };
@@ -180,7 +180,7 @@ export class SlowReader {
     return this.#open(this.#shape === 'stream' ? 'RangeStream' : 'Range', range);
   }
 
-  /** Opens a call that is full after each part or message. */
+  /** Opens a call that applies backpressure after each part or message. */
   #open(method: string, request: Bytes): RecordingCall {
     const { host, enter } = this.#deps;
     const call = host.call(`/etcdserverpb.KV/${method}`);

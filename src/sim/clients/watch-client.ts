@@ -1,7 +1,7 @@
 /**
  * A watch of one client that survives its processes. The client knows the next revision that it needs, and requests it
- * again from every new process. It compares each answer with the history: every event arrives once and in order, and no
- * revision is split. A progress notification never passes an event that has not arrived, and never goes backwards.
+ * again from every new process. It compares each response with the history: every event arrives once and in order, and
+ * no revision is split. A progress notification never passes an event that has not arrived, and never goes backwards.
  */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { noBytes } from '../../base/bytes.js';
@@ -26,7 +26,7 @@ export interface WatchedKeys {
 export class WatchClient {
   events = 0;
   compactions = 0;
-  /** When the present call began. */
+  /** When the current call was opened. */
   openedMs = 0;
   readonly #checker: Checker;
   readonly #keys: WatchedKeys;
@@ -34,7 +34,7 @@ export class WatchClient {
   #next: number;
   #call: SimCall | undefined;
   #readCount = 0;
-  /** The newest revision that the present call has told of. */
+  /** The newest revision that the current call has reported. */
   #seen = 0;
   /** The process that serves the watch; undefined if that process has ended. */
   host: SimHost | undefined;

@@ -135,10 +135,7 @@ export const compactions: readonly EtcdIssue[] = [
   {
     issue: 18667,
     name: 'a transaction that reads a compacted revision is refused by all members or none',
-    /**
-     * A member without a client that waits for the response drops the reads, and does so before it checks the
-     * transaction.
-     */
+    /** A member on which no client awaits the response drops the reads before it checks the transaction. */
     fault({ assembled: { kv } }) {
       const { txn } = kv;
       kv.txn = (request, needsResponse) => {

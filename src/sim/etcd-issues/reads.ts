@@ -31,7 +31,7 @@ export const reads: readonly EtcdIssue[] = [
   {
     issue: 20418,
     name: 'a late answer to a leader that hung confirms no newer read',
-    /** An answer confirms every read that is waiting when it arrives. */
+    /** A heartbeat response confirms every read that is waiting when it arrives. */
     fault({ assembled: { node } }) {
       const { readOnly } = node.raft;
       const { acknowledge } = readOnly;

@@ -78,7 +78,7 @@ export const snapshots: readonly EtcdIssue[] = [
     name: 'a defragmentation does not touch a store that a snapshot is replacing',
     cluster: { compactionBatchLimit: 1, member: { compactionSleepMs: 100 } },
     /**
-     * This was a fault of our own: callers that waited for a compaction were notified when the store had just been
+     * This bug was Quorate's own: callers that waited for a compaction were notified when the store had just been
      * emptied.
      */
     fault({ assembled: { store } }) {

@@ -1,13 +1,13 @@
 /**
- * Aims faults at the moment when a window opens in a member, or when it has answered a call. Such windows last for
- * milliseconds, so a fault at a random time seldom meets one.
+ * Injects faults right after an event in a member, such as an election or a response. The critical windows last only
+ * milliseconds, so a fault at a random time seldom hits one.
  */
 import type { Random } from '../../base/random.js';
 import type { SimHost } from '../machine/host.js';
 import type { SimCluster } from '../runs/cluster.js';
 import type { FaultInjector, FaultKind } from './fault-injector.js';
 
-/** A moment has come when its value has changed, to anything but false. */
+/** A trigger fires when its value changes to anything but false. */
 const triggerPoints = {
   installBegins: ({ assembled }) => assembled.mode.current === 'restoring',
   installEnds: ({ assembled }) => assembled.mode.current === 'running',
@@ -26,7 +26,7 @@ export interface FaultTrigger {
   readonly at: TriggerPoint;
   /** One of these hits the member. */
   readonly kinds: readonly FaultKind[];
-  /** The mean pause after a strike. */
+  /** The mean pause after an injection. */
   readonly pauseMs: number;
 }
 
@@ -44,7 +44,7 @@ export class FaultTriggers {
     this.#triggers = cluster.plan.triggers.map((trigger) => ({ ...trigger, dueMs: 0, lastValues: new WeakMap() }));
   }
 
-  /** Must be called whenever a process that serves has done something. */
+  /** Must be called after each step of a serving process. */
   poll(host: SimHost): void {
     const cluster = this.#cluster;
     const random = this.#random;

@@ -34,7 +34,7 @@ const plants = {
       }
     });
   },
-  /** A member that believes to be the leader answers reads from its own state. */
+  /** A member that considers itself the leader serves reads from its own state. */
   staleReads({ assembled: { member } }) {
     const { readIndex } = member;
     member.readIndex = (waiter) => (member.isLeader ? waiter.confirmed() : readIndex.call(member, waiter));
@@ -99,7 +99,7 @@ const plants = {
       else waiter.renewed(leases.ttlSecondsOf(slot));
     };
   },
-  /** A request is refused but carried out anyway. */
+  /** A request is rejected but carried out anyway. */
   refusedButDone({ assembled: { member } }, random) {
     const { propose } = member;
     member.propose = (field, bytes, start, end, waiter) => {
@@ -156,11 +156,11 @@ const plants = {
   copyNotSliced({ io }) {
     io.nextTurn = () => Promise.resolve();
   },
-  /** A NOSPACE alarm does not end when the disks have room again. */
+  /** A NOSPACE alarm does not end when the disks have space again. */
   alarmStays({ assembled: { alarms } }) {
     alarms.autoDisarmed[Symbol.iterator] = () => new Set<MemberId>().values();
   },
-  /** A proposal that fails stays among the bytes in flight. */
+  /** A proposal that fails still counts towards the bytes in flight. */
   failedWriteKeepsBytes({ assembled: { member } }) {
     const { ordinary } = member.waiting.writes;
     const { remove } = ordinary;
@@ -177,7 +177,7 @@ const plants = {
     const { demote } = deadlines;
     deadlines.demote = () => member.leader !== noMember && demote.call(deadlines);
   },
-  /** A follower goes on naming a leader that it has lost. */
+  /** A follower keeps reporting a leader that it has lost. */
   lostLeaderKept({ assembled: { loop } }) {
     const { leader } = loop;
     const { set: become } = leader;
@@ -210,7 +210,7 @@ const plants = {
       if (!member.isLeader) loop.committed = Math.min(committed, member.applied - 1);
     };
   },
-  /** Members end the nodes of the v2 store by their own clocks, and not by the time in the entry. */
+  /** Members expire the nodes of the v2 store by their own clocks, and not by the time in the entry. */
   v2EndsByOwnClock({ assembled: { v2, wallMs } }) {
     const { expire } = v2;
     v2.expire = (_untilMs, budget) => expire.call(v2, wallMs(), budget);
@@ -246,7 +246,7 @@ type Tampering = keyof typeof tamperings;
 const isPlant = (fault: string): fault is Plant => Object.hasOwn(plants, fault);
 const isTampering = (fault: string): fault is Tampering => Object.hasOwn(tamperings, fault);
 
-/** The faults that are sought in one profile. */
+/** The faults that each name the profile which must detect them. */
 export const profileFaults = { ...pastFaults, ...stepFaults };
 type ProfileFaultName = keyof typeof profileFaults;
 export const isProfileFault = (name: string): name is ProfileFaultName => Object.hasOwn(profileFaults, name);
@@ -287,7 +287,7 @@ export const clusterViolations = {
   logFreedTooEarly: [/^invariant: entries stay in memory/],
   leaseWithoutDeadline: [/^invariant: every lease has a deadline/],
   commitIndexStale: [/^invariant: (snapshot <= durable|no position)/],
-  // Members that end nodes at different entries give different indexes to the writes that follow.
+  // Members that expire nodes at different entries give different indexes to the writes that follow.
   v2EndsByOwnClock: [
     /^state of member .*: the v2 (store|nodes)/,
     /^a v2 write (got|was refused at) index/,
@@ -296,7 +296,7 @@ export const clusterViolations = {
     /^a v2 listing is from index/,
     /^index of the first v2 event since/,
     /^timed out waiting for: users of the v2 store that know of all events/,
-    // Such a member also refuses writes to a node that should still exist, or should be gone.
+    // Such a member also rejects writes to a node that should still exist, or should have expired.
     /^\w+ \S+ at v2 index \d+: found 10[05]\b/,
   ],
   v2LosesEvents: [/^index of the first v2 event since/],

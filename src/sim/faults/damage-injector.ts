@@ -5,7 +5,7 @@
  * A cluster that is beyond repair skips the final checks. So in most runs, damage spares a majority of the voters,
  * except for single blocks that the members can repair from each other.
  *
- * Limit: damage to a log that a start cannot tell from a torn write is taken back, because nothing can repair it.
+ * Limit: damage to a log that a start cannot tell from a torn write is undone, because nothing can repair it.
  */
 
 import { noBytes } from '../../base/bytes.js';
@@ -59,8 +59,8 @@ export class DamageInjector {
   }
 
   /**
-   * Whether the cluster need not heal: no quorum has its logs, in a membership that a member may believe in, or damaged
-   * values have no copy that their member could take.
+   * Whether recovery is not required: in some membership that a member may hold, no quorum has intact logs, or damaged
+   * values have no copy that their member could fetch.
    */
   get isBeyondRepair(): boolean {
     const { machines, network, store } = this.#cluster;
@@ -83,7 +83,7 @@ export class DamageInjector {
     return machines.some(({ world }) => world.isDamaged) && (living.length === 0 || voters.some(lacksQuorum));
   }
 
-  /** A peer has the rows of each block whose checksum is left, or runs and has all that the member has applied. */
+  /** Whether peers have the rows of every flipped block, or a running peer has applied at least as much. */
   #hasCopy({ world: { files, disk } }: Machine): boolean {
     const { machines, network } = this.#cluster;
     const known = identityOn(disk)?.members ?? [];
@@ -261,7 +261,7 @@ export class DamageInjector {
     const at = random.below(Math.max(1, lastWritten(bytes, 0, bytes.length)));
     const start = at - (at % sectorBytes);
     const bit = 1 << random.below(8);
-    // Doing it twice takes it back.
+    // Doing it twice undoes it.
     const toggle = () => {
       if (kind === 'logBit') disk.corrupt(path, at, bit);
       else

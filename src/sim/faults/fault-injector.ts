@@ -135,7 +135,7 @@ export class FaultInjector {
     }
   }
 
-  /** Draws the member to hit. It is the leader more often than any other. */
+  /** Picks the member to hit, with a bias towards the leader. */
   #victim(): Machine | undefined {
     const { leader } = this.#cluster;
     if (leader !== undefined && this.#random.oneIn(2)) return leader;
@@ -244,8 +244,8 @@ export class FaultInjector {
   }
 
   /**
-   * Lets a leader sleep or isolates it until there is another one. Its clients go on writing to it. Then they read from
-   * it, before it learns that it was deposed.
+   * Pauses or isolates a leader until there is another one. Its clients go on writing to it. Then they read from it,
+   * before it learns that it was deposed.
    */
   #depose(): void {
     const { leader, schedule, clients } = this.#cluster;
@@ -283,7 +283,7 @@ export class FaultInjector {
     });
   }
 
-  /** The disks keep a little room, so that the members can still commit an alarm. */
+  /** The disks keep a little space, so that the members can still commit an alarm. */
   #fillAll(): void {
     const { machines, checker, schedule } = this.#cluster;
     const disks = machines.map(({ world }) => world.disk);

@@ -1,5 +1,5 @@
 /**
- * Faults that can be planted into a simulated member. Each one breaks a rule of durability, and so tests the checker
+ * Bugs that can be planted into a simulated member. Each one breaks a rule of durability, and so tests the checker
  * itself.
  *
  * They exist only in the simulation. Production code does not know about them.
@@ -24,7 +24,7 @@ export const faults = [
   'commitTorn',
   /** Values are committed while an entry is only partly applied. */
   'partCommitted',
-  /** The whole log is released. */
+  /** The entire log is released. */
   'releasedTooFar',
   /** A start does not read the last entry of the log. */
   'lastEntryForgotten',
@@ -69,7 +69,7 @@ export const memberViolations: Readonly<Record<MemberFault, readonly RegExp[]>> 
   catalogNotSynced: [valuesBehindLog, fileMissing, /^a start finds damage: \S+\/catalog/],
 };
 
-/** Mistakes that break the six rules of repairs. They show in `incidents.ts`. */
+/** Planted bugs that break the six rules of repairs. `incidents.ts` detects them. */
 export const incidentFaults = [
   /** One failed read begins a repair. */
   'damageNotProven',
@@ -91,7 +91,7 @@ export const incidentFaults = [
   'entriesNotKept',
 ] as const;
 
-/** Mistakes of a repair. They show only if disks are damaged. */
+/** Planted bugs in repairs. They are detected only if disks are damaged. */
 export const repairFaults = [
   /** A member that has lost its log votes before it has caught up. */
   'votesTooEarly',

@@ -1,6 +1,6 @@
 /**
- * Faults that Quorate once had between two steps of its work, and that random runs did not find then. Each is planted
- * by undoing its fix in the parts of a process. They test the profiles: their seeds must keep finding these faults.
+ * Bugs that Quorate once had between two steps of its work, and that random runs missed at the time. Each is planted by
+ * undoing its fix in a process. They test the profiles, whose seeds must keep finding them.
  */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { type Caller, callerOf } from '../../auth/caller.js';
@@ -127,7 +127,7 @@ export const pastFaults = {
     },
   },
 
-  /** A large range that a snapshot interrupts is refused as compacted. */
+  /** A large range that a snapshot interrupts is rejected as compacted. */
   interruptedReadCompacted: {
     profile: 'slowInstalls',
     violations: [/^range at .* has been compacted$/],
@@ -164,7 +164,7 @@ export const pastFaults = {
     },
   },
 
-  /** The header of an answer that arrives during an installation has the revision of the half-loaded store. */
+  /** The header of a response that is built during an installation has the revision of the half-loaded store. */
   headerDuringInstall: {
     profile: 'slowInstalls',
     violations: [halfReplaced],
@@ -270,7 +270,6 @@ export const pastFaults = {
   },
 } satisfies Record<string, ProfileFault>;
 
-/** Gives a property a value that nothing can change. */
 export function pin<T extends object, Name extends keyof T>(object: T, name: Name, value: T[Name]): void {
   Object.defineProperty(object, name, { get: () => value, set() {} });
 }

@@ -1,4 +1,4 @@
-/** Mistakes in `IncomingSnapshots`. Each changes what the state machine is told, or what it answers. */
+/** Planted bugs in `IncomingSnapshots`. Each changes the state machine's input or the effects that it returns. */
 import type { IncomingSnapshots, TransferEffect } from '../../member/snapshot/incoming-snapshots.js';
 import type { Plant } from '../runs/scripted-cluster.js';
 

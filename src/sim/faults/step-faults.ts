@@ -1,7 +1,4 @@
-/**
- * Faults that break one step, and harm a client only after a second coincidence. They test the checks of steps and of a
- * member's complete state.
- */
+/** Planted bugs that a client notices only if a second fault coincides. They test the step and state checkers. */
 import { noMember } from '../../base/ids.js';
 import { newMessage } from '../../raft/index.js';
 import { type MessageType, messageType } from '../../wire/raftpb/types.js';
@@ -63,7 +60,7 @@ export const stepFaults = {
     },
   },
 
-  /** A follower takes entries for stored once it has begun to write them. */
+  /** A follower treats entries as stored once it has begun to write them. */
   ackBeforeDurable: {
     profile: 'slowCommits',
     violations: [/acknowledges entry \d+ in term \d+ before that is durable/],
@@ -160,7 +157,7 @@ export const stepFaults = {
     },
   },
 
-  /** A leader renews leases without asking whether it still leads. */
+  /** A leader renews leases without confirming that it still leads. */
   renewalWithoutQuorum: {
     profile: 'unstableLeaders',
     violations: [/is renewed by a leader that may have been deposed/],
@@ -178,7 +175,7 @@ export const stepFaults = {
     },
   },
 
-  /** A leader expires leases without asking whether it still leads. */
+  /** A leader expires leases without confirming that it still leads. */
   expiryWithoutQuorum: {
     profile: 'unstableLeaders',
     violations: [/is expired by a leader that has had no quorum/],

@@ -150,7 +150,7 @@ function plantInValues(fault: Fault, io: SimIo, values: StoredValues): void {
 
 const isFilePage = ({ bytes }: Page): boolean => bytes[entryHeaderBytes] === 0;
 
-/** The commits of the catalog that each fault makes out of one. */
+/** How each fault splits one commit of the catalog into several. */
 const commitSplits: Partial<Record<Fault, (changes: readonly Page[]) => Page[][]>> = {
   recordsAhead: (changes) => [changes.filter((page) => !isFilePage(page)), changes.filter(isFilePage)],
   commitTorn: (changes) => [changes.filter(isFilePage), changes.filter((page) => !isFilePage(page))],

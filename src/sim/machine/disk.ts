@@ -21,7 +21,6 @@ export class SimCrash extends Error {
 export interface DiskCall {
   readonly kind: string;
   readonly path: string;
-  /** How much it reads or writes. */
   readonly bytes?: number;
   /** The data of a write to the start of a file. */
   readonly head?: Bytes | undefined;
@@ -55,7 +54,6 @@ export class SimDisk implements Disk {
     this.#random = random;
   }
 
-  /** Whether no call is in progress. */
   get idle(): boolean {
     return this.#queue.length === 0 && this.#soon.length === 0;
   }
@@ -110,7 +108,7 @@ export class SimDisk implements Disk {
     this.crashAtCall = Number.POSITIVE_INFINITY;
   }
 
-  /** Copies everything as it is now. The result puts the copy in its place. */
+  /** Copies everything as it is now. Returns a function that restores the copy. */
   snapshot(): () => void {
     const root = this.tree.root.copy();
     return () => {

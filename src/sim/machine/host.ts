@@ -73,7 +73,6 @@ export class SimHost implements PeerProcess {
   readonly hasHadView: () => boolean;
   /** The last two snapshots that this process has saved, and the last index up to which it has released its log. */
   readonly logPositions = { previous: 0, snapshot: 0, released: 0 };
-  /** How many turns have ended. */
   turns = 0;
   readonly #world: SimWorld;
   readonly #halfReplaced = new HalfReplacedState();
@@ -240,7 +239,6 @@ export class SimHost implements PeerProcess {
     );
   }
 
-  /** Opens a client's call of a method. */
   call(path: string, headers: Readonly<Record<string, string>> = {}): RecordingCall {
     const method = this.server.services.methods.get(path);
     if (method === undefined) throw new Error(`there is no ${path}`);
@@ -272,7 +270,6 @@ export class SimHost implements PeerProcess {
     await drainPending(world, this.io);
   }
 
-  /** Runs turns until `holds` returns true. */
   async until(holds: () => boolean, what: string): Promise<void> {
     for (let turns = 0; !holds(); turns++) {
       assert(turns < turnsMax, () => `timed out waiting for: ${what}`);
@@ -300,7 +297,6 @@ export class SimHost implements PeerProcess {
     return closeStorage(this.storage, this.server);
   }
 
-  /** Stops a process that `turn` drives. */
   stopSolo(): Promise<void> {
     return drive(this.#world, this.io, this.stop());
   }
@@ -342,10 +338,7 @@ export class SimHost implements PeerProcess {
     this.assembled.loop.unreachable(id);
   }
 
-  /**
-   * Ends a turn, after all its input has arrived. Returns the number of milliseconds until there is more work: 0 for at
-   * once, `Infinity` for none.
-   */
+  /** Ends a turn after all its input. Returns the milliseconds until there is more work, or `Infinity`. */
   endTurn(): number {
     this.turns++;
     this.thread.turnEnded();
@@ -363,7 +356,7 @@ export class SimHost implements PeerProcess {
   };
 }
 
-/** Lets a process do all that it can without the disk. Throws if it has ended. */
+/** Runs a process's promises and callbacks that do not wait for the disk. Throws if it has ended. */
 async function drainPending({ disk }: SimWorld, io: SimIo): Promise<void> {
   do {
     await promisesSettled();

@@ -271,7 +271,7 @@ export class FileTree {
     if (parent === target) return parent.change({ kind: 'rename', from: name, to: newName, node });
     // A crash may keep either half of a move between directories.
     target.change({ kind: 'set', name: newName, node });
-    // But a moved directory keeps a name. No program could see to that, because directories have no hard links.
+    // But a moved directory keeps a name. No program could ensure that, because directories have no hard links.
     if (!(node instanceof SimInode)) target.durable.set(newName, node);
     parent.change({ kind: 'remove', name });
   }

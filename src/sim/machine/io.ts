@@ -1,5 +1,5 @@
 /**
- * The port of the storage engine for one simulated process: files on a `SimDisk`, the machine's clock, and a worker that
+ * The storage engine's `Io` for one simulated process: files on a `SimDisk`, the machine's clock, and a worker that
  * takes its turns with the disk.
  *
  * The engine catches exceptions, so the end of a process is not thrown into it. From then on its calls change nothing
@@ -29,7 +29,7 @@ export interface SimIoDeps {
   readMsOf?(path: string): number;
   /** Called for each call that reaches the disk. */
   onCall(call: DiskCall, isBlocking: boolean): void;
-  /** Called for the work of the codec on the main thread, and when that has waited for the next turn. */
+  /** Called for the codec's work on the main thread. `resumed` is called when that work continues after yielding. */
   onCodecWork?(work: CodecWork, bytes: number): void;
   resumed?(): void;
   /** Whether a call gets an I/O error, whatever the disk says. */
@@ -38,7 +38,7 @@ export interface SimIoDeps {
   wake(): void;
 }
 
-/** Timers are checked once per heartbeat, so shorter ones take their turn with the disk instead. */
+/** Timers are checked once per heartbeat, so shorter ones are queued with the disk calls instead. */
 const timerMsMin = 10;
 /** The size that a volume reports, whatever its free space. */
 const volumeBytes = 1 << 26;
@@ -48,7 +48,7 @@ export class SimIo implements Io {
   failures = 0;
   /** When a call has last failed, or has found the disk short of space. */
   failedAtMs = Number.NEGATIVE_INFINITY;
-  /** The time that blocking calls have taken. The log places its writes by it, and the values are read ahead by it. */
+  /** The time that blocking calls have taken. It steers the WAL's writes and the read-ahead of values. */
   blockedMs = 0;
   readonly #deps: SimIoDeps;
   readonly #disk: SimDisk;
@@ -80,7 +80,7 @@ export class SimIo implements Io {
     this.#deps.wake();
   };
 
-  /** Like `#count`, it keeps a violation from the engine, which would catch it. */
+  /** Meters codec work. Like `#count`, it ends the process on a violation, which the engine would otherwise catch. */
   readonly meter: CodecMeter = (work, bytes) => {
     try {
       if (!this.hasEnded) this.#deps.onCodecWork?.(work, bytes);
@@ -166,7 +166,7 @@ export class SimIo implements Io {
     this.#deps.wake();
   }
 
-  /** Throws if the disk has no room for the file to reach this size. */
+  /** Throws if the disk has no space for the file to reach this size. */
   allocate(inode: SimInode, end: number, path: string): void {
     if (end - inode.allocatedBytes <= 0 || end - inode.allocatedBytes <= this.#disk.freeBytes) return;
     throw this.#failure('ENOSPC', { kind: 'write', path });

@@ -75,9 +75,9 @@ export class Machine implements NetworkHost {
   diskStallsToMs = 0;
   /** The time that a turn takes beyond the usual millisecond. */
   turnMs = 0;
-  /** The time of the thread delays the next turn, multiplied by this. */
+  /** The next turn is delayed by the thread's busy time, multiplied by this factor. */
   slowdown: number;
-  /** The time of the thread when the last turn was scheduled. */
+  /** The thread's busy time when the last turn was scheduled. */
   #busyMs = 0;
   /** The last time at which a fault kept the process from working at full speed. */
   #disturbedMs = 0;
@@ -86,7 +86,7 @@ export class Machine implements NetworkHost {
   #supervisor: Supervisor | undefined;
   /** Set while the process runs no server. */
   #halted: HaltedProcess | undefined;
-  /** What the lifecycle has asked for, to be done once the member's current call has returned. */
+  /** What the lifecycle has requested, to be done once the member's current call has returned. */
   #pending: (() => void) | undefined;
   #epochs = 0;
   #ticks = 0;
@@ -133,7 +133,7 @@ export class Machine implements NetworkHost {
     return this.state === 'serving';
   }
 
-  /** Since when the process has been awake, at full speed, on a disk that is fast and has room. */
+  /** Since when the process has been awake, at full speed, on a disk that is fast and has space. */
   get stableSinceMs(): number {
     this.#noteDisturbance();
     return this.#disturbedMs + 1;
@@ -184,7 +184,7 @@ export class Machine implements NetworkHost {
     this.#run(() => {});
   }
 
-  /** Each server, and each time between two, has connections of its own. */
+  /** Starts a new epoch: each server, and each halt between two servers, has its own connections. */
   #newEpoch(): void {
     this.epoch = ++this.#epochs;
     this.#queued = [];
@@ -303,7 +303,7 @@ export class Machine implements NetworkHost {
     else this.#run(() => fn(halted), false);
   }
 
-  /** Something has happened in a promise of the process, so the machine must look at it. */
+  /** Schedules a check of the process after one of its promises has done work. */
   #scheduleCheck(): void {
     if (this.#isRunning || this.#isCheckDue) return;
     this.#isCheckDue = true;
@@ -324,8 +324,8 @@ export class Machine implements NetworkHost {
   }
 
   /**
-   * Runs something in the process, or queues it while the process sleeps. `isClient`: it comes from a client, not from
-   * a member.
+   * Runs something in the process, or queues it while the process sleeps. `isClient`: it comes from a client, not a
+   * peer.
    */
   enter(fn: (host: SimHost) => void, isClient = false): void {
     const { host } = this;
@@ -404,7 +404,6 @@ export class Machine implements NetworkHost {
     host.stop().then(onClosed, host.io.end);
   }
 
-  /** Destroys the machine and its disk. */
   destroy(): void {
     this.retired = true;
     this.kill();
@@ -423,7 +422,7 @@ export class Machine implements NetworkHost {
     this.#deps.onEnd(this, host, reason);
   }
 
-  /** `needsTurn`: this was input and not the end of a turn, so a turn has to follow. */
+  /** Runs one step of the process. `needsTurn`: the step handles input, so a turn has to follow. */
   #run(fn: () => void, needsTurn = true): void {
     const { epoch, world } = this;
     const io = this.#io;
@@ -470,7 +469,6 @@ export class Machine implements NetworkHost {
     this.#end('disk failed', () => world.kill());
   }
 
-  /** Schedules the work that follows from what has just happened. */
   #scheduleWork(needsTurn: boolean): void {
     const { schedule, random } = this.#deps;
     if (needsTurn && this.host !== undefined && !this.#turnDue) {
@@ -499,7 +497,7 @@ export class Machine implements NetworkHost {
     else if (host !== undefined && !this.#isClosing) this.#run(() => this.#wakeAfter(host.endTurn()), false);
   }
 
-  /** Schedules one turn at the earliest time that any resting work has asked for. */
+  /** Schedules one turn at the earliest time that any sleeping task has requested. */
   #wakeAfter(restMs: number): void {
     const { nowMs } = this.#deps.schedule;
     const atMs = nowMs + Math.max(0.1, restMs / this.world.clockRate);

@@ -1,4 +1,4 @@
-/** The place of a simulated machine: its member, its cluster, and its connection to the other members. */
+/** The placement of a simulated machine: its member, its cluster, and its connection to the other members. */
 import type { ClusterId } from '../../base/ids.js';
 import { clusterIdOf, memberIdOf } from '../../cluster/ids.js';
 import type { Member as ClusterMember } from '../../cluster/member.js';
@@ -6,7 +6,6 @@ import { noPeers } from '../../member/ports/peers.js';
 import type { World } from '../../member/ports/world.js';
 import type { PeerProcess } from './peer-process.js';
 
-/** The member of a machine, and the members that it can reach. */
 export interface Placement {
   readonly own: ClusterMember;
   readonly clusterId: ClusterId;

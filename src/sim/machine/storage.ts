@@ -56,8 +56,8 @@ function storageLog(world: SimWorld): Logger {
 }
 
 /**
- * Each member records its own progress in the first two buckets, and chooses itself when it writes the third. The
- * users of the v2 store check its content.
+ * Buckets that differ between members. The first two record a member's own progress, and each member decides when to
+ * write the third, whose content `V2Users` checks.
  */
 const localBuckets: ReadonlySet<string> = new Set([buckets.meta, buckets.local, buckets.v2]);
 

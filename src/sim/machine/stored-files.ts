@@ -1,4 +1,4 @@
-/** Looks at the value store on a machine's disk from outside, and damages it as a failing disk would. */
+/** Reads the value store on a machine's disk from outside, and damages it as a failing disk would. */
 import { type Bytes, concatBytes, equalBytes, noBytes, text, uint64Of, utf8 } from '../../base/bytes.js';
 import { crc32c } from '../../base/crc32c.js';
 import { Random } from '../../base/random.js';

@@ -2,8 +2,8 @@
  * The thread of a simulated process: the clock behind `World.busyMs`. Turns, slices, changes, ranges and events take
  * seeded times, so the scheduler's weights and timed yields are at work in every run.
  *
- * A full slice takes about 2 ms here too, however small the run has made it. The time of the world does not move
- * meanwhile. On a slow machine, the next turn is delayed instead.
+ * A full slice takes about 2 ms here too, however small the run has made it. Simulated time does not advance meanwhile.
+ * On a slow machine, the next turn is delayed instead.
  */
 import type { Random } from '../../base/random.js';
 import { cost } from '../../base/work.js';

@@ -10,7 +10,7 @@ import { assert } from '../checkers/checker.js';
 import type { Fault } from '../faults/faults.js';
 import type { SimWorld } from './world.js';
 
-/** Read errors that last this long cannot be told from damage. The fastest clock takes it for three seconds. */
+/** Read errors that last this long cannot be told from damage. On the fastest clock, that is three seconds. */
 const outageMs = 2900;
 
 export function watchedDecisions(world: SimWorld): NonNullable<SupervisorDeps['decisions']> {
@@ -55,7 +55,7 @@ function plantedPlan(fault: Fault, { survey, logStart, differs }: PlanInputs): R
   return trusts ? { kind: 'fetch', sources, isRedundant: true } : undefined;
 }
 
-/** A member that has halted never knows that a quorum has its data. */
+/** Checks that no log line advises deleting data, because a halted member cannot know that a quorum has it. */
 function checkAdvice(message: string, fields: Fields = {}): void {
   const text = [message, ...Object.values(fields).filter((value) => typeof value === 'string')].join(' ');
   assert(!/(delete|remove|empty|wipe) (its |the )?(data|files)/.test(text), () => `rule 6: a member says: ${text}`);

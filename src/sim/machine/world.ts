@@ -42,7 +42,7 @@ export interface WorldOptions {
   readonly member?: Partial<MemberOptions>;
   /** The limit of disk calls completed per turn, exclusive. */
   readonly diskPace: number;
-  /** The milliseconds of the world that pass for each one of a member's thread. By default none do. */
+  /** Simulated milliseconds that pass per millisecond of a member's busy time. The default is 0. */
   readonly slowdown?: number;
   /** Reads of the values miss the page cache, so that the engine reads ahead. */
   readonly hasColdReads?: boolean;
@@ -53,7 +53,7 @@ export interface WorldOptions {
   readonly progressNotifyMs?: number;
   readonly concurrentStreamsMax?: number;
   readonly hasQuotas?: boolean;
-  /** Quotas that may refuse, in place of those of `hasQuotas`, which only warn. */
+  /** Quotas that may reject requests, in place of those of `hasQuotas`, which only warn. */
   readonly quotas?: QuotaOptions | undefined;
 }
 
@@ -77,7 +77,7 @@ export class Counts {
   repairs = 0;
   /** Repairs from a peer. `repairs` counts torn writes. */
   rebuilds = 0;
-  /** Halts that have ended on the same files. */
+  /** Halts after which the member reopened the same files. */
   reloads = 0;
 }
 
@@ -121,7 +121,7 @@ export class SimWorld {
     this.disk.syncDirectoryNow('/');
   }
 
-  /** Creates the port of a new process. See `SimIoDeps` for `wake`. */
+  /** Creates the `Io` of a new process. See `SimIoDeps` for `wake`. */
   newIo(wake: () => void = () => {}): SimIo {
     const { disk, options, paths } = this;
     this.turns.isServing = () => false;
@@ -155,7 +155,7 @@ export class SimWorld {
     return true;
   }
 
-  /** Takes a snapshot of the volume. The result goes back to it, once, while no process runs. */
+  /** Takes a snapshot of the volume. The returned function restores it; call that once, while no process runs. */
   snapshot(): () => void {
     const restoreDisk = this.disk.snapshot();
     return () => {
@@ -181,7 +181,7 @@ export class SimWorld {
   }
 }
 
-/** Shrinks a size of production. Blocks and value files get the sizes in the options, and all sizes keep their order. */
+/** Shrinks a production size. Blocks and value files get the sizes in the options, and all sizes keep their order. */
 function scaledSize({ blockBytes, fileBytes, segmentBytes }: WorldOptions, bytes: number): number {
   if (bytes === fullSegmentBytes) return segmentBytes;
   if (bytes >= defaultFileBytes) return Math.round((bytes / defaultFileBytes) * fileBytes);
@@ -189,7 +189,6 @@ function scaledSize({ blockBytes, fileBytes, segmentBytes }: WorldOptions, bytes
   return Math.round(blockBytes * (fileBytes / blockBytes) ** share);
 }
 
-/** Draws the sizes of the value store. */
 export function storeSizes(random: Random): Pick<WorldOptions, 'blockBytes' | 'fileBytes' | 'cacheBytes'> {
   // A member with a small cache has no worker.
   const cacheBytes = random.pick([4 << 20, 32 << 20]);

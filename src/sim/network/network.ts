@@ -23,7 +23,7 @@ import type { Schedule } from '../schedule.js';
 import { Post, Stream } from './link.js';
 import { SnapshotTransfer } from './snapshots.js';
 
-/** A message that is late holds up its whole stream. Longer delays are faults, which a healthy cluster does not have. */
+/** The longest delay of a message on a healthy network. A late message holds up its entire stream. */
 const delayMsMax = 600;
 
 /** A machine as the network sees it. */
@@ -40,7 +40,6 @@ export interface NetworkHost {
   deliver(fn: (host: PeerProcess) => void): void;
 }
 
-/** The present quality of all links. */
 export interface LinkQuality {
   latencyMs: number;
   /** On average, one in this many chunks breaks its stream, and one in this many posts is lost. 0: none. */
@@ -58,20 +57,19 @@ export interface Tampering {
 export class SimNetwork {
   /** Members that do not repair themselves, and help a damaged peer only as much as a Go etcd does. */
   readonly likeEtcd = new Set<MemberId>();
-  /** Snapshots are sent as etcd sends them: in its format, and with no limit on the wait for the answer. */
+  /** Snapshots are sent as etcd sends them: in its format, and with no limit on the wait for the response. */
   sendsLikeEtcd = false;
   readonly quality: LinkQuality = { latencyMs: 1, lossOneIn: 0, duplicateOneIn: 0 };
   tampering: Tampering = {};
-  /** Members do without these, as they do with Go members. */
+  /** Peer features that no member announces, as in a cluster with Go members. */
   unannounced: readonly PeerFeature[] = [];
-  /** Called for each message when it is sent. */
   onSend: (from: MemberId, message: Message) => void = () => {};
   /** Called for each snapshot before any of it is sent. */
   onTransfer: (transfer: SnapshotTransfer) => void = () => {};
   newAttempts = () => new SendAttempts();
   messages = 0;
   snapshots = 0;
-  /** For each request in flight, what fails it, and the member that is to answer it. */
+  /** The requests in flight: a function that fails each, and the member that it was sent to. */
   readonly requests = new Map<() => void, MemberId>();
   readonly #hosts = new Map<MemberId, NetworkHost>();
   readonly #links = new Map<string, Link>();
@@ -259,7 +257,6 @@ class Link {
     return this.#messages.attachedSinceMs;
   }
 
-  /** Draws the delay of a message. */
   latencyMs(): number {
     const { random, quality } = this.network;
     const ms = quality.latencyMs * (0.2 + random.below(1000) / 600);
@@ -296,7 +293,6 @@ class Link {
     this.#messages.pump();
   }
 
-  /** Delivers a message. */
   arrive(message: Message): void {
     for (const each of this.tampered(message))
       this.to.deliver((host) => {

@@ -14,7 +14,6 @@ import { checkInvariants } from '../../raft/fixtures/invariants.js';
 import type { MemoryStorage, RawNode } from '../../raft/index.js';
 import { type Entry, type Message, messageType } from '../../wire/raftpb/types.js';
 
-/** The parts of a node that the checker may inspect. */
 export interface ObservedNode {
   readonly id: MemberId;
   readonly node: RawNode;
@@ -39,7 +38,7 @@ export class Checker {
   readonly #lastVote = new Map<MemberId, { readonly term: number; readonly vote: MemberId }>();
   readonly #lastConfiguration = new Map<MemberId, Configuration>();
   readonly #lastCommit = new Map<MemberId, number>();
-  /** By the read's own mark: the commit index when it was requested. */
+  /** By read context: the commit index when it was requested. */
   readonly #reads = new Map<string, number>();
   /** How often each rule was checked. A simulation in which nothing happens must not pass. */
   readonly counts = { elections: 0, commits: 0, applied: 0, promises: 0, reads: 0, configurations: 0 };
@@ -108,7 +107,7 @@ export class Checker {
     this.#leaders.set(raft.term, id);
     this.counts.elections++;
     // The leader must have everything that was committed in earlier terms. Other members may be ahead by now, because
-    // its votes may have been delayed. By log matching, the last of these entries vouches for all before it.
+    // its votes may have been delayed. By log matching, the last of these entries implies all before it.
     let due = this.committed;
     while (due > 0 && (this.#committedIn[due] as number) >= raft.term) due--;
     const { log } = raft;
@@ -169,7 +168,7 @@ export class Checker {
     }
   }
 
-  /** Checks that the promise in a message has reached the disk. */
+  /** Checks that a vote or an acknowledgement is durable before it is sent. */
   checkSend({ id, storage }: ObservedNode, message: Message): void {
     if (message.reject) return;
     if (message.type === messageType.appResp && message.index > 0) {

@@ -161,7 +161,6 @@ export class RaftCluster {
     this.checker.check(member, this.#members);
   }
 
-  /** Faults of nodes and links. */
   #injectFault(member: Member): void {
     const random = this.#random;
     if (this.#quality === 'calm') {
@@ -439,10 +438,7 @@ export class RaftCluster {
     this.checker.restarted(member.id);
   }
 
-  /**
-   * Whether a snapshot of the applied state is allowed. After a crash, the node must still know that everything in it
-   * is committed.
-   */
+  /** Whether the applied state may be snapshotted: after a crash, the node must still know that it is committed. */
   #canSnapshot({ storage, synced }: Member): boolean {
     return (
       storage.applied > storage.stored().metadata.index && synced !== undefined && storage.applied <= synced.commit

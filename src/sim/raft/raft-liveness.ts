@@ -12,7 +12,6 @@ import type { Configuration } from '../../raft/configuration.js';
 import type { RawNode } from '../../raft/index.js';
 import * as joint from '../../raft/quorum/joint.js';
 
-/** A node of the cluster. */
 export interface ClusterNode {
   readonly id: MemberId;
   readonly node: RawNode;
@@ -81,7 +80,7 @@ export class Liveness {
   /**
    * etcd's raft uses a new configuration once it is applied, whereas thesis 4.1 uses it once it is written. A leader
    * that removes or demotes itself may therefore be the only one to know that the change is committed. If it then
-   * crashes or steps down, the others still need its vote, and it refuses that vote as long as its log is longer than
+   * crashes or steps down, the others still need its vote, and it withholds that vote as long as its log is longer than
    * theirs. All clocks have advanced, so no lease prevents a vote, and only the logs decide.
    */
   #isStranded(): boolean {

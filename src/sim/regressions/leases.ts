@@ -9,7 +9,7 @@ export const leases: readonly Scenario[] = [
   ...(['leader', 'follower'] as const).map(
     (role): Scenario => ({
       name: `a lease that is revoked ahead of the leader's disk is not renewed through the ${role}`,
-      /** A renewal looks only at what the leader has applied. */
+      /** A renewal checks only what the leader has applied. */
       fault({ assembled: { leaseTasks } }) {
         leaseTasks.revocations.has = () => false;
       },
@@ -49,7 +49,7 @@ export const leases: readonly Scenario[] = [
   },
   {
     name: 'a leader that stops refuses a waiting renewal, and does not forward it to itself',
-    /** The lessor takes a stop for a lost leadership, and so forwards the renewal to the leader that it knows. */
+    /** The lessor mistakes a stop for a lost leadership, and so forwards the renewal to the leader that it knows. */
     fault({ assembled: { leaseTasks } }) {
       const { leadership } = leaseTasks;
       const { whenConfirmed: whenSure } = leadership;
@@ -85,7 +85,7 @@ export const leases: readonly Scenario[] = [
   {
     name: 'a renewal clears a checkpoint that is proposed but not yet applied',
     cluster: { member: { leaseCheckpointMs: 5000 } },
-    /** A renewal looks only at the checkpoints that have been applied. */
+    /** A renewal checks only the checkpoints that have been applied. */
     fault({ assembled: { leaseTasks } }) {
       Object.defineProperty(leaseTasks, 'hasPendingCheckpoint', { get: () => false });
     },

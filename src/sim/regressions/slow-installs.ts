@@ -34,7 +34,7 @@ async function holdInstall(cluster: ScriptedCluster, host: SimHost): Promise<() 
   };
 }
 
-/** The member answers no append and no vote before its installation has ended. */
+/** The member responds to no append or vote before its installation has ended. */
 const respondsLate: Plant = ({ assembled: { loop } }) => {
   const { peerMessages, logWriter } = loop;
   const { add } = peerMessages;
@@ -47,7 +47,7 @@ export const slowInstalls: readonly Scenario[] = [
   {
     name: 'one snapshot is enough, even if the entries that arrive during its installation outgrow the memory',
     cluster: { member: { bufferScale: 1 / 16_384 } },
-    /** etcd gets its answer at once. */
+    /** The member responds to an etcd leader's snapshot at once. */
     fault({ snapshots }) {
       const { serve } = snapshots;
       snapshots.serve = (exchange, from) => {
@@ -97,7 +97,7 @@ export const slowInstalls: readonly Scenario[] = [
       await cluster.run(1000);
       const [{ applied }, { missedBytes }] = [member, inbox];
       const isDropping = node.raft.log.lastIndex() < cluster.checker.lastIndex;
-      // An etcd leader is told to stop keeping its log by this figure.
+      // `missedBytes` decides when an etcd leader is told to stop keeping its log.
       assert(!isDropping || missedBytes > 0, () => 'the member does not know how much it has missed');
       finish();
       const isInstalled = await cluster.schedule.run(20_000, () => member.applied > applied);

@@ -17,7 +17,7 @@ const putsPerTxn = 120;
 const lease = 7n;
 const rangePath = '/etcdserverpb.KV/Range';
 
-/** A connection with it has the smallest window. */
+/** Always picks the first choice, which gives a connection the smallest window. */
 class FirstChoice extends Random {
   override pick<T>(choices: readonly T[]): T {
     return choices[0] as T;
@@ -28,7 +28,7 @@ export const slowReaders: readonly Scenario[] = [
   {
     name: 'a range that a snapshot interrupts in the middle of its message ends as Unavailable for its client',
     cluster: { world: { blockBytes: 4096, fileBytes: 1 << 20, segmentBytes: 1 << 20 } },
-    /** The status is sent although a part of the message is out. */
+    /** The status is sent although a part of the message has been sent. */
     fault({ server }) {
       const method = server.services.methods.get(rangePath);
       if (method === undefined) return;

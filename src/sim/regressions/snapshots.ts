@@ -1,4 +1,4 @@
-/** Mistakes with the databases that arrive with snapshots. */
+/** Bugs in the handling of the databases that arrive with snapshots. */
 
 import { utf8 } from '../../base/bytes.js';
 import { getRequest } from '../../member/ports/peers.js';

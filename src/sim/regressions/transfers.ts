@@ -1,4 +1,4 @@
-/** Mistakes with snapshots that stall or overlap on their way to a follower that has room for only one. */
+/** Bugs with snapshots that stall or overlap on their way to a follower that has space for only one. */
 import { SendAttempts } from '../../member/snapshot/transfer-progress.js';
 import { assert } from '../checkers/checker.js';
 import { exits, snapshotFaults, staysBehind, withoutEffect, wrapStep } from '../faults/snapshot-faults.js';

@@ -1,4 +1,4 @@
-/** Runs whole clusters: faults and load for a while, then recovery, with the checker watching all the time. */
+/** Runs complete clusters: faults and load for a while, then recovery, with the checker watching all the time. */
 
 import { Violation } from '../checkers/checker.js';
 import {
@@ -35,7 +35,7 @@ export interface ClusterTotals extends PathCounts, RunCounts {
   ambushes: number;
   /** The longest wait on a healthy cluster. */
   waitMsMax: number;
-  /** How often a leader began to hand over to a voter of higher priority. */
+  /** How often a leader started a leadership transfer to a voter of higher priority. */
   handOvers: number;
   elections: number;
   entries: number;
@@ -53,7 +53,7 @@ export interface ClusterTotals extends PathCounts, RunCounts {
   moved: number;
   messages: number;
   received: number;
-  /** NOSPACE alarms, and the writes that were refused for space. */
+  /** NOSPACE alarms, and the writes that were rejected for lack of space. */
   alarms: number;
   refusedForSpace: number;
   /** How often the debt of a member was checked under load. */
@@ -63,7 +63,7 @@ export interface ClusterTotals extends PathCounts, RunCounts {
   diskImages: number;
   renewals: number;
   leaseCheckpoints: number;
-  /** Changes of the v2 store, those of them that were expiries, and events that users who waited were told of. */
+  /** Changes of the v2 store, those of them that were expiries, and events delivered to watchers. */
   v2Changes: number;
   v2Expired: number;
   v2Events: number;
@@ -157,8 +157,8 @@ async function runDamaged(cluster: SimCluster, ms: number, totals: RepairTotals)
 }
 
 /**
- * Returns the first seed whose run reports a violation expected of the fault. Throws if a run fails in another way. A
- * fault that names a profile is sought there, and any other in broad runs of `ms`.
+ * Returns the first seed whose run reports a violation expected of the fault. Throws if a run fails in another way.
+ * Uses the fault's own profile if it names one, and otherwise broad runs of `ms`.
  */
 export async function seedThatShows(fault: TestedFault, seedsMax: number, ms = 60_000): Promise<number | undefined> {
   const seeds = seedsFrom(1, seedsMax).filter((seed) => !fault.startsWith('v2') || usesV2(seed));

@@ -17,7 +17,7 @@ test('a cluster keeps its rules under faults, and recovers', async () => {
   checkTotals(totals, { replicasServing: 1, handOvers: 1 });
 });
 
-// A member rightly refuses requests while the leader changes, and the checker once took that for a fault.
+// A member rightly rejects requests while the leader changes, and the checker once took that for a bug.
 test('the final inspection waits for the end of a leadership transfer', async () => {
   const operator = { changes: 'any', everyMs: 0 } as const;
   const cluster = new SimCluster(1, { ...planOf(1, 'broad'), founders: 3, faults: [], triggers: [], operator });

@@ -1,6 +1,6 @@
 /**
- * A whole cluster of production members in one process, driven by one seed: machines, the network between them, clients
- * and the checker. Every rule must hold while anything that can fail does fail. `recovery.ts` checks what follows.
+ * A cluster of production members in one process, driven by one seed: machines, the network between them, clients and
+ * the checker. Every rule must hold while anything that can fail does fail. `recovery.ts` checks what follows.
  */
 
 import type { MemberId } from '../../base/ids.js';
@@ -36,12 +36,10 @@ import { startWorkloads } from '../workloads/workloads.js';
 import type { Plan } from './profiles.js';
 import { Recovery } from './recovery.js';
 
-/** The maximum number of connections to one process. */
 const wiresMax = 2;
 /** How soon a leader hands over, if the members have priorities. */
 const handOverWaitMs = 200;
 
-/** How often things have happened in a run. */
 export const noRunCounts = () => ({
   starts: 0,
   powerFailures: 0,
@@ -77,7 +75,7 @@ export class SimCluster {
   readonly removals = new Set<MemberId>();
   readonly counts = noRunCounts();
   readonly operator: Operator;
-  /** Those of all processes that have served, if the members have priorities. */
+  /** The `PreferredLeader` of every process that has served, if the members have priorities. */
   readonly preferredLeaders: PreferredLeader[] | undefined;
   readonly v2: V2Users | undefined;
   /** Set when no more faults are injected. */
@@ -135,7 +133,7 @@ export class SimCluster {
     if (plan.isHealthy) this.every(100, () => this.#checkWaits());
   }
 
-  /** Calls `act` at random intervals until the faults end. */
+  /** Calls `fn` at random intervals until the faults end. */
   every(meanMs: number, fn: () => void): void {
     this.schedule.after(this.random.below(2 * meanMs), () => {
       if (this.healing) return;
@@ -163,7 +161,6 @@ export class SimCluster {
     return this.#workloads.flatMap((workload) => [...(workload.waits?.() ?? [])]);
   }
 
-  /** Processes that serve clients. */
   get serving(): readonly SimHost[] {
     return [...this.#serving];
   }
@@ -277,7 +274,7 @@ export class SimCluster {
     return newest?.assembled.members;
   }
 
-  /** Runs something in a process that comes from outside. Does nothing if the process has ended. */
+  /** Runs an external event in a process. Does nothing if the process has ended. */
   enter(host: SimHost, fn: () => void): void {
     const machine = this.machine(host.id);
     if (machine?.host === host) machine.enter(fn, true);
@@ -339,7 +336,6 @@ export class SimCluster {
     if (wires.length > 0) this.random.pick(wires).cut(true);
   }
 
-  /** Lets clients send requests at random intervals. */
   #scheduleRequests(): void {
     this.schedule.after(this.random.below(2 * this.plan.requestEveryMs), () => {
       if (this.#isLoaded) this.clients.step();

@@ -4,7 +4,7 @@
  *     quorum lost -> uncommitted entries -> `--force-new-cluster` -> add a member, write, add a member ...
  *
  * The log's cache is small, so a new member gets old entries from the files, which also hold the dropped ones. The
- * survivor knows of all committed entries, so the checker's rules hold for the whole run.
+ * survivor knows of all committed entries, so the checker's rules hold for the entire run.
  */
 import { create, toBinary } from '@bufbuild/protobuf';
 import type { Bytes } from '../../base/bytes.js';

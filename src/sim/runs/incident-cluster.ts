@@ -1,7 +1,7 @@
 /**
  * A simulated cluster for incidents that break what raft assumes: data that is silently wrong, and volumes that go back
- * in time. The checker of clusters would report the incident itself, so `incidents.ts` judges what members store and
- * answer.
+ * in time. The checker of clusters would report the incident itself, so `incidents.ts` checks what members store and
+ * return.
  */
 import { create, type DescMessage, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import { utf8 } from '../../base/bytes.js';

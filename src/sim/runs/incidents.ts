@@ -1,6 +1,6 @@
 /**
- * Incidents in which a repair could do harm, each with the outcome that the rules demand. The seed chooses the incident,
- * the size of the cluster, the victims and the timing. The numbers are those of `docs/internals/decisions/repair.md`.
+ * Incidents in which a repair could do harm, each with its required outcome. The seed chooses the incident, the size of
+ * the cluster, the victims and the timing. The numbers are those of `docs/internals/decisions/repair.md`.
  */
 import { utf8 } from '../../base/bytes.js';
 import { Random } from '../../base/random.js';
@@ -29,7 +29,7 @@ const readAll = (cluster: IncidentCluster, machine: Machine, serializable = true
 const liveBlocksOf = ({ world }: Machine) =>
   world.files.read()?.blocks.filter(({ liveRows }) => liveRows.length > 0) ?? [];
 
-/** `place` counts the stored revisions. */
+/** Damages a member. `place` selects the block, of which each stored revision has one. */
 function damage(cluster: IncidentCluster, machine: Machine, kind: DamageKind, place: number): void {
   const { world } = machine;
   const { random } = cluster;
@@ -80,7 +80,7 @@ async function followersOf(cluster: IncidentCluster): Promise<Machine[]> {
 }
 
 const incidents = {
-  /** Reads fail on any number of members, once or for longer than a proof takes. */
+  /** Reads fail on any number of members, once or for longer than it takes to confirm damage. */
   async outage(cluster, written) {
     const { random, schedule, machines } = cluster;
     const ms = random.pick([1, 500, 2000, 8000]);

@@ -1,7 +1,7 @@
 /**
  * Runs of one simulated member. It starts, works for clients and ends repeatedly, and the checker checks it all the time.
  *
- *     simulate(seed)              some lives, each ended by a power failure, a kill or a stop, as the seed decides
+ *     simulate(seed)              some processes, each ended by a power failure, a kill or a stop, as the seed decides
  *     crashEverywhere(seed)       one small workload, repeated with a power failure at every call of its disk
  */
 import { Random } from '../../base/random.js';
@@ -58,7 +58,7 @@ export function noTotals(): Totals {
   };
 }
 
-/** The result of a life: a process that still runs, or a crash. */
+/** The result of running a process: it still runs, or it has crashed. */
 type ProcessResult = { readonly host: SimHost } | 'crashed';
 
 class Run {
@@ -96,7 +96,7 @@ class Run {
       return { host: proc };
     } catch (error) {
       if (!(error instanceof SimCrash)) throw error;
-      // Answers given before the power failure count.
+      // Responses sent before the power failure count.
       if (host !== undefined) clients.poll(host);
       return 'crashed';
     }
@@ -120,8 +120,8 @@ class Run {
   }
 
   /**
-   * Ends the run with a life without failures, a stop and another start. After each start everything must be there, and
-   * clients can go on working.
+   * Ends the run with a process without failures, a stop and another start. After each start everything must be there,
+   * and clients can go on working.
    */
   async end(turns: number): Promise<void> {
     const result = await this.runProcess(turns, Number.POSITIVE_INFINITY, true);
@@ -150,7 +150,7 @@ class Run {
     }, 'the end of all leases');
   }
 
-  /** Waits until all clients have their answers and every watch has caught up. */
+  /** Waits until all clients have their responses and every watch has caught up. */
   async #awaitIdle(host: SimHost): Promise<void> {
     const { clients, checker } = this;
     await host.until(() => {
@@ -180,7 +180,7 @@ class Run {
   }
 }
 
-/** Nothing damages the disk of a single member, so any damage that it finds is a lost write. */
+/** Runs one seed. Nothing damages the disk here, so any damage that the member finds is a lost write. */
 export async function simulate(seed: number, totals: Totals, fault: Fault = 'none'): Promise<void> {
   try {
     const sizes = drawSizes(new Random(seed + 0x30000), isOrdinary(seed) ? 64 : 1);
@@ -214,8 +214,8 @@ export async function seedThatShows(fault: MemberFault, seeds: Iterable<number>)
 }
 
 /**
- * Few of all calls are long writes to the log, so a random call would seldom tear one. The zeroes that fill the next
- * segment are no such write.
+ * Cuts the power during a long WAL write, which a crash at a random call would seldom tear. Zero-filling the next
+ * segment does not count.
  */
 function failDuringLogWrite({ world: { disk }, random }: Run): void {
   disk.fails = ({ kind, path, bytes = 0 }) => {
@@ -240,10 +240,7 @@ export interface CrashPoint {
   readonly mode: CrashMode;
 }
 
-/**
- * Repeats the workload with a power failure at every call of the disk, in every mode. `only` selects one of these runs,
- * to reproduce a failure.
- */
+/** Repeats the workload with a power failure at every disk call, in every mode. `only` selects a single run. */
 export async function crashEverywhere(
   seed: number,
   totals: Totals,

@@ -1,6 +1,6 @@
-// Proves, in a simulated cluster: members refuse growth only while no quorum of voters has room, and before they propose
-// it. Updates pass, NOSPACE comes only beyond the reserve, and both end by themselves. When disks fill in turn, a
-// voter that the quorum needs keeps the margin of its disk for deletions.
+// Proves, in a simulated cluster: members reject growth only while no quorum of voters has space, and before they
+// propose it. Updates pass, NOSPACE comes only beyond the reserve, and both end by themselves. When disks fill in turn,
+// a voter that the quorum needs keeps the margin of its disk for deletions.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { noBytes, utf8 } from '../../base/bytes.js';
@@ -50,7 +50,7 @@ class Cluster extends MemoryServers {
     return this.request(number, KV.method.put, { key: utf8(key) }, token).error;
   }
 
-  /** Writes through the first member until it refuses. */
+  /** Writes through the first member until it rejects a write. */
   fill(token?: string): void {
     for (let n = 0; this.put(1, keyOf(n), token) === ''; n++) {
       ok(n < 1000, 'nothing was refused');

@@ -30,7 +30,7 @@ export interface Plan {
   /** The usual time of a disk call. Each machine draws one of these. */
   readonly diskMs: readonly number[];
 
-  /** One that is listed more often is more likely. */
+  /** The kinds of faults to inject. Listing one several times makes it more likely. */
   readonly faults: readonly FaultKind[];
   readonly faultEveryMs: number;
   readonly triggers: readonly FaultTrigger[];
@@ -57,7 +57,7 @@ export interface Plan {
   readonly sendsLikeEtcd: boolean;
 }
 
-/** `world` and `member` are added to the usual ones. */
+/** `world` and `member` are merged into the defaults. */
 type Profile = (random: Random, seed: number) => Partial<Omit<Plan, 'world'>> & { world?: Partial<Plan['world']> };
 
 const crashes: readonly FaultKind[] = ['kill', 'kill', 'powerFails', 'stop'];
@@ -182,7 +182,7 @@ const profiles = {
   /** A healthy cluster whose members are always busy applying. A single member may be as busy with reads. */
   saturation(random) {
     const divisor = random.pick([50, 100]);
-    // Their member's turns are long. It could not also keep up with long reads, or with writes through other members.
+    // With busy readers, a member could not also keep up with long reads, or with writes through other members.
     const hasReaders = random.oneIn(3);
     return {
       ms: 15_000,

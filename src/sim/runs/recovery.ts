@@ -1,6 +1,6 @@
 /**
  * Ends all faults of a simulated cluster, and checks that it recovers within a limited time: there is a leader, all
- * requests are answered, all members and watches catch up, and all leases end.
+ * requests get a response, all members and watches catch up, and all leases end.
  */
 import { noMember } from '../../base/ids.js';
 import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
@@ -17,7 +17,7 @@ import type { SimCluster } from './cluster.js';
 const leaderWithinMs = 20_000;
 /** Requests sent while faults are injected time out after some seconds. The rest of the time is for catching up. */
 const idleWithinMs = 60_000;
-/** Each member is asked for this many revisions, and the other members for different ones. */
+/** How many revisions are read from each member. Each member gets a different sample. */
 const revisionsMax = 6;
 /** The longest lease ends within this time, because nothing renews leases any more. */
 const leasesEndWithinMs = 25_000;
@@ -121,7 +121,7 @@ export class Recovery {
     );
   }
 
-  /** Checks that writes succeed again. They go on until the debt has been checked under load, if the faults prevented that. */
+  /** Checks that writes succeed again. They continue until the debt has been checked under load at least once. */
   async #probe(): Promise<void> {
     const { checker, debt } = this.#cluster;
     const { revision } = checker;
@@ -131,7 +131,6 @@ export class Recovery {
     this.#cluster.isProbing = false;
   }
 
-  /** Lets time pass until `holds` returns true. */
   async #until(holds: () => boolean, what: string, withinMs = idleWithinMs): Promise<void> {
     assert(
       await this.#cluster.schedule.run(withinMs, holds),
@@ -172,10 +171,7 @@ export class Recovery {
   }
 }
 
-/**
- * Whether the member knows the leader and no leadership transfer is in progress. During a transfer, requests would fail
- * because the leader changes.
- */
+/** Whether the member knows the leader, and no leadership transfer, which would fail requests, is in progress. */
 function isSettled({ assembled }: SimHost): boolean {
   const { raft } = assembled.node;
   return raft.lead !== noMember && raft.leadTransferee === noMember;

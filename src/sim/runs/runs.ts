@@ -1,7 +1,6 @@
-/** Series of seeded runs in tests: their seeds, the report of a failure, and the least that must happen in them. */
+/** Series of seeded runs in tests: their seeds, the report of a failure, and their minimum coverage. */
 import { assert } from '../checkers/checker.js';
 
-/** `count` consecutive seeds. */
 export function seedsFrom(first: number, count: number): number[] {
   return Array.from({ length: count }, (_, at) => first + at);
 }

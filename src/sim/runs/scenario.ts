@@ -1,9 +1,9 @@
-/** A scenario: a script of the circumstances in which a bug once broke a promise, and the same mistake to plant. */
+/** A regression scenario: a script that reproduces the circumstances of a past bug, and that bug to plant. */
 import { firstDetectingSeed } from '../faults/detection.js';
 import { ScriptedCluster, type ScriptedClusterOptions, type ScriptedFault } from './scripted-cluster.js';
 
 export interface Scenario {
-  /** The promise that was broken and that holds now. */
+  /** The guarantee that the bug broke. */
   readonly name: string;
   readonly cluster?: ScriptedClusterOptions;
   play(cluster: ScriptedCluster): Promise<void>;
@@ -13,7 +13,6 @@ export interface Scenario {
   readonly violation: RegExp;
 }
 
-/** A scenario of a bug in etcd. */
 export interface EtcdIssue extends Scenario {
   /** Number of the issue in github.com/etcd-io/etcd. */
   readonly issue: number;

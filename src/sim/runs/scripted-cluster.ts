@@ -1,6 +1,5 @@
 /**
- * A small cluster of production members that follows a script instead of a random run. The usual checker of clusters
- * checks it.
+ * A small cluster of production members that follows a script instead of a random run. `ClusterChecker` checks it.
  *
  *     ScriptedCluster.start(...) the cluster is founded, has a leader, and every member serves
  *     ...                        the script: requests, partitions, crashes
@@ -103,7 +102,6 @@ export class ScriptedCluster {
     return this.machines.find((machine) => machine !== leader) as Machine;
   }
 
-  /** The process that runs on a machine. */
   hostOf(machine: Machine): SimHost {
     const { host } = machine;
     if (host === undefined) throw new Error('the script asks for a process that is not there');
@@ -137,7 +135,6 @@ export class ScriptedCluster {
     assert(await this.schedule.run(timeoutMs, holds), () => `timed out waiting for ${what}`);
   }
 
-  /** Waits until every request has a response. */
   async awaitResponses(): Promise<void> {
     await this.until(() => [...this.#clients.values()].every(({ waiting }) => !waiting), 'responses');
   }
@@ -160,10 +157,7 @@ export class ScriptedCluster {
     }
   }
 
-  /**
-   * Cuts a follower off until it has missed so much that only a snapshot can bring it up to date. `meanwhile` runs
-   * while it is cut off.
-   */
+  /** Cuts a follower off until it needs a snapshot to catch up. `meanwhile` runs while it is cut off. */
   async fallBehind(machine: Machine, meanwhile?: () => Promise<void>): Promise<void> {
     this.cutOff(machine);
     await meanwhile?.();

@@ -1,4 +1,4 @@
-/** Lowers the sizes of the core's slices for a run, so that its few keys take the paths of a million. */
+/** Lowers the sizes of the core's slices for a run, so that a few keys exercise the same code paths as a million. */
 import type { Random } from '../../base/random.js';
 import { workSizes } from '../../base/work-sizes.js';
 import { defaultHubLimits, type HubLimits } from '../../mvcc/watch/hub-limits.js';
@@ -61,7 +61,7 @@ function mapSizes<Name extends string>(
   return sizes;
 }
 
-/** Draws each size by itself, from `stepsMin` steps up to its shipped value. */
+/** Draws each size by itself, from `stepsMin` steps up to its default. */
 export function drawSizes(random: Random, stepsMin = 1): Sizes {
   const draw = (smallest: number) => smallest * stepsMin * random.pick([1, 1, 1, 2, 4, 16, Number.POSITIVE_INFINITY]);
   return { work: mapSizes(smallestWork, defaults.work, draw), watch: mapSizes(smallestWatch, defaults.watch, draw) };
@@ -78,7 +78,7 @@ export function dividedSizes(divisor: number): Sizes {
   return { work: { readCost: defaults.work.readCost / divisor }, watch };
 }
 
-/** The sizes are those of the whole process, so only one run may be in progress. */
+/** The sizes are global to the process, so only one run may be in progress. */
 export async function withSizes(sizes: Sizes, run: () => Promise<void>): Promise<void> {
   const use = ({ work, watch }: Sizes) => {
     Object.assign(workSizes, work);

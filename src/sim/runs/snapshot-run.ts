@@ -1,5 +1,5 @@
 /**
- * A follower with room for one snapshot, but not for two, is sent several that overlap. Meanwhile transfers stall,
+ * A follower with space for one snapshot, but not for two, is sent several that overlap. Meanwhile transfers stall,
  * leaders change, peers send databases for a repair, and the power fails.
  *
  *     safety     the follower never exits for lack of space, and every rule of clusters holds
@@ -93,7 +93,7 @@ export class LaggingFollower {
     next?.enter(({ assembled }) => assembled.loop.transferLeader(next.id));
   }
 
-  /** The peers that are not sending already answer a request for a repair. */
+  /** Makes each peer send its database as for a repair, unless it is sending one already. */
   sendForRepair(): void {
     for (const peer of this.peers) peer.enter(({ assembled }) => assembled.repair.sendDatabase(this.machine.id));
   }
@@ -102,7 +102,7 @@ export class LaggingFollower {
     return this.machine.isServing && this.machine.host?.assembled.member.applied === this.cluster.checker.lastIndex;
   }
 
-  /** Checks both promises. Stalled transfers stay stalled. */
+  /** Checks safety and liveness. Stalled transfers stay stalled. */
   async catchUp(withinMs: number): Promise<void> {
     const { cluster, machine } = this;
     const hasCaughtUp = await cluster.schedule.run(withinMs, () => this.hasCaughtUp);
@@ -154,7 +154,7 @@ export async function simulateSnapshots(seed: number, totals: SnapshotTotals, fa
   }
   await runFor(2000);
   follower.pieceMs = 10;
-  // A sender doubles its timeout after each stall, and a repair asks again within 30 s.
+  // A sender doubles its timeout after each stall, and a repair retries within 30 s.
   await follower.catchUp(45_000 + 10_000 * 2 ** transfers.filter(({ outcome }) => outcome === 'stalled').length);
   await cluster.end();
   totals.transfers += transfers.length;
@@ -164,7 +164,7 @@ export async function simulateSnapshots(seed: number, totals: SnapshotTotals, fa
   totals.repairs += machine.world.counts.rebuilds;
 }
 
-/** The follower then receives its snapshots while it is halted. */
+/** Damages the follower's catalog, so that it receives its snapshots while it is halted. */
 export function damage(machine: Machine, random: Random): void {
   machine.powerFails('keep');
   machine.world.isDamaged = machine.world.files.damageCatalog(random);

@@ -1,4 +1,4 @@
-// Proves: a follower with room for one snapshot catches up although transfers overlap, stall and break.
+// Proves: a follower with space for one snapshot catches up although transfers overlap, stall and break.
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { Rebuild } from '../../member/repair/rebuild.js';

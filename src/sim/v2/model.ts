@@ -1,7 +1,7 @@
 /**
  * The v2 store that every member must have after each entry of the log.
  *
- * All states and events are kept by their index. So an answer can be checked whenever it comes, by the index that it
+ * All states and events are kept by their index. So a response can be checked whenever it comes, by the index that it
  * names.
  */
 
@@ -27,7 +27,7 @@ export class V2Model {
   readonly #events: PlainEvent[] = [];
   /** The index of the store after each entry. */
   readonly #indexes = [firstIndex];
-  /** The time up to which nodes have been ended. */
+  /** The time up to which nodes have been expired. */
   expiredToMs = 0;
   expired = 0;
 
@@ -60,7 +60,7 @@ export class V2Model {
     return this.#events[index];
   }
 
-  /** The index of the first event since `index` that watchers are told of. */
+  /** The index of the first event since `index` that is delivered to watchers. */
   next(index: number): number | undefined {
     for (let at = index; at <= this.index; at++) if (this.event(at)?.isRefresh === false) return at;
     return undefined;
@@ -79,7 +79,7 @@ export class V2Model {
     if (!isFull || (write.Method !== 'PUT' && write.Method !== 'POST')) this.#apply(write);
   }
 
-  /** Writes count only while all members that have started keep the store. */
+  /** Whether writes take effect, which requires that all started members keep the v2 store. */
   #isEnabled(leases: Leases): boolean {
     const started = this.#members.now.members.filter(({ name }) => name !== '');
     return leases.has(storeLease) && started.every(({ id }) => leases.has(memberMarker(id as MemberId)));
@@ -95,7 +95,7 @@ export class V2Model {
     this.#events[this.index] = change.event;
   }
 
-  /** Nodes end in the order of their times, and of their paths if those are equal. */
+  /** Nodes expire in the order of their times, and of their paths if those are equal. */
   #expire(untilMs: number): void {
     this.expiredToMs = Math.max(this.expiredToMs, untilMs);
     for (;;) {

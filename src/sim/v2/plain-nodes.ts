@@ -31,7 +31,7 @@ export interface PlainWrite {
 export interface PlainEvent {
   /** `action node over node before`: the same text as `eventText` makes of a response. */
   readonly text: string;
-  /** No watcher is told of a renewed TTL. */
+  /** Watchers are not notified of a refreshed TTL. */
   readonly isRefresh: boolean;
 }
 
@@ -50,7 +50,7 @@ const codes = {
 } as const;
 export type ErrorCode = (typeof v2Errors)[V2ErrorName]['code'];
 
-/** Does a write whose success gets `index`. Returns the code of the error if it fails. */
+/** Applies a write, which gets `index` if it succeeds. Returns the code of the error if it fails. */
 export function applyWrite(nodes: PlainNodes, index: number, write: PlainWrite, expiresMs: number): Change | ErrorCode {
   const { operation } = write;
   const path = operation === 'createInOrder' ? `${write.path}/${String(index).padStart(20, '0')}` : write.path;

@@ -1,4 +1,4 @@
-/** Reads the JSON of the v2 API, and makes the same texts of it as the model makes of its nodes. */
+/** Reads the JSON of the v2 API, and formats it as the model formats its nodes. */
 import { lineOf } from './plain-nodes.js';
 
 interface JsonNode {
@@ -17,7 +17,6 @@ interface JsonEvent {
   readonly prevNode?: JsonNode;
 }
 
-/** The index and the text of an event. */
 export function eventOf(body: string): { readonly index: number; readonly text: string } {
   const { action, node, prevNode } = JSON.parse(body) as JsonEvent;
   const before = prevNode === undefined ? '' : ` over ${jsonNodeText(prevNode)}`;

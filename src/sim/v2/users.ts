@@ -3,9 +3,9 @@
  * member, and goes to another one when that ends.
  *
  *     an acknowledged write   is the event that the log has at its index, and no other write has that index
- *     a refused write         could not be done in the state of the index that the refusal names
- *     a listing               is the whole state of its index; with `quorum=true`, no older one than was known before
- *     a user who waits        is told of all events in their order, whichever members it asks
+ *     a rejected write         could not be done in the state of the index that the error names
+ *     a listing               is the full state of its index; with `quorum=true`, no older one than was known before
+ *     a user who waits        gets all events in their order, whichever members it calls
  *     a node with a TTL       ends by a leader's clock, and not before its time
  */
 import { text, utf8 } from '../../base/bytes.js';
@@ -19,7 +19,6 @@ import { stateText, type V2Model } from './model.js';
 import { applyWrite, type PlainWrite } from './plain-nodes.js';
 import { errorOf, eventOf, listingText } from './responses.js';
 
-/** Every fifth run has such users. */
 export const usesV2 = (seed: number): boolean => seed % 5 === 3;
 
 const files = ['/a', '/b', '/d/a', '/d/b', '/d/e/a'];
@@ -27,7 +26,7 @@ const directories = ['/d', '/d/e', '/q'];
 const listing = 'recursive=true&sorted=true';
 const retryPauseMs = 10;
 const waitersCount = 3;
-/** What a member remembers for users who come back. */
+/** How many events a member keeps in its watch history. */
 const historyEvents = 1000;
 /** The request may or may not have been carried out. */
 const unknownOutcome = 300;
@@ -35,9 +34,9 @@ const unknownOutcome = 300;
 const truncated: HttpResponse = { status: 500, headers: {}, body: `{"errorCode":${unknownOutcome},"index":0}` };
 
 interface Waiter {
-  /** After a response without an event, the user does not ask again before this time. */
+  /** After a response without an event, the user does not retry before this time. */
   retryAtMs: number;
-  /** The index of the next event that it has not heard of. */
+  /** The index of the next event that it has not received. */
   since: number;
   host: SimHost | undefined;
 }
@@ -74,14 +73,14 @@ export class V2Users {
     return this.#cluster.checker.model.v2;
   }
 
-  /** Whether all requests have been answered, and all users who wait know of all events. */
+  /** Whether all requests have a response, and all waiters have received all events. */
   get isIdle(): boolean {
     return this.#open.size === 0 && this.#waiters.every(({ since }) => this.#model.next(since) === undefined);
   }
 
   /** Checks the responses of a process after its turn. */
   poll(host: SimHost): void {
-    // Users who wait are told of each node that has ended, while the entry that ends many is still being applied.
+    // Waiters are notified of each expired node while the entry that expires many is still being applied.
     if (host.assembled.member.isApplying) return;
     const received = this.#responses.filter((each) => each.host === host);
     this.#responses = this.#responses.filter((each) => each.host !== host);
@@ -205,7 +204,7 @@ export class V2Users {
     assertEq(`v2 state ${index}`, listingText(bodyText(response)), stateText(this.#model.at(index)));
   }
 
-  /** Lets every waiter that waits at no member ask one. */
+  /** Sends a watch request for every waiter that has none open. */
   #wait(): void {
     for (const waiter of this.#waiters) {
       // The previous request may have met damage, and ended its member.
@@ -222,7 +221,7 @@ export class V2Users {
     const body = bodyText(response);
     const { since } = waiter;
     waiter.host = undefined;
-    // A member may refuse at once. Without a pause the user would ask again from within the same call, without end.
+    // A member may reject the request at once. Without a pause, the retries would recurse for ever.
     if (response.status >= 300 || body === '') waiter.retryAtMs = this.#cluster.nowMs + retryPauseMs;
     if (response.status >= 300) {
       const { code, index } = errorOf(body);
@@ -239,7 +238,7 @@ export class V2Users {
     }
   }
 
-  /** Sends a request that must be answered soon. */
+  /** Sends a request that must get a response soon. */
   #request(host: SimHost, method: string, path: string, query: string, verify: ResponseCheck): void {
     this.#open.set(host, (this.#open.get(host) ?? 0) + 1);
     this.#send(host, method, path, query, (response) => {

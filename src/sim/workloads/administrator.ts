@@ -1,5 +1,5 @@
 /**
- * Changes the users and roles of a simulated cluster at random. The model says what each change must answer.
+ * Changes the users and roles of a simulated cluster at random. The model says what each change must return.
  *
  * In runs with authentication it also turns that on and off. All clients then have a certificate, whose user it first
  * gives the role root.

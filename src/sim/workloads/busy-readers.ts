@@ -1,4 +1,4 @@
-/** Many clients of one member, each of which reads a key again as soon as it has the answer. */
+/** Many clients of one member, each of which reads a key again as soon as it has the response. */
 import { noBytes, utf8 } from '../../base/bytes.js';
 import type { Random } from '../../base/random.js';
 import type { SimHost } from '../machine/host.js';
@@ -21,7 +21,7 @@ export class BusyReaders implements Workload {
     this.#readers = this.#random.pick([30, 60]);
   }
 
-  /** A member sends its answers at the end of a turn. */
+  /** A member sends its responses at the end of a turn. */
   poll(host: SimHost): void {
     const cluster = this.#cluster;
     this.#host ??= cluster.randomHost(this.#random);

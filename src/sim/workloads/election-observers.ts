@@ -1,4 +1,4 @@
-/** Clients that ask who leads an election, or observe it. Whoever they are told of has led since they asked. */
+/** Clients that query or observe an election. Any leader that they see must have led since their request. */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { type Bytes, noBytes, text, utf8 } from '../../base/bytes.js';
 import type { Random } from '../../base/random.js';
@@ -49,7 +49,7 @@ export class ElectionObservers implements Workload {
     for (const observer of this.#observers) if (observer.host === host) this.#observers.delete(observer);
   }
 
-  /** Asks again a few turns after each answer. */
+  /** Repeats the query a few turns after each response. */
   #query(): void {
     const { clients, checker, schedule, plan, healing } = this.#cluster;
     const { floor } = checker;

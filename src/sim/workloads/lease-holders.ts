@@ -1,6 +1,6 @@
 /**
  * Clients that keep a lease with a key alive, through any member. Some renew only after a checkpoint, or too late. A
- * member that believes to lead is asked more often than any other, because it may have been deposed.
+ * member that considers itself the leader is called more often than any other, because it may have been deposed.
  */
 import { utf8 } from '../../base/bytes.js';
 import { ttlSecondsMin } from '../checkers/model.js';

@@ -1,6 +1,6 @@
 /**
- * Requests that take many turns, from clients that may stop reading for a while: large ranges and transactions, streams,
- * lists of leases, snapshots, hashes and defragmentation. Whatever happens meanwhile, an answer shows one state.
+ * Requests that take many turns, from clients that may stop reading for a while: large ranges and transactions,
+ * streams, lists of leases, snapshots, hashes and defragmentation. Each response must show one consistent state.
  */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { type Bytes, noBytes } from '../../base/bytes.js';
@@ -120,7 +120,7 @@ export class LongRequests implements Workload {
     const { request, verify } = this.#allKeys();
     this.#request(host, 'KV/RangeStream', toBinary(RangeRequestSchema, request), (call, { revision }) => {
       const first = clients.exchange.responseOf(call, RangeStreamResponseSchema);
-      // As in etcd, each chunk is a read of its own, which a compaction refuses.
+      // As in etcd, each chunk is a read of its own, which a compaction can fail.
       if (call.status?.text === errors.compacted.text && checker.model.store.compacted > revision) return;
       if (typeof first !== 'object') return verify(first, revision);
       const chunks = call.sent.flatMap((bytes) => fromBinary(RangeStreamResponseSchema, bytes).rangeResponse ?? []);

@@ -51,7 +51,7 @@ export class TokenUsers implements Workload {
     cluster.every(this.#random.pick([40, 100]), () => this.#step());
   }
 
-  /** Nothing outside a member shows when it has decided to make a proposal. */
+  /** Intercepts `propose`, because the decision to propose is not visible from outside a member. */
   onStart({ assembled: { member } }: SimHost): void {
     const { propose } = member;
     member.propose = (field, bytes, start, end, waiter) => {

@@ -32,7 +32,7 @@ const workloads = {
 
 export type WorkloadName = keyof typeof workloads;
 
-/** Starts the workloads of the cluster's plan. Returns those that must be told what the processes do. */
+/** Starts the workloads of the cluster's plan. Returns those that must be notified of the processes' events. */
 export function startWorkloads(cluster: SimCluster): Workload[] {
   const { plan } = cluster;
   const administrator = new Administrator(cluster);

@@ -17,10 +17,7 @@ export class BoltPage {
   keyEnd = 0;
   valueEnd = 0;
 
-  /**
-   * Opens the page in `bytes[start, end)`, including its overflow. `id` only serves to report faults. An inline page
-   * has no id of its own.
-   */
+  /** Opens the page in `bytes[start, end)`, with its overflow. `id` is for errors: an inline page has none. */
   open(bytes: Bytes, start: number, end: number, id: number): void {
     this.bytes = bytes;
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

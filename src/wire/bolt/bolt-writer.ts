@@ -146,7 +146,7 @@ export class BoltWriter implements NodeOutput {
 
   #seal(): void {
     if (this.#used === 0) return;
-    // A node of large values is split, because a reader encodes and buffers each piece whole.
+    // A node of large values is split, because a reader encodes and buffers each piece in full.
     for (let at = 0; at < this.#used; at += this.#pieceBytes)
       this.#full.push(this.#piece.subarray(at, Math.min(this.#used, at + this.#pieceBytes)));
     this.readyBytes += this.#used;

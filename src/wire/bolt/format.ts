@@ -31,7 +31,7 @@ export class BoltError extends Error {
   override readonly name = 'BoltError';
 
   constructor(
-    /** Undefined if the fault concerns the whole file. */
+    /** Undefined if the error concerns the entire file. */
     readonly page: number | undefined,
     readonly reason: string,
   ) {
@@ -48,7 +48,7 @@ export interface Meta {
   readonly txid: bigint;
 }
 
-/** Reads a meta page whose magic number is at offset `at`. If it is invalid, returns bbolt's text for why. */
+/** Reads a meta page whose magic number is at offset `at`. If it is invalid, returns bbolt's error text. */
 export function readMeta(bytes: Bytes, at: number): Meta | string {
   if (at + metaBytes > bytes.length) return 'invalid database';
   const view = new DataView(bytes.buffer, bytes.byteOffset + at, metaBytes);

@@ -151,7 +151,7 @@ export class TreeBuilder {
     return added;
   }
 
-  /** Makes room for an entry in the open node of a level. If that node is full, starts a new one. */
+  /** Starts a new node on a level if the open one has no space for the entry. */
   #splitIfFull(level: number, node: OpenNode, sizeBytes: number): void {
     if (node.count >= entriesMin && node.sizeBytes + sizeBytes > this.#threshold) this.#flushNode(level, node, false);
   }

@@ -1,7 +1,7 @@
 /**
  * The memory that one connection holds: incomplete requests, and responses that its client has not read.
  *
- * Rule: further calls are delayed or refused because of what their own client holds. The total of all clients only counts against
+ * Rule: a call is delayed or rejected because of what its own client holds. The limit on the total applies only to
  * clients that hold more than a small share.
  */
 import type { Usage } from '../../base/usage.js';
@@ -10,7 +10,7 @@ import type { ServerCall } from './server-call.js';
 import type { Method } from './service.js';
 
 export interface MemoryLimits {
-  /** The most that one connection may hold before further calls are refused. */
+  /** The most that one connection may hold before further calls are rejected. */
   readonly heldBytesMax: number;
   /** The most that all connections may hold together. */
   readonly heldTotalBytesMax: number;
@@ -18,7 +18,7 @@ export interface MemoryLimits {
   readonly heldShareBytes: number;
 }
 
-/** Told of each call that waits, or is refused, for the memory of its connection. */
+/** Records each call that is delayed or rejected because of its connection's memory. */
 export interface ConnectionDecisions {
   record(reason: 'connectionBacklog' | 'connectionMemory', client?: Usage): void;
 }
@@ -29,7 +29,7 @@ const resumeBatchMax = 16;
 export class Backlog {
   /** The client of the latest call that got a response. */
   usage: Usage | undefined;
-  /** Calls whose requests are not read until the client has taken earlier responses. Oldest first. */
+  /** Calls whose requests are not read until the client has read earlier responses. Oldest first. */
   readonly delayed = new Set<ServerCall>();
   #bytes = 0;
 
@@ -56,7 +56,7 @@ export class Backlog {
     return this.waitsForReader || this.#exceeds(1);
   }
 
-  /** Whether unread responses fill the socket, or most of the memory, so that there is room once the client reads. */
+  /** Whether unread responses fill the socket, or most of the memory, which the client can free by reading. */
   get waitsForReader(): boolean {
     this.report();
     const { blocked, queuedBytes } = this.receiver.http2.sender;
@@ -88,7 +88,7 @@ export class Backlog {
     this.decisions?.record('connectionMemory', this.usage);
   }
 
-  /** A client may open thousands of calls first, and then send the beginnings of all their requests. */
+  /** Guards against a client that first opens thousands of calls, and then sends a partial request on each. */
   lacksCapacityFor({ inbox, messages, method }: ServerCall): boolean {
     const { heldBytes, pool } = this.receiver;
     const isFull =
@@ -96,7 +96,7 @@ export class Backlog {
     return isFull && inbox === undefined && messages === 0 && method?.kind === 'unary';
   }
 
-  /** A few at a time, because the response to a linearizable read takes its memory only later. */
+  /** Resumes only a few calls at a time, because a linearizable read allocates its response later. */
   resumeDelayed(): boolean {
     if (this.delayed.size === 0) return false;
     let resumed = 0;

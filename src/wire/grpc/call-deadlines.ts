@@ -6,7 +6,6 @@
  */
 import type { MessageStream } from './message-receiver.js';
 
-/** A call that may have a deadline. */
 export interface TimedCall extends MessageStream {
   /** `Infinity` when the call has no deadline. */
   deadlineMs: number;

@@ -24,7 +24,7 @@ const codeNames: Readonly<Record<GrpcCode, string>> = {
   [grpcCode.unauthenticated]: 'UNAUTHENTICATED',
 };
 
-/** These codes mean that the server has failed. All others are ordinary answers. */
+/** These codes mean that the server has failed. All others are ordinary responses. */
 const serverErrorCodes: ReadonlySet<GrpcCode> = new Set([
   grpcCode.unknown,
   grpcCode.deadlineExceeded,

@@ -11,7 +11,7 @@ import { encodeTimeout } from './status.js';
 
 /** Callbacks for the events of a call. One object can serve many calls. */
 export interface ClientEvents {
-  /** One whole message in `bytes[start, end)`. Copy what must outlive this callback. */
+  /** One complete message in `bytes[start, end)`. Copy what must outlive this callback. */
   message(call: ClientCall, bytes: Bytes, start: number, end: number): void;
   /**
    * If present, a large message is not buffered for `message`. Its parts arrive here in order, and `call.partBytesLeft`
@@ -27,7 +27,7 @@ export interface ClientEvents {
 /** The headers of a request. Create one per method and server and reuse it: it is encoded only once per connection. */
 export class CallHead {
   readonly headers: readonly Header[];
-  /** The time limit that the server is told. 0 means that of each call, which then takes a little longer to encode. */
+  /** The `grpc-timeout` for all calls. If it is 0, each call encodes its own timeout, which is a little slower. */
   readonly timeoutMs: number;
 
   constructor(
@@ -62,7 +62,7 @@ export class ClientCall extends MessageStream {
   headers: HeaderBlock | undefined = undefined;
   trailers: HeaderBlock | undefined = undefined;
   status: ResponseHead | undefined = undefined;
-  /** The server has refused the stream before it looked at the call. */
+  /** The server reset the stream with `REFUSED_STREAM`, before it processed the call. */
   refused = false;
   /** Messages that were sent before the stream could be opened. */
   pendingMessages: Bytes[] = [];
@@ -82,7 +82,7 @@ export class ClientCall extends MessageStream {
     return !this.ended && this.connection.http2.sender.writable(this);
   }
 
-  /** Whether the server has certainly not begun to process the call, so that it can be made again. */
+  /** Whether the server has certainly not processed the call, so that it is safe to retry. */
   get isUnprocessed(): boolean {
     return this.id === 0 || this.refused;
   }

@@ -39,11 +39,11 @@ export const clientDefaults: ClientLimits = {
 export interface ClientHost {
   readonly pool: ChunkPool;
   readonly nowMs: number;
-  /** There is output to send, after there was none. */
+  /** Called when the output queue becomes non-empty. */
   readonly wake: () => void;
   /** The server accepts no more calls, so the user needs a new connection. */
   readonly goAwayReceived?: (reason: string) => void;
-  /** The server has sent its settings, so it is there and speaks HTTP/2. */
+  /** The server has sent its settings, so it is alive and speaks HTTP/2. */
   readonly ready?: () => void;
 }
 
@@ -55,7 +55,7 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
   readonly #host: ClientHost;
   readonly #limits: ClientLimits;
   readonly #receiver: MessageReceiver<ClientCall>;
-  /** Heads with a token are given up when the token is. */
+  /** The map is weak, because a head that carries a token is discarded with that token. */
   readonly #blocks = new WeakMap<CallHead, RepeatedBlock>();
   /** Calls that wait until the server allows another stream. */
   #waiting: ClientCall[] = [];
@@ -242,7 +242,7 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
     if (code === errorCode.noError && call.status !== undefined && call.paused) return;
     const status = statusOfReset(code);
     call.refused = code === errorCode.refusedStream;
-    // A server that watches the same deadline can be the first to give up.
+    // The server tracks the same deadline, and may cancel the call first.
     const isExpired = code === errorCode.cancel && call.deadlineMs <= this.http2.nowMs;
     if (this.http2.failure !== '') this.#finish(call, grpcCode.unavailable, this.http2.failure);
     else if (isExpired) this.#finish(call, grpcCode.deadlineExceeded, 'context deadline exceeded');

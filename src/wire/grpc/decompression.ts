@@ -14,7 +14,7 @@ export type Inflate = (
   limitBytes: number,
 ) => Bytes | 'tooLarge' | 'bomb' | 'malformed';
 
-/** Only data made for the purpose compresses better than this. Text reaches a ratio of at most 20. */
+/** Only crafted data compresses better than this. Text reaches a ratio of at most 20. */
 const normalRatioMax = 32;
 /** This many bytes beyond that ratio cost as much as one canceled call. */
 const bytesPerReset = 8_192;

@@ -2,7 +2,7 @@
  * Receives gRPC messages, on a client or a server. It splits a stream's data into messages, buffers incomplete ones,
  * holds data while the reader is paused, and reopens the flow-control window as messages are consumed.
  *
- * A message larger than the stream's window can only arrive whole if the stream is lent additional window. A connection
+ * A message larger than the stream's window can be completed only if the stream is lent additional window. A connection
  * lends at most `loanBytesMax` at a time. Streams that have to wait for a loan get it in order.
  *
  * Invariant: `heldBytes` is the sum over all inboxes; `#loanedBytes` is the sum over all streams that are `lent`.
@@ -15,7 +15,6 @@ import { Stream } from '../http2/stream.js';
 import { Inbox, type InboxPool } from './inbox.js';
 import { messagePrefixBytes } from './messages.js';
 
-/** A stream that carries messages. */
 export class MessageStream extends Stream {
   /** The user has received the last event of this call. */
   ended = false;
@@ -24,7 +23,7 @@ export class MessageStream extends Stream {
   paused = false;
   /** Messages are being delivered. A `resume` from a callback must not start a second, nested delivery. */
   reading = false;
-  /** Window granted in addition to the usual one, so that a large message can arrive whole. */
+  /** Window granted in addition to the usual one, so that a large message can be completed. */
   loanBytes = 0;
   /** The loan has been granted. Until then the stream waits. */
   lent = false;
@@ -34,7 +33,7 @@ export class MessageStream extends Stream {
   partBytesLeft = 0;
 }
 
-/** If more than this is missing of a message, it is delivered in parts to a user that accepts them. */
+/** A message that lacks more than this many bytes is delivered in parts to a user that accepts them. */
 const missingBytesMax = 65_536;
 
 export interface ReceiverLimits {
@@ -42,7 +41,6 @@ export interface ReceiverLimits {
   readonly loanBytesMax: number;
 }
 
-/** Receives the messages. */
 export interface MessageSink<S extends MessageStream> {
   message(stream: S, format: number, bytes: Bytes, start: number, end: number): void;
   /** Part of a large message that is not buffered. `stream.partBytesLeft` bytes follow. Only if `inParts` is set. */

@@ -1,5 +1,5 @@
 /**
- * What a request's header block means to gRPC: the method to call, or an immediate refusal. The texts and status codes
+ * What a request's header block means to gRPC: the method to call, or an immediate error. The texts and status codes
  * are grpc-go's. A head is built once per header block, and all requests with the same block share it.
  */
 import { ClientCounters, MethodCounters, RequestCount } from '../../base/counters.js';
@@ -32,7 +32,6 @@ export class RequestHead {
   /** `grpc-encoding`, when it is not `identity`. */
   encoding = '';
   method: Method | undefined = undefined;
-  /** The counters of the method. */
   counters = uncounted;
   requests = uncountedRequests;
   /** The client's version, from `client-api-version`. */
@@ -46,7 +45,7 @@ export class RequestHead {
 
 export const grpcContentType = 'application/grpc';
 
-/** The methods of a server, and what it needs to refuse all other requests. */
+/** The methods of a server, and what it needs to reject all other requests. */
 export class Registry {
   constructor(
     readonly methods: Services,
@@ -68,7 +67,7 @@ export class Registry {
     return method === undefined || method === this.methods.get(path);
   }
 
-  /** Reads the fields. The first refusal in grpc-go's order wins. */
+  /** Returns the first error in grpc-go's order, if there is one. */
   #parseFields(head: RequestHead): ErrorResponse | undefined {
     let contentType = '';
     let isGrpc = false;
@@ -154,7 +153,7 @@ function isGrpcType(value: string): boolean {
   );
 }
 
-/** Like grpc-go, answers with the subtype of the request, always after a plus, whatever preceded it there. */
+/** Like grpc-go, echoes the request's subtype, always after a `+`, even if the request used a `;`. */
 function responseContentType(value: string): string {
   const subtype = value.slice(grpcContentType.length + 1);
   return subtype === '' ? grpcContentType : `${grpcContentType}+${subtype}`;

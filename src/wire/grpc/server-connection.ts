@@ -1,7 +1,7 @@
 /**
  * One connection of a gRPC server.
  *
- * A call starts with its headers: `#startCall` finds the method, or refuses the call. Messages follow, and are read in
+ * A call starts with its headers: `#startCall` finds the method, or rejects the call. Messages follow, and are read in
  * place if they lie within one chunk. `ServerCall` writes the response, and `Backlog` limits the memory.
  */
 
@@ -45,13 +45,13 @@ export interface GrpcServerDeps {
   readonly inboxes: InboxPool;
 }
 
-/** No gRPC library sends a longer message, so a prefix that announces one is a lie. */
+/** No gRPC library sends a longer message, so a prefix that announces one is bogus. */
 const sendableBytesMax = 0x7fff_ffff;
-/** Price of such a prefix, in canceled calls. One is refunded when the call ends. */
+/** The cost of such a prefix, in canceled calls. One is refunded when the call ends. */
 const bogusPrefixResets = 21;
 /**
- * Price of a message that is merely too long. That is an application's mistake, which must not cost the other calls
- * their connection.
+ * The cost of a message that is merely too long. That is an application's bug, and must not close the connection under
+ * the other calls.
  */
 const overlongResets = 3;
 
@@ -113,7 +113,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
 
   // Starting calls
 
-  /** A refusal usually fails the request: grpc-go retries it once, at once, and etcd's client repeats only reads. */
+  /** A refused stream usually fails the request: grpc-go retries it only once, and etcd's client retries only reads. */
   accept(id: number, block: HeaderBlock): ServerCall | undefined {
     const call = new ServerCall(id, this);
     const { backlog } = this;
@@ -297,7 +297,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   #expireCalls(nowMs: number): void {
     for (const call of this.#deadlines.expired(this.http2.all(), nowMs)) {
       if (call.ended) continue;
-      // Part of a large response is out. Clients report trailers in the middle of a message as "unexpected EOF".
+      // Part of a large response is sent. Clients report trailers in the middle of a message as "unexpected EOF".
       if (call.method?.kind === 'unary' && call.headersSent) {
         this.ended(call, grpcCode.deadlineExceeded, 'context deadline exceeded');
         this.http2.reset(call, errorCode.cancel);
@@ -318,8 +318,8 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   }
 
   /**
-   * Starts a graceful shutdown: calls in flight are completed, and long-lived ones are ended. `http2.finished` tells when
-   * all is done.
+   * Starts a graceful shutdown: calls in flight are completed, and long-lived ones are ended. `http2.finished` is set
+   * when it is over.
    */
   drain(): void {
     this.#draining = true;

@@ -6,7 +6,7 @@
  *     connection.receive(chunk, nowMs);            // calls methods, which reply into the output
  *     for (const bytes of connection.takeOutput()) socket.write(bytes);
  *
- * `net/listener.ts` does this for real sockets. `wake` is called when there is output after there was none.
+ * `net/listener.ts` does this for real sockets.  `wake` is called when the output queue becomes non-empty.
  */
 
 import { ClientCounters, type MethodCounters } from '../../base/counters.js';
@@ -37,9 +37,9 @@ export const grpcDefaults: GrpcLimits = {
 };
 
 export interface GrpcServerOptions extends Partial<GrpcLimits> {
-  /** Answers requests that are not gRPC. Without it they are refused with status 415, as in grpc-go. */
+  /** Handles requests that are not gRPC. Without it they are rejected with status 415, as in grpc-go. */
   readonly plain?: PlainHandler;
-  /** Decompressors by their name in `grpc-encoding`. Other compressions are refused. */
+  /** Decompressors by their name in `grpc-encoding`. Other compressions are rejected. */
   readonly inflate?: Readonly<Record<string, Inflate>>;
   /** Counters of calls and messages, by path. */
   readonly counters?: ReadonlyMap<string, MethodCounters>;
@@ -59,7 +59,7 @@ export interface ConnectionHost {
   readonly facts: ConnectionInfo;
   readonly pool: ChunkPool;
   readonly nowMs: number;
-  /** Called when there is output after there was none. */
+  /** Called when the output queue becomes non-empty. */
   readonly wake: () => void;
 }
 

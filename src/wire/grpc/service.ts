@@ -1,8 +1,8 @@
 /**
  * gRPC from the point of view of a service: a call delivers messages, and accepts messages and one status.
  *
- * `ServerCall` implements `Call`, and the services in `rpc/` implement `Method`. Nothing here blocks: a
- * method may answer in the same turn or in a later one, and checks `writable` before it sends more than one message.
+ * `ServerCall` implements `Call`, and the services in `rpc/` implement `Method`. Nothing here blocks: a method may
+ * respond in the same turn or in a later one, and checks `writable` before it sends more than one message.
  */
 
 import type { Bytes } from '../../base/bytes.js';
@@ -95,7 +95,7 @@ export interface Call {
    * as many turns as needed. The caller must send all of them or fail the call.
    */
   beginMessage(lengthBytes: number): void;
-  /** Memory for one part, to be filled and sent. Its previous content is arbitrary. */
+  /** Returns a buffer for one part, to be filled and sent. Its previous content is arbitrary. */
   allocatePart(): Bytes;
   /** Sends the next part of the current message. Keeps the bytes, so the caller must not change them afterwards. */
   sendPart(part: Bytes): void;
@@ -118,7 +118,7 @@ export interface Call {
 
 /** One method of a service. All calls of the method share this object, and keep their own data in `call.state`. */
 export interface Method {
-  /** Unary and server-streaming methods get exactly one message. The transport refuses any other number. */
+  /** Unary and server-streaming methods get exactly one message. The transport rejects any other number. */
   readonly kind: 'unary' | 'serverStream' | 'clientStream' | 'bidi';
   /**
    * True when a call lasts until its client or another call acts. A server that shuts down ends such calls instead of
@@ -126,8 +126,8 @@ export interface Method {
    */
   readonly isLongLived?: boolean;
   /**
-   * What happens to a message while a snapshot replaces the member's state. By default it waits. A method that is served
-   * guards its own reads, and a rejection sends the client to another member.
+   * What happens to a message while a snapshot replaces the member's state. By default it waits. With `serve`, the
+   * method must guard its own reads. With `reject`, the error sends the client to another member.
    */
   readonly duringInstall?: 'serve' | 'reject';
   /** Called for streaming methods when the headers have arrived. */
@@ -140,9 +140,9 @@ export interface Method {
   /** Called when the client will send nothing more. */
   halfClosed?(call: Call): void;
   /**
-   * Called when the client has canceled the call, its deadline has passed or its connection is lost. It is also
-   * called when the server ends a long-lived call in order to stop. `byServer` is true then, and whenever the server has
-   * closed the connection of a client that is still there. The call has already ended.
+   * Called when the client has canceled the call, its deadline has passed or its connection is lost. It is also called
+   * when the server ends a long-lived call in order to stop. `byServer` is true then, and whenever the server has
+   * closed the connection of a client that is still alive. The call has already ended.
    */
   canceled?(call: Call, byServer?: boolean): void;
   /** Called when `call.writable` has become true again. */

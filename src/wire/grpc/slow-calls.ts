@@ -4,7 +4,7 @@ import type { Call, Method } from './service.js';
 
 export interface SlowCall {
   readonly call: Call;
-  /** A response that is sent in parts is reported when it begins, and again when all of it has been sent. */
+  /** A response that is sent in parts is reported when it starts, and again when all of it has been sent. */
   readonly stage: 'complete' | 'started' | 'sent';
   readonly tookMs: number;
   readonly requestBytes: number;

@@ -39,7 +39,7 @@ export const timeoutUnitMs: Readonly<Record<string, number>> = {
   n: 0.000_001,
 };
 
-/** Converts a `grpc-timeout` to milliseconds, or returns grpc-go's text for what is wrong with it. */
+/** Converts a `grpc-timeout` to milliseconds, or returns grpc-go's error text. */
 export function parseTimeout(value: string): number | string {
   const quoted = quote(value);
   if (value.length < 2) return `transport: timeout string is too short: ${quoted}`;

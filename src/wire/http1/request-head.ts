@@ -1,8 +1,8 @@
 /**
  * Parses the head of an HTTP/1 request: everything up to its body.
  *
- * What Go's `net/http` refuses is refused here, with the same status and text. Two servers that disagree on where a
- * request ends can be made to take the body of one client for the request of another, so nothing unclear is accepted.
+ * What Go's `net/http` rejects is rejected here, with the same status and text. Two servers that disagree on where a
+ * request ends can be made to take the body of one client for the request of another, so nothing ambiguous is accepted.
  * Source: RFC 9112.
  */
 
@@ -14,16 +14,16 @@ export interface RequestHead {
   readonly target: string;
   /** Without the length, so that requests with different bodies can have the same headers. */
   readonly headers: Headers;
-  /** The length of the body, or `chunked` if only the body tells. */
+  /** The length of the body, or `chunked` if it is not known in advance. */
   readonly body: number | 'chunked';
   readonly isHttp10: boolean;
   /** Whether the client sends further requests on its connection. */
   readonly keepAlive: boolean;
-  /** The client sends the body only after it has been told to go on. */
+  /** The client sends the body only after a `100 Continue`. */
   readonly expectsContinue: boolean;
 }
 
-/** Why a request is refused: `400 Bad Request: malformed Host header`. */
+/** Why a request is rejected: `400 Bad Request: malformed Host header`. */
 export interface HeadError {
   readonly statusLine: string;
 }
@@ -42,7 +42,7 @@ const forbiddenInValue = /[\0-\x08\x0a-\x1f\x7f]/;
 const validHost = /^[A-Za-z0-9!$%&()*+,\-.:;='[\]_~]*$/;
 const digits = /^\d{1,15}$/;
 
-/** The HTTP/1.1 request with the headers of `cached`. Returns undefined if these meant something else for that one. */
+/** Builds an HTTP/1.1 request that reuses the headers of `cached`. Undefined if they had another meaning there. */
 export function withRequestLine(
   cached: RequestHead,
   method: string,

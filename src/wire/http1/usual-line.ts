@@ -1,7 +1,4 @@
-/**
- * Recognizes the first line of nearly all requests in its bytes: `GET /a?b HTTP/1.1`. Any other line is for
- * `parseRequestHead` to check.
- */
+/** Matches the common request line in place: `GET /a?b HTTP/1.1`. `parseRequestHead` handles all others. */
 const methods = ['PUT', 'GET', 'POST', 'DELETE'];
 /** What follows the target. */
 export const requestLineEnd = ' HTTP/1.1\r\n';
@@ -16,7 +13,7 @@ export function hasText(input: Uint8Array, at: number, text: string): boolean {
   return true;
 }
 
-/** The method at `at`, if it is a usual one and a space follows. */
+/** The method at `at`, if it is a common one and a space follows. */
 export function matchMethod(input: Uint8Array, at: number): string | undefined {
   for (const method of methods)
     if (hasText(input, at, method)) return hasText(input, at + method.length, ' ') ? method : undefined;

@@ -28,14 +28,14 @@ import { Streams } from './streams.js';
 
 const livenessPing = Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 0);
 
-/** The `failure` of a connection whose peer is gone without having closed it. */
+/** The `failure` of a connection whose peer has disappeared without closing it. */
 export const pingTimeoutReason = 'keepalive ping not acked in time';
 
 export class Connection<S extends Stream> implements FrameSink {
   readonly isServer: boolean;
   readonly sender: Sender<S>;
   nowMs: number;
-  /** What the peer has told us about itself. */
+  /** The settings that the peer has sent. */
   readonly peer: PeerSettings<S>;
   /** Why the connection failed, for the log. */
   failure = '';
@@ -111,17 +111,17 @@ export class Connection<S extends Stream> implements FrameSink {
 
   // Input
 
-  /** When the peer last sent anything but window updates. Even a server that answers no request sends those. */
+  /** When the peer last sent anything but window updates. Even a hung server sends those. */
   get lastReceivedMs(): number {
     return Math.max(this.#lastReceivedMs, this.#createdMs);
   }
 
-  /** When the ping was sent that the peer has not answered. -1 if there is none. */
+  /** When the unacknowledged ping was sent, or -1 if there is none. */
   get pingSentMs(): number {
     return this.#pings.pingSentMs;
   }
 
-  /** The peer does not answer, so it is pinged soon. */
+  /** Marks the peer as unresponsive, so that it is pinged soon. */
   suspect(): void {
     this.#pings.suspect();
   }
@@ -134,7 +134,7 @@ export class Connection<S extends Stream> implements FrameSink {
     if (chunk.length > this.#updateBytes) this.#lastReceivedMs = nowMs;
   }
 
-  /** The time, after a pause in which `tick` was not called. The peer's silence in that pause means nothing. */
+  /** Sets the time after a pause in which `tick` was not called. The pause does not count as idle time of the peer. */
   resumeClock(nowMs: number): void {
     this.#lastReceivedMs = nowMs;
     this.#setNow(nowMs);
@@ -291,7 +291,7 @@ export class Connection<S extends Stream> implements FrameSink {
     if (ends) this.#removeIfClosed(stream);
   }
 
-  /** The client could not foresee this refusal, so it pays neither for it nor for the frames that are on their way. */
+  /** Sends REFUSED_STREAM. The client could not foresee it, so neither it nor the frames in flight are charged. */
   #refuseStream(id: number): void {
     this.sender.reset(id, errorCode.refusedStream);
     this.#endedByPeer.forget(id);
@@ -452,7 +452,7 @@ export class Connection<S extends Stream> implements FrameSink {
     this.#removeIfClosed(stream);
   }
 
-  /** Refuses a stream that was accepted, but for which nothing has been done. */
+  /** Sends REFUSED_STREAM for a stream that was accepted, but not yet processed. */
   refuseStream(stream: S): void {
     this.reset(stream, errorCode.refusedStream);
     this.#floodGuard?.callEnded();
@@ -528,10 +528,7 @@ export class Connection<S extends Stream> implements FrameSink {
     this.#headerReader.discard();
   }
 
-  /**
-   * Starts a graceful shutdown: open streams are served to their end, and no new ones are accepted soon after. See
-   * `Drain`.
-   */
+  /** Starts a graceful shutdown: open streams run to their end, and new ones soon stop. See `Drain`. */
   drain(reason: string): void {
     if (this.#state !== 'open') return;
     if (this.isServer) this.#drain.start(this.nowMs, reason);

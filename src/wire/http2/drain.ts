@@ -4,10 +4,10 @@
  *     server: GOAWAY that allows every stream, PING          GOAWAY that names the last stream
  *     client:                                      PING ack
  *
- * The client may have opened streams before it read the first GOAWAY. Its answer to the ping proves that it has read
- * it, so it opens none afterwards.
+ * The client may have opened streams before it read the first GOAWAY. Its ack of the ping proves that it has read it,
+ * so it opens none afterwards.
  *
- * Rule: no stream is refused before the second GOAWAY. That is sent on the answer, or after half a second without one.
+ * Rule: no stream is refused before the second GOAWAY. That is sent on the ack, or after half a second without one.
  */
 import { type Bytes, noBytes, utf8 } from '../../base/bytes.js';
 import { errorCode, streamIdMax } from './protocol.js';
@@ -24,7 +24,7 @@ export interface DrainFrames {
 
 export class Drain {
   readonly #frames: DrainFrames;
-  /** When the unanswered ping was sent, or `Infinity` when there is none. */
+  /** When the pending ping was sent, or `Infinity` when there is none. */
   #pingSentMs = Number.POSITIVE_INFINITY;
   #lastId = streamIdMax;
 
@@ -40,7 +40,7 @@ export class Drain {
     this.#frames.ping(drainPing, 0, false);
   }
 
-  /** Whether the eight bytes at `at` answer our unanswered ping. */
+  /** Whether the eight bytes at `at` acknowledge our pending ping. */
   isPingAck(bytes: Bytes, at: number): boolean {
     return this.#pingSentMs !== Number.POSITIVE_INFINITY && drainPing.every((byte, i) => byte === bytes[at + i]);
   }

@@ -2,7 +2,7 @@
  * Remembers streams that the peer has ended recently. Any later frame from the peer on such a stream is an error.
  *
  * On other closed streams, a frame may have been in flight when this side ended the stream (RFC 9113, 5.1). An honest
- * client sends a thousand such frames if a thousand of its calls are answered at once. So the connection remembers the
+ * client sends a thousand such frames if a thousand of its calls complete at once. So the connection remembers the
  * streams that the peer ended, not those that it ended itself. Forgetting one is harmless: an error goes unreported.
  *
  * Each id has a fixed slot, and overwrites the id that was there before.

@@ -20,7 +20,7 @@ const resetsPerSecond = 200;
 const resetsInitial = 500;
 /** Canceling a call later than this is free. When the disk is slow, all waiting clients may cancel at once. */
 const youngCallMs = 100;
-/** Large requests wait for each other, and may time out before they are sent. So many bytes of data pay for one such. */
+/** Queued large requests may time out before they are sent. This much data earns one such early cancellation. */
 const bytesPerEarlyCancel = 512;
 const earlyCancelsMax = 100_000;
 

@@ -15,7 +15,7 @@ export interface FrameSink {
 
 export class FrameReader {
   #prefaceRead: number;
-  /** Buffer for a frame that spans several chunks: first for its header only, then for the whole frame. */
+  /** Buffer for a frame that spans several chunks: first for its header only, then for the entire frame. */
   #partial: Bytes = noBytes;
   readonly #partialHead: Bytes = new Uint8Array(frameHeaderBytes);
   #partialBytes = 0;

@@ -145,7 +145,7 @@ export const staticTable: readonly (HeaderField | undefined)[] = [
 ];
 export const staticCount = staticFields.length;
 
-/** Maps a name to its first index, and `name\0value` to the index of the whole field. */
+/** Maps a name to its first index, and `name\0value` to the index of the full field. */
 export const staticIndex: ReadonlyMap<string, number> = new Map(
   // Later pairs overwrite earlier ones. Reversing the list keeps the first index of each name.
   [...staticFields.entries()].reverse().flatMap(([at, [name, value]]) => [

@@ -47,7 +47,7 @@ function lengthOf(symbol: number): number {
 /** A step is `node << 10 | emits << 9 | symbol`, or `failed`. */
 const emits = 0x200;
 const failed = -1;
-/** Made for the first coded string. Many short-lived clients never get one. */
+/** Built on the first Huffman-coded string. Many short-lived clients never get one. */
 let table: ReturnType<typeof buildSteps> | undefined;
 
 /** Builds the code tree, and then the step table: where each group of four bits leads from each inner node. */

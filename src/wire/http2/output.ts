@@ -5,13 +5,13 @@
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 
-/** Room for three frames of maximum size. The replies to one connection in a turn seldom need more. */
+/** Holds three frames of maximum size. The replies to one connection in a turn seldom need more. */
 export const chunkBytes = 65_536;
 
 /** Unused chunks, shared by all connections of a listener because most connections are idle. */
 export class ChunkPool {
   readonly #free: Bytes[] = [];
-  /** Those beyond `freeMax`, until they are collected. New chunks for each burst would cause many full collections. */
+  /** Free chunks beyond `freeMax`, held weakly. Allocating chunks for each burst would cause many full GCs. */
   #surplus: WeakRef<Bytes[]> | undefined;
 
   constructor(readonly freeMax = 64) {}
@@ -34,7 +34,7 @@ export class Output {
   length = 0;
   #full: Bytes[] = [];
   #fullBytes = 0;
-  /** The whole chunks, as the pool takes them back. */
+  /** The full-length chunks, to be returned to the pool. */
   #taken: Bytes[] = [];
   #takenBytes = 0;
 
@@ -80,7 +80,7 @@ export class Output {
   /** Takes everything written since the last call, in order. The chunks stay in use until `written` is called. */
   take(): Bytes[] {
     const chunks = this.#full;
-    // A client that stops reading would otherwise hold a whole chunk for each turn's few bytes.
+    // A client that stops reading would otherwise hold an entire chunk for each turn's few bytes.
     const isCopied = this.#taken.length > 0 && this.length < chunkBytes / 2;
     for (const { buffer } of chunks) this.#taken.push(new Uint8Array(buffer));
     if (this.length > 0 && isCopied) {

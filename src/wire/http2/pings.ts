@@ -13,11 +13,11 @@ export interface KeepaliveLimits {
   /** This side pings after receiving nothing for this long. `Infinity` disables its pings. */
   readonly intervalMs: number;
   /**
-   * It already pings after this shorter silence, if its previous ping was `intervalMs` ago. So a peer that has just died
-   * is noticed soon, and a quiet one is not pinged more often than it accepts.
+   * This side pings after this shorter idle time, if its previous ping was at least `intervalMs` ago. So a peer that
+   * has just died is noticed soon, and a quiet one is not pinged more often than it accepts.
    */
   readonly idleMs?: number;
-  /** Time limit for the answer to a ping. */
+  /** Time limit for the ack of a ping. */
   readonly timeoutMs: number;
 }
 
@@ -49,7 +49,7 @@ export class Pings {
     this.#lastReceivedMs = nowMs;
   }
 
-  /** When the ping was sent that the peer has not answered. -1 if there is none. */
+  /** When the unacknowledged ping was sent, or -1 if there is none. */
   get pingSentMs(): number {
     return this.#pingSentMs;
   }
@@ -68,8 +68,8 @@ export class Pings {
   }
 
   /**
-   * Calls wait for a peer that says nothing, so it is pinged as soon as it accepts another ping. It may live, and need long
-   * for a call, so it must not be pinged more often.
+   * Marks the peer as unresponsive to calls, so that it is pinged as soon as its ping limit allows. The limit still
+   * applies, because the peer may only be slow.
    */
   suspect(): void {
     this.#isSuspected = true;

@@ -1,6 +1,6 @@
 /**
- * Flow control for received data: how much the peer may send, on each stream and on the whole connection (RFC 9113,
- * 5.2). `Sender` handles the other direction.
+ * Flow control for received data: how much the peer may send, on each stream and on the connection (RFC 9113, 5.2).
+ * `Sender` handles the other direction.
  *
  * A stream's credit is renewed as its user consumes the data, so a slow user slows down its own peer. The connection's
  * credit is renewed as data arrives.
@@ -33,10 +33,7 @@ export class ReceiveWindow {
     this.#left = connectionBytes;
   }
 
-  /**
-   * Subtracts a frame's `length` from the connection's credit, and renews the credit when half of it is used. Returns
-   * false when there was not enough.
-   */
+  /** Charges a frame to the connection's window, and renews that at half. Returns false if it is exceeded. */
   spend(length: number): boolean {
     this.#left -= length;
     if (this.#left < 0) return false;
@@ -45,8 +42,9 @@ export class ReceiveWindow {
   }
 
   /**
-   * During a slow upload, the client's keepalive ping waits behind its data. It gives up unless it hears something else.
-   * But older versions of our client take any frame for progress, so they first get the time to leave a member that hangs.
+   * During a slow upload, the client's keepalive ping waits behind its data. The client gives up unless it receives a
+   * frame, so this sends a window update. The update is delayed, because older versions of our client treat any frame
+   * as progress, and need time to leave a hung member.
    */
   tick(newestStream: number, nowMs: number): void {
     if (newestStream !== this.#newestStream) this.#newestSinceMs = nowMs;
@@ -60,10 +58,7 @@ export class ReceiveWindow {
     this.#left = this.#connectionBytes;
   }
 
-  /**
-   * Called when the stream's user has consumed `length` bytes. The peer may send as many again, and is told once half a
-   * window is owed.
-   */
+  /** Credits the peer for `length` consumed bytes. A window update is sent once half a window is owed. */
   consumed(stream: Stream, length: number): void {
     stream.owedBytes += length;
     if (stream.owedBytes * 2 >= this.#streamBytes) this.grant(stream, 0);

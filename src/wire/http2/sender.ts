@@ -102,7 +102,7 @@ export class Sender<S extends Stream> {
     this.#waiting.add(stream);
   }
 
-  /** Keeps what is queued from now on out of the frames that carry what is queued already. */
+  /** Marks a frame boundary: data queued from now on starts a new frame. */
   beginFrame(stream: S): void {
     if (stream.queuedBytes > 0) stream.queue.push(noBytes);
   }

@@ -8,7 +8,7 @@ import type { Sender } from './sender.js';
 import type { Stream } from './stream.js';
 import type { Streams } from './streams.js';
 
-/** What we tell the peer. Settings with their default value are left out. */
+/** The settings that we send. Settings with their default value are left out. */
 export function ownSettings(limits: ConnectionLimits, isServer: boolean): readonly (readonly [number, number])[] {
   const pairs: [number, number][] = [[settingId.maxHeaderListSize, limits.headerListBytesMax]];
   if (!isServer) pairs.push([settingId.enablePush, 0]);
@@ -35,7 +35,7 @@ export class PeerSettings<S extends Stream> {
     this.#streams = streams;
   }
 
-  /** Applies the payload of a frame up to the first invalid setting, and returns what is wrong with that. */
+  /** Applies the payload of a frame up to the first invalid setting, and returns that setting's error. */
   apply(bytes: Bytes, start: number, end: number): SettingsError | undefined {
     for (let at = start; at < end; at += 6) {
       const id = ((bytes[at] as number) << 8) | (bytes[at + 1] as number);

@@ -13,7 +13,7 @@ export class Stream {
   localClosed = false;
   /** The peer has sent END_STREAM or RST_STREAM. */
   remoteClosed = false;
-  /** Both sides have ended the stream, and the connection has forgotten it. */
+  /** Both sides have ended the stream, and the connection has removed it. */
   closed = false;
 
   /**
@@ -34,7 +34,7 @@ export class Stream {
   /** RFC 9113, 8.1.1: bytes of the body still expected according to `content-length`, or -1. */
   contentLength = -1;
   openedMs = 0;
-  /** It has carried a real request, so canceling it is no sign of a flood. */
+  /** The stream has carried a real request, so canceling it is no sign of a flood. */
   isServed = false;
 
   /** 0 while a client's call waits for permission to open its stream. */

@@ -26,7 +26,7 @@ const magic = 0xbeefc0de;
 const version = 2;
 /** Set in files that are synced after their transactions are visible. */
 export const lateSyncFlag = 0x1000;
-/** The flags of the free tree, which are those of the file too: keys are integers, and there is no folder around it. */
+/** The flags of the free tree, which double as the file's: MDB_INTEGERKEY and MDB_NOSUBDIR. */
 export const fileFlags = 0x4008;
 
 /** The file is damaged. Names the page and what is wrong with it. */
@@ -91,7 +91,7 @@ export function readMeta(bytes: Bytes): Meta {
   };
 }
 
-/** Returns what is wrong with the beginning of a meta page, or undefined. */
+/** Returns the error in the header of a meta page, or undefined. */
 export function checkMetaPage(page: Bytes, id: number): string | undefined {
   const view = new DataView(page.buffer, page.byteOffset, pageHeaderBytes + 8);
   if (view.getBigUint64(0, true) !== BigInt(id)) return `says that it is page ${view.getBigUint64(0, true)}`;

@@ -26,7 +26,7 @@ import { eachFreeRun, LmdbPage } from './page.js';
 /** The bytes belong to the caller. */
 export type EntryVisitor = (key: Bytes, value: Bytes) => void;
 
-/** What a walk has met, to be compared with the head of its tree. */
+/** What a walk has counted, to be compared with its tree's header. */
 interface Walk {
   readonly visit: (page: LmdbPage, i: number) => void;
   branchPages: number;
@@ -44,7 +44,7 @@ export class LmdbFile {
   readonly meta: Meta;
   readonly #source: DatabaseSource;
   #overflowPages = 0;
-  /** All pages that were met. */
+  /** All pages that were visited. */
   readonly #used = new Set<number>();
 
   /** `bootId` identifies the current boot of this machine. See `Meta.bootId`. */
@@ -77,10 +77,7 @@ export class LmdbFile {
     return trees;
   }
 
-  /**
-   * Checks the free pages, which a reader does not need but a writer overwrites: none of them may be in a tree that was
-   * scanned.
-   */
+  /** Checks that no free page is in a scanned tree. A reader does not need them, but a writer overwrites them. */
   checkFreePages(): void {
     const free: number[] = [];
     const { lastPage } = this.meta;
@@ -176,7 +173,7 @@ function currentMeta(source: DatabaseSource, bootId: bigint): Meta {
     if (txid !== 0n && txid % 2n !== BigInt(id)) throw new LmdbError(id, `belongs to transaction ${txid}`);
     if (found !== pageBytes) throw new LmdbError(id, `has pages of ${found} bytes`);
   }
-  // What the last transaction but the synced ones wrote may be lost with the system. They have a copy of their own.
+  // A system crash may lose unsynced transactions, so the last synced one has a meta page copy of its own.
   const synced = metaAt(pageBytes / 2);
   if (synced.txid > first.txid && synced.txid > second.txid)
     throw new LmdbError(0, `says that the unknown transaction ${synced.txid} was synced`);

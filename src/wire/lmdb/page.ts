@@ -90,7 +90,7 @@ export class LmdbPage {
     return this.valueBytes(i) + this.flags(i) * 0x1_0000_0000;
   }
 
-  /** `onOverflow` is told the pages of a large value. */
+  /** `onOverflow` receives the pages of a large value. */
   value(i: number, onOverflow?: (first: number, pages: number) => void): Bytes {
     const [flags, at, length] = [this.flags(i), this.keyEnd(i), this.valueBytes(i)];
     if (flags === 0) return this.bytes.subarray(at, at + length);
@@ -135,7 +135,7 @@ export function eachFreeRun(
   if (list.length % 8 !== 0) throw new LmdbError(id, 'a list of free pages of the wrong length');
   const ids = new BigInt64Array(new Uint8Array(list).buffer);
   const count = Number(ids[0] ?? -1n);
-  // There may be room for more.
+  // The list may have spare capacity.
   if (count < 0 || count >= ids.length) throw new LmdbError(id, 'a list of free pages of the wrong length');
   for (let at = 1; at <= count; at++) {
     const run = Number(ids[at]) < 0 ? -Number(ids[at++]) : 1;

@@ -10,7 +10,7 @@ export interface PeerHash {
   readonly compactRevision: number;
   /** The revision that was hashed. */
   readonly revision: number;
-  /** The newest revision of the member when it answered. */
+  /** The newest revision of the member when it responded. */
   readonly current: number;
 }
 
@@ -18,9 +18,7 @@ export function encodeHashKvRequest(revision: number): Bytes {
   return utf8(jsonText({ revision: revision || undefined }));
 }
 
-/**
- * Undefined if Go would not accept the input. Revisions beyond the safe integers are clamped: no store gets that far.
- */
+/** Undefined if Go would reject the input. Revisions beyond the safe integers are clamped: no store gets that far. */
 export function decodeHashKvRequest(bytes: Bytes): number | undefined {
   const fields = parseObject(bytes);
   return fields === undefined ? undefined : integerOf(fields, 'revision');

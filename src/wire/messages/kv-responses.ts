@@ -1,7 +1,8 @@
 /**
  * The responses of the key-value service. Stored `KeyValue` bytes are copied in as they are, and never encoded again.
  *
- * A range response is written in parts: header, key-values, end. The `values` of a range are whole encoded `KeyValue`s.
+ * A range response is written in parts: header, key-values, end. The `values` of a range are complete encoded
+ * `KeyValue`s.
  */
 import type { Bytes } from '../../base/bytes.js';
 import { bytesFieldSize, type Writer } from '../proto/writer.js';

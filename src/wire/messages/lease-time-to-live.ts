@@ -40,7 +40,7 @@ export class LeaseTimeToLiveResponse {
       else if (tag === grantedTag) this.grantedSeconds = reader.int64();
       else reader.skip(tag);
       if (tag !== keyTag) continue;
-      // Usually all keys are adjacent, and form a single row.
+      // Usually all keys are adjacent, and form a single run.
       if (at !== to) {
         if (to > from) runs.push(bytes.subarray(from, to));
         from = at;

@@ -4,8 +4,8 @@
  *
  *     22 0a 0a 03 foo 12 03 bar | a2 06 0b 08 <id>      put foo=bar: field 4, then field 100 {ID}
  *
- * etcd does not know the requests of its old v2 API any more. They are in a field that it skips, after an empty range
- * request, which changes nothing. So a member of etcd passes over them.
+ * etcd no longer supports v2 requests. We put them in a field that etcd skips, after an empty range request, so an etcd
+ * member applies such an entry as a no-op.
  *
  *     1a 00 | a2 06 0b 08 <id> | 82 e2 09 ...           field 3 for etcd, then field 100, then field `v2Field`
  */
@@ -165,8 +165,8 @@ export class InternalRaftRequest {
 }
 
 /**
- * Etcd up to 3.5 has put requests of the v2 API into its log as they are, and not into this message. They have their
- * method where this one had a message, which never begins with a letter.
+ * Up to 3.5, etcd logged v2 requests directly, not wrapped in this message. Their method has the same tag as a nested
+ * message had here, but a message never starts with a letter.
  */
 const methodTag = 0x12;
 const startsWithLetter = (stop: number): boolean => {

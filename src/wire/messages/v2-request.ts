@@ -1,7 +1,4 @@
-/**
- * A request of the v2 API, as the log has it: etcd's message `etcdserverpb.Request`. Fields of requests that never enter
- * the log are left out.
- */
+/** A v2 request in the log: `etcdserverpb.Request`, without the fields of requests that are never logged. */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { decodeFailure } from '../proto/failure.js';
 import { hasRawBytes, rawBytes } from '../proto/raw-text.js';
@@ -9,7 +6,7 @@ import { Reader } from '../proto/reader.js';
 import type { Writer } from '../proto/writer.js';
 
 export interface V2Request {
-  /** `SYNC` ends nodes that have expired at `time`. */
+  /** `SYNC` deletes nodes that have expired at `time`. */
   readonly method: string;
   readonly path: string;
   /** UTF-8. After decoding, it is a view of the entry, and was not checked. */
@@ -22,7 +19,7 @@ export interface V2Request {
   readonly prevIndex: bigint;
   readonly prevExist: boolean | undefined;
   readonly isRefresh: boolean;
-  /** Unix nanoseconds; 0 if the node lasts. */
+  /** Unix nanoseconds; 0 if the node never expires. */
   readonly expiration: bigint;
   /** Unix nanoseconds. */
   readonly time: bigint;
@@ -64,7 +61,7 @@ const tag = {
 const methods = ['PUT', 'POST', 'DELETE'];
 const reader = new Reader();
 
-/** Only text that was read from etcd's entries has raw bytes. That of this member's clients is UTF-8. */
+/** Only text that was read from etcd's entries has raw bytes. Text from this member's clients is UTF-8. */
 function writeRawText(writer: Writer, fieldTag: number, raw: string): void {
   if (!hasRawBytes(raw)) return writer.stringField(fieldTag, raw);
   const bytes = rawBytes(raw);

@@ -16,7 +16,7 @@ export class ChunkReader {
   #chunk: Bytes = noBytes;
   #at = 0;
   #end = 0;
-  /** The beginning of a piece that spans several chunks: `#held[0, #heldBytes)`. */
+  /** The beginning of a piece that spans several chunks: `#buffer[0, #bufferedBytes)`. */
   #buffer: Bytes = noBytes;
   #bufferedBytes = 0;
 
@@ -33,10 +33,7 @@ export class ChunkReader {
     return this.#bufferedBytes + this.#end - this.#at;
   }
 
-  /**
-   * Takes the next `count` bytes. Returns false if they have not all arrived. In that case, call it with the same
-   * `count` after the next chunk.
-   */
+  /** Takes `count` bytes. If some have not arrived, returns false: retry with the same `count` after `add`. */
   take(count: number): boolean {
     if (this.#bufferedBytes > 0) return this.#takeBuffered(count);
     const at = this.#at;

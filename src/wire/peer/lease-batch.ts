@@ -6,7 +6,7 @@ import type { Bytes } from '../../base/bytes.js';
 
 export const leaseBatchPath = '/leases/batch';
 export const leaseBatchMax = 4096;
-/** This renewal has to wait for the log. It needs a request of its own, so that it does not hold up the others. */
+/** Marks a renewal that has to wait for the log. It needs its own request, so that it does not delay the others. */
 export const renewAlone = -1n;
 
 export function encodeLeaseBatch(numbers: readonly bigint[]): Bytes {

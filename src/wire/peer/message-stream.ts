@@ -49,10 +49,7 @@ export class MessageEncoder implements StreamEncoder {
   }
 }
 
-/**
- * Takes chunks through `add` and returns messages through `next`. If `next` returns undefined, it needs another chunk,
- * or there is a `error`.
- */
+/** Decodes the chunks given to `add`. `next` returns undefined if it needs another chunk, or if `error` is set. */
 export interface StreamDecoder {
   readonly error: StreamError | undefined;
   add(chunk: Bytes, start: number, end: number): void;

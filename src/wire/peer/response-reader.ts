@@ -22,7 +22,7 @@ const carriageReturn = 13;
 type BodyState = 'chunkSize' | 'chunkExtension' | 'chunkData' | 'chunkEnd' | 'trailer' | 'plain' | 'done' | 'bad';
 
 export class ResponseReader {
-  /** Undefined until the whole head has arrived. */
+  /** Undefined until the complete head has arrived. */
   head: ResponseHead | undefined;
   /** The piece of the body that `nextPiece` found. */
   bytes: Bytes = noBytes;
@@ -31,7 +31,7 @@ export class ResponseReader {
   #at = 0;
   #stop = 0;
   #state: BodyState = 'plain';
-  /** Bytes left in the chunk, or in the whole body. */
+  /** Bytes left in the chunk, or in the entire body. */
   #left = 0;
   #digits = 0;
   #lineBytes = 0;

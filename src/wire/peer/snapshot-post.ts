@@ -12,7 +12,7 @@ const lengthBytes = 8;
 
 export class SnapshotPostReader {
   error: StreamError | undefined;
-  /** Undefined until the whole message has arrived. The database begins after it. */
+  /** Undefined until the complete message has arrived. The database begins after it. */
   message: Message | undefined;
   messageBytes = 0;
   readonly #input = new ChunkReader();

@@ -63,7 +63,7 @@ function newLayout(table: Table<unknown>): Layout {
 const writer = new Writer(4096);
 /** For encoded messages, which live until their call has ended. */
 const encoded = new Slab();
-/** A writer that has grown beyond this is not kept. */
+/** A writer that has grown beyond this is not reused. */
 const reusedBytesMax = 1_048_576;
 
 /** Returns bytes that nobody else uses. */

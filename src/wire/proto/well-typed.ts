@@ -1,8 +1,9 @@
 /**
  * Removes known fields with the wrong wire type from a message. Go's protobuf skips such a field as unknown, but the
- * generated codecs refuse the whole message. Without these fields, both read the same.
+ * generated codecs reject the entire message. Without these fields, both read the same.
  *
- * They also refuse a tag with redundant bytes. So tags are written anew, and groups, which are always unknown, left out.
+ * They also reject a tag with redundant bytes. So tags are written anew, and groups, which are always unknown, left
+ * out.
  */
 import { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf';
 import { WireType } from '@bufbuild/protobuf/wire';
@@ -12,7 +13,7 @@ import { Reader } from './reader.js';
 import { Writer } from './writer.js';
 
 const reader = new Reader();
-/** The generated codecs refuse deeper messages, too. Without a limit, this would run out of stack first. */
+/** The generated codecs reject deeper messages, too. Without a limit, this would run out of stack first. */
 const depthMax = 100;
 
 /** Returns `bytes[start, end)` without such fields, at any depth. Undefined if the bytes are malformed. */

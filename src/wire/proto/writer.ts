@@ -27,7 +27,7 @@ export class Writer {
     this.at = 0;
   }
 
-  /** Makes room for `count` more bytes. A buffer with exactly enough room is kept. */
+  /** Ensures capacity for `count` more bytes. A buffer that fits exactly is not grown. */
   reserve(count: number): void {
     if (this.at + count > this.bytes.length) this.#grow(count);
   }

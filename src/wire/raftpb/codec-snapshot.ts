@@ -119,7 +119,7 @@ export function decodeSnapshot(bytes: Bytes, start: number, end: number): Snapsh
   return reader.failure === decodeFailure.none ? snapshot : reader.failure;
 }
 
-/** Continues with `existing` if the field has occurred before. */
+/** Merges into `existing` if the field has occurred before. */
 export function readSnapshot(from: Reader, existing: Snapshot | undefined): Snapshot {
   const snapshot = existing ?? { data: noBytes, metadata: { confState: emptyConfState(), index: 0, term: 0 } };
   for (let tag = from.tag(); tag !== 0; tag = from.tag()) {

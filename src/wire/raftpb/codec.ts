@@ -70,7 +70,7 @@ function readEntry(from: Reader): Entry {
   return { type: type as EntryType, term, index, data };
 }
 
-/** Whether the entry has a known type. As in Go, a message with others decodes: its recipient is checked first. */
+/** Whether the entry's type is known. As in Go, a message decodes regardless: its recipient is checked first. */
 export function isKnownEntry({ type }: Entry): boolean {
   return type >= entryType.normal && type <= entryType.confChangeV2;
 }

@@ -1,7 +1,4 @@
-/**
- * Ended spans that wait to be sent to their collector, already encoded. Their number and size are limited: without room,
- * further spans are dropped and counted.
- */
+/** Encoded spans that wait for export. Beyond a limit on their number and size, spans are dropped and counted. */
 import type { Bytes } from '../../base/bytes.js';
 import { Writer } from '../proto/writer.js';
 import type { Attributes, Span } from './span.js';
@@ -22,7 +19,7 @@ export class SpanBatch {
   readonly #scope: Bytes;
   readonly #spans = new Writer(0);
   count = 0;
-  /** The number of spans that found no room. */
+  /** The number of spans dropped because the batch was full. */
   dropped = 0;
 
   /** `resource` describes this server, and `scope` is the library that makes the spans. */

@@ -1,7 +1,7 @@
 /**
  * Encodes spans for a collector: `ScopeSpans.spans` of OTLP. See `proto/otlp/trace.proto`.
  *
- * All text becomes valid UTF-8. A collector refuses a whole batch for one invalid text, and keys may be any bytes.
+ * All text becomes valid UTF-8. A collector rejects an entire batch for one invalid text, and keys may be any bytes.
  */
 import { type Bytes, utf8 } from '../../base/bytes.js';
 import type { Writer } from '../proto/writer.js';

@@ -5,7 +5,7 @@
  *     put.event('Send raft proposal');
  *     put.end();
  *
- * A span that ends takes its open children with it, so only those that end earlier must be ended explicitly.
+ * Ending a span also ends its open children, so only those that finish earlier must be ended explicitly.
  */
 import type { Bytes } from '../../base/bytes.js';
 import type { TraceContext } from './trace-context.js';
@@ -34,7 +34,7 @@ export class Span {
   readonly startMs: number;
   endMs = 0;
   readonly events: SpanEvent[] = [];
-  /** The reason of a failure that is the server's fault. */
+  /** The error text, if the call failed because of the server. */
   failure: string | undefined = undefined;
   readonly #host: SpanHost;
   readonly #children = new Set<Span>();

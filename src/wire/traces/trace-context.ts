@@ -1,5 +1,5 @@
 /**
- * What a client tells about its trace, in the headers of a call (W3C Trace Context, level 2).
+ * The trace context that a client sends in the headers of a call (W3C Trace Context, level 2).
  *
  *     traceparent: 00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01
  *                  version  trace id                   span id          flags

@@ -1,7 +1,4 @@
-/**
- * Decides which calls are traced. If the client traces a call, its decision counts. Otherwise, a share of the calls begin
- * traces of their own.
- */
+/** Decides which calls are traced. A client's sampling decision wins. Other calls are sampled at a fixed rate. */
 import type { Bytes } from '../../base/bytes.js';
 import type { Span, SpanHost } from './span.js';
 import { parseTraceParent, type TraceContext, traceFlag } from './trace-context.js';
@@ -24,16 +21,14 @@ export class Tracer implements SpanHost {
     this.#sampleRate = deps.samplesPerMillion / 1_000_000;
   }
 
-  /**
-   * The trace of a call with these values of `traceparent` and `tracestate`. Returns undefined if the call is not traced.
-   */
+  /** The trace of a call with these values of `traceparent` and `tracestate`. Undefined if it is not traced. */
   contextOf(parent: string | undefined, state = ''): TraceContext | undefined {
     const remote = parent === undefined ? undefined : parseTraceParent(parent, state);
     if (remote === undefined) return this.#sampleNewTrace();
     return (remote.flags & traceFlag.sampled) === 0 ? undefined : remote;
   }
 
-  /** The id decides, so that all servers with the same share choose the same traces. */
+  /** Samples by trace id, so that all servers with the same rate choose the same traces. */
   #sampleNewTrace(): TraceContext | undefined {
     if (this.#sampleRate === 0) return undefined;
     const traceId = this.#deps.randomBytes(traceIdBytes);

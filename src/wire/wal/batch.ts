@@ -12,9 +12,6 @@ export interface WalBatch {
   readonly snapshot: Snapshot | undefined;
   /** False when only the commit index moved: the member can then go on before the batch is durable. */
   readonly mustSync: boolean;
-  /**
-   * The member has heartbeats or renewals to pass on, so its thread must not wait for the disk. Undefined if that has
-   * not changed.
-   */
+  /** Whether the thread must not block on the disk, because of heartbeats or renewals. Undefined if unchanged. */
   readonly hasPeers?: boolean;
 }

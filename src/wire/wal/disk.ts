@@ -47,9 +47,9 @@ export interface DiskFile {
 export interface Disk {
   /** The names in a directory, or undefined when it does not exist. */
   list(directory: string): string[] | undefined;
-  /** Reads the whole file, into `reuse` if that is long enough. Only the first `length` bytes belong to the file. */
+  /** Reads a file, into `reuse` if that is long enough. Only the first `length` bytes belong to the file. */
   read(path: string, reuse?: Bytes): { readonly bytes: Bytes; readonly length: number };
-  /** Fills `into` from `offset` on, as far as the file goes, and returns the file's length. Without it, files are read whole. */
+  /** Fills `into` from `offset` up to the file's end, and returns the file's length. If absent, `read` is used. */
   readInto?(path: string, into: Bytes, offset: number): number;
   /** Whether all bytes are zero, by a comparison that is quicker than a loop in JavaScript. */
   isZero?(bytes: Bytes): boolean;

@@ -18,7 +18,7 @@ export interface LogFiles {
   readonly checksum: Checksum;
   /** Oldest first. */
   segments(): readonly Segment[];
-  /** Calls `done` in a later turn, with the text of an error or with new memory. It is shorter if the file ends. */
+  /** Calls `done` in a later turn, with an error text or a new buffer, which is shorter if the file ends. */
   read(segment: Segment, offset: number, length: number, done: (bytes: Bytes | string) => void): void;
 }
 
@@ -44,8 +44,8 @@ export class EntryReader {
   }
 
   /**
-   * Reads one chunk, and passes on its entries up to `last`, or the text of an error. There may be none in it. `last`
-   * must be durable, so that no record is parsed while it is written.
+   * Reads one chunk, and passes on its entries up to `last`, or the text of an error. The chunk may contain none.
+   * `last` must be durable, so that no record is parsed while it is written.
    */
   read(last: number, done: (entries: Entry[] | string) => void): void {
     const { files, chunkBytes } = this.#options;

@@ -2,8 +2,8 @@
  * Opens an existing log or creates a new one. Both return what a member needs to start and the position at which
  * writing continues.
  *
- * A torn tail is cut off once, and a copy is kept as `<segment>.broken`. Any other damage is refused with the file, the
- * position and a way to recover, because the unreadable part may have been acknowledged to a client or counted in a
+ * A torn tail is cut off once, and a copy is kept as `<segment>.broken`. Any other damage fails the open with the file,
+ * the position and a way to recover, because the unreadable part may have been acknowledged to a client or counted in a
  * quorum.
  */
 
@@ -75,13 +75,13 @@ export interface OpenOptions {
   /** Where to start. Defaults to the newest committed snapshot. */
   readonly from?: StartPosition;
   /**
-   * Takes what comes before any damage for the whole log. This is only for tools that rescue what can be read, and never
-   * for a member, which could then forget its votes.
+   * Treats the first damage as the end of the log. This is only for tools that rescue what can be read, and never for a
+   * member, which could then forget its votes.
    */
   readonly untilDamage?: boolean;
   /**
-   * The last entry that the member is known to have applied. With it, a log that has lost its end is refused where that
-   * can be told from a torn write.
+   * The last entry that the member is known to have applied. With it, a log that has lost its end is rejected if that
+   * can be distinguished from a torn write.
    */
   readonly applied?: number | undefined;
   /** Without it, all entries have their data. */
@@ -90,7 +90,7 @@ export interface OpenOptions {
   readonly segmentBytes?: number;
 }
 
-/** The way out of any damage to a member's files. */
+/** How to recover from any damage to a member's files. */
 export const damageAdvice =
   'keep its files; if the other members have a quorum without it, remove this member and add it again; ' +
   'alone, restore a backup with `quorateutl snapshot restore`';
@@ -200,7 +200,7 @@ interface LogEnd {
   readonly wasRepaired: boolean;
 }
 
-/** Says what shows that records are missing after the last one, if anything does. */
+/** Returns an error if there is evidence that records are missing after the last one. */
 function checkLogEnd(options: OpenOptions, { reader, replay, end, wasRepaired }: LogEnd): string | undefined {
   if (options.applied === undefined) return undefined;
   const last = replay.entries.at(-1)?.index ?? replay.lastIndex;
@@ -211,11 +211,11 @@ function checkLogEnd(options: OpenOptions, { reader, replay, end, wasRepaired }:
   return isShort(options, reader) && !hasEndMarker && !wasRepaired ? 'the file is truncated' : undefined;
 }
 
-/** Segments are made at their full length. */
+/** Segments are preallocated at their full length. */
 const isShort = (options: OpenOptions, reader: SegmentReader): boolean =>
   reader.length + frameHeaderBytes < (options.segmentBytes ?? segmentBytes);
 
-/** Restores the full length of a segment that has lost only zeroes, so that a later loss can be told. */
+/** Restores the full length of a segment that has lost only zeroes, so that a later truncation can be detected. */
 function extend(options: OpenOptions, path: string, reader: SegmentReader): void {
   if (!isShort(options, reader)) return;
   const file = options.disk.open(path);
@@ -258,10 +258,7 @@ function openFailure(text: string): WalOpenResult {
   return { ok: false, refusal: { text, file: undefined, offset: undefined } };
 }
 
-/**
- * Cuts off trailing zeroes that are too few for a frame header. etcd would take them for a torn header and would have
- * to repair the log.
- */
+/** Truncates trailing zeroes that are too few for a frame header, which etcd would repair as a torn header. */
 function trim(disk: Disk, path: string, offset: number): void {
   const file = disk.open(path);
   const left = file.sizeBytes - offset;
@@ -269,7 +266,7 @@ function trim(disk: Disk, path: string, offset: number): void {
   file.close();
 }
 
-/** Nothing reads the copy, so it stays empty if the disk has no room for it. */
+/** Nothing reads the copy, so it stays empty if the disk has no space for it. */
 function saveBrokenCopy(disk: Disk, segment: string, length: number): void {
   const path = `${segment}.broken`;
   disk.removeNow(path);

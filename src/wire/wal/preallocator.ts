@@ -12,7 +12,7 @@ import { temporaryNames } from './directory.js';
 import { type Disk, DiskFailure, type DiskFile } from './disk.js';
 
 const zeroes = new Uint8Array(128 << 10);
-/** Preparing the next segment begins when this part of the current one is full. */
+/** Preparing the next segment starts when this fraction of the current one is full. */
 const startFraction = 1 / 64;
 /** No zeroes are written while the log's recent writes are longer than this on average. */
 const shortWriteBytes = 12 << 10;

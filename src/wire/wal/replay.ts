@@ -195,7 +195,7 @@ export class WalReplay {
     const first = !this.#hasReadEntry;
     this.#hasReadEntry = true;
     // After a purge, the first entry may be far above an old snapshot. Either a newer snapshot follows, or `finish`
-    // refuses the log.
+    // rejects the log.
     if (this.from === undefined && first && at > 0) this.#anchored = false;
     if (!this.#anchored && (at < 0 || this.entries.length === 0)) {
       this.#base = entry.index - 1;

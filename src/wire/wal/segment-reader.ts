@@ -29,10 +29,7 @@ export type SegmentEnd =
 /** The last record of a write that can be torn starts within this many bytes. The record itself may be longer. */
 export const tornBytesMax = 4 << 20;
 
-/**
- * A segment gets its name once its checksum and metadata records are durable. If they are missing, it is damaged, not
- * torn.
- */
+/** A segment is named once its checksum and metadata records are durable. Without them it is damaged, not torn. */
 const headRecords = 2;
 
 export class SegmentReader {
@@ -60,7 +57,7 @@ export class SegmentReader {
     this.crc = crc;
   }
 
-  /** `bytes[0, length)` is the whole file. `last` is true when no segment follows. */
+  /** `bytes[0, length)` is the entire file. `last` is true when no segment follows. */
   open(bytes: Bytes, length: number, last: boolean): void {
     this.bytes = bytes;
     this.length = length;
@@ -78,7 +75,7 @@ export class SegmentReader {
     this.end = undefined;
   }
 
-  /** Ends the segment at `offset`, for a caller who has seen that only zeroes follow, up to `length`. */
+  /** Ends the segment at `offset`, for a caller that has seen that only zeroes follow, up to `length`. */
   endInZeroes(offset: number, length: number): void {
     this.moveTo(noBytes, offset);
     this.#endHere(offset);
@@ -202,7 +199,7 @@ export class SegmentReader {
   }
 }
 
-/** The size of a frame with header and padding. 0 if its length is 0, or if there is no whole header. */
+/** The size of a frame with header and padding. 0 if its length is 0, or if there is no complete header. */
 export function frameBytesAt(bytes: Bytes, offset: number): number {
   if (offset + frameHeaderBytes > bytes.length) return 0;
   let length = 0;

@@ -1,4 +1,4 @@
-/** Reads segments through a small buffer, because a whole segment takes a quarter of a small member's memory. */
+/** Reads segments through a small buffer, because a full segment takes a quarter of a small member's memory. */
 
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import type { Disk, DiskFile } from './disk.js';
@@ -32,7 +32,7 @@ export class SegmentWindow {
       for (step = chunks.next(); step === 'record'; step = chunks.next()) yield chunks.recordOffset;
     } while (step === 'more' && chunks.offset + chunks.frameBytes <= this.#fileBytes);
     let { offset } = chunks;
-    // Telling a torn write from damage takes all that follows.
+    // Distinguishing a torn write from damage needs the rest of the file.
     const rest = this.#restOf(path, offset);
     if (rest === undefined) return reader.endInZeroes(offset, this.#fileBytes);
     reader.moveTo(rest, offset);
@@ -48,8 +48,8 @@ export class SegmentWindow {
   }
 
   /**
-   * The file without what comes before `offset`, or undefined if that leaves only zeroes. The system gives no memory to
-   * zeroes that were never written.
+   * Returns the file with only the bytes from `offset` on filled in, or undefined if those are all zero. The untouched
+   * pages of the buffer take no memory.
    */
   #restOf(path: string, offset: number): Bytes | undefined {
     const fileBytes = this.#fileBytes;

@@ -30,14 +30,11 @@ import { SegmentPreallocator } from './preallocator.js';
 export interface WriterOptions {
   readonly disk: Disk;
   readonly checksum: Checksum;
-  /**
-   * Called when `batches` more are durable, in the order in which they were appended. Never called from within
-   * `append`.
-   */
+  /** Called when `batches` more are durable, in append order. Never called from within `append`. */
   readonly persisted: (batches: number) => void;
   /** The disk failed. What reached it is unknown, so the process must end, unless only a name was missing. */
   readonly failed: (failure: DiskFailure) => void;
-  /** Whether nobody needs the write that has failed. The failure is then not reported, and the log can be closed. */
+  /** Whether the failed write is no longer needed. The failure is then not reported, and the log can be closed. */
   readonly isAbandoned?: ((failure: DiskFailure) => boolean) | undefined;
   /** Tests use smaller segments. */
   readonly segmentBytes?: number;
@@ -91,7 +88,7 @@ export class WalWriter {
   #previous: DiskFile | undefined;
   /** A write or a truncation is in flight, so no file may be closed. */
   #isFileBusy = false;
-  /** The process survives the failure: a folder or a file is gone, or the write was abandoned. */
+  /** The process survives the failure: a folder or a file is missing, or the write was abandoned. */
   #mayClose = false;
   #writing: Region | undefined;
   #segments: Segment[];
@@ -149,7 +146,7 @@ export class WalWriter {
     return this.#neededSequence;
   }
 
-  /** What waits behind the write in flight. */
+  /** The bytes queued behind the write in flight. */
   get unwrittenBytes(): number {
     let bytes = this.#filling.writer.at;
     for (const { writer } of this.#sealed) bytes += writer.at;
@@ -345,7 +342,8 @@ export class WalWriter {
       }),
     );
     this.#isFileBusy = true;
-    // After a crash the old segment may still be the last. A short one then needs its end mark, or it counts as damaged.
+    // After a crash the old segment may still be the last. A short one then needs its end marker, or it counts as
+    // damaged.
     const length = this.#writtenTo + (this.#writtenTo < this.#segmentBytes ? frameHeaderBytes : 0);
     if (old.sizeBytes > length) old.truncate(length, begin);
     else begin(undefined);
@@ -370,7 +368,7 @@ export class WalWriter {
     this.#abandon();
   }
 
-  /** Ends a `close` of a log whose folder is gone. What was not written yet is dropped; it was never reported. */
+  /** Ends a `close` of a log whose folder is missing. What was not written yet is dropped; it was never reported. */
   #abandon(): void {
     const closed = this.#closed;
     if (!this.#mayClose || this.#isFileBusy || closed === undefined) return;

@@ -3,7 +3,7 @@
  * new cluster of one member.
  *
  *     member/snap/TERM-INDEX.snap    copied: the keys at the newest snapshot
- *     member/wal                     new: what has happened since then, without members and v3 requests
+ *     member/wal                     new: the later entries, without membership changes and v3 requests
  *     member/snap/db                 new: tells etcd that it has applied all of that to its v3 keys
  */
 import { randomBytes } from 'node:crypto';

@@ -38,7 +38,6 @@ export function requestAccount(
   return session.send({ method, path: escapePath(cleanPath(`/v2/auth/${path}`)), ...body });
 }
 
-/** Sends a request under `/v2/auth` and returns the parsed response. */
 export async function callAuthApi(
   ...[session, method, path, change]: Parameters<typeof requestAccount>
 ): Promise<unknown> {

@@ -33,17 +33,13 @@ export class Cluster {
     return this.#endpoints;
   }
 
-  /** Replaces the endpoints for future requests. */
   useEndpoints(endpoints: readonly string[]): void {
     if ([...endpoints].sort().join() === [...this.#endpoints].sort().join()) return;
     this.#endpoints = shuffled(endpoints);
     this.#pinnedIndex = 0;
   }
 
-  /**
-   * Sends a request. Rejects with `ClusterUnavailable` if all members fail, or `NoResponse` if it times out or may not
-   * be retried.
-   */
+  /** Rejects with `ClusterUnavailable` if all members fail, or `NoResponse` on a timeout or with `noRetry`. */
   async send(
     apiRequest: ApiRequest,
     { signal = neverAborted, noRetry = false, isLongPoll = false }: SendOptions = {},

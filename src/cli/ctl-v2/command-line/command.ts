@@ -1,7 +1,4 @@
-/**
- * The command model of etcdctl v2, which used urfave/cli. Its syntax, help and errors differ from
- * `../../command-tree.ts`.
- */
+/** The command model of etcdctl v2 (urfave/cli), whose syntax, help and errors differ from `command-tree.ts`. */
 import type { CommandFlag } from '../../command-tree.js';
 import type { Session } from '../session.js';
 

@@ -1,4 +1,4 @@
-/** `cluster-health` asks every member whether it is healthy. */
+/** `cluster-health` checks the health of every member. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { bool } from '../../flags.js';
 import { ClientError } from '../client/errors.js';

@@ -66,7 +66,7 @@ async function maxLearnersOf(session: Session, members: readonly Member[]): Prom
   const all = await Promise.all(members.flatMap(({ clientURLs }) => clientURLs.map(metricsAt)));
   const flags = all.map((samplesOf) => totalOf(samplesOf('etcd_server_is_learner')));
   const limit = limitForNewMember(all.map(vitalsOf));
-  // A member that does not answer may be a learner.
+  // An unresponsive member may be a learner.
   return flags.includes(1) || (limit !== 1 && flags.includes(undefined)) ? limit : undefined;
 }
 

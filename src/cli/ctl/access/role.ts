@@ -139,7 +139,6 @@ export const roleCommand: Command = {
 /** The smallest key. As a range end, it means that the range is unbounded. */
 const zero: Bytes = Uint8Array.of(0);
 
-/** Parses and formats role permissions. */
 function permissionType(word: string): PermissionType {
   const type = Object.entries(PermissionType).find(([name]) => name === word.toUpperCase())?.[1];
   if (type === undefined) throw badArguments(`invalid permission type: ${word}`);

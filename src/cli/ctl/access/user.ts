@@ -147,7 +147,7 @@ export const userCommand: Command = {
   commands: [addCommand, deleteCommand, getCommand, listCommand, passwordCommand, grantCommand, revokeCommand],
 };
 
-/** Asks twice, because the input is hidden. */
+/** Prompts twice, because the input is hidden. */
 async function promptNewPassword(session: Session, user: string): Promise<string> {
   const password = await promptPassword(session.output, `Password of ${user}: `);
   if (password === '') throw badArguments('empty password');

@@ -1,4 +1,4 @@
-/** Asks a running cluster about its continuous backup. */
+/** Fetches the status of a running cluster's continuous backup. */
 
 import { visibleText } from '../../../base/visible-text.js';
 import type { BackupReport, MemberReports } from '../../../http/ui-api/views.js';
@@ -35,8 +35,8 @@ export class BackupApi extends QuorateApi {
 }
 
 /**
- * Whether the cluster itself has saved the entry `index`, in one of the `chains` that it had before the restore began. It
- * may have begun a later one because of a copy. Users other than root get no reports, and members of 0.4.0 report no index.
+ * Whether the cluster itself has saved entry `index` in one of `chains`, its chains from before the restore. A copy of
+ * the cluster may have made it start a later chain. Only root gets reports, and 0.4.0 reports no index.
  */
 export const hasSaved = (
   reports: readonly Pick<BackupReport, 'chain' | 'savedIndex'>[],

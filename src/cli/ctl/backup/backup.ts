@@ -102,10 +102,10 @@ function reportUnconfirmedChain(session: Session, hasNoChain: boolean): void {
   session.output.err(`Warning: ${message}\n`);
 }
 
-/** A report follows its upload by a moment. */
+/** How long the backup status may lag behind an upload. */
 const reportLagMs = 2000;
 
-/** A copy of the cluster may have continued its chain since the cluster last uploaded to it. */
+/** Rejects a point that this cluster has not saved, because a copy of the cluster may have continued its chain. */
 async function rejectForeignPoint(
   session: Session,
   point: Pick<HistoryMark, 'index' | 'revision'>,
@@ -127,7 +127,7 @@ async function rejectForeignPoint(
 
 type BackupReading = typeof import('../../backup-reading.js');
 
-/** Loads the backup reader lazily, because it includes the whole state machine. */
+/** Loads the backup reader lazily, because it includes the entire state machine. */
 async function loadBackupReader(): Promise<BackupReading> {
   // Importing through a variable keeps the module out of this bundle.
   const module = '../../backup-reading.js';

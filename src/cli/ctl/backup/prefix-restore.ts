@@ -54,7 +54,7 @@ export class PrefixRestore {
 
   async run(prefix: Bytes, saved: () => Iterator<StoredPair>): Promise<void> {
     await warnOfQuotas(this.#session, { under: prefix, writes: () => this.#plannedWrites(prefix, saved()) });
-    // A lease may have ended during the forecast.
+    // A lease may have expired during the quota forecast.
     this.#leases.clear();
     const isPreview = this.#session.isOn('dry-run');
     for await (const [old, live] of joinByKey(saved(), pairsUnder(this.#session.bulkCaller(), prefix))) {

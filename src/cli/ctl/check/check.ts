@@ -150,7 +150,7 @@ const datascaleCommand: Command = {
     await warnOfLoad(session, options.prefix, {
       keys: pairs,
       bytesEach: options.keyBytes + options.valueBytes,
-      // Each client waits for its answer, and a request is refused if its turn is over half a second away.
+      // Each client waits for its response, and the rate limit rejects a request that would wait over half a second.
       perSecond: 2 * clients,
     });
     const load = new LoadGenerator(await session.channel(), options);

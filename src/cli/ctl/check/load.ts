@@ -50,7 +50,6 @@ export class LoadGenerator {
 
   readonly #seconds = () => (performance.now() - this.#startedMs) / 1000;
 
-  /** Waits until write `number` is due. */
   async #waitUntilDue(number: number): Promise<void> {
     const { writesPerSecond } = this.#options;
     if (writesPerSecond === undefined) return;

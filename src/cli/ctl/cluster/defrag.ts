@@ -22,7 +22,7 @@ export const defragCommand: Command = {
       const startedMs = performance.now();
       const took = () => `etcd member[${endpoint}]. took ${printDuration(performance.now() - startedMs)}`;
       try {
-        // An advertised name may lead elsewhere from this machine.
+        // From this machine, an advertised URL may reach another cluster.
         if (clusterId !== undefined && (await clusterIdAt(session, endpoint)) !== clusterId)
           throw new Failure('a member of another cluster answers at this URL', exitCode.error);
         await session.call(maintenanceService.defragment, {}, { endpoint });

@@ -8,9 +8,7 @@ import type { Session } from '../session.js';
 
 export const clusterFlag: CommandFlag = bool('cluster', 'use all endpoints from the cluster member list');
 
-/**
- * Returns `--endpoints`, or all members' client URLs if `--cluster` is set. `isWrite`: the command is not only a read.
- */
+/** Returns `--endpoints`, or all members' client URLs if `--cluster` is set. `isWrite` marks a modifying command. */
 export async function selectEndpoints(session: Session, isWrite = false): Promise<readonly string[]> {
   session.configure();
   // etcdctl ignores discovery here, and so would act on whatever listens at the default endpoint.
@@ -31,7 +29,7 @@ export async function selectEndpoints(session: Session, isWrite = false): Promis
     const status = await calls.call(maintenanceService.status, {}, { endpoint, timeoutMs: probeMs }).catch(() => {});
     return status?.header;
   };
-  // Single members with default settings all have the same IDs, so only the user's endpoint is sure to be right.
+  // All single-member clusters with default settings have the same IDs, so trust only the user's endpoint.
   const soleEndpoint = async (): Promise<string | undefined> => {
     if (members.length !== 1) return undefined;
     if (endpoints.length === 1) return endpoints[0];
@@ -58,5 +56,5 @@ const probeMs = 2000;
 
 export const hostOf = (endpoint: string) => endpoint.replace(/^\w+:\/\/|\/$/g, '').replace(/^localhost:/, '127.0.0.1:');
 
-/** Such a URL leads to whatever listens on this machine, which may not be the member that advertises it. */
+/** Whether a URL points at this machine, where the listener may not be the member that advertises the URL. */
 const isLocal = (url: string): boolean => /^(127\.[\d.]+|0\.0\.0\.0|\[::1?\]):\d+$/.test(hostOf(url));

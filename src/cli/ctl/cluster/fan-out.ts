@@ -6,7 +6,7 @@ import { selectEndpoints } from './endpoints.js';
 
 export interface FanOutResult<Response> {
   readonly responses: readonly (readonly [endpoint: string, response: Response])[];
-  /** The last failure. */
+  /** The last failure, if any. */
   readonly failure: unknown;
 }
 

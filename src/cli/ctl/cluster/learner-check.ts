@@ -24,7 +24,7 @@ const limitsOf = (session: Session, members: readonly Member[]): Promise<Limits>
     }),
   );
 
-/** Throws unless there is room for another learner or replica. Returns the limits, if it had to ask for them. */
+/** Throws unless `--max-learners` allows another learner or replica. Returns the limits, if it fetched them. */
 export async function requireLearnerSlot(session: Session, isReplica: boolean): Promise<Limits | undefined> {
   const { members } = await session.call(clusterService.memberList, { linearizable: true });
   if (!isReplica && !hasLearner(members)) return undefined;

@@ -1,4 +1,4 @@
-/** Asks a member for its `--max-learners`. The dashboard's console has its own version of this module. */
+/** Fetches a member's `--max-learners`. The dashboard's console has its own version of this module. */
 import { idToHex } from '../../../base/ids.js';
 import { fieldOf, parseJson } from '../../../base/json.js';
 import { parseSamples, vitalsOf } from '../../../diagnosis/vitals.js';
@@ -10,7 +10,7 @@ import type { Session } from '../session.js';
 const metricsTimeoutMs = 6000;
 const reportTimeoutMs = 3000;
 
-/** Either port may be closed to this program. An answer counts only with the member's ID, because a URL may lead elsewhere. */
+/** Tries the client port, then the peer port. Checks the responder's ID, because a URL may reach another member. */
 export function learnersMaxOf(session: Session, { ID, clientURLs, peerURLs }: Member): Promise<number | undefined> {
   const verifiedLimit = (id: unknown, limit: unknown): number => {
     if (id !== idToHex(ID) || typeof limit !== 'number') throw new Error('it does not say');

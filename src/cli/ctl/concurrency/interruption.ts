@@ -7,12 +7,11 @@ export function interruptSignal(): AbortSignal {
   const stop = () => controller.abort(new Failure('context canceled', exitCode.error));
   process.once('SIGINT', stop);
   process.once('SIGTERM', stop);
-  // Go's programs ignore these, whereas Node's would end without cleaning up.
+  // Go programs ignore these signals, whereas Node would exit without cleaning up.
   for (const each of ['SIGUSR2', 'SIGALRM']) process.on(each, () => {});
   return controller.signal;
 }
 
-/** Resolves when one of the signals is aborted. */
 export async function waitForAbort(...signals: readonly AbortSignal[]): Promise<void> {
   const signal = AbortSignal.any([...signals]);
   if (signal.aborted) return;

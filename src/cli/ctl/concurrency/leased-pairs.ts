@@ -1,4 +1,4 @@
-/** Finds the pairs that may be locks or services. It uses only etcd's API, which has no list of either. */
+/** Finds the key-value pairs that may be locks or services. It uses only etcd's API, which has no list of either. */
 import { type Bytes, noBytes, text } from '../../../base/bytes.js';
 import { EtcdError } from '../../../client/errors.js';
 import { spanOf } from '../../../client/kv/keys.js';
@@ -16,9 +16,9 @@ export function prefixOf({ args }: Session, command: string): Bytes {
 }
 
 /**
- * With a prefix, yields all its pairs. Without one, yields the pairs of all leases whose keys pass `isCandidate`. It
- * answers `maybe` if only the value can tell. Such keys are mostly data, so of those that share a lease and a folder,
- * the rest is read only if the first one passes `isMatch`.
+ * With a prefix, yields all its pairs. Without one, yields the pairs of all leases whose keys pass `isCandidate`. That
+ * returns `maybe` if the value must decide. Such keys are mostly plain data, so for each lease and folder, the rest are
+ * read only if the first passes `isMatch`.
  */
 export async function* candidatePairs(
   session: Session,

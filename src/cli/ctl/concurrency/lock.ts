@@ -15,7 +15,7 @@ import { formatRange } from '../kv/get.js';
 import { inSession, type Session } from '../session.js';
 import { interruptSignal, waitForAbort } from './interruption.js';
 
-/** What etcdctl takes for a `--ttl` that is not positive. */
+/** The TTL that etcdctl uses if `--ttl` is not positive. */
 const sessionTtlSeconds = 60;
 
 export const lockCommand: Command = {
@@ -41,7 +41,7 @@ export const lockCommand: Command = {
   }),
 };
 
-/** A `Lock` would revoke a lease that it takes for lost, but the command cannot be told, and a new leader extends the lease. */
+/** Avoids `Lock`, which revokes a lease that seems lost. The child cannot be notified, and a new leader extends it. */
 async function runWithLock(
   session: Session,
   acquired: Acquired,
@@ -55,7 +55,7 @@ async function runWithLock(
       ETCD_LOCK_REV: String(await revisionOf(session, acquired, signal)),
       ETCD_LOCK_FENCING_TOKEN: String(fencingToken),
     };
-    // If this process ended first, the lock would pass on while the command still runs.
+    // If this process exited first, another client would get the lock while the command still runs.
     for (const each of ['SIGINT', 'SIGTERM']) process.on(each, () => {});
     session.output.becomeLog?.();
     const failure = await runChild(program, variables);
@@ -63,7 +63,7 @@ async function runWithLock(
       session.warn('the lock may have passed on while the command ran', { error: goErrorText(lease.signal.reason) });
     if (failure !== undefined) throw new Failure(failure.text, failure.exitCode);
   } finally {
-    // The exit code is the command's, because its work is done whatever becomes of the lock.
+    // Keep the command's exit code even if the release fails, because its work is done.
     await retry((signal) => acquired.leave({ signal }), { timeoutMs: etcdctlOptions.leaveMs }).catch((cause: unknown) =>
       session.warn('the lock stays until its lease ends', { error: goErrorText(cause) }),
     );
@@ -74,7 +74,7 @@ async function runWithLock(
 async function revisionOf(session: Session, { entry, wasFirst }: Acquired, interrupted: AbortSignal): Promise<number> {
   if (wasFirst) return entry.revision;
   const etcd = await session.etcd();
-  // Without an operation, a member that lags would answer from its own data.
+  // Without an operation, a lagging member would respond from its local data.
   const check = etcd.txn().if(entry.exists).then(etcd.at(entry.key).get());
   const { succeeded, revision } = await retry(
     (signal) => check.commit({ signal }),

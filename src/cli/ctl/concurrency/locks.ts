@@ -97,10 +97,10 @@ async function contendersOf(session: Session): Promise<readonly Contender[]> {
   return standings.flat().filter(({ pair }) => keyChars(pair.key).startsWith(keyChars(prefix)));
 }
 
-/** Any data may lie under a lock's name, so only this many further names are read, and this many values. */
+/** Limits on the extra keys and values that are read, because any data may be stored under a lock's name. */
 const [otherKeysMax, otherValuesMax] = [4096, 16];
 
-/** A contender can wait for keys that were not `found`, so it is called a holder only if every older key was seen. */
+/** A contender can wait for keys that were not `found`, so it counts as a holder only if every older key was seen. */
 async function readStandings(
   session: Session,
   name: Bytes,
@@ -133,7 +133,7 @@ async function readStandings(
   }
 }
 
-/** Keeps a request below the limit on URLs. */
+/** Keeps a request below the URL length limit. */
 const idsPerRequest = 200;
 
 async function holdersOf(session: Session, leases: readonly string[]): Promise<ReadonlyMap<string, LeaseHolder>> {

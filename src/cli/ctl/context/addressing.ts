@@ -1,7 +1,7 @@
 /**
  * Adds connection flags to the commands that `quoratectl` suggests.
  *
- * Invariant: a suggested command reaches the cluster that the running command has reached, or is refused, whatever
+ * Invariant: a suggested command reaches the cluster that the running command has reached, or is rejected, whatever
  * context is current when it is pasted. It never contains a password or a token.
  */
 import { withoutCredentials } from '../../../base/redact.js';
@@ -29,7 +29,7 @@ export function connectionFlagsOf(session: Session): AddConnectionFlags {
     const endpoints = existing.get('endpoints') ?? placeholder;
     const connection = { ...connectionOf(session, endpoints), ...(endpoints !== undefined && { endpoints }) };
     const flags = Object.entries(connection).filter(([flag]) => !existing.has(flag));
-    // A flag is refused beside a variable with another value. Discovery would win over the endpoints.
+    // Unset variables that would conflict with a flag, and discovery, which would override the endpoints.
     const overridden = [...existing.keys(), ...(endpoints === undefined ? [] : ['endpoints', 'discovery-srv'])];
     const unset = [...new Set(overridden)]
       .flatMap((flag) => variablesOf(process.env, flag))
@@ -39,7 +39,7 @@ export function connectionFlagsOf(session: Session): AddConnectionFlags {
   };
 }
 
-/** `endpoints` has the endpoints of a command that is meant for certain members. */
+/** Returns the connection flags. `endpoints` is set if the command targets specific members. */
 function connectionOf(session: Session, endpoints: string | undefined): Record<string, string> {
   const context = session.text('context');
   const usesContext = context !== '' && (endpoints === undefined || isListedIn(context, endpoints));
@@ -53,7 +53,7 @@ function connectionOf(session: Session, endpoints: string | undefined): Record<s
       ? []
       : !usesDiscovery(session)
         ? ['endpoints']
-        : // An empty name is printed too, so that a variable with another one is refused.
+        : // An empty name is printed too, so that a variable with another name is rejected.
           endpointFlags.filter((flag) => flag !== 'endpoints' || session.isGiven(flag));
   const redacted = (flag: string) =>
     flag === 'user' ? session.text(flag).replace(/:.*/s, '') : withoutCredentials(session.text(flag));

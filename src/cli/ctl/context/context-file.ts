@@ -14,7 +14,7 @@ export const contextFlags = [
   ...['endpoints', 'discovery-srv', 'discovery-srv-name', 'cacert', 'cert', 'key', 'user', 'password-file'],
   ...['insecure-transport', 'insecure-discovery', 'insecure-skip-tls-verify'],
 ];
-/** Those of them that name files. */
+/** The context settings that are file paths. */
 export const fileFlags = ['cacert', 'cert', 'key', 'password-file'];
 
 export type Context = Readonly<Record<string, string>>;
@@ -99,7 +99,7 @@ export function contextNamed({ contexts }: Contexts, name: string): Context {
   throw badArguments(visibleText(`there is no context named "${name}". ${advice}`));
 }
 
-/** Replaces the file in one step. A symbolic link to it stays. */
+/** Replaces the file atomically, keeping a symbolic link to it intact. */
 export function writeContexts({ current, contexts }: Contexts): void {
   const path = isResolvable(contextsPath()) ? realpathSync(contextsPath()) : contextsPath();
   const tempPath = `${path}.${process.pid}.part`;

@@ -34,7 +34,7 @@ const credentialFlags = [
   'auth-jwt-token',
 ];
 
-/** Commands that change nothing. All others name their context, so a new command does that by default. */
+/** Commands that change nothing. All others print their context, so a newly added command does by default. */
 const readOnly =
   /^(get|ls|du|watch|history|diff|export|locks|services|doctor|top|endpoint .*|snapshot save|migrate check|lease (timetolive|keep-alive)|auth status|\w+ (list|get))$/;
 
@@ -49,14 +49,14 @@ export function contextSettings(session: Session): ReadonlyMap<string, string> {
   if (foreignFlag !== undefined) {
     const variable = session.line.given.has(foreignFlag) ? undefined : variablesOf(process.env, foreignFlag).at(-1);
     const reason = visibleText(`${variable ?? `--${foreignFlag}`} names endpoints outside the context ${name}`);
-    // Without the context, a name alone would leave the command with the default endpoint.
+    // Without the context, an SRV name alone would send the command to the default endpoint.
     if (variable !== undefined && (isNamed || !hasTarget(session)))
       throw new Failure(`${reason}: unset the variable${isNamed ? ', or name no context' : ''}`, exitCode.error);
     if (isNamed || (variable !== undefined && mayWrite))
       session.output.err(`Warning: the context is not used, because ${reason}.\n`);
     return new Map(isNamed ? [['context', '']] : []);
   }
-  // A command that says where to go, and how, must not gain the rights or lose the checks of a context that it never named.
+  // With its own endpoints and security flags, a command must not inherit from a context that it did not name.
   if (!isNamed && hasTarget(session) && credentialFlags.some((flag) => session.isGiven(flag))) return new Map();
   const target = session.isGiven('endpoints') ? session.text('endpoints') : targetOf(context);
   if (mayWrite) session.output.err(`${visibleText(`Context: ${name} (${target})`)}\n`);
@@ -81,7 +81,7 @@ function selectContext(session: Session): { readonly name: string; readonly cont
     const all = readContexts();
     return all.current === '' ? undefined : { name: all.current, context: contextNamed(all, all.current) };
   } catch (cause) {
-    // A command that says where to go does not depend on the file.
+    // A command with its own endpoints does not need the contexts file.
     if (hasTarget(session)) return undefined;
     throw cause;
   }
@@ -95,7 +95,7 @@ function foreignEndpointFlag(session: Session, context: Context): string | undef
   if (session.isGiven(domain) && differs(domain)) return domain;
   if (session.isGiven(domain) && differs(name)) return session.isGiven(name) ? name : domain;
   if (session.isGiven('endpoints') && !listsEndpoints(context, session.text('endpoints'))) return 'endpoints';
-  // As a flag, a name alone adjusts the context on purpose.
+  // An SRV name alone on the command line deliberately overrides the context's.
   return context[domain] && session.isGiven(name) && differs(name) && !session.line.given.has(name) ? name : undefined;
 }
 
@@ -113,7 +113,7 @@ function listsEndpoints(context: Context, endpoints: string): boolean {
   }
 }
 
-/** Whether `--context` would lend its credentials to these endpoints. */
+/** Whether `--context` would send its credentials to these endpoints. */
 export function isListedIn(name: string, endpoints: string): boolean {
   try {
     return listsEndpoints(contextNamed(readContexts(), name), endpoints);

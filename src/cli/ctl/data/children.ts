@@ -1,6 +1,6 @@
 /**
- * Lists the direct children of a prefix with plain range requests, so it works against etcd too. A page holds small
- * folders whole. A folder that does not end within its page is counted by the server and then skipped.
+ * Lists the direct children of a prefix with plain range requests, so it works against etcd too. Small folders fit in a
+ * page. A folder that does not end within its page is counted by the server and then skipped.
  */
 import { type Bytes, compareBytes, equalBytes } from '../../../base/bytes.js';
 import type { Init } from '../../../base/message-table.js';
@@ -8,7 +8,7 @@ import { endOfKey, endOfPrefix, rangeEndOfPrefix } from '../../../base/range-end
 import type { RangeRequest, RangeResponse } from '../../../gen/api.js';
 
 export interface Child {
-  /** A whole key, or a folder's prefix including its separator. */
+  /** A full key, or a folder's prefix including its separator. */
   readonly key: Bytes;
   readonly isFolder: boolean;
   keys: number;

@@ -116,7 +116,7 @@ async function* writesOf(session: Session, job: Relocation, plan: Plan): AsyncGe
   const sources = job.isPrefix
     ? pairsUnder(cluster, job.from)
     : (await cluster.call(kvService.range, { key: job.from })).kvs;
-  // A single transaction deletes a prefix as a range, which a quota does not count in its favor.
+  // A single transaction deletes a prefix as a range, which quotas do not credit as freed space.
   const freesQuota = job.kind === 'move' && !(job.isPrefix && plan.fitsOneTxn);
   const requiresSource = job.kind === 'move' || !plan.fitsOneTxn;
   let txnBytes = 0;

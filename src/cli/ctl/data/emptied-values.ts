@@ -1,4 +1,4 @@
-/** Warns before an import empties keys. The output of `get --keys-only -w json` looks like one of empty values. */
+/** Warns before an import empties keys. In the output of `get --keys-only -w json`, all values look empty. */
 import type { Bytes } from '../../../base/bytes.js';
 import { countText } from '../../../base/count-text.js';
 import type { Init } from '../../../base/message-table.js';

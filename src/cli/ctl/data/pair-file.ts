@@ -1,6 +1,6 @@
 /**
- * Parses import files: the objects that `pair-line.ts` writes, on lines or in a JSON array, or the output of `etcdctl get -w json`, either whole or
- * with one pair per line. The dashboard shares this module, so it must not use Node APIs.
+ * Parses import files: the objects of `pair-line.ts`, on lines or in a JSON array, or `etcdctl get -w json` output, as
+ * one object or one pair per line. The dashboard shares this module, so it must not use Node APIs.
  */
 import { type Bytes, equalBytes, utf8 } from '../../../base/bytes.js';
 
@@ -32,11 +32,11 @@ export class InvalidRecord extends Error {
 /** Finds the records in a file, line by line, however they are indented. It throws `InvalidRecord`. */
 export class PairReader {
   #line = 0;
-  /** The unfinished record, and the line on which it began. */
+  /** The unfinished record, and the line on which it started. */
   #record = '';
   #recordLine = 0;
   #depth = 0;
-  /** The line on which the enclosing array began, or 0 outside an array. */
+  /** The line on which the enclosing array started, or 0 outside an array. */
   #arrayLine = 0;
 
   *add(line: string): Iterable<ReadPair> {

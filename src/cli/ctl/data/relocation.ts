@@ -76,7 +76,7 @@ interface Item {
   readonly isKept: boolean;
 }
 
-/** Returns why the request makes no sense, if it does not. */
+/** Returns why the request is invalid, or undefined if it is valid. */
 export function validateRelocation({ from, to, isPrefix }: Relocation): 'empty' | 'same' | 'nested' | undefined {
   if (from.length === 0 || to.length === 0) return 'empty';
   if (equalBytes(from, to)) return 'same';
@@ -84,7 +84,7 @@ export function validateRelocation({ from, to, isPrefix }: Relocation): 'empty' 
   return isPrefix && compareBytes(from.subarray(0, shared), to.subarray(0, shared)) === 0 ? 'nested' : undefined;
 }
 
-/** Finds out what would happen. It only reads. */
+/** Plans a copy or a move. It only reads. */
 export function* planOf(job: Relocation): Steps<Plan> {
   const [keys, existing] = [yield* countOf(job, job.from), yield* countOf(job, job.to)];
   if (job.kind === 'copy' && keys > atomicKeysMax && existing === 0)
@@ -107,7 +107,7 @@ export function* planOf(job: Relocation): Steps<Plan> {
   return { keys, replaced, fitsOneTxn, locks: [...locks.values()] };
 }
 
-/** One run. It replaces the keys that the plan lists, so the caller must have the user's consent to that. */
+/** Executes a plan. It overwrites the keys that the plan lists, so the caller must have the user's consent. */
 export class RelocationRun {
   /** The number of keys that are known to have reached the destination so far. */
   done = 0;
@@ -183,7 +183,7 @@ export class RelocationRun {
       const written = items.filter((_, i) => result.responses[i]?.responseTxn?.succeeded === true);
       this.done += written.filter((item) => !this.#isOwn(item)).length;
       this.#conflicts += items.length - written.length;
-      // Without a write, the response has the revision of someone else's.
+      // If nothing was written, the response has the revision of another client's write.
       if (written.length > 0) this.#ownRevisions.add(revisionOf(result));
     } else if (items.length > 1) {
       yield* this.#write(items.slice(0, items.length >> 1));
@@ -247,7 +247,7 @@ function atomicTxn(job: Relocation, { items, revision }: Page): Init<TxnRequest>
   const sources = rangeOf(job, job.from);
   const present = job.kind === 'move' ? items.map(({ source }) => unchanged(source.key, source)) : [];
   const sourceCompares = [noPutAfter(sources, revision), ...present];
-  // A condition on the whole destination also fails for unrelated keys, so it is used only to save comparisons.
+  // A condition on the entire destination also fails for unrelated keys, so it is used only to save comparisons.
   const destinationCompares =
     sourceCompares.length + items.length <= comparesMax
       ? items.map(({ key, existing }) => unchanged(key, existing))
@@ -304,7 +304,7 @@ function* read(success: readonly Init<RequestOp>[]): Steps<TxnResponse> {
   return result;
 }
 
-/** Carries out the steps. `send` rejects with the server's error. */
+/** Executes the steps. `send` rejects with the server's error. */
 export async function runSteps<T>(steps: Steps<T>, send: (txn: Init<TxnRequest>) => Promise<TxnResponse>): Promise<T> {
   let step = steps.next();
   while (!step.done) step = steps.next(await send(step.value).catch(txnErrorOf));

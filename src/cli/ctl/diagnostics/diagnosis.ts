@@ -64,7 +64,7 @@ export function stateOf(observations: ClusterObservations): ClusterState {
       groups: data.groups.map((group) => group.map(idOf)),
       unknown: data.unknown.map(({ member, error: fault }) => ({ member: idOf(member), fault })),
     },
-    // A replica counts a change whenever its link returns.
+    // A replica counts a leader change whenever it reconnects.
     leaderChanges: Math.max(0, ...growthOf('leaderChanges').filter((_, i) => !isReplica(members[i] ?? null))),
     failedWrites: growthOf('failedWrites').reduce((sum, count) => sum + count, 0),
     hasAuth: observations.hasAuth,
@@ -116,6 +116,6 @@ function keptVersionOf(members: readonly MemberInfo[]): string | undefined {
       ? keptVersion(storageVersion || joinableVersionMin, downgradeInfo)
       : undefined,
   );
-  // A new cluster has no version until all members have answered.
+  // A new cluster has no version until all members have responded.
   return statuses.length < members.length || others.includes(undefined) ? undefined : kept;
 }

@@ -1,4 +1,4 @@
-/** `quoratectl doctor`: asks every member, and reports problems and their fixes. */
+/** `quoratectl doctor`: queries every member, and reports problems and their fixes. */
 
 import { accessSync, constants, existsSync } from 'node:fs';
 import { dirname } from 'node:path';

@@ -224,7 +224,7 @@ const findingLines = ({ level, text, remedy }: Finding): Line[] => [
   ...remedy.map((line) => ({ text: `    ${line}` })),
 ];
 
-/** Word-wraps a line, keeping its indentation. A command continues after a backslash, so that it is pasted whole. */
+/** Word-wraps a line, keeping its indentation. A command continues after a backslash, so that it can be pasted. */
 function wrapLine(text: string, width: number, isCommand = false): readonly string[] {
   if (widthOf(text) <= width) return [text];
   const start = isCommand ? 0 : text.search(/env -u |quoratectl (?:--|.* --endpoints=)/);
@@ -238,6 +238,5 @@ function wrapLine(text: string, width: number, isCommand = false): readonly stri
   return [`${head}\\`, ...wrapLine(rest, width, true)];
 }
 
-/** Applies each line's terminal color. */
 export const colorize = (lines: readonly Line[]): readonly string[] =>
   lines.map(({ text, color }) => (color === undefined ? text : colored(color, text)));

@@ -46,7 +46,7 @@ export interface MemberInfo {
   /** Undefined if the member did not respond. */
   readonly status: StatusResponse | undefined;
   readonly tookMs: number;
-  /** The connection error, or empty if the request succeeded or simply timed out. */
+  /** The connection error, or empty after a success or a timeout. The support bundle has this field name. */
   readonly fault: string;
   /** Set if the member is reachable but the login timed out, so its status is unknown. */
   readonly isLoginSlow?: boolean;
@@ -102,7 +102,6 @@ export async function findMembers(session: Session, timeoutMs: number): Promise<
   return longestList(session, endpoints.length === 1 ? [] : endpoints, timeoutMs, first, { record });
 }
 
-/** Refreshes the member list by querying the known members. */
 export async function refreshMembers(session: Session, known: readonly Member[], timeoutMs: number) {
   const endpoints = known.flatMap(({ clientURLs }) => clientURLs.slice(0, 1));
   // An advertised URL such as localhost may lead to another cluster.
@@ -160,8 +159,8 @@ export async function fetchMemberInfo(
     ),
   );
   if (!isRepeated) requireOneCluster(session, all);
-  // Members that all advertise one load balancer answer for each other. A cluster at one of the user's endpoints is a
-  // part of a split, which the diagnosis reports.
+  // Behind a shared load balancer, members respond in place of each other. Another cluster at one of the user's
+  // endpoints indicates a split cluster, which the diagnosis reports.
   const isForeign = (each: MemberInfo) =>
     isOtherMember(each) &&
     !members.some(({ ID }) => ID === each.status?.header?.memberId) &&
@@ -172,7 +171,7 @@ export async function fetchMemberInfo(
   return all.map((each) => (isForeign(each) ? { ...each, status: undefined, clusterId: undefined, fault } : each));
 }
 
-/** A split among the listed members is diagnosed. Between unrelated clusters, nothing says which one the user means. */
+/** Fails if the endpoints reach unrelated clusters. A split among the listed members is left to the diagnosis. */
 function requireOneCluster({ endpointsByCluster }: Session, members: readonly MemberInfo[]): void {
   const isListed = (id: bigint) => members.some(({ clusterId }) => clusterId === id);
   if (endpointsByCluster.size <= 1 || [...endpointsByCluster.keys()].every(isListed)) return;
@@ -186,8 +185,8 @@ function requireOneCluster({ endpointsByCluster }: Session, members: readonly Me
 const isOtherMember = ({ id, status }: MemberInfo): boolean => status !== undefined && status.header?.memberId !== id;
 
 /**
- * From this machine, an advertised URL such as localhost may lead to another member, and a given endpoint to this one.
- * Single members with the default name and peer URL all have the same IDs, so for them the given endpoint decides.
+ * Queries a member, trying the user's endpoints if its advertised URL, such as localhost, reaches another member. All
+ * single-member clusters with default settings have the same IDs, so for them the user's endpoint decides.
  */
 async function findMember(session: Session, member: Member, isAlone: boolean, timeoutMs: number): Promise<MemberInfo> {
   const advertised = await queryMember(session, member, timeoutMs);
@@ -252,13 +251,13 @@ async function withClusterId(session: Session, info: MemberInfo, timeoutMs: numb
   return { ...info, clusterId: cluster?.ok ? cluster.value.id : undefined };
 }
 
-/** Leaves out the members at whose address another cluster answers, because what they report is about that one. */
+/** Omits the members whose address reaches another cluster, because their status describes that cluster. */
 export function withoutForeign(members: readonly MemberInfo[]): readonly MemberInfo[] {
   const foreign = clustersOf(members).slice(1).flat();
   return members.filter((member) => !foreign.includes(member));
 }
 
-/** The endpoints at which members of this cluster have answered. */
+/** The endpoints at which members of this cluster have responded. */
 export const responsiveEndpoints = (members: readonly MemberInfo[]): readonly string[] =>
   withoutForeign(members).flatMap(({ status, endpoint }) => (status === undefined ? [] : endpoint));
 

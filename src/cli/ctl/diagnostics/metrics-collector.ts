@@ -24,7 +24,7 @@ export class MetricsCollector {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** Collects the metrics of all members. A member that serves none on its client port is returned without them. */
+  /** A member that serves none on its client port is returned without them. */
   collect(members: readonly MemberInfo[]): Promise<readonly MemberInfo[]> {
     return Promise.all(members.map((member) => this.#collectOne(member)));
   }
@@ -59,10 +59,7 @@ export class MetricsCollector {
     };
   }
 
-  /**
-   * Reads expiry times from TLS handshakes, because etcd has no such metric and an expired certificate blocks
-   * `/metrics`.
-   */
+  /** Reads expiry times from TLS handshakes: etcd has no such metric, and an expired certificate blocks metrics. */
   #probeExpiry({ id, endpoint, peerUrls: [peerUrl] }: MemberInfo): Promise<Expirations> {
     const [atMs, known] = [performance.now(), this.#expiryCache.get(id)];
     if (known !== undefined && atMs - known.atMs < handshakeEveryMs) return known.found;

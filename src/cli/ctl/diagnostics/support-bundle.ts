@@ -19,7 +19,7 @@ import { type MemberInfo, responsiveEndpoints } from './member-info.js';
 import { tarOf } from './tar.js';
 
 const harmlessDetails = ['req_size', 'revision', 'response_count', 'response_revision', 'number_of_response'];
-/** Settings that are not passwords, but that may open a door or name keys. Paths of files are kept. */
+/** Settings that are not passwords, but that may grant access or reveal key names. Paths of files are kept. */
 const privateSetting = /token|prefix|kms|^discovery$/;
 
 const safeSetting = ({ flag, value, origin }: Setting) => ({
@@ -47,14 +47,14 @@ export class SupportBundle {
   readonly #members: readonly MemberInfo[] | undefined;
   readonly #timeoutMs: number;
 
-  /** Without `members`, it asks the session's endpoints for what needs no quorum. */
+  /** Without `members`, it collects only what the session's endpoints serve without a quorum. */
   constructor(session: Session, members: readonly MemberInfo[] | undefined, timeoutMs: number) {
     this.#session = session;
     this.#members = members;
     this.#timeoutMs = timeoutMs;
   }
 
-  /** Collects what the members tell, and writes the archive. It never replaces a file. */
+  /** Collects the members' reports, and writes the archive. It never replaces a file. */
   async save(path: string, findings: string): Promise<void> {
     const { version: node, platform, arch } = process;
     const members = (this.#members ?? []).map(({ counters: _counters, vitals: _vitals, ...member }) => member);

@@ -99,7 +99,6 @@ class Poller {
     this.#usageDueMs = typeof this.#usage === 'string' ? performance.now() + 10 * intervalMs : 0;
   }
 
-  /** Refreshes the member list, keeping the old one if that fails. */
   async #refreshMembers(): Promise<void> {
     const known = this.#members;
     this.#members = await refreshMembers(this.#session, known, intervalMs).catch(() => known);

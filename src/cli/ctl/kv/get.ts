@@ -110,8 +110,7 @@ function sorting(flags: FlagValues): Pick<RangeRequest, 'sortOrder' | 'sortTarge
   const sortTarget = targets[target.toUpperCase()];
   if (sortOrder === undefined) throw badFeature(`bad sort order ${order}`);
   if (sortTarget === undefined) throw badFeature(`bad sort target ${target}`);
-  // Ascending key order is the default. Requesting it explicitly makes servers read the whole range before applying the
-  // limit.
+  // Ascending key order is the default. Requesting it explicitly makes servers read the full range before the limit.
   const isNatural = sortTarget === RangeRequestSortTarget.KEY && sortOrder === RangeRequestSortOrder.ASCEND;
   return { sortTarget, sortOrder: isNatural ? RangeRequestSortOrder.NONE : sortOrder };
 }

@@ -1,7 +1,4 @@
-/**
- * Splits the input lines of `txn` and `watch -i` into words. Words may be quoted, and double quotes support Go's
- * escapes.
- */
+/** Splits the input lines of `txn` and `watch -i` into words, which may be quoted. Double quotes allow Go's escapes. */
 import { invalidInput } from '../failure.js';
 
 /** As in Go, only ASCII spaces separate words. */
@@ -29,10 +26,7 @@ export function wordsOf(line: string): string[] {
   });
 }
 
-/**
- * Unquotes a string like Go's `strconv.Unquote`. Non-ASCII byte escapes become placeholders that `argumentBytes`
- * decodes.
- */
+/** Like Go's `strconv.Unquote`. Non-ASCII byte escapes become placeholders that `argumentBytes` decodes. */
 export function unquote(text: string): string | undefined {
   let isValid = true;
   const read = text.slice(1, -1).replace(escapeForm, (_match, hex, octal, short, long, letter) => {

@@ -25,7 +25,7 @@ export class KeepAlive implements Disposable {
     this.#renewer = new Renewer(channel, (error) => error && this.#onError(error));
   }
 
-  /** Each endpoint gets one timeout. With `isOnce`, the whole command does. */
+  /** Sends the first renewal. Each endpoint gets one timeout, but with `noRetry` they all share one. */
   first(isOnce: boolean): Promise<LeaseKeepAliveResponse> {
     const timeouts = isOnce ? 1 : this.#channel.endpoints.length;
     const timedOut = new Set<string | undefined>();
@@ -39,7 +39,7 @@ export class KeepAlive implements Disposable {
     // A new leader starts the TTL again, so the lease may outlive it.
     const endMs = performance.now() + ttlSeconds * 1000 + this.#timeoutMs;
     await sleep(Math.max(0, this.#sentMs + intervalMsOf(ttlSeconds) - performance.now()));
-    // A process that was paused beyond the end still asks, because only the cluster knows.
+    // Try once even if the process was paused past `endMs`, because the lease may still be alive.
     for (
       let leftMs = Math.max(endMs - performance.now(), this.#timeoutMs || ttlSeconds * 1000);
       ;

@@ -15,7 +15,6 @@ import { inSession, type Session } from '../session.js';
 import { headerJson } from './header-json.js';
 import { KeepAlive } from './keep-alive.js';
 
-/** `quoratectl lease keep-alive` */
 const keepAliveCommand: Command = {
   use: 'keep-alive [options] <leaseID>',
   short: 'Keeps leases alive (renew)',

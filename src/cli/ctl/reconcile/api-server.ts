@@ -17,7 +17,7 @@ const preStopTimeoutsMs: readonly number[] = [4000, 4000, 4000];
 
 export interface RolloutConfig {
   readonly maxUnavailable: number | string | undefined;
-  /** Of Kubernetes, such as `v1.35.2-eks-1`. */
+  /** The Kubernetes version, such as `v1.35.2-eks-1`. */
   readonly version: string | undefined;
 }
 
@@ -40,7 +40,7 @@ export async function replicasOf(statefulSet: string, { isPreStop = false } = {}
   return scale && (scale.spec?.replicas ?? 0);
 }
 
-/** Returns what tells how a rollout treats pods that are not ready. A part that cannot be read is undefined. */
+/** Reads the settings that decide how a rollout treats unready pods. An unreadable field is undefined. */
 export async function rolloutConfigOf(statefulSet: string): Promise<RolloutConfig> {
   // The Role of older charts forbids the first request.
   const [found, server] = await Promise.all(

@@ -1,7 +1,4 @@
-/**
- * `quoratectl reconcile`: the commands for the Helm chart's hooks. They cannot be scripts, because the image has no
- * shell.
- */
+/** `quoratectl reconcile`: the Helm chart's hooks. They cannot be scripts, because the image has no shell. */
 import type { Command } from '../../command-tree.js';
 import { bool, duration, text, uint } from '../../flags.js';
 import { groups } from '../groups.js';

@@ -35,7 +35,7 @@ export async function checkRollout(session: Session): Promise<void> {
 }
 
 /**
- * Returns the unready pods if a rollout would break the quorum. `desired` is the new replica count, or 0 for no change.
+ * Returns the unready pods if a rollout would break the quorum. `desired` is the new replica count, or 0 to keep it.
  */
 async function blockingPods(statefulSet: string, desired: number): Promise<readonly string[] | undefined> {
   // Argo CD also runs this before the first installation.

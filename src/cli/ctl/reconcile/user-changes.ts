@@ -2,7 +2,7 @@
 import { type Bytes, concatBytes, equalBytes, noBytes } from '../../../base/bytes.js';
 import { PermissionType } from '../../../gen/api.js';
 
-/** A permission as the server stores it. Ranges are compared as bytes, because text would not tell all of them apart. */
+/** A permission as the server stores it. Ranges are compared as bytes, because decoding to text is lossy. */
 export interface Grant {
   readonly permType: PermissionType;
   readonly key: Bytes;
@@ -30,7 +30,7 @@ export interface Desired {
 /** What a login shows of a user's password. It shows nothing while auth is disabled. */
 export type PasswordState = 'matches' | 'differs' | 'absent' | 'unknown';
 
-/** The roles and users that the file names, as far as they exist. */
+/** The current state of those roles and users in the file that exist. */
 export interface Observed {
   readonly isEnabled: boolean;
   readonly roles: ReadonlyMap<string, readonly Grant[]>;
@@ -49,7 +49,7 @@ export type Change =
 export const isSameRange = (a: Grant, b: Grant): boolean =>
   equalBytes(a.key, b.key) && equalBytes(a.rangeEnd, b.rangeEnd);
 
-/** Whether a user has a password is fixed when it is created. Returns the users in use for whom the file would change that. */
+/** Returns the existing users who would gain or lose a password. Only a user's creation decides if it has one. */
 export function unchangeableUsers({ users }: Desired, observed: Observed): readonly DesiredUser[] {
   return users.filter(
     ({ name, password }) => observed.users.get(name)?.password === (password === undefined ? 'differs' : 'absent'),
@@ -57,8 +57,8 @@ export function unchangeableUsers({ users }: Desired, observed: Observed): reado
 }
 
 /**
- * No step gives a user access that it has neither before nor after: it leaves a role before that gains a permission, and
- * joins one after that has lost its old ones. Apart from that, gains come before losses, so that clients keep their access.
+ * Orders the changes so that no user temporarily gains access: a user leaves a role before the role gains a permission,
+ * and joins it after it has lost its old ones. Otherwise grants come first, so clients keep their access.
  */
 export function changesFor({ roles, users }: Desired, observed: Observed): Change[] {
   const missing = ['root', ...roles.map(({ name }) => name)].filter((role) => !observed.roles.has(role));
@@ -87,7 +87,7 @@ export function changesFor({ roles, users }: Desired, observed: Observed): Chang
   ];
 }
 
-/** A swap gives a range another kind of access, and takes some away. */
+/** Returns the changes to one role. A swap changes the permission type of a range, and so removes some access. */
 function roleEdit({ name: role, grants }: DesiredRole, current: readonly Grant[]) {
   const isSwap = (grant: Grant) =>
     grant.permType !== PermissionType.READWRITE && current.some((each) => isSameRange(each, grant));
@@ -115,7 +115,7 @@ function roleEdit({ name: role, grants }: DesiredRole, current: readonly Grant[]
   };
 }
 
-/** Other ranges that together have the same keys. They keep the access while the range itself is revoked and granted again. */
+/** Returns other ranges that cover the same keys. They preserve access while the range is revoked and regranted. */
 function splitRange(grant: Grant): readonly Grant[] {
   const next = concatBytes([grant.key, Uint8Array.of(0)]);
   if (grant.rangeEnd.length === 0) return [{ ...grant, rangeEnd: next }];

@@ -77,7 +77,7 @@ async function observe(session: Session, caller: Caller, desired: Desired): Prom
   return { isEnabled, roles, users };
 }
 
-/** For a user who should have no password, the refusal of a random one tells whether it has any. */
+/** Tests a password by logging in. If the user should have none, the error for a random one shows if it has any. */
 async function passwordStateOf(
   session: Session,
   { name, password = randomUUID() }: DesiredUser,

@@ -8,7 +8,6 @@ export interface WatchArguments {
   readonly program: readonly string[];
 }
 
-/** Returns the key and range end from `ETCDCTL_WATCH_KEY` and `ETCDCTL_WATCH_RANGE_END`. */
 export function keysFromEnvironment(): readonly string[] {
   const { ETCDCTL_WATCH_KEY: key = '', ETCDCTL_WATCH_RANGE_END: end = '' } = process.env;
   if (key === '' && end !== '')

@@ -93,7 +93,6 @@ export class ResponseWatch implements StreamWatch {
     return response;
   }
 
-  /** Requests a progress notification. */
   requestProgress(): void {
     if (this.#state === 'created') this.#stream.requestProgress();
     else this.#state = 'wantsProgress';

@@ -135,7 +135,6 @@ async function handleLine(
   }
 }
 
-/** Formats watch responses. */
 const typeOf = ({ type }: Event): 'PUT' | 'DELETE' => (type === EventEventType.PUT ? 'PUT' : 'DELETE');
 
 function formatWatch(response: WatchResponse, style: PairStyle): Printable {

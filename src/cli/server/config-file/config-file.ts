@@ -1,7 +1,7 @@
 /**
  * Reads the configuration file, which is YAML or JSON and replaces flags and environment completely.
  *
- * Keys match case-insensitively. A value of the wrong type is refused with the error of Go's JSON decoder. An unknown
+ * Keys match case-insensitively. A value of the wrong type is rejected with the error of Go's JSON decoder. An unknown
  * key has no effect, as in etcd, but is logged.
  */
 import { type Parsed, parsed, parseFailure } from '../../../base/go-text.js';
@@ -166,9 +166,7 @@ function lookUp(root: Table, path: string): Parsed<unknown> {
 
 type Key = Pick<Option<unknown>, 'flag' | 'fileKey' | 'type'>;
 
-/**
- * Formats an invalid value as etcd does. For a type mismatch, `cause.why` is just the actual type, such as `string`.
- */
+/** Formats an invalid value as etcd does. For a type mismatch, `cause.why` is only the type, such as `string`. */
 function valueError(option: Key, value: unknown, cause: FileError): FileError {
   const { fileKey: key = '', type } = option;
   if (type.textInFile && typeof value === 'string') return textError(option, cause);

@@ -1,7 +1,4 @@
-/**
- * What `--check-config` prints: the effective configuration as a configuration file, with a comment on each line that
- * names the source of the value.
- */
+/** Formats the output of `--check-config`: a configuration file with each value's origin in a comment. */
 import { isSecretName, withoutCredentials } from '../../../base/redact.js';
 import type { Setting } from '../../../http/ui-api/views.js';
 import type { Option } from '../options/option.js';

@@ -125,7 +125,7 @@ function withoutCommentsBeforeValues(yaml: typeof Yaml, source: string): string 
   }
 }
 
-/** Finds the first space between an indicator, anchor or tag and an indented token that has a comment line. */
+/** Finds the first gap with a comment line between an indicator, anchor or tag and an indented token. */
 function firstCommentedGap({ Lexer, CST }: typeof Yaml, text: string): { start: number; end: number } | undefined {
   let [offset, previous] = [0, ''];
   let start: number | undefined;

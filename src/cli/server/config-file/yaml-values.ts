@@ -66,7 +66,7 @@ export class YamlValues {
       const [, end = 0] = node.range ?? [];
       if (node.source?.includes('?')) throw this.#error(node, 'a value containing "?" must be quoted inside brackets');
       if (/^\s*:[,[\]{}]/.test(this.#text.slice(end, end + 80))) throw this.#error(node, 'a space must follow ":"');
-      // Go's library refuses `::1` too, but it is no typing error.
+      // Go's library rejects `::1` too, but we accept it because it is not a typo.
       if (node.tag === undefined && /^:(?!:[\da-f:.]*$)/i.test(node.source ?? ''))
         throw this.#error(node, 'unquoted text inside brackets must not begin with ":"');
       if (node.tag !== undefined && node.source === '') throw this.#error(node, 'a tag has no value');

@@ -22,10 +22,7 @@ import { type FeatureGates, parseFeatureGates, printFeatureGates } from '../feat
 export interface ValueType<T> {
   /** The Go type, as named in errors about the configuration file. */
   readonly goType: string;
-  /**
-   * Whether etcd's configuration file holds this value as a string that is parsed like a flag. Errors then name a
-   * different struct.
-   */
+  /** Whether etcd's file holds this value as a string that is parsed like a flag. Errors then name another struct. */
   readonly textInFile: boolean;
   /** Whether a flag of this type can be given without a value. */
   readonly boolean: boolean;
@@ -182,7 +179,7 @@ function listOf(parse: (text: string) => readonly string[]): ValueType<readonly 
 
 export const texts = listOf(splitList);
 export const uniqueTexts = listOf((text) => [...new Set(text.split(','))].sort());
-/** A list of log entries in the `INDEX:CHECKSUM` format of `entry-mark.ts`. */
+/** A list of log entries in the `INDEX:CHECKSUM` format of `entry-ref.ts`. */
 export const entryMarks: ValueType<readonly string[]> = textual(
   'string',
   true,

@@ -1,7 +1,7 @@
 /**
  * Feature gate SetMemberLocalAddr: connections to other members come from an address that this member advertises.
  *
- * A machine with several addresses would otherwise use any of them. Members that verify certificates refuse a
+ * A machine with several addresses would otherwise use any of them. Members that verify certificates reject a
  * connection from an address that is not in the certificate.
  */
 import { isLoopback, isUnspecified, parseIp, printIp } from '../../../base/ip.js';

@@ -1,8 +1,8 @@
 /**
  * Reads `ETCD_*` and `QUORATE_*` variables. Each sets the option of its flag, unless the flag itself was given.
  *
- * Two variables for one option, or a variable next to its own flag, are refused, because one of the two would be ignored
- * silently.
+ * Two variables for one option, or a variable next to its own flag, are rejected, because one of the two would be
+ * ignored silently.
  */
 
 import { quote } from '../../../base/go-text.js';

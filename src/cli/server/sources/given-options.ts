@@ -1,7 +1,4 @@
-/**
- * Tracks the options that were set explicitly, and their origin: a flag, an environment variable or the configuration
- * file.
- */
+/** Tracks the explicitly set options and their origins: a flag, an environment variable or the configuration file. */
 import { type Parsed, parsed } from '../../../base/go-text.js';
 import type { OldOption } from '../options/old-options.js';
 import { anyOption, type Config, defaultConfig, type OptionName } from '../options.js';

@@ -28,7 +28,7 @@ export function suggestVariable(variable: string): string | undefined {
   return suggestion === variable ? undefined : suggestion;
 }
 
-/** Says what an option expects, after its value was refused. */
+/** Returns a hint for an invalid value, which says what the option expects. */
 export function hintFor(flag: string, type: ValueType<unknown> | undefined, text: string): string | undefined {
   if (type?.boolean) return valueHint('boolean', flag, text);
   if (type?.goType === 'time.Duration' && !type.textInFile) return valueHint('duration', flag, text);

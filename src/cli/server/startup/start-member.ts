@@ -216,11 +216,11 @@ const grpcGoMinTimeMs = 5 * 60 * 1000;
 /** etcd's `defaultLeaseCheckpointInterval`, which no flag changes. */
 const leaseCheckpointMs = 5 * 60 * 1000;
 
-/** An option of the table that has the name of a member's option sets it. */
+/** Options that have the same name in `Config` and `MemberOptions`, and are copied as they are. */
 type SharedName = keyof Config & keyof typeof memberDefaults;
 const sharedNames = Object.keys(memberDefaults).filter((name): name is SharedName => name in options);
 
-/** As in etcd, 0 stands for the default of these. */
+/** As in etcd, 0 selects the default for these options. */
 const defaultedNames = [
   'warningApplyMs',
   'snapshotCount',

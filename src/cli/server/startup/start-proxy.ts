@@ -76,7 +76,7 @@ export async function startProxy(config: Config, log: Logger): Promise<RunningMe
     throw cause;
   }
   await proxy.refresh();
-  // The usual limit allows two bytes for each of a request. In a v2 form, each may take three.
+  // The usual limit allows two encoded bytes per request byte, but a v2 form may need three.
   const limits = http1Limits(1.5 * config.maxRequestBytes);
   listener.serve({ http1: new Http1Server(proxy.serve, limits, turn) });
   for (const host of config.listenClientUrls) log.info('v2 proxy started listening on client requests', { host });

@@ -1,4 +1,4 @@
-/** The lines that end a start on a terminal: where the member serves, and a command to try. */
+/** The summary printed on a terminal after startup: where the member serves, and a command to try. */
 import { shellCommand } from '../../../base/shell-word.js';
 import { isSecure } from '../../../net/address.js';
 import { ctlInvocation } from '../../ctl-invocation.js';

@@ -32,10 +32,7 @@ export function derive(config: Config, defaultHost: string | undefined, notes: N
 /** Rounds the election timeout down to whole heartbeats, which is the unit that Raft counts in. */
 const roundedElectionMs = ({ electionMs, heartbeatMs }: Config): number => electionMs - (electionMs % heartbeatMs);
 
-/**
- * Replaces `localhost` in the advertised URLs if this member listens on all addresses, because other machines cannot
- * use it.
- */
+/** Replaces `localhost`, which other machines cannot use, in the advertised URLs if we listen on all addresses. */
 function advertise(config: Config, host: string | undefined, notes: Note[]): Config {
   if (host === undefined) return config;
   const defaults = defaultConfig();

@@ -10,10 +10,7 @@ export type Runtime = {
   readonly platform?: string;
 };
 
-/**
- * Returns an error for an unsupported option that is unsafe to ignore. Without `--memory-mlock`, secrets could be
- * swapped out.
- */
+/** Rejects unsupported options that are unsafe to ignore: without `--memory-mlock`, secrets may be swapped out. */
 export function unsupportedOptionError(config: Config, origins: ReadonlyMap<OptionName, string>): string | undefined {
   if (!config.memoryMlock) return undefined;
   const origin = origins.get('memoryMlock');

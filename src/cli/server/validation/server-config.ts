@@ -74,7 +74,7 @@ function checkConfigOutput(inputs: Inputs, result: Resolution): Print {
   return printed(configText(result.resolved.config, result.resolved.origins), stderr, 0);
 }
 
-/** Only the check fails for this file. A member starts without its rules. */
+/** Validates `--quotas-file`. An invalid file fails only `--check-config`: a member starts without the rules. */
 function checkQuotas(
   { readFile }: Inputs,
   config: Config,

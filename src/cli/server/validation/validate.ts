@@ -24,10 +24,7 @@ export const unsetAdvertiseClientUrls =
 
 type Errors = Generator<string, undefined>;
 
-/**
- * Yields every validation error, and adds notes at the points where etcd logs them. See `log-settings.ts` for logging
- * options.
- */
+/** Yields every error, and adds notes where etcd logs them. `log-settings.ts` validates the logging options. */
 export function* validationErrors(config: Config, notes: Note[]): Errors {
   yield* checkBind(config, notes);
   yield* checkAdvertise(config);

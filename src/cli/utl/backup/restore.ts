@@ -99,7 +99,6 @@ export const fetchCommand = backupSubcommand(
   },
 );
 
-/** Returns the validated `--bump-revision`, or undefined if it was not given. */
 function bumpOf({ flags, given }: Invocation): number | undefined {
   const bump = given.has('bump-revision') ? Number(flags.get('bump-revision')) : undefined;
   if (bump !== undefined && bump > Number.MAX_SAFE_INTEGER / 2)

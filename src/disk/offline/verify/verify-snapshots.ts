@@ -63,7 +63,7 @@ export function verifyRecorded(
   );
 }
 
-/** Reads a whole database in etcd's format. `index` is the highest applied index that it may have. */
+/** Reads an entire database in etcd's format. `index` is the highest applied index that it may have. */
 export function verifyDatabase(path: string, index: number, part: Part, findings: Findings): void {
   if (!existsSync(path)) return findings.damage(part, path, 'the file is missing');
   const source = new DatabaseFile(path);

@@ -26,10 +26,7 @@ export interface ValuesSummary {
 const readBytes = 1 << 20;
 const anyIndex = Number.MAX_SAFE_INTEGER;
 
-/**
- * Verifies the value store. Returns undefined if the catalog is unreadable, because the value files cannot be checked
- * without it.
- */
+/** Verifies the value store. Returns undefined if the catalog is unreadable, because the other checks need it. */
 export function verifyValues(folder: string, findings: Findings): ValuesSummary | undefined {
   const path = catalogIn(folder);
   if (!existsSync(path)) {

@@ -1,7 +1,4 @@
-/**
- * Verifies all files of a stopped Quorate or etcd member, without changing them. `findings.ts` defines what counts as
- * damage.
- */
+/** Verifies all files of a stopped Quorate or etcd member, read-only. `findings.ts` defines what counts as damage. */
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { snapDbName } from '../../../wire/wal/snap-file.js';

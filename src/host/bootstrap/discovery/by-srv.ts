@@ -61,7 +61,7 @@ export async function membersBySrv(
   const error = errors.join('\n');
   if (error !== '') log.warn('failed to resolve during SRV discovery', { error });
   if (search.members.length === 0) return fail(error);
-  // etcd goes on without such hosts, and may found a second cluster beside theirs.
+  // etcd skips hosts that it cannot resolve, and so may create a second cluster.
   if (search.transientError !== undefined) return fail(search.transientError);
   for (const node of search.members) log.info('got bootstrap from DNS for etcd-server', { node });
   if (search.members.some((member) => member.startsWith(`${own.name}=`))) return search.members.join();
@@ -95,7 +95,7 @@ async function resolvedAddress(host: string, port: number, { addressOf }: Lookup
 class SrvSearch {
   /** `name=url` */
   readonly members: string[] = [];
-  /** The first error that leaves it open whether a listed host exists. */
+  /** The first lookup error other than "no such host". The listed host may still exist. */
   transientError: string | undefined;
   #nextName = 0;
 

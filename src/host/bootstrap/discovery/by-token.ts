@@ -1,7 +1,4 @@
-/**
- * Finds the members of a new cluster through a discovery token that is stored in another cluster. As in etcd, only the
- * first login has a timeout.
- */
+/** Finds a new cluster's members through a token in another cluster. As in etcd, only the first login times out. */
 import type { Logger } from '../../../base/logger.js';
 import { registrantOf } from '../../../cluster/discovery.js';
 import type { LocalPeer } from './by-srv.js';

@@ -5,7 +5,7 @@ export interface RegistryAtRevision extends Registry {
   readonly revision: number;
 }
 
-/** All methods reject if the registry does not answer. */
+/** All methods reject if the registry does not respond. */
 export interface JoinableRegistry {
   /** The key prefix of the member entries. */
   readonly members: string;

@@ -69,10 +69,7 @@ export class UrlRegistry implements JoinableRegistry {
     };
   }
 
-  /**
-   * Registers this member without overwriting an existing entry. The next `read` shows whether such an entry is from an
-   * earlier start of this member.
-   */
+  /** Registers this member unless its entry exists. The next `read` shows whether that is from an earlier start. */
   async register({ id, urls }: Registrant): Promise<void> {
     const response = await this.#request(`/${id}?prevExist=false`, {
       method: 'PUT',

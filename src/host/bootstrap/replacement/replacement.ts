@@ -6,7 +6,7 @@
  * A read replica leaves out the last step.
  *
  * The next step follows from the cluster's current list of members, and nothing else is stored. So any step can safely
- * be interrupted by a crash or a lost response. The old member is removed only if the list has room for the learner.
+ * be interrupted by a crash or a lost response. The old member is removed only if the learner can then be added.
  *
  * Invariant: no step reduces fault tolerance further than the lost disk already has. The old member could not vote any
  * more, a learner does not count for the quorum, and the new member raises the quorum only when it runs.
@@ -28,10 +28,7 @@ import { type AdminClient, asAuthError, NotAuthorized } from './admin-client.js'
 const retryMs = 500;
 /** A repeated error is logged once per this many attempts. */
 const attemptsPerLog = 20;
-/**
- * How long this member keeps answering polls. It exceeds the retry interval, so that another member without data also
- * gets an answer.
- */
+/** How long polls are still served before a failure: over `retryMs`, so that other empty members get a response. */
 const lingerMs = 3000;
 
 export interface ReplacementDeps {
@@ -53,7 +50,7 @@ export interface JoinRequest {
   /** `--replica`. */
   readonly readReplica?: boolean | undefined;
   stateOf(member: Member): Promise<PeerState | string>;
-  /** Undefined if the member does not say, as etcd and version 0.4.0 do not. */
+  /** Fetches a member's `--max-learners`. Undefined for etcd and version 0.4.0, which do not report it. */
   learnersMaxOf(member: Member): Promise<number | undefined>;
 }
 
@@ -82,7 +79,7 @@ function checkCanAdd({ own, learnersMax }: JoinRequest, others: readonly Member[
 const limitAdvice = (learners: readonly Member[]): string =>
   `set --max-learners to ${learners.length + 1} or more on all members, or promote or remove ${learners.map(describe).join(' or ')} unless it is a replica`;
 
-/** A new replica stays a learner, so it must leave room for one more, with which a voter can be replaced. */
+/** A new replica stays a learner, so it must leave one learner slot free for replacing a voter. */
 async function checkReplicaFits(request: JoinRequest, members: readonly Member[]): Promise<void> {
   const reported = await Promise.all(
     members.map(async (member) => [member, await request.learnersMaxOf(member)] as const),
@@ -93,15 +90,15 @@ async function checkReplicaFits(request: JoinRequest, members: readonly Member[]
 }
 
 /**
- * Each member checks its own limit when it applies the addition of a learner, so this member's limit proves nothing about
- * the others. If one of them does not say, this member joins as a voter, provided that the quorum does not grow by that.
+ * Chooses the role to join as. Every member enforces its own `--max-learners`, so all limits are checked. If one is not
+ * reported, this member joins as a voter, provided that this does not enlarge the quorum.
  */
 async function chooseRole(request: JoinRequest, others: readonly Member[]): Promise<Role> {
   const learners = others.filter(({ isLearner }) => isLearner);
   if (learners.length === 0) return 'learner';
   const limitOf = async (other: Member): Promise<number | undefined> => {
     const [limit, state] = await Promise.all([request.learnersMaxOf(other), request.stateOf(other)]);
-    // A member that is down, or has lost its data too, must not keep the cluster from getting this one back.
+    // A member that is down, or has lost its data too, must not block this replacement.
     return limit ?? (typeof state !== 'string' && state.kind === 'running' ? undefined : Number.POSITIVE_INFINITY);
   };
   const limits = await Promise.all(others.map(limitOf));
@@ -119,8 +116,8 @@ async function chooseRole(request: JoinRequest, others: readonly Member[]): Prom
 }
 
 /**
- * Removing a learner needs only a quorum, but adding one needs as many running voters as adding a voter does. A voter that
- * has lost its data too is not waited for, because it may need this learner's place to return.
+ * Throws unless enough voters run. Removing a learner needs only a quorum, but adding one needs as many as adding a
+ * voter. A voter that has also lost its data counts as running, because it may need this learner slot to rejoin.
  */
 async function checkRunningVoters({ stateOf }: JoinRequest, others: readonly Member[]): Promise<void> {
   const voters = others.filter(({ isLearner }) => !isLearner);

@@ -17,7 +17,7 @@ export interface FrameSink {
   /** A complete message, of any number of frames. The bytes are valid during this call. */
   message(bytes: Bytes, start: number, end: number): void;
   ping(payload: Bytes): void;
-  /** The client closes the connection, or has broken a rule. Nothing follows. */
+  /** The client closes the connection, or has violated the protocol. Nothing follows. */
   closed(code: number, reason: string): void;
 }
 
@@ -66,7 +66,7 @@ export class FrameReader {
     return content + length - at;
   }
 
-  /** Gorilla's names of the problems, which etcd sends as the reason. */
+  /** Returns a protocol error in Gorilla's words, which etcd sends as the close reason. */
   #validate(first: number, second: number): string | undefined {
     const code = first & 0xf;
     const isControl = code >= opcode.close;

@@ -20,7 +20,7 @@ export function isWebSocketUpgrade({ connection, upgrade }: Headers): boolean {
   return hasToken(connection, 'upgrade') && hasToken(upgrade, 'websocket');
 }
 
-/** Why the request cannot become a WebSocket; undefined if it can. */
+/** Returns an error response if the request is not a valid handshake. */
 export function checkHandshake({ method, headers }: HttpHead): HttpResponse | undefined {
   if (method !== 'GET') return errorResponse(405, 'Method Not Allowed', version);
   const isValid = hasToken(headers['sec-websocket-version'], '13') && validKey.test(headers['sec-websocket-key'] ?? '');

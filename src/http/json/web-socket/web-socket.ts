@@ -29,7 +29,7 @@ class WebSocketReceiver implements Receiver, FrameSink {
     this.#frames = new FrameReader(this, exchange.bodyBytesMax);
     this.#exchange = new MessageExchange(exchange);
     this.#inner = serve(this.#exchange);
-    // Nobody waits for a body.
+    // The endpoint reads no body.
     if (this.#inner.data === undefined) this.#inner.received?.();
   }
 
@@ -77,7 +77,7 @@ class MessageExchange extends Exchange {
   #isClosed = false;
   /** The unwritten bytes of the frame that `beginChunk` began. No other frame may come between them. */
   #frameBytesLeft = 0;
-  /** The answer to the last ping that arrived during that frame, or while the client had no room. */
+  /** The pong for the last ping that arrived during that frame, or while the connection was not writable. */
   #pong: Bytes | undefined;
 
   constructor(outer: Exchange) {

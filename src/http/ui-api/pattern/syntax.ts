@@ -1,6 +1,6 @@
 /**
  * Parses a regular expression for keys. The syntax is a subset of Go's, except that `\x80` to `\xff` match bytes, so
- * that binary keys can be searched. Anything else is refused.
+ * that binary keys can be searched. Anything else is rejected.
  *
  *     .  [a-z]  [^/]  [[:alpha:]]          a character; `.` is any but a line feed
  *     \d  \w  \s  \D  \W  \S  \n  \xff     a digit, a word character, a space; their negations; one byte

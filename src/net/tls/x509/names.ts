@@ -79,7 +79,7 @@ export const isDomain = (name: string): boolean =>
 const uriParts = /^([A-Za-z][A-Za-z\d+.-]*:)?(?:\/\/([^/?#]*))?([^?#]*)[^#]*(.*)$/;
 const uriAuthority = /^(?:[\w.:~!$&'()*+,;=%@-]*@)?((?:\[[\w:.%]+\]|[\w.~!$&'()*+,;=<>"-]*)(?::\d*)?)$/;
 
-/** Returns the host with its port, which may be empty. Returns undefined if Go's `url.Parse` refuses the URI. */
+/** Returns the host with its port, which may be empty. Returns undefined if Go's `url.Parse` rejects the URI. */
 export function hostOfUri(uri: string): string | undefined {
   if (/[^ -~]/.test(uri)) return undefined;
   const [, scheme, authority, path = '', fragment = ''] = uriParts.exec(uri) ?? [];

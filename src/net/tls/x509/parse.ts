@@ -1,4 +1,4 @@
-/** Reads an X.509 certificate, and refuses those that Go cannot read. Source: RFC 5280, section 4.1. */
+/** Reads an X.509 certificate, and rejects those that Go cannot read. Source: RFC 5280, section 4.1. */
 import { DerReader, field, nestedField, tag } from './der.js';
 import { type Extensions, readExtensions } from './extensions.js';
 import { type Name, readName } from './names.js';

@@ -1,5 +1,5 @@
 /**
- * Certificate policies. They matter only if a CA requires that one policy holds for the whole chain.
+ * Certificate policies. They matter only if a CA requires that one policy holds for the entire chain.
  *
  * Source: RFC 5280, section 6.1. We accept any policy, so only the deepest level of the policy tree is kept.
  */

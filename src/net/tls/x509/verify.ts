@@ -5,7 +5,7 @@
  * Netscape type of the leaf. But it accepts CAs without basic constraints, and keys that Go does not know.
  *
  * Here, every path from the leaf to a trusted certificate is tried, and one path that meets all rules is enough.
- * `tests/differential/certificates.test.js` compares the verdicts with Go's.
+ * `tests/differential/certificates.test.js` compares the results with Go's.
  */
 import { quote } from '../../../base/go-text.js';
 import { checkNameConstraints } from './name-constraints.js';
@@ -142,7 +142,7 @@ function checkCa(issuer: Certificate, intermediatesBelow: number, isTrusted: boo
   return undefined;
 }
 
-/** The rules for a path as a whole. */
+/** Checks the rules that apply to the entire path. */
 function checkPath(path: readonly Certificate[], { purpose }: VerifyOptions): ChainError | undefined {
   if (!hasValidPolicies(path)) return invalid('no valid chains built: 1 candidate chains with invalid policies');
   const serves = ({ purposes = [] }: Certificate) =>

@@ -12,24 +12,24 @@ import { ByToken, type Shared } from '../by-token.js';
 import { tokenOf } from '../identity.js';
 
 /**
- * A client is paused while it waits for this many leases, or answers. Go's client repeats all its unanswered requests in
- * rounds, so the copies can be merged only if a whole round is read.
+ * A client is paused while it waits for this many leases or responses. Go's client resends all its pending requests in
+ * rounds, so duplicates can be merged only if a full round is read.
  */
 const leasesMax = 25_000;
 const requestsMax = 8 * leasesMax;
-/** A lease is renewed three times per TTL, so two renewals at once keep it alive while answers take half of the TTL. */
+/** A lease is renewed three times per TTL, so two in flight keep it alive if responses take half the TTL. */
 const inFlightMax = 2;
 
-/** The unanswered requests of one client for one lease. */
+/** The pending requests of one client for one lease. */
 interface Requests {
   unsent: number;
-  /** The renewals in flight, oldest first, and how many requests each one answers. */
+  /** The renewals in flight, oldest first, and how many requests each one covers. */
   readonly sent: { readonly atMs: number; readonly count: number }[];
 }
 
 /**
- * One client's stream. Each request gets one response: the answer to a renewal that was sent after it arrived. Requests
- * for one lease share a renewal if they arrive in the same turn, or while `inFlightMax` renewals are unanswered.
+ * One client's stream. Each request gets one response, from a renewal that was sent after it arrived. Requests for one
+ * lease share a renewal if they arrive in the same turn, or while `inFlightMax` renewals are pending.
  */
 class KeepAliveClient implements RenewalWaiter {
   readonly #requests = new Map<bigint, Requests>();

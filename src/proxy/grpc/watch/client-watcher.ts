@@ -4,7 +4,7 @@
  *     live       it has been given all events of its feed
  *     behind     its feed has cached events for it, which it gets when its client reads
  *     replaying  it needs older events, and has an upstream watch of its own while its client reads
- *     waiting    a quota has rejected its upstream watch, and room is about to be freed
+ *     waiting    a quota has rejected its upstream watch, and capacity is about to be freed
  *     ended
  *
  *     live ◄──► behind ──► replaying ◄──► waiting
@@ -32,7 +32,7 @@ export interface WatchSpec extends WatchSelector {
   readonly fragment: boolean;
 }
 
-/** A place in a watch's events: after the first `events` from revision `next` on. */
+/** A position in a watch's events: after the first `events` from revision `next` on. */
 export interface Position {
   readonly next: number;
   /** Not 0 between the fragments of a response. */
@@ -68,7 +68,7 @@ export class ClientWatcher {
     return Math.max(this.position.next, this.state === 'live' ? (this.feed?.next ?? 0) : 0);
   }
 
-  /** The caller knows that no events before this revision are due. */
+  /** Advances the position. The caller must know that the watcher needs no events before this revision. */
   skipTo(next: number): void {
     if (next > this.position.next) this.position = { next, events: 0 };
   }

@@ -174,7 +174,7 @@ export class ClientWatches {
     watcher.isResuming = false;
   }
 
-  /** The events that the watcher has missed probably resemble those that the cache still has. */
+  /** Starts a replay. It guesses the size of the missed events from those that are still cached. */
   #missedCache(watcher: ClientWatcher): void {
     const [oldest] = watcher.feed?.since(watcher.next, 1) ?? [];
     this.replay ??= new Replay(this);
@@ -196,7 +196,7 @@ export class ClientWatches {
     this.pump();
   }
 
-  /** Sends a progress notification, if the watcher wants one and it is true. */
+  /** Sends a progress notification, if the watcher wants one and is at this revision. */
   notify({ spec, next }: ClientWatcher, revision: number): void {
     if (spec.progressNotify && next === revision + 1 && this.outbox.isIdle)
       this.outbox.control({ header: { ...this.group.header, revision }, watchId: spec.id });
@@ -224,8 +224,8 @@ export class ClientWatches {
   }
 
   /**
-   * Gives up the upstream stream and the events that are held, until the client reads again. Only the end
-   * of a JSON call frees its events, which `mayEnd` allows.
+   * Releases the upstream stream and the held events, until the client reads again. A JSON call can free its events
+   * only by ending, so it is skipped unless `mayEnd` is set.
    */
   release(mayEnd: boolean): void {
     const { isHeldByCall } = this.outbox;
@@ -272,7 +272,7 @@ export class ClientWatches {
   }
 }
 
-/** The events from revision `next` on, of the first batches that fit into one response, and of at least one. */
+/** Takes as many batches as fit into one response, but at least one, without their events before revision `next`. */
 function batchesThatFit(batches: readonly EventBatch[], next: number, bytesMax: number): EventBatch[] {
   const taken: EventBatch[] = [];
   let revisions = 0;

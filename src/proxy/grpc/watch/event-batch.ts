@@ -1,8 +1,8 @@
 /**
  * Consecutive events of one upstream response, as the member has encoded them.
  *
- * They are never decoded as a whole, because objects take twenty times the memory of small events. All watchers are sent
- * the same bytes.
+ * They are never fully decoded, because objects take twenty times the memory of small events. All watchers are sent the
+ * same bytes.
  */
 import { type Bytes, noBytes } from '../../../base/bytes.js';
 import { WatchResponse } from '../../../gen/api.js';
@@ -19,7 +19,7 @@ const pathToKeys = [[tags.events], [tags.kv, tags.prevKv], [tags.key]];
 /** The size of a member's fragments, by default. */
 export const fragmentBytes = 2 << 20;
 
-/** etcd's work for a fragment is quadratic in its events: seconds for small ones, and milliseconds for those of this size. */
+/** etcd's time per fragment is quadratic in its events: seconds for small ones, milliseconds at this size. */
 export const largeEventBytes = 2048;
 
 /** An upstream response. `events` has only the first event, and `batch` has all. */
@@ -165,7 +165,7 @@ export function decodeUpstream(bytes: Bytes, namespace?: Namespace): UpstreamRes
   return { ...response, batch: new EventBatch(namespace ? withoutPrefix(events, namespace) : events, header) };
 }
 
-/** Overwrites the events, which only get shorter. Nothing collects garbage meanwhile, so it must allocate none. */
+/** Overwrites the events, which only get shorter. It must not allocate, because no garbage is collected meanwhile. */
 function withoutPrefix(events: Bytes, namespace: Namespace): Bytes {
   const [reader, writer] = [new Reader(), new Writer(0)];
   reader.open(events, 0, events.length);

@@ -1,8 +1,8 @@
 /**
- * A feed is one upstream watch of current events, with a cache of them. It serves all watchers with the same interest.
+ * A feed is one upstream watch of current events, with a cache of them. It serves all watchers with the same selector.
  *
  * It starts at the member's current revision, whatever its watchers need. So the member never has to catch it up, and
- * every progress response is true for it: one that predates the feed has a revision before the feed's first.
+ * every progress response is valid for it: one that predates the feed has a revision before the feed's first.
  */
 import type { StreamWatch } from '../../../client/watch/stream.js';
 import type { WatchResponse } from '../../../gen/api.js';
@@ -51,7 +51,7 @@ export class Feed implements StreamWatch {
   created({ header }: WatchResponse): void {
     this.isConfirmed = true;
     if (this.hasStarted) return;
-    // etcd may have started the watch before the revision that it confirms it with, but never after.
+    // etcd may start the watch before the revision in its `created` response, but never after.
     this.group.started(this, (header?.revision ?? 0) + 1);
   }
 

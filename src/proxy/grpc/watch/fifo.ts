@@ -1,4 +1,4 @@
-/** A queue for the path of every event. A `Set` would allocate a table in the old generation whenever it runs empty. */
+/** A queue for the hot path. A `Set` would allocate a table in the old generation whenever it runs empty. */
 export class Fifo<Item> {
   #added: Item[] = [];
   /** The oldest item is last. */

@@ -1,12 +1,14 @@
 /**
  * The watches of all clients with the same token. It decides which upstream watch serves each.
  *
- * The contract: whatever other clients do, a watcher gets what it would get at a member. That is the same events as
- * promptly, progress that is true and keeps coming, and no compaction that a direct watch would be spared. The exception is
- * a client that gives way when memory is short: a compaction can remove the events that it must fetch again.
+ * The contract: whatever other clients do, a watcher gets what it would get at a member. That means the same events
+ * just as promptly, accurate and regular progress, and no compaction error that a direct watch would not get. The
+ * exception is a stalled client whose events are discarded for lack of memory: a compaction can remove them before it
+ * fetches them again.
  *
- * So clients share only what none of them can hold up: feeds of current events, on one stream that is never paused. A
- * watcher joins the feed of its interest if that still has its next revision. Until then it is in its client's `Replay`.
+ * So clients share only what none of them can block: feeds of current events, on one stream that is never paused. A
+ * watcher joins the feed for its selector if that still has its next revision. Until then it is in its client's
+ * `Replay`.
  *
  *     feed, from 900           [900 . . . . . 1000]--------->   most clients
  *     replay, from 12     12 . . . 700 ------>                  one client, at its own pace
@@ -33,16 +35,16 @@ import type { Scheduler } from './scheduler.js';
 
 /** A member may count an upstream watch this long after its end, because a request on another connection can overtake. */
 const freeingMsMax = 250;
-/** How long a watcher waits for the room of other tokens' watches, which may not belong to its user. */
+/** How long a watcher waits for other tokens' watches to free quota. They may belong to another user. */
 const foreignWaitMsMax = 5_000;
 
 export class WatchGroup implements Shared {
   readonly admission: WatchAdmission;
   readonly progress: ProgressRequests;
   readonly clients = new Set<ClientWatches>();
-  /** By the name of their interest. */
+  /** Keyed by `nameOf` their selector. */
   readonly feeds = new Map<string, Feed>();
-  /** The watchers that wait for room in a quota, longest first. */
+  /** The watchers that wait for quota, longest first. */
   readonly waiting = new Set<ClientWatcher>();
   /** The latest response header from the cluster. */
   header: ResponseHeader | undefined;
@@ -122,7 +124,7 @@ export class WatchGroup implements Shared {
     this.scheduler.idleFeeds.delete(feed);
   }
 
-  /** Takes the watcher from whatever serves it. It keeps its position. */
+  /** Detaches the watcher from its feed or replay. It keeps its position. */
   detach(watcher: ClientWatcher, state: ClientWatcher['state']): void {
     const { feed, client } = watcher;
     watcher.skipTo(watcher.next);
@@ -140,7 +142,7 @@ export class WatchGroup implements Shared {
     return this.feeds.get(nameOf(selector));
   }
 
-  /** Calls `callback` once the feed of this interest has started, or has been rejected. */
+  /** Calls `callback` once the feed for this selector has started, or has been rejected. */
   afterStart(selector: WatchSelector, callback: () => void): void {
     const feed = this.feedOf(selector) ?? this.#openFeed(selector);
     if (feed.hasStarted) callback();
@@ -189,7 +191,7 @@ export class WatchGroup implements Shared {
     }
   }
 
-  /** A watch goes on only if it has seen nothing of the discarded history, not even its start revision. */
+  /** A watch survives a restore only if it has seen none of the discarded history, not even its start revision. */
   restored(): void {
     this.header = undefined;
     this.#stream.clear();
@@ -221,7 +223,7 @@ export class WatchGroup implements Shared {
     const live = new Set([...feed.watchers].filter(({ state }) => state === 'live'));
     const joining = [...feed.watchers].filter(({ state }) => state === 'replaying');
     const served = this.#takeWatchers(feed);
-    // Replays that have caught up make room for their feed, if it would serve more than one watcher.
+    // Replays that have caught up give up their quota to their feed, if it would serve more than one watcher.
     const name = nameOf(feed.selector);
     const isShared = () =>
       [...this.waiting, ...this.#replaying()].filter(({ spec }) => nameOf(spec) === name).length > 1;
@@ -253,8 +255,8 @@ export class WatchGroup implements Shared {
   // Quotas
 
   /**
-   * Whether the quota may be full only because of upstream watches that are about to be closed or shared. That depends on
-   * what has existed since the request, however late its rejection is read.
+   * Whether the quota may be full only because of upstream watches that are about to be closed or shared. It considers
+   * all that existed since the request, because the rejection may be read late.
    */
   #expectsCapacity(watcher: ClientWatcher): boolean {
     const { scheduler } = this;
@@ -269,14 +271,14 @@ export class WatchGroup implements Shared {
     return scheduler.freedMs > sinceMs || [...tokens].some((group) => group.#canShare([]));
   }
 
-  /** Whether a replay has the interest of a feed, of another replay, or of one of `others`. */
+  /** Whether a replay has the same selector as a feed, another replay, or one of `others`. */
   #canShare(others: readonly ClientWatcher[]): boolean {
     const names = this.#replaying().map(({ spec }) => nameOf(spec));
     const all = [...names, ...others.map(({ spec }) => nameOf(spec))];
     return new Set(all).size < all.length || names.some((name) => this.feeds.has(name));
   }
 
-  /** The watchers whose replays take room in a quota. */
+  /** The watchers whose replays count against a quota. */
   #replaying(): readonly ClientWatcher[] {
     return [...this.clients].flatMap(({ replay }) => replay?.running ?? []);
   }

@@ -14,7 +14,7 @@ const budgetBytesMax = 128 << 20;
 /** The rest of the limit is for Node, the connections, garbage, and a response that exceeds the budget. */
 export const budgetOf = (memoryLimitBytes: number): number => Math.min(memoryLimitBytes / 8, budgetBytesMax);
 
-/** A part of a response keeps all of it in memory. */
+/** Counts the entire buffer, because a slice of a response keeps all of it in memory. */
 const sizeOf = ({ byteLength }: ArrayBufferLike): number => byteLength + batchOverheadBytes;
 
 export interface CacheOwner {

@@ -95,7 +95,7 @@ export class Outbox {
     return this.#call.refuseStream !== undefined;
   }
 
-  /** A JSON call takes a message whole, and holds it until its client has read it. */
+  /** A JSON call takes an entire message, and holds it until its client has read it. */
   get isHeldByCall(): boolean {
     return !this.isGrpc && this.#messages.length > 0 && this.#messages[0]?.head === undefined;
   }
@@ -216,11 +216,11 @@ export class Outbox {
   }
 }
 
-/** A call would take a part of `chunkBytes` into its pool. */
+/** Less than `chunkBytes`, because a call would put a buffer of that size into its pool. */
 const partBytes = chunkBytes / 2;
 const queuedParts = new WeakMap<EventBatch, Map<number, WeakRef<Bytes>>>();
 
-/** A copy, because a view would keep the whole response in memory. All clients that have it queued share it. */
+/** A copy, because a view would keep the entire response in memory. All clients that have it queued share it. */
 function partOf(batch: EventBatch, start: number): Bytes {
   const parts = queuedParts.get(batch) ?? new Map<number, WeakRef<Bytes>>();
   const shared = parts.get(start)?.deref();

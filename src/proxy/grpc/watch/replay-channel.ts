@@ -9,7 +9,7 @@ import type { Init, Method } from '../../../base/message-table.js';
 import type { Caller, CallOptions, Stream, StreamEvents } from '../../../client/caller.js';
 import type { Channel } from '../../../client/channel/channel.js';
 
-/** Large responses arrive in turn, so the memory for receiving them does not grow with the number of replays. */
+/** Large responses arrive one at a time, so the memory for receiving them does not grow with the number of replays. */
 const limits = { streamWindowBytes: 65_535, loanBytesMax: 8 << 20 };
 
 export class ReplayChannel implements Caller {

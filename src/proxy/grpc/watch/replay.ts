@@ -69,7 +69,7 @@ export class Replay {
   readonly #unsent = new Set<ClientWatcher>();
   /** The stream is paused only between responses, because one that is arriving keeps the others on the connection waiting. */
   #isUnread = false;
-  /** When it last heard from the member, or was not waiting for it. */
+  /** The last time that it received a response, or was not waiting for one. */
   #activeMs = 0;
   /** When a watcher was last added, and when it was last checked whether they have caught up. */
   #addedMs = 0;
@@ -95,7 +95,7 @@ export class Replay {
     return this.#watches.size;
   }
 
-  /** The watchers that take room in a quota. A confirmation may be unread while the stream is paused. */
+  /** The watchers that count against a quota. A confirmation may be unread while the stream is paused. */
   get running(): readonly ClientWatcher[] {
     const watches = [...this.#watches.values()].filter(({ createdAt }) => this.#isUnread || Number.isFinite(createdAt));
     return watches.map(({ watcher }) => watcher);
@@ -197,7 +197,7 @@ export class Replay {
   /** Passes on the revisions that a fragment completes, to a client that accepts no fragments. */
   #forwardRevisions(watch: ReplayWatch, batch: EventBatch, isFragment: boolean): void {
     const { unfinished, watcher } = watch;
-    // A larger revision is fetched in one response, because the connection receives those in turn.
+    // A larger revision is fetched in one response, because the connection receives those one at a time.
     if (isFragment && unfinished?.last === batch.last) return this.#reopen({ wantsFragments: false });
     watch.unfinished = isFragment ? batch.since(batch.last).copy() : undefined;
     const parts = [unfinished ?? [], isFragment ? batch.before(batch.last) : batch].flat();
@@ -206,7 +206,7 @@ export class Replay {
     if (isFragment && !batch.hasLargeEvents) this.#reopen({ wantsFragments: false });
   }
 
-  /** It does not wait for the client to read, because a compaction could come first. */
+  /** Reopens the stream without waiting for the client to read, because a compaction could come first. */
   #reopen({ wantsFragments }: { readonly wantsFragments: boolean }): void {
     this.wantsFragments = wantsFragments;
     this.close();

@@ -11,10 +11,7 @@ export interface ResumingStreamEvents<Watch> {
   /** The stream has ended. Its watches will be created again. */
   lost(): void;
   leaderless(): void;
-  /**
-   * A response to `requestProgress`. It may be to any earlier request, even one that preceded a watch that is
-   * confirmed.
-   */
+  /** A response to `requestProgress`. It may belong to any earlier request, even one older than a confirmed watch. */
   progressed(revision: number): void;
 }
 
@@ -60,7 +57,7 @@ export class ResumingStream<Watch extends StreamWatch> {
     this.#end();
   }
 
-  /** It is not opened again for this long. */
+  /** Keeps the stream from reopening for this long. */
   delay(ms: number): void {
     this.#retryAtMs = this.#events.nowMs() + ms;
   }

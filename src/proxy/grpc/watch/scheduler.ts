@@ -1,9 +1,9 @@
 /**
  * Shares the proxy's time and memory among the watches of all tokens.
  *
- * The client that has been stalled longest gives way. If the budget is exceeded, it loses the events that are held for it
- * and its upstream stream. If another replay is starved, it loses only the stream. It fetches the rest when it reads.
- * gRPC clients within their share do not give way, because the excess then belongs to JSON clients.
+ * The client that has been stalled longest is evicted first. If the budget is exceeded, it loses the events that are
+ * held for it and its upstream stream. If another replay is starved, it loses only the stream. It fetches the rest when
+ * it reads. gRPC clients within their share are not evicted, because the excess then belongs to JSON clients.
  */
 import type { Bytes } from '../../../base/bytes.js';
 import type { ClientWatches } from './client-watches.js';
@@ -13,7 +13,7 @@ import { Fifo } from './fifo.js';
 import { MemoryBudget } from './memory-budget.js';
 import type { Replay } from './replay.js';
 
-/** All that the watches ask of the outside, apart from their calls. */
+/** All that the watches depend on, apart from their calls. */
 export interface WatchDeps {
   nowMs(): number;
   /** Calls `callback` in the next turn. */
@@ -23,7 +23,7 @@ export interface WatchDeps {
   changed(keys: Iterable<Bytes>): void;
 }
 
-/** Otherwise one event would fill thousands of buffers at once. Matches the size of the connections' buffer pool. */
+/** Keeps one event from filling thousands of buffers at once. Matches the size of the connections' buffer pool. */
 const clientsPerTurn = 64;
 /** A client that has read nothing for this long loses its upstream stream to a replay that has waited half as long. */
 export const stalledMs = 1_000;
@@ -39,7 +39,7 @@ export class Scheduler {
   readonly replays = new Set<Replay>();
   /** Since when each feed has had no watchers, longest first. */
   readonly idleFeeds = new Map<Feed, number>();
-  /** When a replay or an idle feed last ended, and so freed room in some user's quota. */
+  /** When a replay or an idle feed last ended, and so freed some user's quota. */
   freedMs = Number.NEGATIVE_INFINITY;
   /** The number of client responses that reused an upstream response. */
   joinedResponses = 0;
@@ -127,7 +127,7 @@ export class Scheduler {
     }
   }
 
-  /** `isAnyWaiting` says that a watcher waits for room in a quota. */
+  /** `isAnyWaiting` says that a watcher waits for quota. */
   tick(nowMs: number, isAnyWaiting: boolean): void {
     for (const [feed, sinceMs] of this.idleFeeds) {
       if (nowMs - sinceMs < (this.idleFeeds.size > idleFeedsMax ? stalledMs : idleMs)) break;

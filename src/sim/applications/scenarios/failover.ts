@@ -1,4 +1,4 @@
-/** Scenarios of where calls and watches go. */
+/** Scenarios in which calls and watches fail over to another member. */
 import { Channel } from '../../../client/channel/channel.js';
 import { responsesTo } from '../../../client/responses.js';
 import { kvService } from '../../../gen/api.js';
@@ -44,7 +44,7 @@ const common = (route: Route): ClientScenario[] => [
     (name): ClientScenario => ({
       name: `calls with short timeouts leave a member that is ${name}, although it answers serializable reads`,
       async run(script) {
-        // Go's client does not ask for a leader.
+        // Go's client does not require a leader.
         const [etcd, options] = [script.connect(route), { timeoutMs: 300, requireLeader: false }];
         await etcd.get('a');
         const during = script.fault(name, script.follower, 6000);

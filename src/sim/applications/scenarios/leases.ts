@@ -86,7 +86,7 @@ const common = (route: Route): ClientScenario[] => [
         await Promise.all(script.members.map((member) => script.fault('lateRequests', member, 4500)));
         await sleep(7000);
         script.atMost('lost', lost(), 0);
-        // Three are due. A member that takes over gets a copy of those that are pending.
+        // Each lease needs three renewals. After a failover, the pending ones are sent again.
         script.atMost('renewals', sent(), size === 1 ? 200 * 3 + 20 : 200 * 5);
       },
     }),
@@ -105,7 +105,7 @@ const common = (route: Route): ClientScenario[] => [
     name: 'renewals leave a member that answers them steadily, but too slowly',
     async run(script) {
       const etcd = script.connect(route);
-      // The member's answers follow each other faster than another member can give one.
+      // The gaps between this member's responses are shorter than a round trip to another member.
       for (const member of script.members) script.pathTo(member).roundTripMs = 250;
       await script.warmUp(etcd).then(() => sleep(3000));
       const lost = await script.holdLeases(etcd, 80, 10);
@@ -284,7 +284,7 @@ const proxyScenario: ClientScenario = {
   },
 };
 
-/** Go's client repeats all unanswered renewals every half second. */
+/** Go's client repeats all pending renewals every half second. */
 const repeatedRenewals = (stalled: 'proxy' | 'member', copiesMax: number): ClientScenario => ({
   name: `the proxy merges the renewals that a Go client repeats while the ${stalled} stalls`,
   size: 1,

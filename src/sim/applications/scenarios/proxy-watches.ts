@@ -10,7 +10,7 @@ import type { ClientScenario, Script } from './script.js';
 
 const large = 'x'.repeat(100_000);
 
-/** A proxy in front of the given members, and a client that writes past it. */
+/** A proxy in front of the given members, and a client that bypasses it to write. */
 function setUp({ deployment, members, leader }: Script, endpoints = members, windowBytesMax = 1 << 26) {
   const proxy = deployment.proxy(endpoints, { windowBytesMax });
   const { etcd } = deployment.client([proxy]);
@@ -81,7 +81,6 @@ export const proxyWatchScenarios: readonly ClientScenario[] = [
   },
 ];
 
-/** These have many watchers or much data. */
 export const largeProxyWatchScenarios: readonly ClientScenario[] = [
   {
     name: 'a replay behind the proxy is served after a member has restarted, and so has forgotten the tokens',

@@ -46,7 +46,7 @@ const resumedWatches = (route: Route): ClientScenario => ({
   },
 });
 
-/** With `hasStream`, the quota refuses single watches of an open stream. Otherwise it refuses the stream. */
+/** With `hasStream`, the quota rejects single watches of an open stream. Otherwise it rejects the stream. */
 const backgroundWatches = (route: Route, hasStream: boolean): ClientScenario => ({
   ...withUsers,
   name: `mirrors and recipes ${route} outlast the refusal of their ${hasStream ? 'watches' : 'stream'}`,
@@ -89,7 +89,7 @@ const backgroundWatches = (route: Route, hasStream: boolean): ClientScenario => 
   },
 });
 
-/** With `resumes`, the watches have run, and meet the limit after a reset. Otherwise they meet it from the start. */
+/** With `resumes`, the watches have run, and hit the limit after a reset. Otherwise they hit it from the start. */
 const blockedOthers = (route: Route, resumes: boolean): ClientScenario => ({
   ...withUsers,
   name: `locks, queues and tasks ${route} go on while a quota refuses their ${resumes ? 'resumed' : 'new'} watches`,

@@ -20,7 +20,7 @@ const isWrite = ({ method, message }: CallRequest): boolean =>
 
 const timedOut = () => EtcdError.of('timeout', { isOutcomeUnknown: true });
 
-/** Connects a client whose first write to such a key is handled by `handle`. */
+/** Connects a client whose first write to `keys` is handled by `handle`. */
 function intercepting(script: Script, keys: RegExp, handle: (send: () => Promise<unknown>) => Promise<never>): Etcd {
   let isFirst = true;
   const interceptor: Interceptor = (next) => (request) => {

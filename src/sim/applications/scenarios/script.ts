@@ -1,4 +1,4 @@
-/** What a scenario has to set up its circumstances, and to measure what an application sees. */
+/** The API with which a scenario connects clients, injects faults, and measures what an application sees. */
 import { check } from '../../../base/check.js';
 import type { Etcd } from '../../../client/index.js';
 import { assert } from '../../checkers/checker.js';
@@ -17,7 +17,7 @@ export interface ClientScenario extends DeploymentOptions {
 export const routes = ['directly', 'through the proxy'] as const;
 export type Route = (typeof routes)[number];
 
-/** Throws if a bound is exceeded. Resolves to the figures. */
+/** Throws if a bound is exceeded. Resolves to the measurements as text. */
 export async function runScenario(scenario: ClientScenario, seed = 1): Promise<string> {
   const results: Measurement[] = [];
   await Deployment.run(seed, scenario, (deployment) => scenario.run(new Script(deployment, results)));

@@ -24,7 +24,7 @@ const waiterMoves = (style: string, options: ClientOptions, blockMs = 0): Client
 
 const ignore = () => {};
 
-/** etcd would take the name in a client certificate for the user of such a probe, and log an error. */
+/** Checks that probes carry a token. Otherwise etcd uses the client certificate's name, and logs an error. */
 async function checkProbes(script: Script): Promise<void> {
   const tokens: string[] = [];
   for (const member of script.members)

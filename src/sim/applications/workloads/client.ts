@@ -8,7 +8,7 @@ import { busyPrograms } from '../client-styles.js';
 import { leaseTrustChecker } from '../lease-trust.js';
 import { sleep } from '../runtime.js';
 
-/** A lease of 10 s has this much to spare for an election, if its renewal is due just when the leader fails. */
+/** The longest election that a lease of 10 s survives if the leader fails just when its renewal is due. */
 const electionMsMax = 4500;
 
 export const leases: Workload = (run) => {

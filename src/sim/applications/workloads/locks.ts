@@ -6,7 +6,7 @@ import type { Property } from '../properties.js';
 
 interface Contest<Handle> {
   acquire(etcd: Etcd, options: LockOptions): Promise<Handle>;
-  /** Whether these may hold at once. */
+  /** Whether these holders may coexist. */
   allows(holders: readonly Handle[]): boolean;
   use?(handle: Handle): Promise<unknown>;
 }

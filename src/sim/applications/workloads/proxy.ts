@@ -27,7 +27,7 @@ export const sharedWatches: Workload = (run) => {
     if (random.oneIn(8)) await outcomeOf(writer.compact(revision()));
   });
 
-  /** Reads at once, from now on. */
+  /** Runs a live watch from the current revision, which reads every response promptly. */
   async function follow(spec: WatchSpec): Promise<void> {
     let watch = new CheckedWatch(deployment, etcd, spec);
     let isLast = false;
@@ -50,7 +50,7 @@ export const sharedWatches: Workload = (run) => {
     }
   }
 
-  /** Watches from the past or the future, asks for progress at once, and may stop reading for a while. */
+  /** Watches from the past or the future, requests progress at once, and may stop reading for a while. */
   async function disturb(): Promise<void> {
     for (; !run.isEnding; await sleep(random.below(200))) {
       const from = () => Math.max(1, revision() + random.pick([-1000, -10, -2, -2, 0, 1, 1, 1000]));

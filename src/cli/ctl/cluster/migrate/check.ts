@@ -47,7 +47,7 @@ export async function check(session: Session): Promise<void> {
     throw new Failure('', report.verdict === 'blocked' ? exitCode.error : exitCode.badConnection);
 }
 
-/** The values go to standard output, and all else to standard error. */
+/** Runs `migrate statefulset`. It prints the Helm values to stdout, and everything else to stderr. */
 export async function checkStatefulSet(session: Session): Promise<void> {
   const [name, ...flags] = session.args;
   if (name === undefined || name.startsWith('-') || (flags.length > 0 && !session.line.argv.includes('--')))
@@ -164,7 +164,7 @@ function reportOf(cluster: Cluster | undefined, findings: readonly Finding[]): R
   };
 }
 
-/** Makes each command name its cluster. A stopped member's files were read without endpoints, so the user fills them in. */
+/** Adds connection flags to the suggested commands. A stopped member has no endpoints, so it gets a placeholder. */
 function withConnectionFlags(session: Session, report: Report): Report {
   const address = session.isGiven('data-dir')
     ? (command: string) => command.replace('quoratectl', '$& --endpoints=URL')

@@ -15,7 +15,7 @@ const txnRiskText =
   'permits transactions that Quorate refuses, so with authentication on, a rolling move can leave the members with different data.';
 const stopAdvice = 'Or stop all members, run this check on each with --data-dir, and only then start Quorate on them.';
 
-/** `hasAuth` is undefined if it is not known. A single member that moves in place never shares a cluster with etcd. */
+/** `hasAuth` is undefined if unknown. A single member that migrates in place never shares a cluster with etcd. */
 export function olderEtcdFindings(members: Versions, hasAuth: boolean | undefined): Finding[] {
   const findings: Finding[] = [];
   const txnGap = hasAuth === false ? undefined : membersWithout('txnPermissions', members);
@@ -34,7 +34,7 @@ export function olderEtcdFindings(members: Versions, hasAuth: boolean | undefine
   return findings;
 }
 
-/** For a stopped member of a cluster with authentication. Its files do not tell the patch release. */
+/** Findings for a stopped member of a cluster with auth. Its files do not record etcd's patch version. */
 export function unknownPatchFindings(clusterVersion = '3.5.0'): Finding[] {
   const release = releaseWith('txnPermissions', clusterVersion);
   if (release === undefined) return [];
@@ -51,7 +51,7 @@ export function invalidNameFinding(kind: 'user' | 'role', name?: string): Findin
   return note(`${who} has a name that is not UTF-8. It keeps working, but clients cannot send that name.`, nameHint);
 }
 
-/** Reports changes of passwords among the entries that etcd's database lacks, if Quorate could not apply them as etcd would. */
+/** Reports the password changes, among unapplied entries, that Quorate could not apply as etcd would. */
 export function unappliedFindings(entries: readonly Entry[]): Finding[] {
   return entries
     .filter(hasIncompatiblePassword)

@@ -31,7 +31,7 @@ export interface MigratingMember {
   readonly name: string;
   readonly isLearner: boolean;
   readonly isLeader: boolean;
-  /** Whether the member is known to run Quorate. */
+  /** Whether the member is known to run Quorate. This name is part of the JSON output. */
   readonly isMoved: boolean;
 }
 

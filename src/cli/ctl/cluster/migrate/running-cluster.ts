@@ -52,7 +52,7 @@ const isAuthError = (text: string) => text === errors.permissionDenied.text || t
 export interface Expected {
   /** The value of `--quota-backend-bytes` that the members will get, if it is known. */
   readonly quotaBytes: number | undefined;
-  /** The version that the way back is prepared for, such as `3.5`, or an empty string. */
+  /** The etcd version that a rollback is prepared for, such as `3.5`, or an empty string. */
   readonly etcdVersion: string;
 }
 
@@ -102,7 +102,7 @@ function otherVersionFindings(infos: readonly HttpInfo[], expected: string): Fin
   ];
 }
 
-/** One member with a lower quota can stop the writes of the whole cluster. */
+/** One member with a lower quota can stop the writes of the entire cluster. */
 function lowerQuotaFindings(infos: readonly HttpInfo[], configured = -1): Finding[] {
   const planned = configured || quotaBytesDefault;
   const current = Math.max(...infos.map(({ quotaBytes }) => quotaBytes));
@@ -221,7 +221,7 @@ const offlineRemedy = 'To be sure, stop a member and run: quoratectl migrate che
 
 async function accountsFindings(session: Session): Promise<Finding[]> {
   const findings: Finding[] = [];
-  /** A response with a name that is not UTF-8 cannot be decoded. */
+  /** Reports a name that is not UTF-8, which makes its response undecodable. */
   const checkNames = <Response>(kind: Account['kind'], call: Promise<Response>) =>
     call.catch((cause: unknown) => {
       if (!errorText(cause).includes(failureText(decodeFailure.invalidUtf8))) throw cause;

@@ -62,7 +62,7 @@ export interface StoppedMember {
 /** The disk space that must remain free after the conversion. */
 const spareBytes = 8 << 20;
 
-/** Only a member that was killed while it caught up has more entries that its database lacks. */
+/** Limits the unapplied entries that are read. Only a member that was killed while catching up has more. */
 const unappliedBytesMax = 64 << 20;
 
 const findingsOnly = (...findings: Finding[]): CheckResult => ({ cluster: undefined, findings });

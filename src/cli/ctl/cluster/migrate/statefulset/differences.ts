@@ -128,7 +128,7 @@ function byName(items: readonly unknown[]): Map<string, unknown> {
 function canonicalValue(value: unknown, path: string): string | undefined {
   if (value === undefined || isFields(value)) return JSON.stringify(value);
   const text = String(value);
-  // A digest names the image, whatever comes before it.
+  // A digest identifies the image, so ignore the repository and the tag.
   if (path.endsWith('].image')) return text.replace(/.*@/, '@');
   return /\.resources\.(limits|requests)\.|\.(sizeLimit|divisor)$/.test(path) ? parseQuantity(text) : text;
 }

@@ -1,6 +1,6 @@
 /**
- * Tells which Helm release has etcd's StatefulSet. It reads Helm's own records, which are Secrets or ConfigMaps, because
- * `helm get` shows only the last revision, even if that has failed.
+ * Finds the Helm release that owns etcd's StatefulSet. It reads Helm's own records, which are Secrets or ConfigMaps,
+ * because `helm get` shows only the last revision, even if that has failed.
  */
 import { gunzipSync } from 'node:zlib';
 import { shellCommand } from '../../../../../base/shell-word.js';
@@ -61,8 +61,8 @@ function releasesIn({ items }: Objects): Set<string> {
 }
 
 /**
- * The values of the newest revision, if that is deployed. Otherwise Helm's records do not tell what runs: an upgrade that
- * timed out is `failed` even if it was completed, and one that never ran is `superseded` after a failed rollback.
+ * The values of the newest revision, if that is deployed. Otherwise Helm's records do not show what runs: an upgrade
+ * that timed out is `failed` even if it was completed, and one that never ran is `superseded` after a failed rollback.
  */
 export function oldValues(objects: Objects, name: string, release: string): Plan {
   const [newest] = revisionsOf(objects, release);
@@ -92,8 +92,8 @@ export const newReleases = (objects: Objects, name: string): string[] =>
   });
 
 /**
- * The objects that an upgrade of the old release deletes unless it renders them again. Those of Quorate's chart are left
- * out, because they are meant to go.
+ * The objects that an upgrade of the old release deletes unless it renders them again. The objects of Quorate's chart
+ * are omitted, because they should be deleted.
  */
 export function objectsOfOldRelease(objects: Objects, old: KubernetesObject, name: string): KubernetesObject[] {
   const { annotations, labels } = old.metadata;
@@ -110,14 +110,14 @@ export function objectsOfOldRelease(objects: Objects, old: KubernetesObject, nam
   });
 }
 
-/** Refuses a name for the new release that an unrelated one has, because the move would replace that. */
+/** Rejects a release name that an unrelated release uses, because the takeover would replace that release. */
 export function* nameFindings(objects: Objects, name: string, release: string): Generator<Finding> {
   const [newest] = revisionsOf(objects, release);
   if (newest !== undefined && newest.info.status !== 'uninstalled' && !hasNewSet(newest, name))
     yield obstacle(`There is another release named ${release}.`, 'Choose another name for the new release.');
 }
 
-/** Refuses while the next upgrade or uninstall of some release would change the StatefulSet. */
+/** Reports an obstacle if the next upgrade or uninstall of some release would change the StatefulSet. */
 export function* detachFindings(objects: Objects, name: string): Generator<Finding> {
   const releases = releasesIn(objects);
   for (const release of releases) {

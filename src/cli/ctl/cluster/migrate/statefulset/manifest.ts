@@ -5,7 +5,7 @@ import { type KubernetesObject, Objects } from './objects.js';
 
 const yaml = () => createRequire(import.meta.url)('yaml') as typeof Yaml;
 
-/** Helm's parser takes more words for numbers than the standard does, so all strings but plain words are written as in JSON. */
+/** Quotes all strings except plain words, because Helm parses more words as numbers than the standard does. */
 export function printYaml(value: unknown): string {
   const document = new (yaml().Document)(value, { version: '1.1', aliasDuplicateObjects: false });
   yaml().visit(document, {
@@ -18,7 +18,7 @@ export function printYaml(value: unknown): string {
     .replace(needsEscape, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 
-/** JSON leaves these as they are, but YAML refuses them or takes them for line breaks. */
+/** Characters that JSON leaves unescaped, but that YAML rejects or reads as line breaks. */
 const needsEscape = /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g;
 
 const withoutDates = (tags: Yaml.Tags) =>

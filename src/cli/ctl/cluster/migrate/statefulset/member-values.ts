@@ -116,7 +116,7 @@ export class MemberValues {
     };
   }
 
-  /** `path` is that of the data directory on its volume. `quorateutl revert` finds the log only in these two places. */
+  /** `path` locates the data directory on its volume. `quorateutl revert` finds only `wal` and `member/wal` in it. */
   #logArgs(path: string): string[] {
     const { dataDir, walDir } = this.config;
     if (walDir === '') return [];

@@ -1,4 +1,4 @@
-/** What keeps the chart from taking over a StatefulSet, apart from etcd's own settings. */
+/** Finds what prevents the chart from taking over a StatefulSet, apart from etcd's own settings. */
 import { type Finding, note, obstacle } from '../findings.js';
 import { isReady, type PodSpec, referenceTo } from './objects.js';
 import type { Workload } from './workload.js';

@@ -1,7 +1,7 @@
 /**
- * Decides whether the old chart may take the pods back. It compares all of what that chart renders for the StatefulSet with
- * what ran, so it does not matter how a difference came about: by `kubectl`, by `--reuse-values`, or by another version of
- * the chart.
+ * Decides whether the old chart may take the pods back. It compares the entire StatefulSet that the chart renders with
+ * the one that ran, so it does not matter how a difference came about: by `kubectl`, by `--reuse-values`, or by another
+ * version of the chart.
  */
 import { shellWord } from '../../../../../base/shell-word.js';
 import { type Finding, obstacle } from '../findings.js';
@@ -22,9 +22,9 @@ import { etcdContainerOf } from './workload.js';
 export interface Rollback {
   readonly live: Objects;
   readonly rendered: Objects;
-  /** Has the StatefulSet as it was before the move. */
+  /** Contains the StatefulSet as it was before the move. */
   readonly saved: Objects;
-  /** The fields that may differ, with everything in them. */
+  /** The fields that may differ, including their subfields. */
   readonly accepted: readonly string[];
 }
 
@@ -38,7 +38,7 @@ export function* rollbackFindings({ live, rendered, saved, accepted }: Rollback,
   if (old?.spec?.template?.spec === undefined)
     return yield obstacle(`The file of --old-statefulset has no StatefulSet ${name}.`);
   const pods = live.all('Pod').filter(({ metadata }) => metadata.name.replace(/-\d+$/, '-') === `${name}-`);
-  // The StatefulSet is gone if an earlier attempt has failed.
+  // The StatefulSet has been deleted if an earlier attempt has failed.
   const set = live.find('StatefulSet', name);
   if (set === undefined && pods.length === 0)
     return yield obstacle(`The input has neither the StatefulSet ${name} nor its pods.`);
@@ -138,7 +138,7 @@ function comparable({ metadata, spec }: PodTemplate) {
   };
 }
 
-/** The values of a parent chart may be outdated too. */
+/** Compares the other workloads, because the values of a parent chart may be outdated too. */
 function* applicationDifferences(live: Objects, rendered: Objects, etcd: StatefulSet): Generator<Difference> {
   for (const kind of ['Deployment', 'DaemonSet', 'StatefulSet'] as const)
     for (const next of rendered.all(kind).filter((each) => each !== etcd)) {
@@ -155,9 +155,9 @@ function differenceFinding({ path, now, next }: Difference): Finding {
   );
 }
 
-/** Some charts make up passwords or certificates at each installation, and the Secret may have the only copy. */
+/** Some charts generate passwords or certificates at each installation, and the Secret may have the only copy. */
 function* dataFindings(live: Objects, rendered: Objects, spec: PodSpec): Generator<Finding> {
-  // Bitnami's chart looks this key up in the cluster, so it always renders differently. A new one only ends logins.
+  // Bitnami's chart looks this key up in the cluster, so it always renders differently. A new one only voids tokens.
   const tokens = etcdContainerOf(spec)?.env?.find(({ name }) => name === 'ETCD_AUTH_TOKEN')?.value ?? '';
   const tokenKey = /priv-key=[^,]*\/([^,/]+)/.exec(tokens)?.[1];
   for (const kind of ['Secret', 'ConfigMap'] as const)
@@ -173,7 +173,7 @@ function* dataFindings(live: Objects, rendered: Objects, spec: PodSpec): Generat
     }
 }
 
-/** A key that comes or goes may be a setting of etcd. */
+/** Reports added and removed keys of Secrets and ConfigMaps, because each may be a setting of etcd. */
 function* keyDifferences(live: Objects, rendered: Objects, spec: PodSpec): Generator<Difference> {
   for (const kind of ['Secret', 'ConfigMap'] as const)
     for (const name of new Set(sourcesOf(spec, kind))) {

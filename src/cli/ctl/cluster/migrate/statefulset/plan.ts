@@ -25,11 +25,11 @@ export const blocked = (...findings: Finding[]): Plan => ({ findings, valuesFile
 
 export interface TakeoverRequest {
   readonly name: string;
-  /** If there are any, they replace the command in the StatefulSet. */
+  /** etcd's flags. If there are any, they replace the command in the StatefulSet. */
   readonly flags: readonly string[];
   /** Empty for the chart's default. */
   readonly image: string;
-  /** Such as `3.5`. Empty if the tag of etcd's image is to tell. */
+  /** Such as `3.5`. If empty, the version is taken from the tag of etcd's image. */
   readonly etcdVersion: string;
 }
 

@@ -3,7 +3,7 @@ import { type Finding, note } from '../findings.js';
 import { type Labels, type Mount, selects } from './objects.js';
 import type { Workload } from './workload.js';
 
-/** These would be wrong on the new pods. */
+/** Labels and annotations that would be wrong on the new pods. */
 const outdatedLabel = /^(helm\.sh\/chart|app\.kubernetes\.io\/version)$/;
 const outdatedAnnotation = /^(checksum|prometheus\.io|kubectl\.kubernetes\.io)\//;
 
@@ -91,7 +91,7 @@ const units: Readonly<Record<string, number>> = {
   Gi: 2 ** 30,
 };
 
-/** Requests are always given, because the chart's defaults might not fit on the node that has the volume. */
+/** Requests are always set, because the chart's defaults might not fit on the node that has the volume. */
 function resourcesOf({ etcd }: Workload, findings: Finding[]) {
   const { requests, limits } = etcd.resources ?? {};
   const [, number, unit = ''] = /^([\d.]+)(\w*)$/.exec(limits?.memory ?? '') ?? [];

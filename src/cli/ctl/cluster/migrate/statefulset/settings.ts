@@ -8,11 +8,11 @@ import type { EnvEntry } from './objects.js';
 import type { Workload } from './workload.js';
 
 interface SettingValue {
-  /** As the first pod sees it. */
+  /** The value in the first pod. */
   readonly value: string;
-  /** As the chart's pods need it. It refers to their variable `NAME`, and to variables that have no fixed value. */
+  /** The value for the chart's pods. It refers to their variable `NAME`, and to variables that have no fixed value. */
   readonly portable: string;
-  /** A field of the pod that it depends on, and that the template does not give. `value` then has a placeholder. */
+  /** A pod field that the value depends on, and that the template lacks. `value` then has a placeholder. */
   readonly unresolved?: string | undefined;
 }
 
@@ -22,7 +22,7 @@ export interface Variable extends SettingValue {
 
 export interface Setting extends SettingValue {
   readonly flag: string;
-  /** Undefined for an argument. */
+  /** The environment entry, or undefined for a command-line argument. */
   readonly entry?: EnvEntry;
 }
 
@@ -37,7 +37,7 @@ const knownFlags = [...optionNames.map((name) => anyOption(name).flag), ...oldFl
 const flagsByVariable = new Map(knownFlags.map((flag) => [environmentName(flag), flag]));
 const flagsHint = 'Give all settings of the first pod as flags: quoratectl migrate statefulset NAME -- --data-dir=...';
 
-/** `userFlags` are flags from the user, which replace the container's command. */
+/** Reads etcd's settings. `userFlags`, if any, replace the container's command. */
 export function settingsOf(workload: Workload, userFlags: readonly string[]): Settings {
   const findings: Finding[] = [];
   const variables = variablesOf(workload, findings);
@@ -51,7 +51,7 @@ export function settingsOf(workload: Workload, userFlags: readonly string[]): Se
   if (userFlags.length > 0) {
     const textOf = (value: string) => ({ value, portable: value.replaceAll(workload.firstPod, '$(NAME)') });
     const flags = settingsIn(userFlags, textOf, findings);
-    // A script passes its variables on to etcd, and they may be what demands client certificates.
+    // A script passes its variables on to etcd, and one of them may require client certificates.
     const inherited = readsFile ? [] : fromVariables.filter(({ flag }) => !flags.some((each) => each.flag === flag));
     return { settings: [...inherited, ...flags], variables, findings: [...findings, ...unresolvedIn(inherited)] };
   }
@@ -135,7 +135,7 @@ function fieldText({ set, firstPod }: Workload, path: string, reference: string)
   const value = kind === 'labels' || kind === 'annotations' ? set.spec.template.metadata?.[kind]?.[key] : undefined;
   // The new pods do not keep every label and annotation, so they get the value itself.
   if (value !== undefined) return { value, portable: value };
-  // Other fields are mostly addresses. This one lets the flags be checked, and never reaches the chart's values.
+  // Other fields are mostly addresses. This placeholder is only for checking the flags, never for the values.
   return { value: '0.0.0.0', portable: reference, unresolved: path };
 }
 

@@ -1,4 +1,4 @@
-/** The etcd that the pods go back to: its version, and a pod template that runs exactly that version. */
+/** The etcd that the pods roll back to: its version, and a pod template that runs exactly that version. */
 import { shellCommand } from '../../../../../base/shell-word.js';
 import { type Finding, note, obstacle } from '../findings.js';
 import type { Workload } from './workload.js';
@@ -20,14 +20,14 @@ export function rollbackTarget(workload: Workload, version: string, findings: Fi
   return { etcdVersion: version || tagged, podTemplate: isFixed ? set.spec.template : pinImage(workload, findings) };
 }
 
-/** Whether the chart finds a separate log in the old pods. `_checks.tpl` has the same pattern. */
+/** Whether the chart finds a separate WAL directory in the old pods. `_checks.tpl` has the same pattern. */
 export function hasSeparateWal({ pod }: Workload): boolean {
   const [found] =
     /(-wal-dir|ETCD_WAL_DIR(","value":)?)[=", \\]+[^" ]*\/wal\b/.exec(JSON.stringify(pod.containers)) ?? [];
   return found !== undefined && !found.endsWith('/member/wal');
 }
 
-/** A tag such as `latest` may name another version by the time of going back. */
+/** Pins the image by digest, because a tag such as `latest` may name another version at the time of a rollback. */
 function pinImage({ objects, set, etcd, pod, podNames }: Workload, findings: Finding[]) {
   const running = podNames.map((name) => {
     const status = objects.find('Pod', name)?.status?.containerStatuses?.find((each) => each.name === etcd.name);

@@ -86,7 +86,7 @@ export class Workload {
     return undefined;
   }
 
-  /** The objects that the members, their clients or the way back need, and that would be deleted with the old sources. */
+  /** The objects that the members, their clients or a rollback need, and that would be deleted with the old release. */
   get retained(): KubernetesObject[] {
     const releaseOf = ({ metadata }: KubernetesObject) => metadata.annotations?.['meta.helm.sh/release-name'];
     const chartOf = ({ metadata }: KubernetesObject) => metadata.labels?.['helm.sh/chart'];

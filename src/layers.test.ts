@@ -49,7 +49,7 @@ const memberLayers = [
   'applying',
   'snapshot',
   'peers',
-  'replica',
+  'local',
   'leadership',
   'leases',
   'damage',
@@ -138,15 +138,15 @@ test('only the server sees all parts of a member at once', () => {
   deepEqual(others, ['member/assembly.ts']);
 });
 
-test('outside the replica and the assembly, a component names the members of the replica that it uses', () => {
+test('outside local/ and the assembly, a component names what it uses of the local member', () => {
   const reachesThrough = /\b(member|localMember)\??\.(node|loop|inbox)\b|\bloop\.(node|logWriter|peerMessages)\b/;
   const takesWhole = /(?<!Pick<\s*)\b(LocalMember|RaftLoop|Inbox)\b/;
   const found = files
-    .filter((file) => !isForTests(file) && !/^member\/(replica\/|assembly\.ts)/.test(file))
+    .filter((file) => !isForTests(file) && !/^member\/(local\/|assembly\.ts)/.test(file))
     .flatMap((file) => {
       const text = readFileSync(join(source, file), 'utf8');
       const code = text.replace(/\/\*[\s\S]*?\*\/|\/\/.*$|^import [^;]*;/gm, '');
-      const match = reachesThrough.exec(code) ?? (text.includes('/replica/') ? takesWhole.exec(code) : null);
+      const match = reachesThrough.exec(code) ?? (text.includes('/local/') ? takesWhole.exec(code) : null);
       return match === null ? [] : `${file} uses ${match[0]}`;
     });
   deepEqual(found, []);
@@ -201,7 +201,7 @@ test('the core never waits and has no access to the outside', () => {
     )
       continue;
     // A digest depends only on its input.
-    if (file === 'base/digest.ts') continue;
+    if (file === 'base/hashes/digest.ts') continue;
     const code = readFileSync(join(source, file), 'utf8')
       .replace(/\/\*[\s\S]*?\*\//g, '')
       .replace(/\/\/.*$/gm, '')
@@ -218,7 +218,7 @@ test('the core never waits and has no access to the outside', () => {
 
 /** The port's implementation, and what only runs before a member opens its storage, or in other programs. */
 const besidePort =
-  /^disk\/(offline\/|(node-io|free-space|platform|spare-descriptors|recode-worker|native-packages|data-dir|data-dir-lock|new-directory|owner|quarantine-member|restored-log|snapshot-file|storage)\.ts)/;
+  /^disk\/(offline\/|([\w-]+\/)?(node-io|free-space|platform|spare-descriptors|recode-worker|native-packages|data-dir|data-dir-lock|new-directory|file-owner|quarantine-member|restored-log|snapshot-file|storage)\.ts)/;
 
 test('the storage engine reaches files, clocks and threads only through its port', () => {
   const direct =

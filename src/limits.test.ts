@@ -86,7 +86,7 @@ const limits: Readonly<Record<string, number>> = {
   'log lines': constant('src/host/logging/log-sink', 'waitingBytesMax'),
   '`quoratectl` request': constant('src/cli/ctl/session', 'requestBytesMax'),
   'watch events in': constant('src/proxy/grpc/watch/memory-budget', 'budgetBytesMax'),
-  'message nesting': constant('src/wire/proto/well-typed', 'depthMax'),
+  'message nesting': constant('src/wire/proto/mistyped-fields', 'depthMax'),
   'all comparisons': constant('src/proxy/grpc/mapping', 'operationsMax'),
   'members of': constant('src/cli/dev/options', 'membersMax'),
 };

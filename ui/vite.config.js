@@ -17,7 +17,7 @@ const inBrowser = {
   enforce: 'pre',
   resolveId(source, importer = '') {
     const file = importer.includes('/src/cli/')
-      ? /\/(connect|learner-limit|view-api)\.js$/.exec(source)?.[1]
+      ? /\/(connect|learner-limit|quorate-api)\.js$/.exec(source)?.[1]
       : undefined;
     const own = source.startsWith('node:') ? 'node-shims' : file;
     return own && join(import.meta.dirname, 'console', `${own}.ts`);

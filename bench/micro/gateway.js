@@ -9,7 +9,7 @@ import { create, toBinary } from '@bufbuild/protobuf';
 import { root } from '../../tools/run.js';
 
 const load = (path) => import(join(root, 'dist', path));
-const { ClientCounters } = await load('base/counters.js');
+const { ClientCounters } = await load('base/metrics/counters.js');
 const { silentLogger } = await load('base/logger.js');
 const { PutResponseSchema, RangeResponseSchema } = await load('gen/etcdserverpb/rpc_pb.js');
 const { Gateway } = await load('http/json/gateway.js');

@@ -3,8 +3,8 @@
  * with both ends in this process. Run `npm run build` first.
  */
 import { createServer } from 'node:net';
-import { PeerCounters } from '../../dist/base/counters.js';
 import { silentLogger } from '../../dist/base/logger.js';
+import { PeerCounters } from '../../dist/base/metrics/counters.js';
 import { router } from '../../dist/http/router.js';
 import { Http1Server, http1Limits } from '../../dist/net/http1/server.js';
 import { PeerTransport } from '../../dist/net/peers/transport.js';

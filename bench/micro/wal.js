@@ -5,9 +5,9 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { crc32c } from '../../dist/base/crc32c.js';
+import { crc32c } from '../../dist/base/hashes/crc32c.js';
 import { checksum } from '../../dist/disk/checksum.js';
-import { NodeDisk } from '../../dist/disk/disk.js';
+import { NodeDisk } from '../../dist/disk/os/node-disk.js';
 import { Writer } from '../../dist/wire/proto/writer.js';
 import { WalEncoder } from '../../dist/wire/wal/encoder.js';
 import { createWal, openWal } from '../../dist/wire/wal/open.js';

@@ -5,7 +5,7 @@
  * watchers, and the memory of a watcher.
  */
 
-import { endOfKey, endOfPrefix } from '../../dist/base/range-ends.js';
+import { endOfKey, endOfPrefix } from '../../dist/base/keys/range-ends.js';
 import { MemoryValues } from '../../dist/mvcc/memory-values.js';
 import { WatchHub } from '../../dist/mvcc/watch/hub.js';
 import { KeyValue } from '../../dist/wire/messages/key-value.js';

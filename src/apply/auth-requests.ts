@@ -5,7 +5,7 @@
 import type { AuthError } from '../auth/guard.js';
 import { decodeLoggedHash, isAmbiguousHash } from '../auth/logged-hash.js';
 import { type Bytes, noBytes, text } from '../base/bytes.js';
-import { Unservable } from '../base/unservable.js';
+import { Unservable } from '../base/storage/unservable.js';
 import { Permission_Type as PermissionType } from '../gen/authpb/auth_pb.js';
 import type { InternalAuthenticateRequest } from '../gen/etcdserverpb/raft_internal_pb.js';
 import type {
@@ -21,7 +21,7 @@ import type {
   AuthUserGrantRoleRequest,
   AuthUserRevokeRoleRequest,
 } from '../gen/etcdserverpb/rpc_pb.js';
-import type { ApplyDeps } from './machine-parts.js';
+import type { ApplyDeps } from './apply-deps.js';
 import { type Outcome, rejected } from './outcome.js';
 
 type PasswordRequest = AuthUserAddRequest | AuthUserChangePasswordRequest;

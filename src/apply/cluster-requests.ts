@@ -9,7 +9,7 @@ import type {
 } from '../gen/membershippb/membership_pb.js';
 import type { Store } from '../mvcc/store.js';
 import type { ValueStore } from '../mvcc/value-store.js';
-import type { ApplyDeps } from './machine-parts.js';
+import type { ApplyDeps } from './apply-deps.js';
 import type { Outcome } from './outcome.js';
 
 export function setVersion({ ver }: ClusterVersionSetRequest, { members, store }: ApplyDeps): Outcome {

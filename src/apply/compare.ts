@@ -3,7 +3,7 @@
  * keys.
  */
 import { type Bytes, compareBytes, noBytes } from '../base/bytes.js';
-import { type Budget, cost, valueCost, type Work } from '../base/work.js';
+import { type Budget, cost, valueCost, type Work } from '../base/tasks/work.js';
 import { KeyState, type KeyVisitor } from '../mvcc/key-index.js';
 import type { Store } from '../mvcc/store.js';
 import { KeyValue } from '../wire/messages/key-value.js';

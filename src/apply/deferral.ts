@@ -4,11 +4,11 @@
  * impossible only for keys that a transaction changes both before and after it reads them.
  */
 import { type Bytes, compareBytes, concatBytes, noBytes } from '../base/bytes.js';
-import { endOfKey } from '../base/range-ends.js';
+import { endOfKey } from '../base/keys/range-ends.js';
 import { type DeleteRangeRequest, type PutRequest, RangeRequest } from '../wire/messages/kv-requests.js';
 import type { RequestOp } from '../wire/messages/txn-request.js';
-import type { DeferredRange } from './answer-body.js';
 import { openEnd } from './compare.js';
+import type { DeferredRange } from './response-body.js';
 
 export interface ResponseLimits {
   /** Beyond this, values are deferred. */

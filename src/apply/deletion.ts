@@ -6,15 +6,15 @@
  *     delete    look up, write into the response, and delete a few keys at a time
  */
 import type { Bytes } from '../base/bytes.js';
-import { type Budget, cost, valueCost, type Work } from '../base/work.js';
+import { type Budget, cost, valueCost, type Work } from '../base/tasks/work.js';
 import type { KeyState, KeyVisitor } from '../mvcc/key-index.js';
 import type { Store } from '../mvcc/store.js';
 import type { WriteTxn } from '../mvcc/write-txn.js';
 import type { DeleteRangeRequest } from '../wire/messages/kv-requests.js';
 import { rangeKvSize } from '../wire/messages/kv-responses.js';
 import { writeDeletedKv } from '../wire/messages/txn-body.js';
-import type { ResponseBody } from './answer-body.js';
 import { openEnd } from './compare.js';
+import type { ResponseBody } from './response-body.js';
 
 export interface DeletionSize {
   readonly keys: number;

@@ -9,7 +9,7 @@ import { type Bytes, concatBytes, noBytes } from '../base/bytes.js';
 import { forSeeds } from '../base/fixtures/seeds.js';
 import { type LeaseId, noLease } from '../base/ids.js';
 import type { Random } from '../base/random.js';
-import type { Work } from '../base/work.js';
+import type { Work } from '../base/tasks/work.js';
 import {
   type Compare,
   DeleteRangeRequestSchema,

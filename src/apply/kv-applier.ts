@@ -8,18 +8,18 @@
  * change until the outcome is ready. The outcome itself does not refer to them.
  */
 
-import { Budget, cost, type Work } from '../base/work.js';
+import { Budget, cost, type Work } from '../base/tasks/work.js';
 import type { Store } from '../mvcc/store.js';
 import type { CompactionRequest, DeleteRangeRequest, PutRequest } from '../wire/messages/kv-requests.js';
 import { rangeKvSize } from '../wire/messages/kv-responses.js';
 import { writeDeleted } from '../wire/messages/txn-body.js';
 import type { TxnRequest } from '../wire/messages/txn-request.js';
-import { ResponseBody } from './answer-body.js';
 import { deferOp, noResponseLimits } from './deferral.js';
 import { Deletion } from './deletion.js';
 import { type Outcome, rejected, responseBytesMax } from './outcome.js';
 import { executePut } from './put.js';
 import { fits, putCost, txnCost } from './quota.js';
+import { ResponseBody } from './response-body.js';
 import { TxnApplier } from './txn.js';
 
 export class KvApplier {

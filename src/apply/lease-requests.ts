@@ -1,9 +1,9 @@
 /** Applies the requests that concern leases. */
 import type { LeaseId } from '../base/ids.js';
-import { cost, type Work } from '../base/work.js';
+import { cost, type Work } from '../base/tasks/work.js';
 import { compareVersions, parseVersion } from '../cluster/version.js';
 import type { LeaseCheckpointRequest, LeaseGrantRequest, LeaseRevokeRequest } from '../gen/etcdserverpb/rpc_pb.js';
-import type { ApplyDeps } from './machine-parts.js';
+import type { ApplyDeps } from './apply-deps.js';
 import { type Outcome, rejected } from './outcome.js';
 import { leaseGrantCost } from './quota.js';
 

@@ -3,7 +3,7 @@ import type { Bytes } from '../base/bytes.js';
 import type { LeaseId, MemberId } from '../base/ids.js';
 import type { V2Result } from '../v2/store.js';
 import type { ErrorName } from '../wire/errors.js';
-import type { Piece } from './answer-body.js';
+import type { Piece } from './response-body.js';
 
 export type Alarm = { readonly memberId: MemberId; readonly alarm: number };
 

@@ -8,7 +8,7 @@ import type { Identity } from '../auth/caller.js';
 import type { AuthError, Guard } from '../auth/guard.js';
 import { type Bytes, noBytes } from '../base/bytes.js';
 import type { LeaseId } from '../base/ids.js';
-import { type Budget, cost, type Work } from '../base/work.js';
+import { type Budget, cost, type Work } from '../base/tasks/work.js';
 import type { LeaseRevokeRequest } from '../gen/etcdserverpb/rpc_pb.js';
 import type { LeaseSlot, LeaseStore } from '../lease/store.js';
 import type { DeleteRangeRequest, PutRequest } from '../wire/messages/kv-requests.js';

@@ -8,7 +8,7 @@ import type { DescMessage, MessageShape } from '@bufbuild/protobuf';
 import type { AuthError } from '../auth/guard.js';
 import type { Bytes } from '../base/bytes.js';
 import type { MemberId } from '../base/ids.js';
-import type { Work } from '../base/work.js';
+import type { Work } from '../base/tasks/work.js';
 import { InternalAuthenticateRequestSchema } from '../gen/etcdserverpb/raft_internal_pb.js';
 import {
   type AlarmRequest,
@@ -41,6 +41,7 @@ import { decodeV2Request } from '../wire/messages/v2-request.js';
 import { type DecodeFailure, decodeFailure } from '../wire/proto/failure.js';
 import type { Attributes } from '../wire/traces/span.js';
 import { hasAutoDisarm } from './alarm-store.js';
+import type { ApplyDeps } from './apply-deps.js';
 import {
   addRole,
   addUser,
@@ -75,7 +76,6 @@ import {
   txnText,
 } from './kind-text.js';
 import { checkpointLeases, grantLease, revokeLease } from './lease-requests.js';
-import type { ApplyDeps } from './machine-parts.js';
 import type { Outcome } from './outcome.js';
 import { authorizeDelete, authorizePut, authorizeRevoke, authorizeTxn, type PermissionQuery } from './permissions.js';
 import { leaseGrantCost, putCost, txnCost } from './quota.js';

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { create, toBinary } from '@bufbuild/protobuf';
 import { allowAllGuard } from '../auth/guard.js';
 import { noBytes, text, utf8 } from '../base/bytes.js';
-import { Unservable } from '../base/unservable.js';
+import { Unservable } from '../base/storage/unservable.js';
 import { AlarmRequest_AlarmAction, AlarmRequestSchema, AlarmType } from '../gen/etcdserverpb/rpc_pb.js';
 import { backgroundContext } from '../member/ports/member-api.js';
 import { buckets, clusterVersionKey } from '../mvcc/buckets.js';

@@ -10,14 +10,14 @@
  */
 import type { Identity } from '../auth/caller.js';
 import { check } from '../base/check.js';
-import { Unservable } from '../base/unservable.js';
-import type { Budget, Work } from '../base/work.js';
+import { Unservable } from '../base/storage/unservable.js';
+import type { Budget, Work } from '../base/tasks/work.js';
 import type { ErrorName } from '../wire/errors.js';
 import { withRawText } from '../wire/messages/generated.js';
 import { PutRequest } from '../wire/messages/kv-requests.js';
 import type { InternalRaftRequest } from '../wire/messages/raft-request.js';
 import { decodeFailure } from '../wire/proto/failure.js';
-import type { ApplyDeps } from './machine-parts.js';
+import type { ApplyDeps } from './apply-deps.js';
 import { type Outcome, rejected } from './outcome.js';
 import { authorizePlainPut } from './permissions.js';
 import { kindOf, type RequestKind, requests } from './request-table.js';

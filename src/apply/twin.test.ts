@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { fromBinary, toBinary } from '@bufbuild/protobuf';
 import { type Bytes, concatBytes, plainBytes } from '../base/bytes.js';
-import { finish } from '../base/work.js';
+import { finish } from '../base/tasks/work.js';
 import {
   RangeRequestSchema,
   RangeResponseSchema,

@@ -10,8 +10,8 @@
  */
 
 import { type Bytes, compareBytes } from '../base/bytes.js';
-import { type Budget, cost, valueCost, type Work } from '../base/work.js';
-import { workSizes } from '../base/work-sizes.js';
+import { type Budget, cost, valueCost, type Work } from '../base/tasks/work.js';
+import { workSizes } from '../base/tasks/work-sizes.js';
 import { KeyState } from '../mvcc/key-index.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
 import type { Store } from '../mvcc/store.js';
@@ -30,12 +30,12 @@ import {
   writeSucceeded,
 } from '../wire/messages/txn-body.js';
 import type { RequestOp, TxnRequest } from '../wire/messages/txn-request.js';
-import { type BodyPosition, ResponseBody } from './answer-body.js';
 import { Comparer, openEnd } from './compare.js';
 import { changesKeysOf, deferOp, type KeyedOp, type ResponseLimits } from './deferral.js';
 import { Deletion } from './deletion.js';
 import type { Outcome } from './outcome.js';
 import { executePut } from './put.js';
+import { type BodyPosition, ResponseBody } from './response-body.js';
 
 /** The chosen operations, and for each transaction, in the order in which they begin, whether its compares hold. */
 interface TxnPath {

@@ -1,13 +1,13 @@
 /** Applies requests of the v2 API. Which operation is meant depends on the method and on the conditions, as in etcd. */
-import { Unservable } from '../base/unservable.js';
-import type { Work } from '../base/work.js';
+import { Unservable } from '../base/storage/unservable.js';
+import type { Work } from '../base/tasks/work.js';
 import { applyOldRequest, changesClientData } from '../cluster/old-store.js';
 import { checkWritable } from '../v2/marker-leases.js';
 import { isValidPath, permanent } from '../v2/node.js';
 import type { V2Result, V2Store } from '../v2/store.js';
 import type { V2Request } from '../wire/messages/v2-request.js';
+import type { ApplyDeps } from './apply-deps.js';
 import { recordMembership } from './cluster-requests.js';
-import type { ApplyDeps } from './machine-parts.js';
 import type { Outcome } from './outcome.js';
 import { keyOverheadBytes } from './quota.js';
 

@@ -2,7 +2,7 @@
  * Where a request comes from. A caller is cached per connection, and is passed along with each request. The log entry
  * keeps its user, because permissions are checked when the entry is applied.
  */
-import type { Usage } from '../base/usage.js';
+import type { Usage } from '../base/metrics/usage.js';
 
 /** The user on whose behalf a request is applied. This is the part of a caller that a log entry keeps. */
 export interface Identity {

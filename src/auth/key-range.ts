@@ -1,7 +1,7 @@
 /** A range of keys, as permissions and requests name it. */
 
 import { type Bytes, noBytes } from '../base/bytes.js';
-import { endOfKey } from '../base/range-ends.js';
+import { endOfKey } from '../base/keys/range-ends.js';
 
 /** The keys from `start` up to, but not including, `end`. Without an end, all keys from `start` on. */
 export interface KeyRange {

@@ -8,8 +8,8 @@
  */
 
 import { type Bytes, compareBytes } from '../base/bytes.js';
-import { compareEnds } from '../base/range-ends.js';
-import { InvertedRanges } from './backward-ranges.js';
+import { compareEnds } from '../base/keys/range-ends.js';
+import { InvertedRanges } from './inverted-ranges.js';
 import type { KeyRange } from './key-range.js';
 
 export class KeyRanges {

@@ -11,8 +11,8 @@ import { stage } from './fixtures/simulation/stage.js';
 import { inventoryOf } from './inventory.js';
 import { Repository } from './repository.js';
 import { pointAt } from './restore/restore-point.js';
+import type { UploadDeps } from './upload/deps.js';
 import { OtherWriters } from './upload/other-writers.js';
-import type { UploadDeps } from './upload/parts.js';
 
 for (const size of [1, 3]) {
   test(`an idle cluster of ${size} and its copy both leave the chain that the copy has continued`, async () => {

@@ -1,7 +1,7 @@
 /** What a verification compares between a running member and the state that was restored from the backup. */
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { withBudget } from '../base/work.js';
+import { withBudget } from '../base/tasks/work.js';
 import type { ReplicatedState } from '../member/state/replicated-state.js';
 import { hashKv } from '../mvcc/store-hashes.js';
 import { BackupError } from './errors.js';

@@ -1,5 +1,5 @@
 /** Lists what a chain can and cannot restore, for `backup list` and for restore errors. */
-import { countText } from '../base/count-text.js';
+import { countText } from '../base/text/count-text.js';
 import { type Chain, gapText, hasForked, historiesOf, RestoreRun } from './chain.js';
 import { type Period, repeatedTimes, type Span, spansWithin } from './coverage.js';
 import { type HistoryMark, markText, type StoredChanges, timeText } from './format/names.js';

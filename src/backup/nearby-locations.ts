@@ -1,5 +1,5 @@
 /** Suggests a parent or child location when the given one contains no backup. */
-import { shellWord } from '../base/shell-word.js';
+import { shellWord } from '../base/text/shell-word.js';
 import { type Chain, readChains } from './chain.js';
 import { BackupError } from './errors.js';
 import { clusterOf } from './format/names.js';

@@ -1,5 +1,5 @@
 /** Backup options and their validation. A member without backups loads only this file and the location checks. */
-import { printDuration, quote } from '../base/go-text.js';
+import { printDuration, quote } from '../base/text/go-text.js';
 import { parseLocation, validateEndpoint } from './store/location.js';
 
 export const addressingStyles = ['auto', 'path', 'virtual'] as const;

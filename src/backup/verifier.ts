@@ -7,7 +7,7 @@
 import { constants, setPriority } from 'node:os';
 import { setFlagsFromString } from 'node:v8';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
-import { errorText } from '../base/fault.js';
+import { errorText } from '../base/error-text.js';
 import { verifierUrl } from './entry-points.js';
 import { lackOfMemory, type ToVerifier, type VerifyRequest, type VerifyResult } from './upload/verification.js';
 

@@ -1,7 +1,7 @@
 /** The flags that select a backup and a restore point, shared by `quorateutl` and `quoratectl`. */
 import { addressingStyles, type S3Options, sseAlgorithms } from '../backup/options.js';
 import type { RestoreChoice, Target } from '../backup/restore/restore-point.js';
-import { type Parsed, parsed, parseFailure, quote } from '../base/go-text.js';
+import { type Parsed, parsed, parseFailure, quote } from '../base/text/go-text.js';
 import { parseTimeMs } from './backup-time.js';
 import type { CommandFlag, FlagValues } from './command-tree.js';
 import { text } from './flags.js';

@@ -12,7 +12,7 @@ import { withRestored } from '../backup/restore/replay.js';
 import { choosePoint, NotSavedYet, type RestoreChoice, type RestorePoint } from '../backup/restore/restore-point.js';
 import type { RestoredState } from '../backup/restore/restored-state.js';
 import { requestSave, saveRequestPollMs } from '../backup/save-request.js';
-import { errorText } from '../base/fault.js';
+import { errorText } from '../base/error-text.js';
 import { writeFailure } from '../disk/offline/tool-failure.js';
 import { outlivesHangup } from '../host/process/signals.js';
 import type { BackupSource } from './backup-flags.js';

@@ -1,5 +1,5 @@
 /** Parses the value of `--time`. Ambiguous times are rejected. */
-import { type Parsed, parsed, parseFailure, quote } from '../base/go-text.js';
+import { type Parsed, parsed, parseFailure, quote } from '../base/text/go-text.js';
 
 const calendar = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d(?:[.,]\d+)?)?)? ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?$/i;
 /** The timestamp format used in backup file names. */

@@ -1,6 +1,7 @@
 /** Parses command-line flags like cobra, with the same error messages. */
-import { durationErrorText, parseBoolean, parseDurationMs, parseInteger, quote } from '../base/go-text.js';
-import { closestName } from '../base/nearest.js';
+
+import { closestName } from '../base/text/closest-name.js';
+import { durationErrorText, parseBoolean, parseDurationMs, parseInteger, quote } from '../base/text/go-text.js';
 import type { CommandFlag, FlagValues } from './command-tree.js';
 import { valueHint } from './value-hints.js';
 

@@ -1,5 +1,5 @@
 /** The help texts of commands, worded and laid out like cobra's. */
-import { quote } from '../base/go-text.js';
+import { quote } from '../base/text/go-text.js';
 import type { Command, CommandFlag } from './command-tree.js';
 
 export const nameOf = ({ use }: Command): string => use.split(' ')[0] as string;

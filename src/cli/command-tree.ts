@@ -2,8 +2,9 @@
  * Parses nested commands and their flags like cobra, the library that etcd's tools use.
  * Spellings, help texts and errors are the same. A command may be shortened to any unambiguous prefix.
  */
-import { quote } from '../base/go-text.js';
-import { closestName, editDistance } from '../base/nearest.js';
+
+import { closestName, editDistance } from '../base/text/closest-name.js';
+import { quote } from '../base/text/go-text.js';
 import { type ParsedFlags, readFlags } from './command-flags.js';
 import { helpFlag, helpText, nameOf, usage } from './command-help.js';
 

@@ -1,7 +1,7 @@
 /** How to run `quoratectl` from another terminal. In a clone, an archive or a project's packages, it is not on the PATH. */
 import { existsSync, realpathSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
-import { shellWord } from '../base/shell-word.js';
+import { shellWord } from '../base/text/shell-word.js';
 
 const name = 'quoratectl';
 

@@ -5,8 +5,8 @@
  * JavaScript libraries reject `-name value`, read `--pre-vote false` as a pair, and have their own error texts. Scripts
  * written for etcd rely on all three. `command-flags.ts` has cobra's syntax, which differs.
  */
-import { quote } from '../base/go-text.js';
-import { redactArguments, redactValue } from '../base/redact.js';
+import { quote } from '../base/text/go-text.js';
+import { redactArguments, redactValue } from '../base/text/redact.js';
 
 export type ScannedFlag =
   | { readonly ok: true; readonly name: string; readonly value: string }

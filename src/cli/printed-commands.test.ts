@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { parseDurationMs } from '../base/go-text.js';
+import { parseDurationMs } from '../base/text/go-text.js';
 import { readFlags, valueError } from './command-flags.js';
 import { type Command, type CommandFlag, findCommand, flagsOf } from './command-tree.js';
 import { quoratectl } from './ctl/quoratectl.js';

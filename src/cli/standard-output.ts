@@ -1,8 +1,8 @@
 /** Writes to stdout and stderr. The program exits quietly if a reader such as `head` closes the pipe. */
 
 import { fstatSync, writeFileSync } from 'node:fs';
-import { withoutCredentials } from '../base/redact.js';
-import { visibleLines } from '../base/visible-text.js';
+import { withoutCredentials } from '../base/text/redact.js';
+import { visibleLines } from '../base/text/visible-text.js';
 import { reopenOutputPipes } from '../host/process/output-pipes.js';
 import type { Output } from './command-tree.js';
 

@@ -1,5 +1,5 @@
 /** Tables for terminals. */
-import { alignLeft, alignRight, widthOf } from '../base/text-width.js';
+import { alignLeft, alignRight, widthOf } from '../base/text/text-width.js';
 
 type Rows = readonly (readonly string[])[];
 

@@ -1,4 +1,4 @@
-import { anySignal } from '../base/any-of.js';
+import { anySignal } from '../base/timers/any-signal.js';
 import { isClientClosed } from './errors.js';
 
 /**

@@ -1,5 +1,5 @@
 /** A stream that can be used before it is opened, because asynchronous interceptors run first. */
-import { errorText } from '../base/fault.js';
+import { errorText } from '../base/error-text.js';
 import type { Init } from '../base/message-table.js';
 import { grpcCode } from '../wire/grpc/service.js';
 import type { Stream, StreamEvents } from './caller.js';

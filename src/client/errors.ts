@@ -1,6 +1,6 @@
 /** The errors that a cluster returns. `wire/errors.ts` defines their names, codes and texts. */
-import { errorText } from '../base/fault.js';
-import { quoteBytes } from '../base/go-text.js';
+import { errorText } from '../base/error-text.js';
+import { quoteBytes } from '../base/text/go-text.js';
 import { codeNames, errors } from '../wire/errors.js';
 import { type GrpcCode, grpcCode } from '../wire/grpc/service.js';
 

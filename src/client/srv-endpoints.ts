@@ -1,5 +1,5 @@
 /** Finds the endpoints of a cluster in DNS, through the services `etcd-client-ssl` and `etcd-client` of a domain. */
-import { errorText } from '../base/fault.js';
+import { errorText } from '../base/error-text.js';
 import { type SrvResolver, type SrvScheme, srvRecords, srvSchemes, srvService } from '../net/srv-records.js';
 
 export interface SrvEndpoint {

@@ -1,7 +1,8 @@
 /** Timeouts for operations that span several calls. */
-import { anySignal } from '../base/any-of.js';
+
 import { checkMilliseconds } from '../base/option-checks.js';
-import { timerMsMax } from '../base/timer-limit.js';
+import { anySignal } from '../base/timers/any-signal.js';
+import { timerMsMax } from '../base/timers/timer-limit.js';
 import { EtcdError } from './errors.js';
 
 /** Options that end a wait early: an abort signal and a timeout. */

@@ -9,10 +9,10 @@
  * dropped. A warning is logged at most once a minute.
  */
 import { fromBinary } from '@bufbuild/protobuf';
+import { urlOf } from '../base/addresses/urls.js';
 import type { Bytes } from '../base/bytes.js';
-import { errorText } from '../base/fault.js';
+import { errorText } from '../base/error-text.js';
 import type { Logger } from '../base/logger.js';
-import { urlOf } from '../base/urls.js';
 import { ExportTraceServiceResponseSchema } from '../gen/otlp/trace_pb.js';
 import { type GrpcCode, grpcCode } from '../wire/grpc/service.js';
 import type { Span } from '../wire/traces/span.js';

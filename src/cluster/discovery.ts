@@ -9,8 +9,8 @@
  */
 
 import { exponentialMs } from '../base/backoff.js';
-import { cleanPath, type Parsed, parsed, parseFailure, quote } from '../base/go-text.js';
 import { idToHex } from '../base/ids.js';
+import { cleanPath, type Parsed, parsed, parseFailure, quote } from '../base/text/go-text.js';
 import { memberIdOf } from './ids.js';
 import { initialMembers } from './initial.js';
 

@@ -1,6 +1,6 @@
 /** Derives ids: a member's from its peer URLs and the cluster token, a cluster's from its members. */
 import { type Bytes, noBytes, utf8 } from '../base/bytes.js';
-import { sha1 } from '../base/digest.js';
+import { sha1 } from '../base/hashes/digest.js';
 import type { ClusterId, MemberId } from '../base/ids.js';
 
 const idBytes = 8;

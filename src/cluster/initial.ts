@@ -1,6 +1,7 @@
 /** Parses the initial members from `--initial-cluster`: `name=url,name=url,name2=url`. */
-import { type Parsed, parsed, parseFailure, quote } from '../base/go-text.js';
-import { parseMemberUrls } from '../base/urls.js';
+
+import { parseMemberUrls } from '../base/addresses/urls.js';
+import { type Parsed, parsed, parseFailure, quote } from '../base/text/go-text.js';
 import { memberIdOf } from './ids.js';
 import type { Member } from './member.js';
 import { type Resolve, urlDifference } from './same-urls.js';

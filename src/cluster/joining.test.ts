@@ -1,8 +1,8 @@
 // Proves: a joining member recognizes itself in a running cluster by its URLs, or is rejected with etcd's error texts.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Parsed, parsed, parseFailure } from '../base/go-text.js';
 import type { ClusterId, MemberId } from '../base/ids.js';
+import { type Parsed, parsed, parseFailure } from '../base/text/go-text.js';
 import { type InitialCluster, joiningMembers } from './initial.js';
 import { checkVersions, findSelf } from './joining.js';
 import type { Member } from './member.js';

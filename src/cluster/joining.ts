@@ -1,6 +1,7 @@
 /** Matches the members named by the flags with those of a running cluster, by their peer URLs. */
-import { type Parsed, parsed, parseFailure } from '../base/go-text.js';
+
 import { type ClusterId, idToHex } from '../base/ids.js';
+import { type Parsed, parsed, parseFailure } from '../base/text/go-text.js';
 import { apiVersion, joinableVersionMin, minClusterVersion } from '../base/version.js';
 import type { InitialCluster } from './initial.js';
 import type { Member } from './member.js';

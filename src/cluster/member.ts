@@ -5,7 +5,7 @@
 import { type Bytes, text, utf8 } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import type { MemberId } from '../base/ids.js';
-import { type JsonOut, jsonText, parseJson } from '../base/json.js';
+import { type JsonOut, jsonText, parseJson } from '../base/text/json.js';
 
 export type Member = {
   readonly id: MemberId;

@@ -5,7 +5,7 @@
 import { type Bytes, text, utf8 } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import type { MemberId } from '../base/ids.js';
-import { parseJson } from '../base/json.js';
+import { parseJson } from '../base/text/json.js';
 import { buckets, clusterVersionKey } from '../mvcc/buckets.js';
 import type { V2Request } from '../wire/messages/v2-request.js';
 import { decodeMember, encodeMember, stringsOfJson } from './member.js';

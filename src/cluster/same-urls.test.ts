@@ -1,7 +1,7 @@
 // Proves: URLs are compared by their addresses, however these are spelled, without asking a name server.
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseFailure } from '../base/go-text.js';
+import { parseFailure } from '../base/text/go-text.js';
 import { urlDifference } from './same-urls.js';
 
 const noNameServer = () => parseFailure('asked');

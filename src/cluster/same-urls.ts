@@ -2,8 +2,9 @@
  * Compares two lists of URLs by the addresses that they resolve to. `localhost` is 127.0.0.1. Other names are compared
  * as text first and resolved only if the texts differ, so that a cluster can start without a name server.
  */
-import { type Parsed, quote } from '../base/go-text.js';
-import { canonicalHost, joinHostPort } from '../base/ip.js';
+
+import { canonicalHost, joinHostPort } from '../base/addresses/ip.js';
+import { type Parsed, quote } from '../base/text/go-text.js';
 
 /** Replaces the host names in URLs with addresses, or returns why a name cannot be resolved. */
 export type Resolve = (urls: readonly string[]) => Parsed<readonly string[]>;

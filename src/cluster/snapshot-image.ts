@@ -6,7 +6,7 @@
  */
 import { type Bytes, utf8 } from '../base/bytes.js';
 import { idToHex } from '../base/ids.js';
-import { type JsonOut, jsonText } from '../base/json.js';
+import { type JsonOut, jsonText } from '../base/text/json.js';
 import type { MembershipStore } from './store.js';
 
 const historyCapacity = 1000;

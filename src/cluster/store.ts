@@ -9,7 +9,7 @@
 import { type Bytes, text, utf8 } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { idToHex, type MemberId } from '../base/ids.js';
-import { jsonText, parseJson } from '../base/json.js';
+import { jsonText, parseJson } from '../base/text/json.js';
 import { buckets, clusterVersionKey, downgradeKey } from '../mvcc/buckets.js';
 import type { ErrorName } from '../wire/errors.js';
 import { type ConfChange, confChangeType } from '../wire/raftpb/types.js';

@@ -1,6 +1,6 @@
 /** Rules about data integrity: members that differ, damaged files, and repairs. */
 import { broken, type Finding, risky } from './finding.js';
-import { compareHashes } from './hash-verdict.js';
+import { compareHashes } from './hash-comparison.js';
 import { repairAdvice } from './repair.js';
 import { type ClusterState, type MemberState, type Members, revisionOf } from './state.js';
 

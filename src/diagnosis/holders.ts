@@ -1,5 +1,5 @@
 /** Recognizes services by their keys, and finds the clients behind leases. For `quoratectl` and the dashboard. */
-import { parseJson } from '../base/json.js';
+import { parseJson } from '../base/text/json.js';
 
 export interface ServiceInstance {
   readonly service: string;

@@ -9,7 +9,13 @@
  * key does not tell which client made it. Where the two rules disagree, its state is unknown.
  */
 import { type Bytes, text } from '../base/bytes.js';
-import { blockersOfLock, blockersOfReader, blockersOfWriter, type KeyFilter, parsePermit } from '../base/lock-keys.js';
+import {
+  blockersOfLock,
+  blockersOfReader,
+  blockersOfWriter,
+  type KeyFilter,
+  parsePermit,
+} from '../base/keys/lock-keys.js';
 
 export interface LeasedPair {
   readonly key: Bytes;

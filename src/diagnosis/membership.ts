@@ -1,5 +1,5 @@
 /** Rules about membership: the quorum, unresponsive members, the leader and versions. */
-import { shellCommand } from '../base/shell-word.js';
+import { shellCommand } from '../base/text/shell-word.js';
 import { broken, type Details, type Finding, risky } from './finding.js';
 import { type ClusterState, type MemberState, type Members, namesOf, quorumOf } from './state.js';
 import { thresholds } from './thresholds.js';

@@ -1,5 +1,5 @@
 /** What members report about `--quotas-file`, and the rules that find trouble with it. */
-import { printBytes } from '../base/go-text.js';
+import { printBytes } from '../base/text/go-text.js';
 import { type Finding, risky } from './finding.js';
 import { groupedBy } from './groups.js';
 import { type MemberState, type Members, namesOf } from './state.js';

@@ -1,5 +1,5 @@
 /** A member's repair progress, as reported at `/quorate/repair`. `docs/how-to/repair.md` describes the phases. */
-import { fieldOf } from '../base/json.js';
+import { fieldOf } from '../base/text/json.js';
 import type { AdviceKind } from './advice.js';
 
 export const repairAdvice = {

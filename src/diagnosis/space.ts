@@ -1,6 +1,6 @@
 /** Rules about resources: the quota, the disk, uncompacted revisions, memory and file descriptors. */
 
-import { shellCommand } from '../base/shell-word.js';
+import { shellCommand } from '../base/text/shell-word.js';
 import { broken, type Finding, risky } from './finding.js';
 import { canCommit } from './membership.js';
 import { type ClusterState, type Database, type MemberState, type Members, revisionOf } from './state.js';

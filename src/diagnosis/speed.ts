@@ -1,5 +1,5 @@
 /** Rules about members that are too slow to take over from a failed one. */
-import { workClasses } from '../base/thread-time.js';
+import { workClasses } from '../base/tasks/thread-time.js';
 import { broken, type Finding, risky } from './finding.js';
 import type { ClusterState, MemberState } from './state.js';
 import { thresholds } from './thresholds.js';

@@ -1,5 +1,5 @@
 /** Adds up what the members report about their clients, for `top`, `doctor` and the dashboard. */
-import { countNames, loadOf, type UsageCounts } from '../base/usage.js';
+import { countNames, loadOf, type UsageCounts } from '../base/metrics/usage.js';
 
 type Counts = { readonly [Name in keyof UsageCounts]: number };
 

@@ -3,7 +3,7 @@
  * takes its own from the same metrics for the dashboard. A value is missing if the member has no such metric, as etcd has
  * none of `quorate_*`.
  */
-import { type WorkClass, workClasses } from '../base/thread-time.js';
+import { type WorkClass, workClasses } from '../base/tasks/thread-time.js';
 
 export type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];
 export type SamplesOf = (metric: string) => readonly Sample[];

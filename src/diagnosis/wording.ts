@@ -1,5 +1,5 @@
 /** Formats a finding as text, for `doctor`, `top` and the dashboard alike. */
-import { shellCommand } from '../base/shell-word.js';
+import { shellCommand } from '../base/text/shell-word.js';
 import { type Advice, advice, fillTemplate, formatValues, stepsOf, type Units, type Values } from './advice.js';
 import { detailedAdvice, variants } from './detailed-advice.js';
 import { type DetailedFinding, type Finding, isSimple } from './finding.js';

@@ -3,7 +3,7 @@
  * in `base/` runs at 1.4 GB/s without that overhead, and is also the fallback if the native binary is missing.
  */
 import { createRequire } from 'node:module';
-import { crc32c } from '../base/crc32c.js';
+import { crc32c } from '../base/hashes/crc32c.js';
 
 /** Measured: both take the same time at about 300 bytes, and the native one is twice as fast at 1 KiB. */
 const nativeBytesMin = 384;

@@ -23,7 +23,7 @@ const program = `
   import { LeaseStore } from '${module('../lease/store.js')}';
   import { beginDump } from '${module('../member/snapshot/dump.js')}';
   import { emptyConfState } from '${module('../raft/memory-storage.js')}';
-  import { importDatabase } from '${module('../disk/restore-values.js')}';
+  import { importDatabase } from '${module('./snapshot/restore-values.js')}';
   import { openStoredValues } from '${module('../disk/values/stored-values.js')}';
   const onFatal = (cause) => { throw cause; };
   const count = (values) => {

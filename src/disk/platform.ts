@@ -18,7 +18,7 @@ import * as fs from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { withDescriptor } from './spare-descriptors.js';
+import { withDescriptor } from './os/spare-descriptors.js';
 
 export const codeOf = (cause: unknown): string =>
   cause instanceof Error && 'code' in cause ? String(cause.code) : 'UNKNOWN';

@@ -11,12 +11,12 @@ import type { Store } from '../mvcc/store.js';
 import type { ValueStore } from '../mvcc/value-store.js';
 import type { HardState, Snapshot } from '../wire/raftpb/types.js';
 import type { LogFiles } from '../wire/wal/entry-reader.js';
-import type { DamageHandler } from './faults.js';
 import type { ScrubSettings } from './scrub/member-scrub.js';
+import type { ExportedFiles } from './snapshot/exported-files.js';
+import type { FileReceiver } from './snapshot/incoming-files.js';
 import type { LogHold } from './space/log-trimmer.js';
 import type { SnapshotSpace } from './space/snapshot-space.js';
-import type { ExportedFiles } from './transfer/exported-files.js';
-import type { FileReceiver } from './transfer/incoming-files.js';
+import type { DamageHandler } from './storage-failures.js';
 
 export interface Identity {
   readonly memberId: MemberId;

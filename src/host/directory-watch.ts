@@ -4,10 +4,10 @@
  */
 import type { Logger } from '../base/logger.js';
 import { DamagedFile } from '../disk/damage.js';
-import { damagedMessage } from '../disk/faults.js';
+import { DirectoryGuard, type DirectoryLost } from '../disk/data-dir/directory-guard.js';
+import type { MemberFolders } from '../disk/data-dir/quarantine-member.js';
 import { every } from '../disk/io.js';
-import { DirectoryGuard, type DirectoryLost } from '../disk/own-directory.js';
-import type { MemberFolders } from '../disk/quarantine-member.js';
+import { damagedMessage } from '../disk/storage-failures.js';
 
 const checkEveryMs = 100;
 /** Acknowledged writes depend only on the WAL, so the other folders are checked only every tenth time. */

@@ -1,7 +1,7 @@
 /** The options of `startMember`, and their validation. Each error is one line that names the option. */
 import { type BackupOptions, type S3Options, validateBackupOptions } from '../backup/options.js';
-import { quote } from '../base/go-text.js';
 import { type Logger, silentLogger } from '../base/logger.js';
+import { quote } from '../base/text/go-text.js';
 import { type ClientLogger, loggerOf } from '../client/log.js';
 import { type MemberOptions, memberDefaults } from '../member/config/options.js';
 import { isSecure } from '../net/address.js';

@@ -4,9 +4,10 @@
  * An unknown property is logged. If it looks like an option, the process gets a warning too, because a member has no
  * log by default, and a mistyped `dir` or `tls` would go unnoticed.
  */
-import { quote } from '../base/go-text.js';
+
 import type { Logger } from '../base/logger.js';
-import { closestName } from '../base/nearest.js';
+import { closestName } from '../base/text/closest-name.js';
+import { quote } from '../base/text/go-text.js';
 import { memberDefaults } from '../member/config/options.js';
 import type { EmbedOptions } from './embed-options.js';
 

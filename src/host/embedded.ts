@@ -1,8 +1,8 @@
 /** Implements `startMember`. */
-import { errorText } from '../base/fault.js';
+import { errorText } from '../base/error-text.js';
 import { defaultClusterToken } from '../cluster/initial.js';
-import { acquireDataDir } from '../disk/data-dir.js';
-import type { DataDirLock } from '../disk/data-dir-lock.js';
+import { acquireDataDir } from '../disk/data-dir/data-dir.js';
+import type { DataDirLock } from '../disk/data-dir/data-dir-lock.js';
 import { memberDefaults, requestDefaults } from '../member/config/options.js';
 import type { Server } from '../server/server.js';
 import { bcryptCosts } from './bcrypt-hash.js';

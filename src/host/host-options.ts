@@ -2,7 +2,7 @@
 import type { Tokens } from '../auth/tokens.js';
 import type { DiskStorageOptions } from '../disk/disk-storage.js';
 import type { MemberOptions } from '../member/config/options.js';
-import type { StreamTimeouts } from '../net/peers/peer-setup.js';
+import type { StreamTimeouts } from '../net/peers/peer-deps.js';
 import type { ProcessMemory } from '../net/tls/buffer-policy.js';
 import type { ServerOptions } from '../server/server.js';
 import type { HostBackup } from './backups.js';

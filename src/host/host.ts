@@ -9,17 +9,17 @@
  * steps of a stop.
  */
 
-import { Counters } from '../base/counters.js';
 import type { Logger } from '../base/logger.js';
-import { timerDelayMs } from '../base/timer-limit.js';
-import { missingDataError } from '../disk/data-dir.js';
+import { Counters } from '../base/metrics/counters.js';
+import { timerDelayMs } from '../base/timers/timer-limit.js';
+import { missingDataError } from '../disk/data-dir/data-dir.js';
+import { finishQuarantine, hasQuarantine, quarantineMember } from '../disk/data-dir/quarantine-member.js';
+import { repairDirectory } from '../disk/data-dir/repair-directory.js';
 import { diskStorage } from '../disk/disk-storage.js';
 import { resolveCopiedRestore } from '../disk/offline/copied-restore.js';
-import { finishQuarantine, hasQuarantine, quarantineMember } from '../disk/quarantine-member.js';
-import { repairDirectory } from '../disk/repair-directory.js';
 import { type Identity, memoryStorage, type Storage } from '../disk/storage.js';
 import { replicaOptionErrors, requestTimeoutMsOf } from '../member/config/options.js';
-import type { LifecycleLink } from '../member/lifecycle/boundary.js';
+import type { LifecycleLink } from '../member/lifecycle/error-boundary.js';
 import { isFromBackup } from '../member/log/recovered-log.js';
 import type { Server } from '../server/server.js';
 import { loadBackups } from './backups.js';
@@ -28,8 +28,8 @@ import { warnIfCopied } from './bootstrap/copied-directory.js';
 import { serveWhileComparing } from './bootstrap/peer-states.js';
 import { isEmpty, releaseEntries, type StartState, startStateOf } from './bootstrap/start-state.js';
 import { DirectoryWatch } from './directory-watch.js';
+import { HostDeps } from './host-deps.js';
 import type { HostOptions } from './host-options.js';
-import { HostDeps } from './host-parts.js';
 import { RunningServer } from './running-server.js';
 import { type Host, SupervisedHost } from './supervised-host.js';
 

@@ -7,7 +7,7 @@
  * it arrives. A slice that has produced output ends like a turn.
  */
 
-import { timerDelayMs } from '../base/timer-limit.js';
+import { timerDelayMs } from '../base/timers/timer-limit.js';
 import type { Turn } from '../net/turn.js';
 import { Ticker } from '../net/wake-ups.js';
 import type { Server } from '../server/server.js';

@@ -7,7 +7,7 @@
 import type { Logger } from '../base/logger.js';
 import type { Serve } from '../http/exchange.js';
 import { isSecure, type NetAddress } from '../net/address.js';
-import type { ConnectionLimiter } from '../net/connections.js';
+import type { ConnectionLimiter } from '../net/connection-limiter.js';
 import { type Http1Limits, type Http1Serve, Http1Server } from '../net/http1/server.js';
 import { Listener } from '../net/listener.js';
 import { checkHttp2Ciphers } from '../net/tls/cipher-suites.js';
@@ -15,7 +15,7 @@ import { hasCertificate, type TlsSettings } from '../net/tls/tls-settings.js';
 import { tlsWarnings } from '../net/tls/tls-warnings.js';
 import type { Turn } from '../net/turn.js';
 import type { Server } from '../server/server.js';
-import { asListenerError } from './listener-fault.js';
+import { asListenerError } from './listener-error.js';
 import type { MemberUrls } from './logging/lifecycle-log.js';
 
 /** The idle timeout of peer connections. Requests have no overall timeout, because snapshots can be slow. */

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { silentLogger } from '../base/logger.js';
-import { finish } from '../base/work.js';
+import { finish } from '../base/tasks/work.js';
 import { checksumOf } from '../quotas/rules.js';
 import { parseRules, QuotasFile } from './quotas-file.js';
 

@@ -7,11 +7,11 @@ import { readFile, stat } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type * as Yaml from 'yaml';
-import { errorText } from '../base/fault.js';
-import { type Parsed, parseFailure } from '../base/go-text.js';
+import { errorText } from '../base/error-text.js';
 import type { Logger } from '../base/logger.js';
-import { decodeTextFile, lineAt } from '../base/saved-text.js';
-import type { Work } from '../base/work.js';
+import type { Work } from '../base/tasks/work.js';
+import { type Parsed, parseFailure } from '../base/text/go-text.js';
+import { decodeTextFile, lineAt } from '../base/text/text-file.js';
 import { checksumOf, type Rule, type RulesSource, rulesOf } from '../quotas/rules.js';
 
 const pollMs = 1000;

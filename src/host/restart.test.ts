@@ -9,7 +9,7 @@ import { requestField } from '../apply/request-field.js';
 import { text, utf8 } from '../base/bytes.js';
 import type { ClusterId, MemberId } from '../base/ids.js';
 import { silentLogger } from '../base/logger.js';
-import { TaskQueue } from '../base/task-queue.js';
+import { TaskQueue } from '../base/tasks/task-queue.js';
 import { openStoredValues, type StoredValues } from '../disk/values/stored-values.js';
 import { type AssembledMember, assemble } from '../member/assembly.js';
 import { memberDefaults } from '../member/config/options.js';

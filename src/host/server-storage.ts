@@ -6,11 +6,11 @@ import type { FileCheck } from '../disk/scrub/file-check.js';
 import type { Storage } from '../disk/storage.js';
 import type { RepairDirectory } from '../member/damage/directory.js';
 import { decodeIdentity, identityFileIn } from '../member/damage/identity-file.js';
-import type { LifecycleLink } from '../member/lifecycle/boundary.js';
-import type { SnapshotStore } from '../net/peers/peer-setup.js';
+import type { LifecycleLink } from '../member/lifecycle/error-boundary.js';
+import type { SnapshotStore } from '../net/peers/peer-deps.js';
 import type { Server } from '../server/server.js';
 import { adviceFor } from './repair/damage-advice.js';
-import { reportingFileReceiver, reportingReceiver } from './repair/repair-intake.js';
+import { reportingFileReceiver, reportingReceiver } from './repair/repair-receiver.js';
 
 /** Starts the scrub and the saving of the key index, which run until the storage is closed, and reports damage. */
 export function watchStorage(

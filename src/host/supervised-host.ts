@@ -6,7 +6,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { check } from '../base/check.js';
 import type { DamagedFile } from '../disk/damage.js';
-import { damageIn } from '../disk/repair-directory.js';
+import { damageIn } from '../disk/data-dir/repair-directory.js';
 import { stoppedFiles } from '../disk/scrub/stopped-files.js';
 import { bodiless, type Serve } from '../http/exchange.js';
 import { scrapeHandler } from '../http/metrics/scrape.js';
@@ -14,10 +14,10 @@ import { repairFamilies, repairingPort, stoppedPeerPort } from '../http/repair.j
 import { requestTimeoutMsOf } from '../member/config/options.js';
 import type { RepairDirectory } from '../member/damage/directory.js';
 import type { Damage } from '../member/damage/status.js';
-import type { LifecycleLink } from '../member/lifecycle/boundary.js';
+import type { LifecycleLink } from '../member/lifecycle/error-boundary.js';
 import type { StopReason } from '../member/lifecycle/lifecycle.js';
 import { AdmissionDecisions } from '../member/proposals/admission.js';
-import type { PeerConnection } from '../member/repair/contacts.js';
+import type { PeerConnection } from '../member/repair/repair-peers.js';
 import { warnOfReportedRemoval } from '../member/state/permanent-stop.js';
 import { type MemberStorage, type SupervisedMachine, type SupervisedMember, Supervisor } from '../member/supervisor.js';
 import type { PeerTransport } from '../net/peers/transport.js';
@@ -25,10 +25,10 @@ import { Ticker } from '../net/wake-ups.js';
 import type { Server } from '../server/server.js';
 import { damageAdvice } from '../wire/wal/open.js';
 import { holdOrDisconnect, isAnyVoterServing } from './bootstrap/waiting-clients.js';
+import type { HostDeps } from './host-deps.js';
 import type { HostOptions } from './host-options.js';
-import type { HostDeps } from './host-parts.js';
 import { adviceFor, failureOf } from './repair/damage-advice.js';
-import { haltedSnapshotStore } from './repair/repair-intake.js';
+import { haltedSnapshotStore } from './repair/repair-receiver.js';
 import type { RunningServer } from './running-server.js';
 
 export interface Host {

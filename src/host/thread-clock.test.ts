@@ -1,7 +1,7 @@
 // Proves: members in one process do not count each other's queued work, so they leave their program its share.
 import { ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { ThreadTime } from '../base/thread-time.js';
+import { ThreadTime } from '../base/tasks/thread-time.js';
 import { TimeShares } from '../server/time-shares.js';
 import { ThreadClock } from './thread-clock.js';
 

@@ -2,12 +2,13 @@
  * The first checks on every client port request. Rewrites old gateway paths, and adds CORS headers. Without TLS, it
  * rejects unknown host names, because otherwise a web page could reach the store by DNS rebinding.
  */
-import { quote } from '../base/go-text.js';
+
+import { splitHostPort } from '../base/addresses/urls.js';
 import type { Logger } from '../base/logger.js';
-import { splitHostPort } from '../base/urls.js';
+import { quote } from '../base/text/go-text.js';
+import { isFromDashboard } from './dashboard-requests.js';
 import { bodiless, type Serve } from './exchange.js';
 import { errorResponse, type HttpHead, okEmpty } from './message.js';
-import { isFromDashboard } from './page-requests.js';
 
 export type AccessRules = {
   /** Empty or `*` allows all. */

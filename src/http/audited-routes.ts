@@ -1,10 +1,10 @@
 /** Identifies the clients of HTTP requests outside the JSON gateway, and writes their audit log lines. */
 import { utf8 } from '../base/bytes.js';
-import type { Usage } from '../base/usage.js';
+import type { Usage } from '../base/metrics/usage.js';
 import { textMember } from '../rpc/clients/audit-log.js';
 import type { Meter } from '../rpc/clients/meter.js';
 import type { Exchange, Serve } from './exchange.js';
-import { credentialsOf } from './root-refusal.js';
+import { credentialsOf } from './root-access.js';
 
 const v2Keys = '/v2/keys';
 const auditedPaths = /^\/(v2|config|quorate)\//;

@@ -1,5 +1,5 @@
 /** The backup metrics, and the status route that members use to choose the uploader. */
-import type { BackupCounters } from '../base/backup-counters.js';
+import type { BackupCounters } from '../base/metrics/backup-counters.js';
 import { type Handler, jsonResponse } from './message.js';
 import type { Rows } from './metrics/metric-rows.js';
 import { onlyGet } from './router.js';

@@ -1,7 +1,7 @@
 /** The HTTP endpoints of the client port and of `--listen-metrics-urls`. */
 import type { Guard } from '../auth/guard.js';
-import { type JsonOut, jsonText } from '../base/json.js';
 import type { Logger } from '../base/logger.js';
+import { type JsonOut, jsonText } from '../base/text/json.js';
 import { apiVersion } from '../base/version.js';
 import { type AccessRules, withAccess } from './access.js';
 import { type DebugDeps, debugRoutes } from './debug/debug-pages.js';

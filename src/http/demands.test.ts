@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { type Port, routeDemands } from '../auth/demands.js';
 import { noBytes, text } from '../base/bytes.js';
-import { TaskQueue } from '../base/task-queue.js';
+import { TaskQueue } from '../base/tasks/task-queue.js';
 import { filePaths } from '../net/peers/snapshot-files.js';
 import { endpointsOf } from '../server/endpoints.js';
 import { MemoryCluster } from '../server/fixtures/memory-cluster.js';

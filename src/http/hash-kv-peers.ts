@@ -5,7 +5,7 @@
 import { type ClusterId, idToHex } from '../base/ids.js';
 import type { Logger } from '../base/logger.js';
 import { checkHashPath, type HashCheck } from '../member/hashes/hash-check.js';
-import type { KvHasher } from '../member/hashes/kv-hashing.js';
+import type { KvHasher } from '../member/hashes/kv-hasher.js';
 import { hashKvErrors } from '../member/peers/peer-hashes.js';
 import { decodeHashKvRequest, encodeHashKvResponse } from '../wire/messages/hash-kv-json.js';
 import { errorResponse, type Handler, okEmpty } from './message.js';

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { type Bytes, noBytes, text, utf8 } from '../base/bytes.js';
 import type { LeaseId } from '../base/ids.js';
-import { TaskQueue } from '../base/task-queue.js';
+import { TaskQueue } from '../base/tasks/task-queue.js';
 import {
   LeaseKeepAliveRequestSchema,
   LeaseKeepAliveResponseSchema,

@@ -5,16 +5,16 @@
 
 import type { Guard } from '../auth/guard.js';
 import { idToHex, type MemberId } from '../base/ids.js';
-import { jsonText } from '../base/json.js';
 import type { Logger } from '../base/logger.js';
+import { jsonText } from '../base/text/json.js';
+import { membershipErrors } from '../cluster/error-texts.js';
 import { type Member, memberJson } from '../cluster/member.js';
-import { membershipErrors } from '../cluster/texts.js';
 import { progressPath } from '../member/membership/learner-progress.js';
 import type { ChangeWaiter } from '../member/membership/reconfiguration.js';
 import { backgroundContext, type ReadWaiter } from '../member/ports/member-api.js';
 import { type ErrorName, errors } from '../wire/errors.js';
 import { errorResponse, type Handler, jsonResponse } from './message.js';
-import { checkRootAccess } from './root-refusal.js';
+import { checkRootAccess } from './root-access.js';
 import { onlyGet } from './router.js';
 
 export interface PeerPort {

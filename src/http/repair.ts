@@ -1,14 +1,14 @@
 /** HTTP for repairs: their metrics, the routes that peers serve for them, and what a member under repair serves. */
 
 import { text } from '../base/bytes.js';
-import type { ServerCounters } from '../base/counters.js';
 import { idFromHex, idToHex, type MemberId } from '../base/ids.js';
-import { jsonText, parseJson } from '../base/json.js';
+import type { ServerCounters } from '../base/metrics/counters.js';
+import { jsonText, parseJson } from '../base/text/json.js';
 import type { RepairDirectory } from '../member/damage/directory.js';
 import { parseHistoryMark } from '../member/damage/history.js';
 import type { RepairProgress } from '../member/damage/progress.js';
 import { repairCauses, repairPhases } from '../member/damage/status.js';
-import type { ErrorBoundary } from '../member/lifecycle/boundary.js';
+import type { ErrorBoundary } from '../member/lifecycle/error-boundary.js';
 import type { Mode } from '../member/ports/mode.js';
 import type { Repair } from '../member/repair/repair.js';
 import { encodeRevisions, parseRange, revisionsPath } from '../member/repair/revisions.js';

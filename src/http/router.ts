@@ -2,7 +2,7 @@
 
 import { type Port, routeDemands } from '../auth/demands.js';
 import { check } from '../base/check.js';
-import { cleanPath } from '../base/go-text.js';
+import { cleanPath } from '../base/text/go-text.js';
 import { bodiless, buffered, type Serve } from './exchange.js';
 import { type Handler, type HttpHead, type HttpResponse, methodNotAllowed, notFound } from './message.js';
 

@@ -2,7 +2,7 @@
  * Decodes CBOR (RFC 8949) as kube-apiserver writes custom resources with the feature gate `CBORServingAndStorage`. It writes
  * strings as byte strings, marks real bytes with a tag, and uses no items of indefinite length.
  */
-import { tryDecodeUtf8 } from '../base/go-text.js';
+import { tryDecodeUtf8 } from '../base/text/go-text.js';
 import { base64Of, depthMax, integerOf, MalformedError, type Tree } from './tree.js';
 
 const major = { unsigned: 0, negative: 1, bytes: 2, text: 3, array: 4, map: 5, tag: 6 } as const;

@@ -3,8 +3,8 @@
  * message of that kind. Names and types come from `messages.ts`. A field that is not known there is shown by its number,
  * as `#7`, and its type is guessed.
  */
-import { printDuration, tryDecodeUtf8 } from '../base/go-text.js';
-import { parseJson } from '../base/json.js';
+import { printDuration, tryDecodeUtf8 } from '../base/text/go-text.js';
+import { parseJson } from '../base/text/json.js';
 import { kinds, messages } from './messages.js';
 import { base64Of, depthMax, type Fields, integerOf, isFields, MalformedError, type Tree } from './tree.js';
 import { type WireFields, type WireValue, wireFieldsOf } from './wire-fields.js';

@@ -1,6 +1,6 @@
 /** Decodes a value that kube-apiserver has stored, for the dashboard and `quoratectl`. */
-import { tryDecodeUtf8 } from '../base/go-text.js';
-import { parseJson } from '../base/json.js';
+import { tryDecodeUtf8 } from '../base/text/go-text.js';
+import { parseJson } from '../base/text/json.js';
 import { decodeCbor } from './cbor.js';
 import { type Encoding, encodingOf, isSecretKey, prefixes } from './encoding.js';
 import { decodeProtobuf } from './protobuf.js';

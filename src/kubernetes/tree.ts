@@ -1,5 +1,5 @@
 /** An object as kubectl shows it in JSON. */
-import { visibleJson } from '../base/visible-text.js';
+import { visibleJson } from '../base/text/visible-text.js';
 
 export type Tree = string | number | bigint | boolean | null | readonly Tree[] | Fields;
 export type Fields = { readonly [name: string]: Tree };

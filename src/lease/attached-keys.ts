@@ -8,11 +8,11 @@
 
 import { type Bytes, compareBytes, growInto } from '../base/bytes.js';
 import { check } from '../base/check.js';
-import { hashBytes } from '../base/hash.js';
-import { sortedIndexes } from '../base/merge-sort.js';
-import { SlotTable } from '../base/slot-table.js';
-import { type Budget, cost, type Work } from '../base/work.js';
-import { workSizes } from '../base/work-sizes.js';
+import { sortedIndexes } from '../base/collections/merge-sort.js';
+import { SlotTable } from '../base/collections/slot-table.js';
+import { hashBytes } from '../base/hashes/hash.js';
+import { type Budget, cost, type Work } from '../base/tasks/work.js';
+import { workSizes } from '../base/tasks/work-sizes.js';
 
 const none = -1;
 

@@ -5,7 +5,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { forSeeds } from '../base/fixtures/seeds.js';
 import type { LeaseId } from '../base/ids.js';
-import { Budget, finish } from '../base/work.js';
+import { Budget, finish } from '../base/tasks/work.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
 import { Deadlines } from './deadlines.js';
 import { Expiry } from './expiry.js';

@@ -9,9 +9,9 @@
  *     check      when it is checked next           at or before the deadline; after it while a revocation is in flight
  */
 import { check } from '../base/check.js';
+import { sortedIndexes } from '../base/collections/merge-sort.js';
 import { type LeaseId, noLease } from '../base/ids.js';
-import { sortedIndexes } from '../base/merge-sort.js';
-import { type Budget, cost, type Work } from '../base/work.js';
+import { type Budget, cost, type Work } from '../base/tasks/work.js';
 import type { LeaseListener, LeaseSlot, LeaseStore } from './store.js';
 
 /** An expired lease that still exists after this long is returned again, because its revocation may have been lost. */

@@ -4,7 +4,7 @@ import { equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, text, utf8 } from '../base/bytes.js';
 import { forSeeds } from '../base/fixtures/seeds.js';
-import { Budget, finish } from '../base/work.js';
+import { Budget, finish } from '../base/tasks/work.js';
 import { AttachedKeys } from './attached-keys.js';
 import { KeyChecks } from './key-checks.js';
 

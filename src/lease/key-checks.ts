@@ -7,8 +7,8 @@
  */
 
 import type { Bytes } from '../base/bytes.js';
-import type { Budget, Work } from '../base/work.js';
-import { workSizes } from '../base/work-sizes.js';
+import type { Budget, Work } from '../base/tasks/work.js';
+import { workSizes } from '../base/tasks/work-sizes.js';
 import type { AttachedKeys } from './attached-keys.js';
 
 export interface KeyCheck<Failure> {

@@ -2,7 +2,7 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { LeaseId } from '../base/ids.js';
-import { TaskQueue } from '../base/task-queue.js';
+import { TaskQueue } from '../base/tasks/task-queue.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
 import { Deadlines } from './deadlines.js';
 import { Lessor } from './lessor.js';

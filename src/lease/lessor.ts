@@ -10,8 +10,8 @@
  */
 import { type Bytes, noBytes } from '../base/bytes.js';
 import type { LeaseId } from '../base/ids.js';
-import type { TaskQueue } from '../base/task-queue.js';
-import type { Budget } from '../base/work.js';
+import type { TaskQueue } from '../base/tasks/task-queue.js';
+import type { Budget } from '../base/tasks/work.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Deadlines } from './deadlines.js';
 import type { LeaseListener, LeaseSlot, LeaseStore } from './store.js';

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { type Bytes, compareBytes, utf8 } from '../base/bytes.js';
 import { forSeeds } from '../base/fixtures/seeds.js';
 import type { LeaseId } from '../base/ids.js';
-import { Budget, finish } from '../base/work.js';
+import { Budget, finish } from '../base/tasks/work.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
 import { type LeaseSlot, LeaseStore, ttlSecondsMin } from './store.js';
 

@@ -12,10 +12,10 @@
  */
 import { type Bytes, growInto, noBytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
-import { mixHash } from '../base/hash.js';
+import { SlotTable } from '../base/collections/slot-table.js';
+import { mixHash } from '../base/hashes/hash.js';
 import { type LeaseId, noLease } from '../base/ids.js';
-import { SlotTable } from '../base/slot-table.js';
-import type { Budget, Work } from '../base/work.js';
+import type { Budget, Work } from '../base/tasks/work.js';
 import { buckets } from '../mvcc/buckets.js';
 import type { LeaseAttachments } from '../mvcc/lease-attachments.js';
 import type { ValueStore } from '../mvcc/value-store.js';

@@ -5,8 +5,8 @@
  */
 
 import type { AlarmStore } from '../apply/alarm-store.js';
-import { printBytes } from '../base/go-text.js';
 import { type MemberId, noMember } from '../base/ids.js';
+import { printBytes } from '../base/text/go-text.js';
 import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../gen/etcdserverpb/rpc_pb.js';
 import type { Deadlines } from '../lease/deadlines.js';
 import type { MemberOptions } from './config/options.js';
@@ -15,16 +15,16 @@ import type { LeaderTransfer } from './leadership/leader-transfer.js';
 import { StalledLeader, type StalledLeaderDeps } from './leadership/stalled-leader.js';
 import type { LeaseTasks } from './leases/lease-tasks.js';
 import type { V2Tasks } from './leases/v2-tasks.js';
+import type { MemberListener } from './local/local-member.js';
 import type { LogWriter } from './log/log-writer.js';
 import { ClusterVersionMonitor } from './membership/cluster-version.js';
 import { Publication, type PublicationDeps } from './membership/publication.js';
 import { ReadReplica, type ReadReplicaDeps } from './membership/read-replica.js';
 import { RemovedAlarms, type RemovedAlarmsDeps } from './membership/removed-alarms.js';
 import type { VersionDeps } from './membership/server-versions.js';
-import { proposeAlarm } from './ports/own-requests.js';
+import { proposeAlarm } from './ports/internal-requests.js';
 import { PreferredLeader, type PreferredLeaderDeps } from './preferred-leader.js';
-import type { MemberListener } from './replica/replica.js';
-import type { Restorer } from './snapshot/restoring.js';
+import type { Restorer } from './snapshot/restorer.js';
 import { type AutoCompactionDeps, AutoCompactionTask } from './state/auto-compaction.js';
 
 const quotaWarningMs = 60_000;

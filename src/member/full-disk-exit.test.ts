@@ -2,8 +2,8 @@
 // commit without it.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import type { DiskSpace } from '../base/disk-space.js';
 import type { MemberId } from '../base/ids.js';
+import type { DiskSpace } from '../base/storage/disk-space.js';
 import { decideExit, FullDiskExit } from './full-disk-exit.js';
 import type { SurveyResult } from './repair/survey.js';
 

@@ -5,14 +5,15 @@
  * A single member, or one that the quorum needs, stays up and serves reads. So does a member that is under repair, or
  * cannot confirm that the others work. Nothing is recorded, so each start decides afresh.
  */
-import type { DiskSpace } from '../base/disk-space.js';
+
 import { type MemberId, noMember } from '../base/ids.js';
+import type { DiskSpace } from '../base/storage/disk-space.js';
 import type { Member } from '../cluster/member.js';
 import { quorumOf } from '../cluster/readiness.js';
 import type { MembershipStore } from '../cluster/store.js';
 import type { MemberOptions } from './config/options.js';
 import type { LeaderTransfer } from './leadership/leader-transfer.js';
-import type { ErrorBoundary } from './lifecycle/boundary.js';
+import type { ErrorBoundary } from './lifecycle/error-boundary.js';
 import type { MemberApi } from './ports/member-api.js';
 import type { Repair } from './repair/repair.js';
 import { canCommit, type Survey } from './repair/survey.js';

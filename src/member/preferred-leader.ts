@@ -3,9 +3,9 @@
  * `leadership/preference.ts` decides. While there is no such voter, it sends no requests.
  */
 import type { AlarmStore } from '../apply/alarm-store.js';
-import { printDuration } from '../base/go-text.js';
 import { idToHex, type MemberId } from '../base/ids.js';
 import type { Logger } from '../base/logger.js';
+import { printDuration } from '../base/text/go-text.js';
 import type { MembershipStore } from '../cluster/store.js';
 import type { RawNode } from '../raft/raw-node.js';
 import type { MemberOptions } from './config/options.js';
@@ -19,11 +19,11 @@ import {
   type Preference,
   waitMsOf,
 } from './leadership/preference.js';
+import type { LocalMember } from './local/local-member.js';
+import type { RaftLoop } from './local/raft-loop.js';
 import { backgroundContext } from './ports/member-api.js';
 import type { Peers } from './ports/peers.js';
 import { canCommit, type Survey, surveyPeers } from './repair/survey.js';
-import type { RaftLoop } from './replica/raft-loop.js';
-import type { LocalMember } from './replica/replica.js';
 
 export interface PreferredLeaderDeps {
   readonly member: Pick<

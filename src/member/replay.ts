@@ -18,7 +18,7 @@ import type { RecoveredLog } from './log/recovered-log.js';
 import type { DatabaseDump } from './ports/database-dump.js';
 import { noPeers } from './ports/peers.js';
 import type { World } from './ports/world.js';
-import { withoutRejectedLearners } from './records/trusted-members.js';
+import { withoutRejectedLearners } from './records/etcd-membership.js';
 
 export interface ReplayDeps {
   readonly identity: { readonly memberId: MemberId; readonly clusterId: ClusterId };

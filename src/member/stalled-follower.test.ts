@@ -3,7 +3,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '../base/bytes.js';
-import { jsonText } from '../base/json.js';
+import { jsonText } from '../base/text/json.js';
 import { MemoryCluster, type TestMember } from '../server/fixtures/memory-cluster.js';
 import { messageType } from '../wire/raftpb/types.js';
 import { backgroundContext } from './ports/member-api.js';

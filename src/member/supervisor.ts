@@ -8,7 +8,7 @@ import type { Logger } from '../base/logger.js';
 import type { Message } from '../wire/raftpb/types.js';
 import type { RepairDirectory } from './damage/directory.js';
 import { type Damage, type RepairStatus, waitingStatus } from './damage/status.js';
-import type { ErrorBoundary, LifecycleLink } from './lifecycle/boundary.js';
+import type { ErrorBoundary, LifecycleLink } from './lifecycle/error-boundary.js';
 import {
   type Effect,
   firstTransition,
@@ -21,11 +21,11 @@ import {
 } from './lifecycle/lifecycle.js';
 import type { Mode } from './ports/mode.js';
 import { ConflictAlarm } from './repair/conflict-alarm.js';
-import { type PeerConnection, RepairPeers } from './repair/contacts.js';
 import { type Examination, examine, type StoppedFiles } from './repair/examination.js';
 import type { planRepair } from './repair/plan.js';
 import { Rebuild } from './repair/rebuild.js';
 import type { Repair } from './repair/repair.js';
+import { type PeerConnection, RepairPeers } from './repair/repair-peers.js';
 import type { RevisionRange, Revisions } from './repair/revisions.js';
 import { type RepairReport, stoppedReport } from './repair/survey.js';
 

@@ -14,7 +14,7 @@
  */
 
 import { check } from '../base/check.js';
-import { workSizes } from '../base/work-sizes.js';
+import { workSizes } from '../base/tasks/work-sizes.js';
 
 export interface AutoCompactor {
   /** The revision to compact to, if a compaction is due. */

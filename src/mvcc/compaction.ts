@@ -23,8 +23,8 @@
 
 import type { Bytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
-import { printDuration } from '../base/go-text.js';
-import type { Work } from '../base/work.js';
+import type { Work } from '../base/tasks/work.js';
+import { printDuration } from '../base/text/go-text.js';
 import type { ErrorName } from '../wire/errors.js';
 import { buckets, finishedCompactionKey, scheduledCompactionKey } from './buckets.js';
 import { CompactionDebt, rowBytes } from './compaction-debt.js';

@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import type { LeaseId } from '../base/ids.js';
-import { finish, withBudget } from '../base/work.js';
+import { finish, withBudget } from '../base/tasks/work.js';
 import { type ErrorName, errors } from '../wire/errors.js';
 import type { KvHash } from './compaction-hashes.js';
 import { PagedKeyIndex } from './index/paged-key-index.js';

@@ -10,7 +10,7 @@
 import { type Bytes, noBytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { noLease } from '../base/ids.js';
-import { Budget, type Work } from '../base/work.js';
+import { Budget, type Work } from '../base/tasks/work.js';
 import { KeyValue } from '../wire/messages/key-value.js';
 import { decodeFailure } from '../wire/proto/failure.js';
 import { readCompactions } from './compaction.js';

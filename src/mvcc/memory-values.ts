@@ -7,7 +7,7 @@
  */
 import { type Bytes, compareBytes, noBytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
-import { Slab } from '../base/slab.js';
+import { Slab } from '../base/collections/slab.js';
 import type { RecordVisitor, ValueStore, ValuesView, ValueVisitor } from './value-store.js';
 
 type Revision = { readonly main: number; readonly sub: number; readonly tombstone: boolean; value: Bytes | undefined };

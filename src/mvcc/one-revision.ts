@@ -1,5 +1,5 @@
 /** Gives a multi-turn read a consistent revision. The read may be restarted, so it must send nothing until it ends. */
-import { restartIfStale, type Work } from '../base/work.js';
+import { restartIfStale, type Work } from '../base/tasks/work.js';
 import { Pin } from './pins.js';
 import type { Store } from './store.js';
 

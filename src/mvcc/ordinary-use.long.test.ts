@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { type Bytes, concatBytes, noBytes } from '../base/bytes.js';
 import { forSeeds } from '../base/fixtures/seeds.js';
 import type { LeaseId } from '../base/ids.js';
-import { finish, withBudget } from '../base/work.js';
+import { finish, withBudget } from '../base/tasks/work.js';
 import type { Action, Condition, Delete, Operation, Put } from '../server/fixtures/action.js';
 import { keyBytes, keyText } from '../server/fixtures/key-text.js';
 import { type Fact, NaiveStore } from '../server/fixtures/naive-store.js';

@@ -15,8 +15,8 @@
 
 import { type Bytes, compareBytes, noBytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
-import { Budget, cost, finish, valueCost, type Work } from '../base/work.js';
-import { workSizes } from '../base/work-sizes.js';
+import { Budget, cost, finish, valueCost, type Work } from '../base/tasks/work.js';
+import { workSizes } from '../base/tasks/work-sizes.js';
 import type { ErrorName } from '../wire/errors.js';
 import { KeyValue } from '../wire/messages/key-value.js';
 import type { RangeRequest } from '../wire/messages/kv-requests.js';

@@ -10,16 +10,16 @@
  */
 
 import { compareBytes } from '../base/bytes.js';
-import { sortedIndexes } from '../base/merge-sort.js';
-import { type Budget, cost, valueCost, type Work } from '../base/work.js';
-import { workSizes } from '../base/work-sizes.js';
+import { sortedIndexes } from '../base/collections/merge-sort.js';
+import { type Budget, cost, valueCost, type Work } from '../base/tasks/work.js';
+import { workSizes } from '../base/tasks/work-sizes.js';
 import { KeyValue } from '../wire/messages/key-value.js';
 import { rangeKvSize } from '../wire/messages/kv-responses.js';
 import type { KeyState } from './key-index.js';
 import { RangeEntries } from './range-entries.js';
 import type { RangeQuery } from './range-query.js';
 import type { Store } from './store.js';
-import { prefixBytesMax, ValuePrefixes } from './value-heads.js';
+import { prefixBytesMax, ValuePrefixes } from './value-prefixes.js';
 
 /** Columns larger than this are not kept for the next range. */
 const reusedEntriesMax = 4096;

@@ -1,6 +1,7 @@
 /** Log fields with the size of the value store, named as in etcd's log lines. */
-import { printBytes } from '../base/go-text.js';
+
 import type { Fields } from '../base/logger.js';
+import { printBytes } from '../base/text/go-text.js';
 import type { ValueStore } from './value-store.js';
 
 export function sizeFields(values: Pick<ValueStore, 'sizeBytes' | 'sizeInUseBytes'>): Fields {

@@ -3,7 +3,7 @@
  * scan from where the last one stopped. A visitor charges the budget for what it is given.
  */
 import { type Bytes, noBytes } from '../base/bytes.js';
-import type { Budget, Work } from '../base/work.js';
+import type { Budget, Work } from '../base/tasks/work.js';
 import type { KeyIndex } from './key-index.js';
 import type { RecordVisitor, ValueStore, ValuesView, ValueVisitor } from './value-store.js';
 

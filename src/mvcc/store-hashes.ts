@@ -8,8 +8,8 @@
  */
 
 import { type Bytes, equalBytes, utf8 } from '../base/bytes.js';
-import { crc32c } from '../base/crc32c.js';
-import { abandonIf, Budget, restartIfStale, type Work } from '../base/work.js';
+import { crc32c } from '../base/hashes/crc32c.js';
+import { abandonIf, Budget, restartIfStale, type Work } from '../base/tasks/work.js';
 import { KeyValue } from '../wire/messages/key-value.js';
 import { appliedKey, buckets, etcdBuckets, storageVersionKey, termKey } from './buckets.js';
 import type { KvHash } from './compaction-hashes.js';

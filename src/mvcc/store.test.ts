@@ -7,7 +7,7 @@ import type { Bytes } from '../base/bytes.js';
 import { forSeeds } from '../base/fixtures/seeds.js';
 import { type LeaseId, noLease } from '../base/ids.js';
 import { Random } from '../base/random.js';
-import { finish, withBudget } from '../base/work.js';
+import { finish, withBudget } from '../base/tasks/work.js';
 import { type Fact, type NaiveRange, type NaiveResult, NaiveStore } from '../server/fixtures/naive-store.js';
 import { KeyValue } from '../wire/messages/key-value.js';
 import { RangeRequest } from '../wire/messages/kv-requests.js';

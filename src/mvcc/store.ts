@@ -13,10 +13,10 @@
 
 import type { Bytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
-import { MvccCounters } from '../base/counters.js';
 import { type Logger, silentLogger } from '../base/logger.js';
-import { type Budget, cost } from '../base/work.js';
-import { workSizes } from '../base/work-sizes.js';
+import { MvccCounters } from '../base/metrics/counters.js';
+import { type Budget, cost } from '../base/tasks/work.js';
+import { workSizes } from '../base/tasks/work-sizes.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { ChangeListener, History, SizeListener } from './changes.js';
 import { Compactor } from './compaction.js';

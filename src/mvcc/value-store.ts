@@ -12,7 +12,7 @@
  */
 
 import type { Bytes } from '../base/bytes.js';
-import type { DiskSpace } from '../base/disk-space.js';
+import type { DiskSpace } from '../base/storage/disk-space.js';
 import type { Checksum } from '../wire/wal/format.js';
 
 /**

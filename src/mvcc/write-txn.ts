@@ -7,9 +7,9 @@
  */
 import type { Bytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
+import { Slab } from '../base/collections/slab.js';
 import { type LeaseId, noLease } from '../base/ids.js';
-import { Slab } from '../base/slab.js';
-import { Budget, cost } from '../base/work.js';
+import { Budget, cost } from '../base/tasks/work.js';
 import { KeyValue } from '../wire/messages/key-value.js';
 import { highOf, lowOf } from '../wire/proto/int64.js';
 import { KeyState, type KeyVisitor } from './key-index.js';

@@ -1,8 +1,8 @@
 /** Parses listen URLs, and formats listen errors as Go does. */
 import { existsSync, statSync, unlinkSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { canonicalHost, isWildcard, joinHostPort } from '../base/ip.js';
-import { urlAddress } from '../base/urls.js';
+import { canonicalHost, isWildcard, joinHostPort } from '../base/addresses/ip.js';
+import { urlAddress } from '../base/addresses/urls.js';
 import { LookupError } from './dns/queries.js';
 import { asciiName, resolver } from './dns/resolver.js';
 

@@ -8,7 +8,7 @@ import { setImmediate as nextIteration } from 'node:timers/promises';
 import { takeOver } from './accepted-socket.js';
 import { addressOfUrl } from './address.js';
 import { bind } from './bind.js';
-import { ConnectionLimiter } from './connections.js';
+import { ConnectionLimiter } from './connection-limiter.js';
 import { limits, serve } from './fixtures/tls-files.js';
 import { Http1Server } from './http1/server.js';
 import { Listener } from './listener.js';

@@ -6,7 +6,7 @@
  */
 import { type Server, Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
-import { loadKoffi } from '../disk/native-packages.js';
+import { loadKoffi } from '../disk/os/native-packages.js';
 
 const linux = { sockNonblock: 0o4000, sockCloexec: 0o2000000 };
 

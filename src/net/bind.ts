@@ -1,7 +1,7 @@
 /** Opens a listening socket. */
 import { once } from 'node:events';
 import { createServer, type ListenOptions, type Server, type Socket } from 'node:net';
-import { isWildcard } from '../base/ip.js';
+import { isWildcard } from '../base/addresses/ip.js';
 import { ListenError, type NetAddress, removeStaleSocket } from './address.js';
 import { type BacklogOptions, drainBacklog } from './backlog.js';
 import { setEtcdKeepalive } from './tcp-keepalive.js';

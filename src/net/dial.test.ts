@@ -11,7 +11,7 @@ import { type DialOptions, dial } from './dial.js';
 import { listen } from './fixtures/test-server.js';
 import { ofServer, testCa } from './fixtures/tls-files.js';
 import { parseProxy } from './proxy-rules.js';
-import { connectionInfoOf } from './socket-facts.js';
+import { connectionInfoOf } from './socket-info.js';
 import { dialErrorText } from './tls/tls-errors.js';
 
 const trusting = { ca: testCa.cert };

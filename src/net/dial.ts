@@ -4,9 +4,9 @@
  *     const socket = await dial({ host, port, proxy: proxyFor({ host, port }, 'grpc'), signal });
  */
 import { connect, type LookupFunction, type OnReadOpts, type Socket } from 'node:net';
-import { errorText } from '../base/fault.js';
-import { canonicalHost, parseIp } from '../base/ip.js';
-import type { HostPort } from '../base/urls.js';
+import { canonicalHost, parseIp } from '../base/addresses/ip.js';
+import type { HostPort } from '../base/addresses/urls.js';
+import { errorText } from '../base/error-text.js';
 import { inDialOrder } from './dns/dial-order.js';
 import { LookupError } from './dns/queries.js';
 import { asciiName, resolver } from './dns/resolver.js';

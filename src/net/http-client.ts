@@ -3,8 +3,8 @@
  * stream bodies or keep connections (peers, S3) use the layer below, `route-agent.ts`.
  */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
-import { anySignal } from '../base/any-of.js';
-import { timerDelayMs } from '../base/timer-limit.js';
+import { anySignal } from '../base/timers/any-signal.js';
+import { timerDelayMs } from '../base/timers/timer-limit.js';
 import { HttpRoute, type RouteOptions } from './http-route.js';
 import { peerAddress } from './peers/peer-url.js';
 import type { RequestHead } from './route-agent.js';

@@ -14,21 +14,21 @@
  */
 import type { Server, Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
+import { isWildcard } from '../base/addresses/ip.js';
 import { check } from '../base/check.js';
-import { isWildcard } from '../base/ip.js';
 import type { GrpcServer } from '../wire/grpc/server.js';
 import type { ServerCall } from '../wire/grpc/server-call.js';
 import { ChunkPool } from '../wire/http2/output.js';
 import { takeOver } from './accepted-socket.js';
 import { addressKey, addressOfUrl, isSecure, type NetAddress, printAddress, resolveAddress } from './address.js';
 import { bind } from './bind.js';
-import type { ConnectionLimiter } from './connections.js';
-import { ProtocolSniffer, type SniffedProtocol } from './first-bytes.js';
+import type { ConnectionLimiter } from './connection-limiter.js';
 import { HeldConnections } from './held-connections.js';
 import type { Http1Server } from './http1/server.js';
+import { Http2Socket } from './http2-socket.js';
 import { IdleTicker } from './idle-ticker.js';
-import { connectionInfoOf, isEncrypted } from './socket-facts.js';
-import { Http2Socket } from './sockets.js';
+import { ProtocolSniffer, type SniffedProtocol } from './protocol-sniffer.js';
+import { connectionInfoOf, isEncrypted } from './socket-info.js';
 import { Handshakes } from './tls/handshakes.js';
 import { rawSocketOf } from './tls/tls-alert.js';
 import { hasCertificate, type TlsSettings } from './tls/tls-settings.js';

@@ -1,5 +1,5 @@
 /** Calls into the C library, on Linux. */
-import { loadKoffi } from '../disk/native-packages.js';
+import { loadKoffi } from '../disk/os/native-packages.js';
 
 /** Returns a function that gives the allocator's free memory back to the system. Only glibc has one. */
 export function loadMallocTrim(): (() => void) | undefined {

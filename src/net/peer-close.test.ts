@@ -3,7 +3,7 @@ import { equal } from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
-import { hasPeerClosed } from './sockets.js';
+import { hasPeerClosed } from './http2-socket.js';
 
 const ways: Record<string, (client: Socket, accepted: Socket) => void> = {
   'the peer closes': (client) => client.end(),

@@ -4,8 +4,8 @@
  * The URL of a proxy may contain a password. So no error quotes it, and `ProxyServer` is never logged.
  */
 import { unescape as percentDecode } from 'node:querystring';
-import { contains, type Ip, isLoopback, parseIp, parseSubnet } from '../base/ip.js';
-import { type HostPort, splitHostPort, urlAddress } from '../base/urls.js';
+import { contains, type Ip, isLoopback, parseIp, parseSubnet } from '../base/addresses/ip.js';
+import { type HostPort, splitHostPort, urlAddress } from '../base/addresses/urls.js';
 import { asciiName } from './dns/resolver.js';
 
 export interface ProxyServer extends HostPort {

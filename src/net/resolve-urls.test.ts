@@ -1,8 +1,8 @@
 // Proves: host names in URLs are resolved, each is looked up once, and failed lookups are retried.
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
-import { parsed, parseFailure } from '../base/go-text.js';
 import { silentLogger } from '../base/logger.js';
+import { parsed, parseFailure } from '../base/text/go-text.js';
 import { resolverFor } from './resolve-urls.js';
 
 const urls = ['http://a:1', 'http://a:2', 'https://b:1', 'http://localhost:1', 'http://10.0.0.9:1', 'unix://c:1'];

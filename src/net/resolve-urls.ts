@@ -1,11 +1,11 @@
 /** Resolves the hosts in URLs, so that they can be compared. It retries names that do not resolve, up to a time limit. */
 import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { errorText } from '../base/fault.js';
-import { type Parsed, parsed, parseFailure, printDuration, quote } from '../base/go-text.js';
-import { joinHostPort, parseIp, printIp } from '../base/ip.js';
+import { joinHostPort, parseIp, printIp } from '../base/addresses/ip.js';
+import { urlAddress, urlOf } from '../base/addresses/urls.js';
+import { errorText } from '../base/error-text.js';
 import type { Logger } from '../base/logger.js';
-import { urlAddress, urlOf } from '../base/urls.js';
+import { type Parsed, parsed, parseFailure, printDuration, quote } from '../base/text/go-text.js';
 import type { Resolve } from '../cluster/same-urls.js';
 import { LookupError } from './dns/queries.js';
 import { resolver } from './dns/resolver.js';

@@ -1,9 +1,9 @@
 /** Fetches the member list from a running cluster. */
-import { errorText } from '../base/fault.js';
-import { type Parsed, parsed, parseFailure } from '../base/go-text.js';
+import { errorText } from '../base/error-text.js';
 import { idFromHex } from '../base/ids.js';
-import { parseJson } from '../base/json.js';
 import type { Logger } from '../base/logger.js';
+import { type Parsed, parsed, parseFailure } from '../base/text/go-text.js';
+import { parseJson } from '../base/text/json.js';
 import type { RunningCluster } from '../cluster/joining.js';
 import { membersOfJson } from '../cluster/member.js';
 import { get, type HttpClientResponse, type RequestOptions } from './http-client.js';

@@ -1,7 +1,7 @@
 /** Opens a tunnel through a proxy, with HTTP `CONNECT` or SOCKS 5. The proxy resolves the host name. */
 import type { Socket } from 'node:net';
-import { ipBytes, isIpv4, joinHostPort, parseIp } from '../base/ip.js';
-import type { HostPort } from '../base/urls.js';
+import { ipBytes, isIpv4, joinHostPort, parseIp } from '../base/addresses/ip.js';
+import type { HostPort } from '../base/addresses/urls.js';
 import { asciiName } from './dns/resolver.js';
 import { type ProxyServer, proxyAuthHeader } from './proxy-rules.js';
 

@@ -7,8 +7,8 @@
  * Invariant: a tenant's counts are those of its live keys before `uncountedFrom`, also in the middle of a transaction.
  */
 import { type Bytes, compareBytes, concatBytes, startsWith, utf8 } from '../base/bytes.js';
-import { endOfPrefix } from '../base/range-ends.js';
-import { type Slices, type Task, type TaskQueue, untilWoken } from '../base/task-queue.js';
+import { endOfPrefix } from '../base/keys/range-ends.js';
+import { type Slices, type Task, type TaskQueue, untilWoken } from '../base/tasks/task-queue.js';
 import type { SizeListener } from '../mvcc/changes.js';
 import type { KeyIndex, KeyVisitor } from '../mvcc/key-index.js';
 import { exceptedPrefixes, type Rule } from './rules.js';

@@ -6,7 +6,7 @@
  */
 import { utf8 } from '../base/bytes.js';
 import type { Logger } from '../base/logger.js';
-import { visibleText } from '../base/visible-text.js';
+import { visibleText } from '../base/text/visible-text.js';
 import { type LimitName, limitNames, type QuotaRow } from '../diagnosis/quotas.js';
 import type { AutoCompaction } from '../mvcc/auto-compaction.js';
 import type { Store } from '../mvcc/store.js';

@@ -1,7 +1,7 @@
 /** The rules of `--quotas-file`, and how they are read from the parsed YAML. Nothing here is replicated or stored. */
 import { type Bytes, readUint32, utf8 } from '../base/bytes.js';
-import { sha1 } from '../base/digest.js';
-import { type Parsed, parsed, parseFailure, quote } from '../base/go-text.js';
+import { sha1 } from '../base/hashes/digest.js';
+import { type Parsed, parsed, parseFailure, quote } from '../base/text/go-text.js';
 import { isUserLimit, type LimitName, limitNames } from '../diagnosis/quotas.js';
 
 const subjects = ['prefix', 'eachChildOf', 'user', 'eachUser'] as const;

@@ -1,5 +1,5 @@
 /** Finds valid rules that will not do what their author expects. */
-import { printBytes, quote } from '../base/go-text.js';
+import { printBytes, quote } from '../base/text/go-text.js';
 import { limitNames } from '../diagnosis/quotas.js';
 import { exceptedPrefixes, isForUsers, type Rule } from './rules.js';
 import { historyRateOf } from './tenant.js';

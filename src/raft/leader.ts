@@ -17,7 +17,7 @@ import { forgetLostEntries } from './lost-entries.js';
 import { newMessage } from './message.js';
 import type { Progress } from './progress.js';
 import type { Raft } from './raft.js';
-import { confirmReads, readAtLeader, releasePendingReads } from './reading.js';
+import { confirmReads, readAtLeader, releasePendingReads } from './read-index.js';
 import type { Refusal } from './refusal.js';
 import { broadcastAppend, broadcastHeartbeat, maybeCommit, sendAppend } from './replication.js';
 

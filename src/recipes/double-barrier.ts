@@ -1,7 +1,7 @@
 /** Double barriers: a group starts together and finishes together. */
 import { randomUUID } from 'node:crypto';
-import { anySignal } from '../base/any-of.js';
-import { childOf } from '../base/lock-keys.js';
+import { childOf } from '../base/keys/lock-keys.js';
+import { anySignal } from '../base/timers/any-signal.js';
 import {
   type Acquired,
   type CallOptions,

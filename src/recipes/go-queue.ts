@@ -3,8 +3,8 @@
  * in `queue/` redelivers such items instead.
  */
 import { randomInt, randomUUID } from 'node:crypto';
-import { anySignal } from '../base/any-of.js';
-import { childOf } from '../base/lock-keys.js';
+import { childOf } from '../base/keys/lock-keys.js';
+import { anySignal } from '../base/timers/any-signal.js';
 import {
   abortable,
   EtcdError,
@@ -21,7 +21,7 @@ import {
 } from '../client/index.js';
 import { asWrite, withErrorContext } from './error-context.js';
 import { checkedName, firstOwnKeys } from './names.js';
-import { retryOverQuota } from './retry-until-room.js';
+import { retryOverQuota } from './retry-over-quota.js';
 
 /** A queue that you can share with Go clients, as returned by `goQueue`. */
 export interface GoQueue {

@@ -4,7 +4,7 @@
  * Names go into keys unchanged, as Go programs and earlier versions expect. So the keys of `jobs/42` lie among those of
  * `jobs`, and a recipe that reads a range must recognize its own keys by their shape.
  */
-import type { KeyFilter } from '../base/lock-keys.js';
+import type { KeyFilter } from '../base/keys/lock-keys.js';
 import { type Namespace, type Pair, retry } from '../client/index.js';
 
 /** A lone surrogate cannot be encoded in UTF-8, so different names could map to the same key. */

@@ -1,6 +1,6 @@
 /** Read-write locks: many readers, or one writer. */
 import { randomUUID } from 'node:crypto';
-import { blockersOfReader, blockersOfWriter } from '../base/lock-keys.js';
+import { blockersOfReader, blockersOfWriter } from '../base/keys/lock-keys.js';
 import { LockHandle, type LockOptions, type Namespace, WaitQueue } from '../client/index.js';
 import { withErrorContext } from './error-context.js';
 import { checkedName } from './names.js';

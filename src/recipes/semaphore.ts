@@ -6,7 +6,7 @@
  * wakes only two waiters, however long the queue is.
  */
 import { randomUUID } from 'node:crypto';
-import { blockersOfLock, permitValue } from '../base/lock-keys.js';
+import { blockersOfLock, permitValue } from '../base/keys/lock-keys.js';
 import {
   LockEndedError,
   LockHandle,

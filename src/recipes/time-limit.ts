@@ -1,4 +1,4 @@
-import { anySignal } from '../base/any-of.js';
+import { anySignal } from '../base/timers/any-signal.js';
 import { type EtcdError, type Limits, type Namespace, signalOf } from '../client/index.js';
 
 /**

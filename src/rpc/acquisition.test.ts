@@ -8,7 +8,7 @@ import { requestField } from '../apply/request-field.js';
 import { noBytes, text, utf8 } from '../base/bytes.js';
 import { runTasks } from '../base/fixtures/run-tasks.js';
 import type { LeaseId } from '../base/ids.js';
-import { TaskQueue } from '../base/task-queue.js';
+import { TaskQueue } from '../base/tasks/task-queue.js';
 import { DeleteRangeRequestSchema } from '../gen/etcdserverpb/rpc_pb.js';
 import {
   CampaignRequestSchema,

@@ -22,9 +22,9 @@ import type { Caller } from '../auth/caller.js';
 import { type Bytes, concatBytes, utf8 } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { type LeaseId, noLease } from '../base/ids.js';
-import { endOfKey, rangeEndOfPrefix } from '../base/range-ends.js';
-import type { TaskQueue } from '../base/task-queue.js';
-import type { Budget, Work } from '../base/work.js';
+import { endOfKey, rangeEndOfPrefix } from '../base/keys/range-ends.js';
+import type { TaskQueue } from '../base/tasks/task-queue.js';
+import type { Budget, Work } from '../base/tasks/work.js';
 import {
   Compare_CompareResult as CompareResult,
   type CompareSchema,
@@ -44,10 +44,10 @@ import type { WatchHub } from '../mvcc/watch/hub.js';
 import { variantBit, type WatchSink, type WatchStream } from '../mvcc/watch/watcher.js';
 import { bareError, type ErrorName, errors } from '../wire/errors.js';
 import type { Call } from '../wire/grpc/service.js';
-import type { Responder } from './answers.js';
 import { CallContext } from './call-context.js';
 import { type UserLimits, WatchCount } from './clients/user-limits.js';
 import { readFullBody } from './deferred-ranges.js';
+import type { Responder } from './responder.js';
 
 /** The TTL of a lease that the server grants itself and never renews: the default of `concurrency.NewSession`. */
 const sessionTtlSeconds = 60n;

@@ -17,9 +17,9 @@ import { noBytes, text, utf8 } from '../base/bytes.js';
 import * as pb from '../gen/etcdserverpb/rpc_pb.js';
 import { type Admission, reasons } from '../member/proposals/admission.js';
 import type { Method } from '../wire/grpc/service.js';
-import type { Responder } from './answers.js';
 import { validateName, validatePermissionGrant, validateRoleGrant } from './auth-limits.js';
 import { generatedHeader, type Reply, unguardedMethod } from './generated-method.js';
+import type { Responder } from './responder.js';
 
 /** Longer passwords cannot be hashed. Source: bcrypt. */
 const passwordBytesMax = 72;

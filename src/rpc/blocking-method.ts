@@ -6,7 +6,7 @@ import type { DescMessage, MessageShape } from '@bufbuild/protobuf';
 import type { Bytes } from '../base/bytes.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { decodeGenerated } from '../wire/messages/generated.js';
-import { type Responder, rejectMalformed } from './answers.js';
+import { type Responder, rejectMalformed } from './responder.js';
 
 /** One such call in progress. */
 export abstract class BlockingCall {

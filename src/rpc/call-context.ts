@@ -4,7 +4,7 @@ import type { ReadWaiter, RequestContext } from '../member/ports/member-api.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Call } from '../wire/grpc/service.js';
 import type { Span } from '../wire/traces/span.js';
-import { reject } from './answers.js';
+import { reject } from './responder.js';
 
 export class CallContext implements RequestContext {
   constructor(

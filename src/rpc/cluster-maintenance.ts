@@ -15,8 +15,8 @@ import type { TransferWaiter } from '../member/leadership/leader-transfer.js';
 import type { Downgrades } from '../member/membership/downgrades.js';
 import { type ErrorName, errors } from '../wire/errors.js';
 import type { Method } from '../wire/grpc/service.js';
-import type { Responder } from './answers.js';
 import { generatedHeader, generatedMethod } from './generated-method.js';
+import type { Responder } from './responder.js';
 
 export interface ClusterMaintenanceDeps {
   readonly responder: Responder;

@@ -1,7 +1,7 @@
 /** `etcdserverpb.Cluster`: lists and changes the members of the cluster. */
 import type { DescMessage } from '@bufbuild/protobuf';
+import { parseMemberUrls } from '../base/addresses/urls.js';
 import type { MemberId } from '../base/ids.js';
-import { parseMemberUrls } from '../base/urls.js';
 import type { Member } from '../cluster/member.js';
 import {
   MemberAddRequestSchema,
@@ -17,8 +17,8 @@ import {
 } from '../gen/etcdserverpb/rpc_pb.js';
 import type { ChangeWaiter, Reconfiguration } from '../member/membership/reconfiguration.js';
 import type { Call, Method } from '../wire/grpc/service.js';
-import type { Responder } from './answers.js';
 import { generatedHeader, generatedMethod, type Reply, unguardedMethod } from './generated-method.js';
+import type { Responder } from './responder.js';
 
 export interface ClusterDeps {
   readonly responder: Responder;

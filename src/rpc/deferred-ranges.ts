@@ -3,11 +3,11 @@
  * transaction has measured them before, at the same revisions. These are protected from compaction until `close`.
  */
 
-import type { DeferredRange, Piece } from '../apply/answer-body.js';
-import { isDeferred } from '../apply/answer-body.js';
+import type { DeferredRange, Piece } from '../apply/response-body.js';
+import { isDeferred } from '../apply/response-body.js';
 import { type Bytes, concatBytes, noBytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
-import { workSizes } from '../base/work-sizes.js';
+import { workSizes } from '../base/tasks/work-sizes.js';
 import type { DetachStatus, PinnedReader } from '../mvcc/pins.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
 import type { Store } from '../mvcc/store.js';

@@ -9,15 +9,15 @@ import type { CallPermission } from '../auth/call-permission.js';
 import { needsLogin } from '../auth/guard.js';
 import type { Bytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
-import { endOfKey, rangeEndOfPrefix } from '../base/range-ends.js';
+import { endOfKey, rangeEndOfPrefix } from '../base/keys/range-ends.js';
 import type { EventBatch } from '../mvcc/watch/event-batch.js';
 import { variantBit, type Watcher, type WatchSink, type WatchStream } from '../mvcc/watch/watcher.js';
 import { type ErrorName, errors } from '../wire/errors.js';
 import { type Call, grpcCode } from '../wire/grpc/service.js';
 import { keyOfKeyValue } from '../wire/messages/key-value.js';
 import type { Acquisition } from './acquisition.js';
-import type { Responder } from './answers.js';
 import { BlockingCall } from './blocking-method.js';
+import type { Responder } from './responder.js';
 
 const kvTag = 0x12;
 

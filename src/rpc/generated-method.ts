@@ -12,8 +12,8 @@ import type { ProposalWaiter, RequestField } from '../member/ports/member-api.js
 import type { ErrorName } from '../wire/errors.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { decodeGenerated } from '../wire/messages/generated.js';
-import { type Responder, reject, rejectMalformed, rejectUnproposed } from './answers.js';
 import { CallContext } from './call-context.js';
+import { type Responder, reject, rejectMalformed, rejectUnproposed } from './responder.js';
 
 /** Responds to one call, or rejects it. */
 export class Reply<Response extends DescMessage> extends CallContext {

@@ -14,8 +14,8 @@ import { errors } from '../wire/errors.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { decodeGenerated } from '../wire/messages/generated.js';
 import { decodeFailure } from '../wire/proto/failure.js';
-import { rejectMalformed } from './answers.js';
 import type { DefragListener } from './maintenance.js';
+import { rejectMalformed } from './responder.js';
 
 /**
  * A name for `Check` that asks whether the member could serve a linearizable read and commit a write. Proxies cannot

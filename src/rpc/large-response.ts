@@ -6,10 +6,10 @@
 
 import type { CallPermission } from '../auth/call-permission.js';
 import type { Bytes } from '../base/bytes.js';
-import { type Slices, type Task, type TaskQueue, untilWoken } from '../base/task-queue.js';
+import { type Slices, type Task, type TaskQueue, untilWoken } from '../base/tasks/task-queue.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Call } from '../wire/grpc/service.js';
-import { reject } from './answers.js';
+import { reject } from './responder.js';
 
 /** Ends the call itself, or returns the error that it ends with. It runs at once up to its first `yield`. */
 export type ResponseSlices = Slices<ErrorName | undefined>;

@@ -9,7 +9,7 @@ import type { Bytes } from '../base/bytes.js';
 import type { Call, Method, Services } from '../wire/grpc/service.js';
 import { RangeRequest } from '../wire/messages/kv-requests.js';
 import { decodeFailure } from '../wire/proto/failure.js';
-import { reject } from './answers.js';
+import { reject } from './responder.js';
 
 const learnerPaths: ReadonlySet<string> = new Set([
   '/etcdserverpb.Maintenance/Status',

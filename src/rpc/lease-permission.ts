@@ -3,11 +3,11 @@ import { authorizeLease } from '../apply/permissions.js';
 import type { Caller } from '../auth/caller.js';
 import type { AuthError } from '../auth/guard.js';
 import type { LeaseId } from '../base/ids.js';
-import type { TaskQueue } from '../base/task-queue.js';
-import { Budget } from '../base/work.js';
+import type { TaskQueue } from '../base/tasks/task-queue.js';
+import { Budget } from '../base/tasks/work.js';
 import type { LeaseStore } from '../lease/store.js';
-import type { Restorer } from '../member/snapshot/restoring.js';
-import type { Responder } from './answers.js';
+import type { Restorer } from '../member/snapshot/restorer.js';
+import type { Responder } from './responder.js';
 
 export interface LeasePermissionDeps {
   readonly responder: Responder;

@@ -13,7 +13,7 @@ import {
 import { noBytes, text, utf8 } from '../base/bytes.js';
 import { runTasks } from '../base/fixtures/run-tasks.js';
 import type { LeaseId } from '../base/ids.js';
-import { TaskQueue } from '../base/task-queue.js';
+import { TaskQueue } from '../base/tasks/task-queue.js';
 import {
   LeaseCheckpointRequestSchema,
   LeaseGrantRequestSchema,

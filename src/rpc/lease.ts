@@ -5,8 +5,8 @@ import { authorizeLease } from '../apply/permissions.js';
 import { leaseGrantCost } from '../apply/quota.js';
 import { noBytes } from '../base/bytes.js';
 import { type LeaseId, noLease } from '../base/ids.js';
-import type { TaskQueue } from '../base/task-queue.js';
-import { type Budget, cost, type Work } from '../base/work.js';
+import type { TaskQueue } from '../base/tasks/task-queue.js';
+import { type Budget, cost, type Work } from '../base/tasks/work.js';
 import {
   LeaseGrantRequestSchema,
   LeaseGrantResponseSchema,
@@ -23,16 +23,16 @@ import type { Renewers } from '../lease/renewers.js';
 import type { LeaseStore } from '../lease/store.js';
 import { requestField } from '../member/ports/member-api.js';
 import { type Admission, reasons } from '../member/proposals/admission.js';
-import type { Restorer } from '../member/snapshot/restoring.js';
+import type { Restorer } from '../member/snapshot/restorer.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Method } from '../wire/grpc/service.js';
 import { writeLeaseTimeToLive } from '../wire/messages/lease-time-to-live.js';
 import { Writer } from '../wire/proto/writer.js';
-import type { Responder } from './answers.js';
 import type { UserLimits } from './clients/user-limits.js';
 import { generatedHeader, generatedMethod, unguardedMethod } from './generated-method.js';
 import { KeepAliveMethod } from './lease-keep-alive.js';
 import { checkLease } from './lease-permission.js';
+import type { Responder } from './responder.js';
 
 export interface LeaseDeps {
   readonly responder: Responder;

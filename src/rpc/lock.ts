@@ -3,7 +3,7 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import { type Bytes, noBytes } from '../base/bytes.js';
 import type { LeaseId } from '../base/ids.js';
-import { rangeEndOfPrefix } from '../base/range-ends.js';
+import { rangeEndOfPrefix } from '../base/keys/range-ends.js';
 import {
   RangeRequest_SortOrder as SortOrder,
   RangeRequest_SortTarget as SortTarget,

@@ -20,8 +20,8 @@ import { InternalAuthenticateRequestSchema } from '../gen/etcdserverpb/raft_inte
 import { AuthenticateRequestSchema, AuthenticateResponseSchema } from '../gen/etcdserverpb/rpc_pb.js';
 import { type ErrorName, errors } from '../wire/errors.js';
 import type { Method } from '../wire/grpc/service.js';
-import type { Responder } from './answers.js';
 import { generatedHeader, type Reply, unguardedMethod } from './generated-method.js';
+import type { Responder } from './responder.js';
 
 /** Anybody can send a name of a megabyte, which must not fill the log. */
 const loggedNameMax = 200;

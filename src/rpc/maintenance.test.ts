@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { fromBinary } from '@bufbuild/protobuf';
 import { AlarmStore } from '../apply/alarm-store.js';
 import { noBytes } from '../base/bytes.js';
-import { workSizes } from '../base/work-sizes.js';
+import { workSizes } from '../base/tasks/work-sizes.js';
 import { AlarmType, Maintenance, StatusResponseSchema } from '../gen/etcdserverpb/rpc_pb.js';
 import { MemoryServers } from '../server/fixtures/memory-servers.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';

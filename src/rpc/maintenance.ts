@@ -21,12 +21,12 @@ import {
   StatusRequestSchema,
   StatusResponseSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
-import type { KvHasher } from '../member/hashes/kv-hashing.js';
+import type { KvHasher } from '../member/hashes/kv-hasher.js';
 import { type MemberApi, requestField } from '../member/ports/member-api.js';
 import { errors } from '../wire/errors.js';
 import { grpcCode, type Method } from '../wire/grpc/service.js';
-import type { Responder } from './answers.js';
 import { generatedHeader, generatedMethod, unguardedMethod } from './generated-method.js';
+import type { Responder } from './responder.js';
 
 /** What this service needs from the member, in addition to `MemberApi`. */
 export interface StoreMaintenance extends KvHasher {

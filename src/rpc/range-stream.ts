@@ -7,10 +7,10 @@
 
 import { rangeStreamAttributes } from '../apply/kind-attributes.js';
 import { type Bytes, noBytes } from '../base/bytes.js';
-import { endOfKey } from '../base/range-ends.js';
-import type { TaskQueue } from '../base/task-queue.js';
-import type { Work } from '../base/work.js';
-import { workSizes } from '../base/work-sizes.js';
+import { endOfKey } from '../base/keys/range-ends.js';
+import type { TaskQueue } from '../base/tasks/task-queue.js';
+import type { Work } from '../base/tasks/work.js';
+import { workSizes } from '../base/tasks/work-sizes.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
 import type { Store } from '../mvcc/store.js';
 import type { ErrorName } from '../wire/errors.js';
@@ -21,9 +21,9 @@ import { writeRangeEnd } from '../wire/messages/kv-responses.js';
 import { decodeFailure, streamDecodeError } from '../wire/proto/failure.js';
 import { Reader } from '../wire/proto/reader.js';
 import { Writer } from '../wire/proto/writer.js';
-import { type Responder, reject } from './answers.js';
 import { PendingRead } from './call-context.js';
 import { LargeResponse, LargeResponseMethod, type ResponseSlices, untilWritable } from './large-response.js';
+import { type Responder, reject } from './responder.js';
 import { validateRangeStream } from './validate.js';
 
 /** etcd sends all keys in one chunk if the limit is negative. Here, such a chunk has at most this many keys. */

@@ -7,10 +7,10 @@ import { responseBytesMax } from '../apply/outcome.js';
 import { requestField } from '../apply/request-field.js';
 import { startSpanFor } from '../apply/request-span.js';
 import type { Bytes } from '../base/bytes.js';
-import type { ServerCounters } from '../base/counters.js';
-import type { Histogram } from '../base/histogram.js';
-import type { TaskQueue } from '../base/task-queue.js';
-import { workSizes } from '../base/work-sizes.js';
+import type { ServerCounters } from '../base/metrics/counters.js';
+import type { Histogram } from '../base/metrics/histogram.js';
+import type { TaskQueue } from '../base/tasks/task-queue.js';
+import { workSizes } from '../base/tasks/work-sizes.js';
 import type { MemberApi } from '../member/ports/member-api.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
 import type { Store } from '../mvcc/store.js';
@@ -19,10 +19,10 @@ import type { Call, Method } from '../wire/grpc/service.js';
 import { RangeRequest } from '../wire/messages/kv-requests.js';
 import { writeRangeEnd, writeRangeKv } from '../wire/messages/kv-responses.js';
 import { decodeFailure } from '../wire/proto/failure.js';
-import { type Responder, reject, rejectMalformed, rejectTooLarge } from './answers.js';
 import { PendingRead } from './call-context.js';
 import type { FairShares } from './clients/fair-shares.js';
 import { LargeResponse, LargeResponseMethod, type ResponseSlices, untilWritable } from './large-response.js';
+import { type Responder, reject, rejectMalformed, rejectTooLarge } from './responder.js';
 import { validateRange } from './validate.js';
 
 /** Parts of 64 KiB that one slice may send: half a millisecond of copying out of the value store. */

@@ -6,15 +6,15 @@
 import type { KvApplier } from '../apply/kv-applier.js';
 import type { Outcome } from '../apply/outcome.js';
 import type { TxnApplier } from '../apply/txn.js';
-import type { TaskQueue } from '../base/task-queue.js';
-import type { Work } from '../base/work.js';
-import { workSizes } from '../base/work-sizes.js';
+import type { TaskQueue } from '../base/tasks/task-queue.js';
+import type { Work } from '../base/tasks/work.js';
+import { workSizes } from '../base/tasks/work-sizes.js';
 import { atOneRevision } from '../mvcc/one-revision.js';
 import type { Store } from '../mvcc/store.js';
 import type { Call } from '../wire/grpc/service.js';
 import type { TxnRequest } from '../wire/messages/txn-request.js';
-import type { Responder } from './answers.js';
 import { LargeResponse, type ResponseSlices } from './large-response.js';
+import type { Responder } from './responder.js';
 
 export interface ReadTxnDeps {
   readonly store: Store;

@@ -9,8 +9,8 @@
 import { requestField } from '../apply/request-field.js';
 import { requestText } from '../apply/request-text.js';
 import { type Bytes, noBytes } from '../base/bytes.js';
-import { printDuration } from '../base/go-text.js';
 import type { Logger } from '../base/logger.js';
+import { printDuration } from '../base/text/go-text.js';
 import { errors } from '../wire/errors.js';
 import type { SlowCall } from '../wire/grpc/slow-calls.js';
 import { TxnRequest } from '../wire/messages/txn-request.js';

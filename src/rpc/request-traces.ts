@@ -6,7 +6,7 @@
 import { textMax } from '../apply/kind-text.js';
 import { requestField } from '../apply/request-field.js';
 import { type Bytes, noBytes, text } from '../base/bytes.js';
-import { printDuration } from '../base/go-text.js';
+import { printDuration } from '../base/text/go-text.js';
 import type { SlowCall } from '../wire/grpc/slow-calls.js';
 import { CompactionRequest, PutRequest, RangeRequest } from '../wire/messages/kv-requests.js';
 import { Reader } from '../wire/proto/reader.js';

@@ -13,7 +13,7 @@ import { testDecisions } from '../server/fixtures/test-admission.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { FairShares } from './clients/fair-shares.js';
 import { Meter } from './clients/meter.js';
-import { LeaderMonitor } from './leader-watch.js';
+import { LeaderMonitor } from './leader-monitor.js';
 import { ServedMethod } from './served-method.js';
 
 const one = 1n as MemberId;

@@ -6,18 +6,18 @@
 
 import type { Guard } from '../auth/guard.js';
 import type { Bytes } from '../base/bytes.js';
-import type { ErrorBoundary } from '../member/lifecycle/boundary.js';
+import type { ErrorBoundary } from '../member/lifecycle/error-boundary.js';
 import { backgroundContext, type ReadWaiter } from '../member/ports/member-api.js';
 import type { Mode } from '../member/ports/mode.js';
 import type { AdmissionDecisions } from '../member/proposals/admission.js';
-import type { Restorer } from '../member/snapshot/restoring.js';
+import type { Restorer } from '../member/snapshot/restorer.js';
 import type { Call, Method } from '../wire/grpc/service.js';
-import { reject, rejectUnproposed } from './answers.js';
 import type { FairShares } from './clients/fair-shares.js';
 import type { Meter } from './clients/meter.js';
 import type { QuotaGate } from './clients/quota-gate.js';
 import type { Lane } from './clients/request-queue.js';
-import type { LeaderMonitor } from './leader-watch.js';
+import type { LeaderMonitor } from './leader-monitor.js';
+import { reject, rejectUnproposed } from './responder.js';
 
 /** Estimated memory of a waiting message, in addition to its bytes. */
 const messageBytes = 500;

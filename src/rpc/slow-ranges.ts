@@ -6,9 +6,9 @@
 import { requestField } from '../apply/request-field.js';
 import { requestText } from '../apply/request-text.js';
 import type { Bytes } from '../base/bytes.js';
-import type { ServerCounters } from '../base/counters.js';
-import { printDuration } from '../base/go-text.js';
 import type { Logger } from '../base/logger.js';
+import type { ServerCounters } from '../base/metrics/counters.js';
+import { printDuration } from '../base/text/go-text.js';
 import type { SlowCall } from '../wire/grpc/slow-calls.js';
 import { Reader } from '../wire/proto/reader.js';
 import { LargeResponse } from './large-response.js';

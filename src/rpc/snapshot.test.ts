@@ -8,7 +8,7 @@ import { fromBinary } from '@bufbuild/protobuf';
 import { concatBytes, noBytes } from '../base/bytes.js';
 import { runTasks } from '../base/fixtures/run-tasks.js';
 import { silentLogger } from '../base/logger.js';
-import { TaskQueue } from '../base/task-queue.js';
+import { TaskQueue } from '../base/tasks/task-queue.js';
 import { SnapshotResponseSchema } from '../gen/etcdserverpb/rpc_pb.js';
 import type { DatabaseDump } from '../member/ports/database-dump.js';
 import { beginDump } from '../member/snapshot/dump.js';

@@ -7,17 +7,17 @@
  */
 
 import type { Bytes } from '../base/bytes.js';
-import { sha256 } from '../base/digest.js';
-import { printBytes, printDuration } from '../base/go-text.js';
+import { sha256 } from '../base/hashes/digest.js';
 import type { Logger } from '../base/logger.js';
-import { type TaskQueue, untilWoken } from '../base/task-queue.js';
-import { workSizes } from '../base/work-sizes.js';
+import { type TaskQueue, untilWoken } from '../base/tasks/task-queue.js';
+import { workSizes } from '../base/tasks/work-sizes.js';
+import { printBytes, printDuration } from '../base/text/go-text.js';
 import type { BetweenEntries } from '../member/applying/between-entries.js';
 import type { DatabaseDump } from '../member/ports/database-dump.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { Writer } from '../wire/proto/writer.js';
-import { type Responder, reject } from './answers.js';
 import { LargeResponse, LargeResponseMethod, type ResponseSlices, untilWritable } from './large-response.js';
+import { type Responder, reject } from './responder.js';
 
 /** Source: etcd's `snapshotSendBufferSize`. */
 const blobBytes = 32 * 1024;

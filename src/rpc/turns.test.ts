@@ -7,10 +7,10 @@ import { create, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/p
 import { KvApplier } from '../apply/kv-applier.js';
 import { requestField } from '../apply/request-field.js';
 import { type Bytes, utf8 } from '../base/bytes.js';
-import { ServerCounters } from '../base/counters.js';
 import { runTasks } from '../base/fixtures/run-tasks.js';
-import { TaskQueue } from '../base/task-queue.js';
-import { cost, sliceCost, valueCost } from '../base/work.js';
+import { ServerCounters } from '../base/metrics/counters.js';
+import { TaskQueue } from '../base/tasks/task-queue.js';
+import { cost, sliceCost, valueCost } from '../base/tasks/work.js';
 import {
   type CompareSchema,
   DeleteRangeRequestSchema,

@@ -17,7 +17,7 @@ import { PlainHistory } from '../server/fixtures/plain-history.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
 import { RecordingGuard } from '../server/fixtures/recording-guard.js';
 import { grpcCode } from '../wire/grpc/service.js';
-import { Responder } from './answers.js';
+import { Responder } from './responder.js';
 import { WatchMethod } from './watch.js';
 
 class Server {

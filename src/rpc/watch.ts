@@ -10,9 +10,9 @@ import { type Caller, callerOf } from '../auth/caller.js';
 import { type AuthError, type Guard, needsLogin } from '../auth/guard.js';
 import type { Bytes } from '../base/bytes.js';
 import { compareBytes, text } from '../base/bytes.js';
-import type { ServerCounters } from '../base/counters.js';
-import { endOfKey } from '../base/range-ends.js';
-import type { Usage } from '../base/usage.js';
+import { endOfKey } from '../base/keys/range-ends.js';
+import type { ServerCounters } from '../base/metrics/counters.js';
+import type { Usage } from '../base/metrics/usage.js';
 import type { MemberApi } from '../member/ports/member-api.js';
 import type { EventBatch } from '../mvcc/watch/event-batch.js';
 import type { WatchHub } from '../mvcc/watch/hub.js';
@@ -24,9 +24,9 @@ import { type WatchCreateRequest, WatchRequest } from '../wire/messages/watch-re
 import { decodeFailure, streamDecodeError } from '../wire/proto/failure.js';
 import type { Int64 } from '../wire/proto/int64.js';
 import type { Attributes, Span } from '../wire/traces/span.js';
-import { type Responder, reject } from './answers.js';
 import { type UserLimits, WatchCount } from './clients/user-limits.js';
-import { invalidWatchId, WatchResponder } from './watch-answers.js';
+import { type Responder, reject } from './responder.js';
+import { invalidWatchId, WatchResponder } from './watch-responder.js';
 
 /** etcd adds this to `max-request-bytes` wherever it limits a message. */
 const overheadBytes = 512 * 1024;

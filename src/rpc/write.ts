@@ -10,7 +10,7 @@ import type { CallPermission } from '../auth/call-permission.js';
 import type { Caller } from '../auth/caller.js';
 import type { AuthError } from '../auth/guard.js';
 import { type Bytes, noBytes } from '../base/bytes.js';
-import type { TaskQueue } from '../base/task-queue.js';
+import type { TaskQueue } from '../base/tasks/task-queue.js';
 import type { MemberApi, ProposalWaiter } from '../member/ports/member-api.js';
 import { type Admission, reasons } from '../member/proposals/admission.js';
 import type { Store } from '../mvcc/store.js';
@@ -19,10 +19,10 @@ import type { Call, Method } from '../wire/grpc/service.js';
 import { writePutResponse } from '../wire/messages/kv-responses.js';
 import type { RequestOp } from '../wire/messages/txn-request.js';
 import { type DecodeFailure, decodeFailure } from '../wire/proto/failure.js';
-import { type Responder, reject, rejectMalformed, rejectTooLarge, rejectUnproposed } from './answers.js';
 import { CallContext } from './call-context.js';
-import { sendLargeBody } from './large-answer.js';
+import { sendLargeBody } from './large-body.js';
 import { LargeResponseMethod } from './large-response.js';
+import { type Responder, reject, rejectMalformed, rejectTooLarge, rejectUnproposed } from './responder.js';
 
 export interface WriteDeps {
   readonly responder: Responder;

@@ -1,7 +1,7 @@
 /** Runs compactions in slices, and records the duration of each slice and of each compaction. */
 
-import type { MvccCounters } from '../base/counters.js';
-import { type Slices, untilWoken } from '../base/task-queue.js';
+import type { MvccCounters } from '../base/metrics/counters.js';
+import { type Slices, untilWoken } from '../base/tasks/task-queue.js';
 import type { World } from '../member/ports/world.js';
 import type { Store } from '../mvcc/store.js';
 

@@ -4,9 +4,9 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '../base/bytes.js';
-import { Counters } from '../base/counters.js';
 import { runTasks } from '../base/fixtures/run-tasks.js';
-import { workSizes } from '../base/work-sizes.js';
+import { Counters } from '../base/metrics/counters.js';
+import { workSizes } from '../base/tasks/work-sizes.js';
 import { KV, Lease, Watch } from '../gen/etcdserverpb/rpc_pb.js';
 import { grpcCode } from '../wire/grpc/service.js';
 import { MemoryServers } from './fixtures/memory-servers.js';

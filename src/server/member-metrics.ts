@@ -1,7 +1,7 @@
 /** Copies the member's current state into the metrics counters. Called for each scrape. */
 
-import type { Counters } from '../base/counters.js';
 import { noMember } from '../base/ids.js';
+import type { Counters } from '../base/metrics/counters.js';
 import { leaseBytes } from '../lease/store.js';
 import type { AssembledMember } from '../member/assembly.js';
 

@@ -25,7 +25,7 @@
  *     with --quotas-file   the file is read each second                        host/quotas-file.ts
  *     under systemd        the watchdog is fed                                 host/process/notify-init.ts
  */
-import { RecentShares } from '../base/thread-time.js';
+import { RecentShares } from '../base/tasks/thread-time.js';
 import type { Gateway } from '../http/json/gateway.js';
 import type { Recorder } from '../http/ui-api/recorder.js';
 import type { Writes } from '../http/v2/writes.js';

@@ -2,7 +2,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { noBytes, utf8 } from '../base/bytes.js';
-import { workSizes } from '../base/work-sizes.js';
+import { workSizes } from '../base/tasks/work-sizes.js';
 import { Permission_Type } from '../gen/authpb/auth_pb.js';
 import { Auth, KV, Lease } from '../gen/etcdserverpb/rpc_pb.js';
 import { ask } from '../http/fixtures/value-exchange.js';

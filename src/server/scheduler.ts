@@ -9,12 +9,12 @@
  */
 
 import { noMember } from '../base/ids.js';
-import { TaskQueue } from '../base/task-queue.js';
-import type { ThreadTime } from '../base/thread-time.js';
-import type { ErrorBoundary } from '../member/lifecycle/boundary.js';
+import { TaskQueue } from '../base/tasks/task-queue.js';
+import type { ThreadTime } from '../base/tasks/thread-time.js';
+import type { ErrorBoundary } from '../member/lifecycle/error-boundary.js';
 import type { MemberApi } from '../member/ports/member-api.js';
 import type { Mode } from '../member/ports/mode.js';
-import type { Restorer } from '../member/snapshot/restoring.js';
+import type { Restorer } from '../member/snapshot/restorer.js';
 import { TimeShares } from './time-shares.js';
 
 export interface PeriodicTask {

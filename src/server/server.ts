@@ -10,7 +10,7 @@
  */
 
 import { deferredPasswords, type Passwords } from '../auth/passwords.js';
-import type { Task } from '../base/task-queue.js';
+import type { Task } from '../base/tasks/task-queue.js';
 import { plainHandler } from '../http/http2.js';
 import { Gateway } from '../http/json/gateway.js';
 import { countMethods } from '../http/metrics/grpc-metrics.js';

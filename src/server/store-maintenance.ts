@@ -1,10 +1,10 @@
 /** The backend of the Maintenance service: sizes, hashes and defragmentation. */
 
-import type { Slices, TaskQueue } from '../base/task-queue.js';
-import { withBudget } from '../base/work.js';
-import { workSizes } from '../base/work-sizes.js';
+import type { Slices, TaskQueue } from '../base/tasks/task-queue.js';
+import { withBudget } from '../base/tasks/work.js';
+import { workSizes } from '../base/tasks/work-sizes.js';
 import type { AssembledMember } from '../member/assembly.js';
-import { kvHasher } from '../member/hashes/kv-hashing.js';
+import { kvHasher } from '../member/hashes/kv-hasher.js';
 import { hashAll } from '../mvcc/store-hashes.js';
 import type { StoreMaintenance } from '../rpc/maintenance.js';
 import { errors } from '../wire/errors.js';

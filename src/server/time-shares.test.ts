@@ -3,7 +3,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { forSeeds } from '../base/fixtures/seeds.js';
-import { RecentShares, ThreadTime, type WorkClass, zeroByClass } from '../base/thread-time.js';
+import { RecentShares, ThreadTime, type WorkClass, zeroByClass } from '../base/tasks/thread-time.js';
 import { TimeShares } from './time-shares.js';
 
 function stage() {

@@ -5,7 +5,7 @@
  * Inline work (handling I/O events) has no queue, but competes like any class. To run it, `run` returns to the event
  * loop.
  */
-import type { ThreadTime, WorkClass } from '../base/thread-time.js';
+import type { ThreadTime, WorkClass } from '../base/tasks/thread-time.js';
 
 /**
  * The longest that queued work may block network I/O. It also caps how far a class can be ahead or behind, so that a

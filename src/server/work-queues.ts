@@ -1,5 +1,5 @@
 /** The scheduler's work queues and their weights. */
-import type { TaskQueue } from '../base/task-queue.js';
+import type { TaskQueue } from '../base/tasks/task-queue.js';
 import type { AssembledMember } from '../member/assembly.js';
 import type { Store } from '../mvcc/store.js';
 import type { MemberServices } from './services.js';

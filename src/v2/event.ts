@@ -3,7 +3,7 @@
  * bytes.
  */
 import { type Bytes, text } from '../base/bytes.js';
-import { Slab } from '../base/slab.js';
+import { Slab } from '../base/collections/slab.js';
 import { AsciiLiteral, writeAscii } from '../wire/ascii.js';
 import { Writer } from '../wire/proto/writer.js';
 import type { Content, Node } from './node.js';

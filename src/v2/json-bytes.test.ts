@@ -3,7 +3,7 @@ import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { concatBytes, text, utf8 } from '../base/bytes.js';
 import { forSeeds } from '../base/fixtures/seeds.js';
-import { jsonText } from '../base/json.js';
+import { jsonText } from '../base/text/json.js';
 import { writeInteger } from '../wire/ascii.js';
 import { Writer } from '../wire/proto/writer.js';
 import { escapeBytesMax, escaped, unescaped, writeString } from './json-bytes.js';

@@ -1,6 +1,6 @@
 /** JSON that is written as bytes, with the escapes of `jsonText`. Values never become strings on their way through. */
 import { type Bytes, noBytes, text, utf8 } from '../base/bytes.js';
-import { jsonText } from '../base/json.js';
+import { jsonText } from '../base/text/json.js';
 import { writeAscii } from '../wire/ascii.js';
 import { isUtf8 } from '../wire/proto/utf8.js';
 import { Writer } from '../wire/proto/writer.js';

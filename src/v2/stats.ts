@@ -1,5 +1,5 @@
 /** How often each kind of request has succeeded and failed on this member since its start. */
-import type { JsonOut } from '../base/json.js';
+import type { JsonOut } from '../base/text/json.js';
 
 const kinds = ['gets', 'sets', 'delete', 'update', 'create', 'compareAndSwap', 'compareAndDelete'] as const;
 export type RequestKind = (typeof kinds)[number];

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { text, uint64Of, utf8 } from '../base/bytes.js';
 import { forSeeds } from '../base/fixtures/seeds.js';
 import type { Random } from '../base/random.js';
-import { Budget, finish } from '../base/work.js';
+import { Budget, finish } from '../base/tasks/work.js';
 import { buckets } from '../mvcc/buckets.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
 import type { V2Event } from './event.js';

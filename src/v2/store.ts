@@ -7,7 +7,7 @@
  * request changes nothing. All rules are etcd's, odd ones too.
  */
 import type { Bytes } from '../base/bytes.js';
-import type { Budget, Work } from '../base/work.js';
+import type { Budget, Work } from '../base/tasks/work.js';
 import type { ValueStore } from '../mvcc/value-store.js';
 import type { V2Error } from './errors.js';
 import { eventOf, type V2Event } from './event.js';

@@ -1,6 +1,6 @@
 /** The nodes of the v2 store, with their journal and the times at which they expire. */
 import { check } from '../base/check.js';
-import { Budget, cost, finish, type Work } from '../base/work.js';
+import { Budget, cost, finish, type Work } from '../base/tasks/work.js';
 import type { V2Error } from './errors.js';
 import { Expiries } from './expiries.js';
 import type { Journal } from './journal.js';

@@ -4,7 +4,7 @@
  * All texts and rules are etcd's. A list that was never given is null, which differs from an empty one: etcd shows
  * both, and treats a switch between them as a change.
  */
-import { jsonText } from '../base/json.js';
+import { jsonText } from '../base/text/json.js';
 import { privateRoot } from './node.js';
 import type { V2Store } from './store.js';
 

@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { concatBytes, noBytes, utf8 } from '../base/bytes.js';
 import { Random } from '../base/random.js';
-import { finish } from '../base/work.js';
+import { finish } from '../base/tasks/work.js';
 import { byteView, Compressor, Decompressor } from './lz.js';
 
 const digest = (input: string | Uint8Array) => createHash('sha256').update(input).digest();

@@ -12,7 +12,7 @@
  * Slices do not change it, because they end only between two steps of the search.
  */
 import type { Bytes } from '../base/bytes.js';
-import type { Work } from '../base/work.js';
+import type { Work } from '../base/tasks/work.js';
 
 const matchMin = 4;
 const literalsMask = 15;

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { shellWord } from '../../dist/base/shell-word.js';
+import { shellWord } from '../../dist/base/text/shell-word.js';
 import { freePorts } from '../../dist/net/fixtures/free-ports.js';
 import { openBrowser, openPage } from '../harness/browser.js';
 import { startMember } from '../harness/member.js';

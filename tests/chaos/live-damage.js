@@ -1,7 +1,7 @@
 /** Damages the files of a member, which may be running, and waits for its scrub. */
 import { closeSync, openSync, readdirSync, readFileSync, readSync, statSync, writeFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { crc32c } from '../../dist/base/crc32c.js';
+import { crc32c } from '../../dist/base/hashes/crc32c.js';
 import { waitFor } from '../harness/wait.js';
 
 export function filesOf({ dataDir }, folder, end) {

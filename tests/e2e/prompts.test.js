@@ -2,7 +2,7 @@
 import { equal, match } from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { after, test } from 'node:test';
-import { shellWord } from '../../dist/base/shell-word.js';
+import { shellWord } from '../../dist/base/text/shell-word.js';
 import { startMember } from '../harness/member.js';
 import { outputOf } from '../harness/processes.js';
 import { commandOf } from '../harness/programs.js';

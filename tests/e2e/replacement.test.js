@@ -5,7 +5,7 @@ import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict';
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { quarantineMember } from '../../dist/disk/quarantine-member.js';
+import { quarantineMember } from '../../dist/disk/data-dir/quarantine-member.js';
 import { Certificates } from '../harness/certificates.js';
 import { startCluster } from '../harness/cluster.js';
 import { freePort, Member, startMember } from '../harness/member.js';

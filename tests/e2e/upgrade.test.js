@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { dataFormat } from '../../dist/disk/data-format.js';
+import { dataFormat } from '../../dist/disk/data-dir/data-format.js';
 import { startCluster } from '../harness/cluster.js';
 import { Workload } from '../harness/history/workload.js';
 import { serves } from '../harness/kill-points.js';

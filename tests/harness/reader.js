@@ -3,7 +3,7 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { shellWord } from '../../dist/base/shell-word.js';
+import { shellWord } from '../../dist/base/text/shell-word.js';
 import { shellBlocksOf } from './manual.js';
 import { run, TestProcess } from './processes.js';
 import { commandOf } from './programs.js';

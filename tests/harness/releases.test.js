@@ -4,7 +4,7 @@ import { deepEqual, equal, ok, throws } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { releaseWithFormat } from '../../dist/cli/utl/rollback-command.js';
-import { dataFormat } from '../../dist/disk/data-format.js';
+import { dataFormat } from '../../dist/disk/data-dir/data-format.js';
 import { lastOfEachFormat, parseReleases, readReleases } from './releases.js';
 
 const releases = readReleases();

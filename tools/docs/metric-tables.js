@@ -5,8 +5,8 @@
  * A family shows its labels only in its samples, and many have none until something has happened. They are therefore
  * built from the counters of an imaginary member to which everything has happened once.
  */
-import { Counters, MethodCounters } from '../../dist/base/counters.js';
-import { Histogram, HistogramVec } from '../../dist/base/histogram.js';
+import { Counters, MethodCounters } from '../../dist/base/metrics/counters.js';
+import { Histogram, HistogramVec } from '../../dist/base/metrics/histogram.js';
 import { HealthCounters, healthFamilies } from '../../dist/http/health.js';
 import { diagnosisFamilies, peeringFamilies } from '../../dist/http/metrics/diagnosis-metrics.js';
 import { etcdFamilies } from '../../dist/http/metrics/etcd-metrics.js';

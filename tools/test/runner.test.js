@@ -67,7 +67,7 @@ test('a file that fails to load or to clean up is reported, and the others still
 });
 
 test('a second run in the same checkout leaves the scripts of the first alone', () => {
-  const [first] = scriptsFor(['src/base/task-queue.test.ts'], { hasFewSeeds: false });
-  scriptsFor(['src/base/any-of.test.ts'], { hasFewSeeds: false });
-  match(readFileSync(join(root, first), 'utf8'), /runFile\('dist\/base\/task-queue/);
+  const [first] = scriptsFor(['src/base/tasks/task-queue.test.ts'], { hasFewSeeds: false });
+  scriptsFor(['src/base/timers/any-signal.test.ts'], { hasFewSeeds: false });
+  match(readFileSync(join(root, first), 'utf8'), /runFile\('dist\/base\/tasks\/task-queue/);
 });

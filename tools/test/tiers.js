@@ -10,9 +10,9 @@ const testFiles = (list) =>
 
 /** `npm test` leaves these files to the gate. Each takes several seconds, and fewer seeds are no remedy. */
 export const slowFiles = testFiles(`
-  apply/kv-applier backup/copies backup/lost-answer backup/simulation backup/verdict cli/bundle cli/ctl/quoratectl
+  apply/kv-applier backup/copies backup/lost-response backup/simulation backup/last-good-backup cli/bundle cli/ctl/quoratectl
   cli/utl/quorateutl client/channel/credentials client/channel/process-end client/lease/keeper client/lock/lock
-  disk/saved-index disk/values/catalog disk/values/stored-values disk/values/stored-view disk/values/value-checksums
+  disk/values/saved-index disk/values/catalog disk/values/stored-values disk/values/stored-view disk/values/value-checksums
   host/security/disk host/security/permissions host/security/secrets host/security/tokens http/json/auth
   http/json/web-socket/web-socket http/ui-api/key-tree http/ui-api/routes member/leadership/preference
   member/leadership/stalled-leader member/log/retained-log member/membership/cluster-version member/preferred-leader

@@ -1,5 +1,5 @@
 /** Sends API requests. They go only to the member that serves this page. */
-import { dashboardHeader } from '../../src/http/page-requests';
+import { dashboardHeader } from '../../src/http/dashboard-requests';
 import { mustLogIn, token, user, wantsLogin } from '../app/session';
 import { ApiError } from './errors';
 

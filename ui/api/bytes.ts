@@ -1,5 +1,5 @@
 /** Keys and values are bytes. `/v3/` and `/quorate/keys` send them as base64. */
-import { visibleText } from '../../src/base/visible-text';
+import { visibleText } from '../../src/base/text/visible-text';
 
 const strict = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 const encoder = new TextEncoder();

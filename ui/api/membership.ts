@@ -1,7 +1,7 @@
 /** Derives the voters, the quorum and the leader from a member list. */
 import { signal } from '@preact/signals';
-import { shortNames } from '../../src/base/short-names';
-import { visibleText } from '../../src/base/visible-text';
+import { shortNames } from '../../src/base/text/short-names';
+import { visibleText } from '../../src/base/text/visible-text';
 import { isReplica, quotaUsedBytesOf } from '../../src/diagnosis/vitals';
 import type { Member, View } from '../../src/http/ui-api/views';
 

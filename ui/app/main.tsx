@@ -2,7 +2,7 @@ import { options, render } from 'preact';
 import { useEffect } from 'preact/hooks';
 import 'uplot/dist/uPlot.min.css';
 import '../style/index.css';
-import { visibleText } from '../../src/base/visible-text';
+import { visibleText } from '../../src/base/text/visible-text';
 import { cluster, connectionLoss, startPolling } from '../api/cluster';
 import { ConfirmationDialog } from '../components/confirmation';
 import { clock } from '../components/format';

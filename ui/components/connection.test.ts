@@ -1,7 +1,7 @@
 // Proves: each command that the page shows names the member and the user, whatever text its keys contain.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { shellCommand } from '../../src/base/shell-word';
+import { shellCommand } from '../../src/base/text/shell-word';
 import type { Access } from '../../src/http/ui-api/views';
 import { typedKey } from '../api/bytes';
 import { type Connection, connectionOf, isOnThisMachine, withConnection, withoutConnection } from './connection';

@@ -1,5 +1,5 @@
 /** Adds connection flags to displayed commands, so that they work when pasted into a shell. */
-import { shellCommand } from '../../src/base/shell-word';
+import { shellCommand } from '../../src/base/text/shell-word';
 import type { Access } from '../../src/http/ui-api/views';
 
 /** The endpoint and credential flags, by name. File names follow `docs/tutorials/secure-cluster.md`. */

@@ -1,6 +1,6 @@
 /** Key actions that need no editor. Each applies only if the key is unchanged since it was displayed. */
 
-import { shellCommand } from '../../src/base/shell-word';
+import { shellCommand } from '../../src/base/text/shell-word';
 import { fetchJson } from '../api/api';
 import { shownKey } from '../api/bytes';
 import { t } from '../app/texts';

@@ -3,7 +3,7 @@
  * conflict, the changes are merged if possible, and otherwise the user decides. Typed text is never lost.
  */
 import { useState } from 'preact/hooks';
-import { shellCommand } from '../../src/base/shell-word';
+import { shellCommand } from '../../src/base/text/shell-word';
 import { bytesOf, shownKey, textOf, typedKey } from '../api/bytes';
 import { cluster } from '../api/cluster';
 import { takeFocus } from '../app/focus';

@@ -1,6 +1,6 @@
 /** The dialog that exports keys as JSON Lines, like `quoratectl export`. */
 
-import { shellCommand } from '../../src/base/shell-word';
+import { shellCommand } from '../../src/base/text/shell-word';
 import { typedKey } from '../api/bytes';
 import { t } from '../app/texts';
 import { type Confirmation, textIn } from '../components/confirmation';

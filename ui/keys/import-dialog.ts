@@ -1,6 +1,6 @@
 /** The dialog that imports a file of keys. */
 
-import { shellCommand } from '../../src/base/shell-word';
+import { shellCommand } from '../../src/base/text/shell-word';
 import { paced } from '../api/api';
 import { t } from '../app/texts';
 import type { Confirmation } from '../components/confirmation';

@@ -1,7 +1,7 @@
 /** The export and import format: one line of JSON per key, as `quoratectl export` writes it. */
 
-import { decodeTextFile } from '../../src/base/saved-text';
-import { visibleJson } from '../../src/base/visible-text';
+import { decodeTextFile } from '../../src/base/text/text-file';
+import { visibleJson } from '../../src/base/text/visible-text';
 import { InvalidRecord, PairReader, type ReadPair } from '../../src/cli/ctl/data/pair-file';
 import { textOf, toBase64 } from '../api/bytes';
 import { hexOf } from '../api/ids';

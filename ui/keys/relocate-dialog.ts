@@ -1,5 +1,5 @@
 /** The dialog that copies or renames a key or a prefix. */
-import { shellCommand } from '../../src/base/shell-word';
+import { shellCommand } from '../../src/base/text/shell-word';
 import type { Relocation } from '../../src/cli/ctl/data/relocation';
 import { typedKey } from '../api/bytes';
 import { t } from '../app/texts';

@@ -1,5 +1,5 @@
 /** Reads and writes keys through `/v3/`, with the permissions of the user. */
-import { rangeEndOfPrefix } from '../../src/base/range-ends';
+import { rangeEndOfPrefix } from '../../src/base/keys/range-ends';
 import type { KeyHistory } from '../../src/http/ui-api/views';
 import { fetchJson, send } from '../api/api';
 import { fromBase64, percentEncoded, toBase64 } from '../api/bytes';

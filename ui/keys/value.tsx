@@ -1,6 +1,6 @@
 /** Shows the open key and its actions. */
 import { useEffect, useState } from 'preact/hooks';
-import { shellCommand } from '../../src/base/shell-word';
+import { shellCommand } from '../../src/base/text/shell-word';
 import { shownKey, textOf } from '../api/bytes';
 import { canChange } from '../api/can-change';
 import { hexOf } from '../api/ids';

@@ -1,8 +1,8 @@
 /** The leases page, with the holders and waiters of locks. */
 import { Fragment } from 'preact';
 import { useState } from 'preact/hooks';
-import { shellCommand } from '../../src/base/shell-word';
-import { visibleText } from '../../src/base/visible-text';
+import { shellCommand } from '../../src/base/text/shell-word';
+import { visibleText } from '../../src/base/text/visible-text';
 import { fetchJson } from '../api/api';
 import { shownKey } from '../api/bytes';
 import { canChange } from '../api/can-change';

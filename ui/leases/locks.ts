@@ -1,8 +1,8 @@
 /**
  * The holders and waiters of locks, elections and queues. Also the instances of services.
  */
-import { permitValue } from '../../src/base/lock-keys';
-import { rangeEndOfPrefix } from '../../src/base/range-ends';
+import { permitValue } from '../../src/base/keys/lock-keys';
+import { rangeEndOfPrefix } from '../../src/base/keys/range-ends';
 import { holdersIn, instanceOf, type LeaseHolder, type ServiceInstance } from '../../src/diagnosis/holders';
 import { type LeasedPair, type LockState, lockKeyIn, lockKeyOf, lockStatesOf } from '../../src/diagnosis/locks';
 import type { LeaseClient, Locks, MemberReports } from '../../src/http/ui-api/views';

@@ -1,6 +1,6 @@
 /** The usual etcd alerts, each with its value and threshold. The diagnosis rules decide whether a check fails. */
 
-import { shellCommand } from '../../src/base/shell-word';
+import { shellCommand } from '../../src/base/text/shell-word';
 import { backupAgesOf } from '../../src/diagnosis/backups';
 import type { Finding } from '../../src/diagnosis/finding';
 import { oldRevisionsOf } from '../../src/diagnosis/space';

@@ -3,7 +3,7 @@
  * commit. A mask reveals it from left to right as an animation.
  */
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { widthOf } from '../../src/base/text-width';
+import { widthOf } from '../../src/base/text/text-width';
 import { cluster, leader } from '../api/cluster';
 import { t } from '../app/texts';
 import { duration, ms } from '../components/format';

@@ -1,6 +1,6 @@
 /** The maintenance page: database sizes, compaction, defragmentation, alarms and snapshots. */
 
-import { shellCommand } from '../../src/base/shell-word';
+import { shellCommand } from '../../src/base/text/shell-word';
 import type { View } from '../../src/http/ui-api/views';
 import { canManage, isRoot } from '../api/access';
 import { fetchJson } from '../api/api';

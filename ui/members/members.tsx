@@ -1,8 +1,8 @@
 /** The members page: one column per member for easy comparison, and membership actions. */
 
 import { useState } from 'preact/hooks';
-import { shellCommand } from '../../src/base/shell-word';
-import { visibleText } from '../../src/base/visible-text';
+import { shellCommand } from '../../src/base/text/shell-word';
+import { visibleText } from '../../src/base/text/visible-text';
 import { checkLearnerLimit, limitForNewMember, withUnknownLimit } from '../../src/cluster/replica-limit';
 import { type ThreadUse, threadUseOf } from '../../src/diagnosis/vitals';
 import type { Member } from '../../src/http/ui-api/views';

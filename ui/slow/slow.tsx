@@ -1,5 +1,5 @@
 /** The slow requests page: recent slow requests on all members, and where they spent their time. */
-import { visibleText } from '../../src/base/visible-text';
+import { visibleText } from '../../src/base/text/visible-text';
 import type { SlowRequest } from '../../src/http/ui-api/views';
 import { useMemberReports } from '../api/member-reports';
 import { t } from '../app/texts';

@@ -1,5 +1,5 @@
 /** Shows what the fullest tenants use of their limits. */
-import { visibleText } from '../../src/base/visible-text';
+import { visibleText } from '../../src/base/text/visible-text';
 import type { LimitName, QuotaRow } from '../../src/diagnosis/quotas';
 import { t } from '../app/texts';
 import { size, whole } from '../components/format';

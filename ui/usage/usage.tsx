@@ -1,6 +1,6 @@
 /** The usage page: load by client, quotas, and database size by prefix. */
 
-import { visibleText } from '../../src/base/visible-text';
+import { visibleText } from '../../src/base/text/visible-text';
 import { clusterQuotasOf, type QuotaReport } from '../../src/diagnosis/quotas';
 import { clusterUsageOf, type Rates, type UsageReport } from '../../src/diagnosis/usage';
 import { cluster } from '../api/cluster';

@@ -1,8 +1,8 @@
 /** The confirmation dialogs and requests for changes to users and roles. */
 
 import { equalBytes } from '../../src/base/bytes';
-import { rangeEndOfPrefix } from '../../src/base/range-ends';
-import { type ShellFlags, shellCommand, type Word } from '../../src/base/shell-word';
+import { rangeEndOfPrefix } from '../../src/base/keys/range-ends';
+import { type ShellFlags, shellCommand, type Word } from '../../src/base/text/shell-word';
 import { fetchJson } from '../api/api';
 import { t } from '../app/texts';
 import { type Confirmation, textIn } from '../components/confirmation';

@@ -1,7 +1,7 @@
 /** Loads users and roles, and computes which keys they can access. */
 
 import { signal } from '@preact/signals';
-import { rangeEndOfPrefix } from '../../src/base/range-ends';
+import { rangeEndOfPrefix } from '../../src/base/keys/range-ends';
 import { fetchJson } from '../api/api';
 import { binaryStringOf, bytesOf, fromBase64, shownKey, toBase64, typedKey } from '../api/bytes';
 import { errorMessage } from '../api/errors';

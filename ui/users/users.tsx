@@ -1,7 +1,7 @@
 /** The users and roles page, with an access check. */
 
 import { useEffect, useState } from 'preact/hooks';
-import { shellCommand } from '../../src/base/shell-word';
+import { shellCommand } from '../../src/base/text/shell-word';
 import { canManage } from '../api/access';
 import { cluster } from '../api/cluster';
 import { token } from '../app/session';

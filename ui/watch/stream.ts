@@ -1,7 +1,7 @@
 /** A watch over a streaming request. It resumes from its last revision if the connection is lost. */
 
 import { signal } from '@preact/signals';
-import { rangeEndOfPrefix } from '../../src/base/range-ends';
+import { rangeEndOfPrefix } from '../../src/base/keys/range-ends';
 import { resultsIn, send } from '../api/api';
 import { fromBase64, shownKey, toBase64 } from '../api/bytes';
 import { ApiError } from '../api/errors';

@@ -2,7 +2,7 @@
 import { signal } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';
 import { equalBytes } from '../../src/base/bytes';
-import { shellCommand, shellWord } from '../../src/base/shell-word';
+import { shellCommand, shellWord } from '../../src/base/text/shell-word';
 import { textOf, typedKey } from '../api/bytes';
 import { linkTo } from '../app/route';
 import { t } from '../app/texts';

@@ -8,7 +8,7 @@
 import { createHash } from 'node:crypto';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
 import { plainBytes, utf8 } from '../../base/bytes.js';
-import { parseJson } from '../../base/json.js';
+import { parseJson } from '../../base/text/json.js';
 import { Reader } from '../../wire/proto/reader.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { decodeEntry, entrySize, writeEntry } from '../../wire/raftpb/codec.js';

@@ -4,7 +4,7 @@
  *     spans in JSON | their SHA-256 | their length, 4 bytes | "quorate-coverage 2\n"
  */
 import { createHash } from 'node:crypto';
-import { parseJson } from '../../base/json.js';
+import { parseJson } from '../../base/text/json.js';
 import type { Span } from '../coverage.js';
 import { Damage } from '../errors.js';
 import { isTime } from './names.js';

@@ -1,7 +1,7 @@
 /** Compresses snapshots as a series of gzip members, which `gunzip` reads as one file. */
 import { pipeline, Readable } from 'node:stream';
 import { createGunzip, gzipSync } from 'node:zlib';
-import { errorText } from '../../base/fault.js';
+import { errorText } from '../../base/error-text.js';
 import { Damage } from '../errors.js';
 import type { Pieces } from '../store/object-store.js';
 

@@ -1,7 +1,7 @@
 /** Reads the backup encryption secret. The way it is derived from the file is part of the backup format. */
 import { readFileSync } from 'node:fs';
-import { errorText } from '../../base/fault.js';
-import { decodeTextFile } from '../../base/saved-text.js';
+import { errorText } from '../../base/error-text.js';
+import { decodeTextFile } from '../../base/text/text-file.js';
 import { BackupError } from '../errors.js';
 
 const secretBytesMin = 32;

@@ -1,15 +1,15 @@
 /** The parts of a member that its backups read. */
 
-import type { Counters } from '../../base/counters.js';
 import type { Logger } from '../../base/logger.js';
+import type { Counters } from '../../base/metrics/counters.js';
 import type { BetweenEntries } from '../../member/applying/between-entries.js';
 import type { MemberOptions } from '../../member/config/options.js';
-import type { ErrorBoundary } from '../../member/lifecycle/boundary.js';
+import type { ErrorBoundary } from '../../member/lifecycle/error-boundary.js';
+import type { LocalMember } from '../../member/local/local-member.js';
 import type { DatabaseDump } from '../../member/ports/database-dump.js';
 import type { Mode } from '../../member/ports/mode.js';
 import type { Peers } from '../../member/ports/peers.js';
 import type { Repair } from '../../member/repair/repair.js';
-import type { LocalMember } from '../../member/replica/replica.js';
 import type { ReplicatedState } from '../../member/state/replicated-state.js';
 import type { MemoryStorage } from '../../raft/memory-storage.js';
 

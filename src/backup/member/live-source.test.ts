@@ -3,8 +3,8 @@
 import { equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
-import { Counters } from '../../base/counters.js';
 import type { MemberId } from '../../base/ids.js';
+import { Counters } from '../../base/metrics/counters.js';
 import type { Peers } from '../../member/ports/peers.js';
 import { memberMarker } from '../../v2/marker-leases.js';
 import type { BackedUpMember } from './backed-up-member.js';

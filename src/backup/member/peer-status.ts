@@ -1,7 +1,7 @@
 /** The status that members exchange at `/quorate/backup`. Release 0.2.0 sends only some of the fields. */
 import { text } from '../../base/bytes.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
-import { parseJson } from '../../base/json.js';
+import { parseJson } from '../../base/text/json.js';
 import type { PeerResponse } from '../../member/ports/peers.js';
 import { clusterOf, isTime } from '../format/names.js';
 import type { PeerStatus, SharedSettings } from './source.js';

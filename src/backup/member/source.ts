@@ -1,5 +1,5 @@
 /** The interface between the member's main thread and its uploader thread. */
-import type { BackupContents } from '../../base/backup-counters.js';
+import type { BackupContents } from '../../base/metrics/backup-counters.js';
 import type { Fingerprint } from '../fingerprint.js';
 import type { ApplySettings } from '../format/change-file.js';
 import type { HistoryMark } from '../format/names.js';

@@ -2,7 +2,7 @@
  * Decides which cluster's backup a restore may use. A cluster is never chosen just because no other backup covers the
  * requested restore point: a cluster whose backup has ended may be idle, or cut off from the location.
  */
-import { quote } from '../../base/go-text.js';
+import { quote } from '../../base/text/go-text.js';
 import {
   type Chain,
   forcedText,

@@ -10,7 +10,7 @@ import { closeSync, mkdirSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { onFatal, rejectOnWriteFailure, requireSpace } from '../../disk/offline/tool-failure.js';
-import { importDatabase } from '../../disk/restore-values.js';
+import { importDatabase } from '../../disk/snapshot/restore-values.js';
 import { committed, defaultFileBytes, openStoredValues, type StoredValues } from '../../disk/values/stored-values.js';
 import { catchDamage, Damage } from '../errors.js';
 import type { Changes } from '../format/change-file.js';

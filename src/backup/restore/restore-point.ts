@@ -1,5 +1,5 @@
 /** Resolves a requested restore target to one state of one cluster, or fails. */
-import { visibleText } from '../../base/visible-text.js';
+import { visibleText } from '../../base/text/visible-text.js';
 import { type Chain, differsText, gapText, hasForked } from '../chain.js';
 import { covers, repeatedTimes } from '../coverage.js';
 import { BackupError } from '../errors.js';

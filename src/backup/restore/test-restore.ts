@@ -1,10 +1,10 @@
 /** Restores a chain in order to verify it. Aborts rather than use disk space that the member needs. */
 
 import { dirname } from 'node:path';
-import { errorText } from '../../base/fault.js';
-import { printBytes } from '../../base/go-text.js';
-import { usableVolumeOf } from '../../disk/free-space.js';
+import { errorText } from '../../base/error-text.js';
+import { printBytes } from '../../base/text/go-text.js';
 import { blockBytesOf } from '../../disk/platform.js';
+import { usableVolumeOf } from '../../disk/space/free-space.js';
 import { readChain } from '../chain.js';
 import { BackupError, Damage, Unreadable } from '../errors.js';
 import { fingerprintOf } from '../fingerprint.js';

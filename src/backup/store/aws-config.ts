@@ -4,8 +4,8 @@
  *
  * Invariant: AWS is the default only if no setting that could name another store was skipped.
  */
-import { errorText } from '../../base/fault.js';
-import { quote } from '../../base/go-text.js';
+import { errorText } from '../../base/error-text.js';
+import { quote } from '../../base/text/go-text.js';
 import { BackupError } from '../errors.js';
 import type { S3Options } from '../options.js';
 import { type AwsFiles, readAwsFiles } from './aws-files.js';

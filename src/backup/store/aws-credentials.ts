@@ -3,8 +3,8 @@
  * libraries fetch the credentials that a service or a program issues, and renew them before they expire.
  */
 import { Readable } from 'node:stream';
-import { errorText } from '../../base/fault.js';
-import { visibleText } from '../../base/visible-text.js';
+import { errorText } from '../../base/error-text.js';
+import { visibleText } from '../../base/text/visible-text.js';
 import { request } from '../../net/http-client.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 import { BackupError } from '../errors.js';

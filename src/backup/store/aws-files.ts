@@ -6,8 +6,8 @@
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { errorText } from '../../base/fault.js';
-import { decodeTextFile } from '../../base/saved-text.js';
+import { errorText } from '../../base/error-text.js';
+import { decodeTextFile } from '../../base/text/text-file.js';
 import { codeOf } from '../../disk/platform.js';
 import { BackupError } from '../errors.js';
 import { alignVariables, awsSdk, type Sections } from './aws-sdk.js';

@@ -21,8 +21,8 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { errorText } from '../../base/fault.js';
-import { makeDurableFolders } from '../../disk/make-folders.js';
+import { errorText } from '../../base/error-text.js';
+import { makeDurableFolders } from '../../disk/os/make-folders.js';
 import { codeOf, renameNow, syncFileNow, syncFolderNow } from '../../disk/platform.js';
 import { BackupError, Missing, Unreadable } from '../errors.js';
 import type { ListedObject, ObjectStore, Pieces } from './object-store.js';

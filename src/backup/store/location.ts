@@ -1,5 +1,5 @@
 /** Parses a backup location: a folder or a bucket prefix. Errors never quote text that could contain a password. */
-import { type Parsed, parsed, parseFailure, quote } from '../../base/go-text.js';
+import { type Parsed, parsed, parseFailure, quote } from '../../base/text/go-text.js';
 
 export type BackupLocation =
   | { readonly kind: 'folder'; readonly path: string }

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import aws4 from 'aws4';
 import { exponentialMs } from '../../base/backoff.js';
 import { silentLogger } from '../../base/logger.js';
-import { visibleText } from '../../base/visible-text.js';
+import { visibleText } from '../../base/text/visible-text.js';
 import { HttpRoute } from '../../net/http-route.js';
 import { peerAddress } from '../../net/peers/peer-url.js';
 import { RouteAgent } from '../../net/route-agent.js';

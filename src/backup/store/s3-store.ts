@@ -1,6 +1,6 @@
 /** Stores backups in S3 or an S3-compatible service. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { visibleText } from '../../base/visible-text.js';
+import { visibleText } from '../../base/text/visible-text.js';
 import { Missing, Unreadable } from '../errors.js';
 import { defaultPartBytes, type S3Options } from '../options.js';
 import { type ListedObject, type ObjectStore, type Pieces, wholeOf } from './object-store.js';

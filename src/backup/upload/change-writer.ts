@@ -1,7 +1,7 @@
 /** Appends the entries that the member has applied to a chain. */
 import { requestField } from '../../apply/request-field.js';
 import { noBytes } from '../../base/bytes.js';
-import { entryRef } from '../../member/applying/entry-mark.js';
+import { entryRef } from '../../member/applying/entry-ref.js';
 import { InternalRaftRequest } from '../../wire/messages/raft-request.js';
 import { type Entry, entryType } from '../../wire/raftpb/types.js';
 import { extendCoverage, isTimed, type Span, type TimedMark, untimed } from '../coverage.js';
@@ -10,9 +10,9 @@ import type { Position } from '../member/source.js';
 import { marksIn } from '../member/timeline.js';
 import type { ChainInfo, NamedChain } from '../repository.js';
 import type { UploadResult } from '../uploader/protocol.js';
+import type { EntryReader, UploadDeps } from './deps.js';
 import { anchorAfter } from './log-reader.js';
 import { OtherWriters } from './other-writers.js';
-import type { EntryReader, UploadDeps } from './parts.js';
 
 const fileBytes = 4 << 20;
 const pacedFileBytes = 512 << 10;

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
-import { crc32c } from '../../base/crc32c.js';
+import { crc32c } from '../../base/hashes/crc32c.js';
 import { noMember } from '../../base/ids.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { entryType } from '../../wire/raftpb/types.js';

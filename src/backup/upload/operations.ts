@@ -1,7 +1,8 @@
 /** Executes the uploader's actions against the store and the member. It uses no clocks or timers. */
-import type { BackupContents } from '../../base/backup-counters.js';
+
 import { check } from '../../base/check.js';
-import { errorText } from '../../base/fault.js';
+import { errorText } from '../../base/error-text.js';
+import type { BackupContents } from '../../base/metrics/backup-counters.js';
 import { type Chain, hasForked, readChain } from '../chain.js';
 import { BackupError, catchDamage, Fork } from '../errors.js';
 import type { HistoryMark } from '../format/names.js';
@@ -19,9 +20,9 @@ import type {
   UploadOperation,
   UploadResult,
 } from '../uploader/protocol.js';
+import { compareWithLog } from './ancestry.js';
 import type { ChangeWriter } from './change-writer.js';
-import { compareWithLog } from './descent.js';
-import type { UploadDeps } from './parts.js';
+import type { UploadDeps } from './deps.js';
 import { Retention, removeUnfinished } from './retention.js';
 import { beginChain, type Continuation, chainsOfCluster, findChain, keyIdBefore, linkChains } from './takeover.js';
 import type { VerifyResult } from './verification.js';

@@ -10,8 +10,8 @@ import { mergeCoverage, type Span } from '../coverage.js';
 import { Fork } from '../errors.js';
 import { type ChangeSpan, changesName } from '../format/names.js';
 import type { NamedChain } from '../repository.js';
-import { compareWithLog } from './descent.js';
-import type { UploadDeps } from './parts.js';
+import { compareWithLog } from './ancestry.js';
+import type { UploadDeps } from './deps.js';
 
 /** How many of this member's files to look back, because another writer's upload may arrive late. */
 const watchedFiles = 8;

@@ -27,10 +27,10 @@ import { type Anchor, chainName, clusterOf, encryptedSuffix, noAnchor } from '..
 import type { Position } from '../member/source.js';
 import { backupFormat, type NamedChain, type Repository } from '../repository.js';
 import type { BrokenChain, KnownChain, NewChainCause, Restorable } from '../uploader/protocol.js';
+import { ancestryOf } from './ancestry.js';
 import { ChangeWriter } from './change-writer.js';
-import { ancestryOf } from './descent.js';
+import type { EntryReader, UploadDeps } from './deps.js';
 import { anchorAfter } from './log-reader.js';
-import type { EntryReader, UploadDeps } from './parts.js';
 import { lineageOf, Removal } from './retention.js';
 import { LogGap } from './segment-records.js';
 

@@ -2,8 +2,8 @@
 import { fork } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { errorText } from '../../base/fault.js';
-import { printBytes } from '../../base/go-text.js';
+import { errorText } from '../../base/error-text.js';
+import { printBytes } from '../../base/text/go-text.js';
 import { verifierUrl } from '../entry-points.js';
 import type { Fingerprint } from '../fingerprint.js';
 import type { RepositoryConfig } from '../repository.js';

@@ -8,7 +8,7 @@
  */
 
 import { check } from '../../base/check.js';
-import { printBytes, printDuration } from '../../base/go-text.js';
+import { printBytes, printDuration } from '../../base/text/go-text.js';
 import { type Chain, differsText, forkText, gapText, noInfoText } from '../chain.js';
 import { clockStepMsMax } from '../coverage.js';
 import { differenceOf } from '../fingerprint.js';

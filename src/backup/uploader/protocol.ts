@@ -1,6 +1,7 @@
 /** The uploader's input events and output actions. Each operation produces exactly one result event. */
-import type { BackupContents } from '../../base/backup-counters.js';
+
 import type { Fields } from '../../base/logger.js';
+import type { BackupContents } from '../../base/metrics/backup-counters.js';
 import type { Chain } from '../chain.js';
 import type { Fingerprint } from '../fingerprint.js';
 import type { HistoryMark } from '../format/names.js';

@@ -1,10 +1,11 @@
 /** Connects to the cluster given by flags and environment variables. */
-import { errorText } from '../../base/fault.js';
-import { quote } from '../../base/go-text.js';
+
+import { urlAddress, urlOf } from '../../base/addresses/urls.js';
+import { errorText } from '../../base/error-text.js';
 import { silentLogger } from '../../base/logger.js';
-import { urlAddress, urlOf } from '../../base/urls.js';
+import { quote } from '../../base/text/go-text.js';
 import { SecureDialing } from '../../net/tls/secure-dialing.js';
-import { promptPassword } from '../ctl/ask-password.js';
+import { promptPassword } from '../ctl/prompt-password.js';
 import { Cluster } from './client/cluster.js';
 import { ClusterUnavailable, NoResponse } from './client/errors.js';
 import type { ApiRequest, ConnectOptions } from './client/exchange.js';

@@ -1,5 +1,5 @@
 /** Prints the result of a key operation in the `--output` format. */
-import { jsonText } from '../../base/json.js';
+import { jsonText } from '../../base/text/json.js';
 import { eventJson, type KeyEvent } from './client/keys.js';
 import type { Session } from './session.js';
 

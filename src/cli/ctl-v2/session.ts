@@ -1,6 +1,6 @@
 /** The context of a running v2 command: its arguments, flags, cluster connection and output. */
-import { parseBoolean, parseDurationMs, parseInteger } from '../../base/go-text.js';
-import { timerDelayMs } from '../../base/timer-limit.js';
+import { parseBoolean, parseDurationMs, parseInteger } from '../../base/text/go-text.js';
+import { timerDelayMs } from '../../base/timers/timer-limit.js';
 import type { CommandFlag, Output } from '../command-tree.js';
 import type { Cluster, SendOptions } from './client/cluster.js';
 import type { ApiRequest, Reply } from './client/exchange.js';

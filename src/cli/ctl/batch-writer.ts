@@ -1,7 +1,7 @@
 /** Writes many keys, in order, in as few transactions as the server's limits allow. */
 import type { Bytes } from '../../base/bytes.js';
 import type { Init } from '../../base/message-table.js';
-import { visibleText } from '../../base/visible-text.js';
+import { visibleText } from '../../base/text/visible-text.js';
 import type { Caller } from '../../client/caller.js';
 import { EtcdError, isTooLarge } from '../../client/errors.js';
 import { CompareCompareTarget, kvService, type RequestOp, type TxnRequest } from '../../gen/api.js';

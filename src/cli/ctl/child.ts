@@ -4,7 +4,7 @@ import { isUtf8 } from 'node:buffer';
 import { type StdioOptions, spawn } from 'node:child_process';
 import { accessSync, closeSync, constants, openSync, readFileSync, readlinkSync, readSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { quote } from '../../base/go-text.js';
+import { quote } from '../../base/text/go-text.js';
 import { outlivesHangup } from '../../host/process/signals.js';
 import { argumentBytes } from './argument-bytes.js';
 

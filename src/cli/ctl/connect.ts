@@ -1,10 +1,10 @@
 /** Connects to the cluster given by the global flags. */
-import { errorText } from '../../base/fault.js';
+import { errorText } from '../../base/error-text.js';
 import { Channel } from '../../client/channel/channel.js';
 import { type ChannelOptions, channelDefaults } from '../../client/channel/options.js';
-import { promptPassword } from './ask-password.js';
 import { badArguments, exitCode, Failure } from './failure.js';
 import { checkedPassword, readPasswordFile } from './passwords.js';
+import { promptPassword } from './prompt-password.js';
 import type { Session } from './session.js';
 
 // The dashboard's console replaces this module, and has no contexts.

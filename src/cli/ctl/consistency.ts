@@ -1,5 +1,5 @@
 /** The `--consistency` flag, which selects linearizable or serializable reads. */
-import { quote } from '../../base/go-text.js';
+import { quote } from '../../base/text/go-text.js';
 import type { CommandFlag } from '../command-tree.js';
 import { text } from '../flags.js';
 import { badFeature } from './failure.js';

@@ -2,7 +2,7 @@
  * Reads flags from the environment: `ETCDCTL_ENDPOINTS` or `QUORATECTL_ENDPOINTS` for `--endpoints`. Only flags that a
  * command inherits have variables, as in etcdctl.
  */
-import { redacted, redactValue } from '../../base/redact.js';
+import { redacted, redactValue } from '../../base/text/redact.js';
 import { normalizeValue, valueError } from '../command-flags.js';
 import type { CommandFlag, FlagValues } from '../command-tree.js';
 import { exitCode, Failure } from './failure.js';

@@ -1,5 +1,5 @@
 /** The errors and exit codes of commands, which match etcdctl's. */
-import { errorText } from '../../base/fault.js';
+import { errorText } from '../../base/error-text.js';
 import { EtcdError } from '../../client/errors.js';
 import { LeaseEndedError } from '../../client/lease/lease.js';
 import { LockEndedError } from '../../client/lock/lock-ended-error.js';

@@ -1,6 +1,7 @@
 /** The `fields` output format: one `"Name" : value` line per field, which is easy to parse with `awk`. */
-import { quote, quoteBytes } from '../../base/go-text.js';
+
 import { idToHex } from '../../base/ids.js';
+import { quote, quoteBytes } from '../../base/text/go-text.js';
 import type { KeyValue, ResponseHeader } from '../../gen/api.js';
 
 export const field = (name: string, value: string | number | bigint | boolean): string => `"${name}" : ${value}\n`;

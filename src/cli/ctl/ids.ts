@@ -1,5 +1,5 @@
 /** Parses IDs and numbers in arguments, with the error messages of Go's `strconv`. */
-import { quote } from '../../base/go-text.js';
+import { quote } from '../../base/text/go-text.js';
 import { badArguments, exitCode, Failure } from './failure.js';
 
 const int64: Range = { parser: 'ParseInt', min: -(2n ** 63n), max: 2n ** 63n - 1n };

@@ -1,5 +1,5 @@
 /** Prints the lists of Quorate's own commands: as columns, as a table or as JSON. */
-import { visibleJson, visibleText } from '../../base/visible-text.js';
+import { visibleJson, visibleText } from '../../base/text/visible-text.js';
 import { columns, table } from '../table.js';
 import { badFeature } from './failure.js';
 import type { Session } from './session.js';

@@ -1,7 +1,7 @@
 /** Converts messages to JSON as Go's `encoding/json` does: zero values are omitted, and bytes are base64-encoded. */
 
-import type { JsonOut } from '../../base/json.js';
 import type { Table } from '../../base/message-table.js';
+import type { JsonOut } from '../../base/text/json.js';
 
 /** Fields that `proto/` spells in camel case. All others are in snake case there. */
 const camelCase = new Set(

@@ -1,8 +1,8 @@
 /** Reads a member's metrics and other HTTP pages. */
 
-import { parseJson } from '../../base/json.js';
+import { urlOf } from '../../base/addresses/urls.js';
 import { silentLogger } from '../../base/logger.js';
-import { urlOf } from '../../base/urls.js';
+import { parseJson } from '../../base/text/json.js';
 import { parseRepair, type RepairProgress } from '../../diagnosis/repair.js';
 import { parseSamples, totalOf } from '../../diagnosis/vitals.js';
 import type { HttpClientResponse, HttpRequest } from '../../net/http-client.js';

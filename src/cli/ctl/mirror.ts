@@ -1,9 +1,9 @@
 /** `quoratectl make-mirror`: copies keys to another cluster, then keeps replicating their changes. */
 
 import { type Bytes, concatBytes, noBytes } from '../../base/bytes.js';
-import { countText } from '../../base/count-text.js';
-import { errorText } from '../../base/fault.js';
-import { parseJson } from '../../base/json.js';
+import { errorText } from '../../base/error-text.js';
+import { countText } from '../../base/text/count-text.js';
+import { parseJson } from '../../base/text/json.js';
 import { Channel } from '../../client/channel/channel.js';
 import { EtcdError } from '../../client/errors.js';
 import { type Span, spanOf } from '../../client/kv/keys.js';
@@ -11,7 +11,7 @@ import { pagesOf } from '../../client/kv/pages.js';
 import { paced } from '../../client/paced-caller.js';
 import { Backoff } from '../../client/retry.js';
 import { authService, type Event, EventEventType, type KeyValue } from '../../gen/api.js';
-import { dashboardHeader } from '../../http/page-requests.js';
+import { dashboardHeader } from '../../http/dashboard-requests.js';
 import type { Command } from '../command-tree.js';
 import { bool, int, text, uint } from '../flags.js';
 import { argumentBytes } from './argument-bytes.js';

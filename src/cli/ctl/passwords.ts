@@ -1,6 +1,6 @@
 /** Reads and checks the passwords that users give in flags and files. */
-import { errorText } from '../../base/fault.js';
-import { visibleText } from '../../base/visible-text.js';
+import { errorText } from '../../base/error-text.js';
+import { visibleText } from '../../base/text/visible-text.js';
 import { readPassword } from '../../host/credentials/password-file.js';
 import { badArguments } from './failure.js';
 import type { Session } from './session.js';

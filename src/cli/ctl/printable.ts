@@ -1,7 +1,8 @@
 /** Renders a response in the `--write-out` format. */
-import type { JsonOut } from '../../base/json.js';
-import { jsonText } from '../../base/json.js';
+
 import type { Init, Table } from '../../base/message-table.js';
+import type { JsonOut } from '../../base/text/json.js';
+import { jsonText } from '../../base/text/json.js';
 import { encode } from '../../wire/proto/table-codec.js';
 import type { Format } from '../formats.js';
 import { table as drawTable } from '../table.js';

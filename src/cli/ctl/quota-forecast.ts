@@ -3,18 +3,18 @@
  * and it is silent if the endpoint does not report its quotas.
  */
 import { type Bytes, noBytes, utf8 } from '../../base/bytes.js';
-import { visibleText } from '../../base/visible-text.js';
+import { visibleText } from '../../base/text/visible-text.js';
 import { EtcdError } from '../../client/errors.js';
 import { spanOf } from '../../client/kv/keys.js';
 import { pagesOf } from '../../client/kv/pages.js';
 import { amountText } from '../../diagnosis/quotas.js';
 import { type KeyValue, kvService } from '../../gen/api.js';
-import type { Headroom } from '../../http/ui-api/quota-room-view.js';
+import type { Headroom } from '../../http/ui-api/headroom-view.js';
 import { marginOf } from '../../quotas/tenant.js';
 import type { Write } from './batch-writer.js';
 import { lookUp, runSteps } from './data/relocation.js';
+import { QuorateApi } from './quorate-api.js';
 import type { Session } from './session.js';
-import { QuorateApi } from './view-api.js';
 
 export const forecastTimeoutMs = 2000;
 /** The approximate overhead of a stored key-value pair. */

@@ -2,10 +2,10 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Bytes } from '../../base/bytes.js';
-import { parseDurationMs } from '../../base/go-text.js';
 import type { Init, Method } from '../../base/message-table.js';
-import { withoutCredentials } from '../../base/redact.js';
-import { visibleJson } from '../../base/visible-text.js';
+import { parseDurationMs } from '../../base/text/go-text.js';
+import { withoutCredentials } from '../../base/text/redact.js';
+import { visibleJson } from '../../base/text/visible-text.js';
 import type { CallOptions } from '../../client/caller.js';
 import type { Channel } from '../../client/channel/channel.js';
 import { traitsOf } from '../../client/channel/method-traits.js';

@@ -1,6 +1,6 @@
 /** Reads standard input, either all at once or line by line. */
 
-import { decodeTextFile, encodingOf } from '../../base/saved-text.js';
+import { decodeTextFile, encodingOf } from '../../base/text/text-file.js';
 import { invalidInput } from './failure.js';
 
 let input: AsyncIterator<Buffer> | undefined;

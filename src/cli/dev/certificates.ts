@@ -2,7 +2,7 @@
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ShellFlags } from '../../base/shell-word.js';
+import type { ShellFlags } from '../../base/text/shell-word.js';
 import { selfSigned } from '../../net/tls/certificate.js';
 import type { TlsSettings } from '../../net/tls/tls-settings.js';
 import { loopback } from './ports.js';

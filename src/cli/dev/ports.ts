@@ -1,6 +1,6 @@
 /** Checks that all ports are free before starting any member, so that conflicts are reported early and together. */
 import { createServer } from 'node:net';
-import { errorText } from '../../base/fault.js';
+import { errorText } from '../../base/error-text.js';
 
 export const loopback = '127.0.0.1';
 

@@ -1,5 +1,5 @@
 /** Status of the members of `quorate dev`, fetched through the client API. */
-import { errorText } from '../../base/fault.js';
+import { errorText } from '../../base/error-text.js';
 import { idToHex, noMember } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
 import { maintenanceService, type StatusResponse } from '../../gen/api.js';

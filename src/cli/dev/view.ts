@@ -5,8 +5,8 @@
  *     m2 │ 15:23:31.497 info  raft: 5e7f became leader at term 2  term=2
  */
 
-import { parseJson, scalarText } from '../../base/json.js';
-import { visibleText } from '../../base/visible-text.js';
+import { parseJson, scalarText } from '../../base/text/json.js';
+import { visibleText } from '../../base/text/visible-text.js';
 
 export interface ViewOptions {
   readonly color: boolean;

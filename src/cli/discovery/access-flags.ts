@@ -1,5 +1,5 @@
 /** Derives the flags of `quorate discovery` from the server's `--discovery-*` options, by dropping the prefix. */
-import { shellWord } from '../../base/shell-word.js';
+import { shellWord } from '../../base/text/shell-word.js';
 import type { CommandFlag, FlagValues } from '../command-tree.js';
 import { duration } from '../server/options/value-types.js';
 import { anyOption, type OptionName } from '../server/options.js';

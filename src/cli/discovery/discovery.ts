@@ -6,9 +6,9 @@
  */
 
 import { randomUUID } from 'node:crypto';
-import { errorText } from '../../base/fault.js';
+import { errorText } from '../../base/error-text.js';
 import { silentLogger } from '../../base/logger.js';
-import { visibleText } from '../../base/visible-text.js';
+import { visibleText } from '../../base/text/visible-text.js';
 import { RegistryClient } from '../../host/bootstrap/discovery/registry-client.js';
 import { honorNohup } from '../../host/process/signals.js';
 import { type Command, type FlagValues, type Output, runCommand } from '../command-tree.js';

@@ -1,6 +1,7 @@
 /** Parses the flags of `quorate grpc-proxy start`, using etcd's error messages where they exist. */
-import { type Parsed, parseDurationMs, parsed, parseFailure, quote } from '../../base/go-text.js';
-import { splitHostPort } from '../../base/urls.js';
+
+import { splitHostPort } from '../../base/addresses/urls.js';
+import { type Parsed, parseDurationMs, parsed, parseFailure, quote } from '../../base/text/go-text.js';
 import { checkCipherSuites } from '../../net/tls/cipher-suites.js';
 import type { TlsSettings, TlsVersion } from '../../net/tls/tls-settings.js';
 import type { FlagValues } from '../command-tree.js';

@@ -56,7 +56,7 @@ test('with the flag', async () => {
   const urls = new Set(
     profile.nodes.map(({ callFrame }) => callFrame.url.replace(/^.*\/dist\/(.*)\.js$/, 'src/$1.ts')),
   );
-  ok(urls.has('src/member/replica/replica.ts'), [...urls].join());
+  ok(urls.has('src/member/local/local-member.ts'), [...urls].join());
 
   const { head } = (await (await page('heap.heapprofile')).json()) as { readonly head: HeapNode };
   const sizeOf = (node: HeapNode): number => node.children.reduce((sum, child) => sum + sizeOf(child), node.selfSize);

@@ -1,6 +1,7 @@
 /** Feature gates, which toggle alpha and beta features: `--feature-gates A=true,B=false`. */
-import { type Parsed, parseBoolean, parsed, parseFailure, quote } from '../../base/go-text.js';
-import { closestName } from '../../base/nearest.js';
+
+import { closestName } from '../../base/text/closest-name.js';
+import { type Parsed, parseBoolean, parsed, parseFailure, quote } from '../../base/text/go-text.js';
 
 export type Stage = 'ALPHA' | 'BETA';
 

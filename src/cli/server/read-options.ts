@@ -3,9 +3,9 @@
  * loading the server.
  */
 import { readFileSync } from 'node:fs';
-import { errorText } from '../../base/fault.js';
-import { withoutCredentials } from '../../base/redact.js';
-import { decodeTextFile } from '../../base/saved-text.js';
+import { errorText } from '../../base/error-text.js';
+import { withoutCredentials } from '../../base/text/redact.js';
+import { decodeTextFile } from '../../base/text/text-file.js';
 import { printFailure } from '../../host/process/failure.js';
 import { defaultHost } from '../../net/default-host.js';
 import { usage } from './help.js';

@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { shellWord } from '../../base/shell-word.js';
+import { shellWord } from '../../base/text/shell-word.js';
 import { freePorts } from '../../net/fixtures/free-ports.js';
 
 const binary = fileURLToPath(new URL('../../../bin/quorate.js', import.meta.url));

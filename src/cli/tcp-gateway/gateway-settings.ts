@@ -1,6 +1,7 @@
 /** Parses the flags of `quorate gateway start`, using etcd's error messages. */
-import { type Parsed, parseDurationMs, parsed, parseFailure, quote } from '../../base/go-text.js';
-import { splitHostPort } from '../../base/urls.js';
+
+import { splitHostPort } from '../../base/addresses/urls.js';
+import { type Parsed, parseDurationMs, parsed, parseFailure, quote } from '../../base/text/go-text.js';
 import type { NetAddress } from '../../net/address.js';
 import type { Endpoint } from '../../proxy/tcp/remotes.js';
 import type { FlagValues } from '../command-tree.js';

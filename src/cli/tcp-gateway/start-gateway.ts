@@ -1,7 +1,7 @@
 /** Starts the gateway and runs it until the process is signaled. */
-import { errorText } from '../../base/fault.js';
+import { errorText } from '../../base/error-text.js';
 import type { Logger } from '../../base/logger.js';
-import { redactArguments } from '../../base/redact.js';
+import { redactArguments } from '../../base/text/redact.js';
 import { openLogger } from '../../host/logging/open-logger.js';
 import { exitOnUncaughtError } from '../../host/process/crash.js';
 import { trackConnectionBytes } from '../../host/process/memory-limit.js';

@@ -1,5 +1,5 @@
 /** Checks required flags and argument counts, with the same usage errors as cobra. */
-import { quote } from '../../base/go-text.js';
+import { quote } from '../../base/text/go-text.js';
 import { type Command, type CommandLine, reportUsageError } from '../command-tree.js';
 
 type Run = NonNullable<Command['run']>;

@@ -1,14 +1,14 @@
 /** `quorateutl defrag`: returns the space of deleted data to the file system while the member is stopped. */
 import { statSync } from 'node:fs';
-import { errorText } from '../../base/fault.js';
-import { printBytes, printDuration } from '../../base/go-text.js';
+import { errorText } from '../../base/error-text.js';
 import type { Logger } from '../../base/logger.js';
-import { defragment } from '../../disk/defragmentation.js';
-import { databaseIn, isGoDataDir } from '../../disk/go-data-dir.js';
-import { valuesFolderOf } from '../../disk/member-folders.js';
+import { printBytes, printDuration } from '../../base/text/go-text.js';
+import { databaseIn, isGoDataDir } from '../../disk/data-dir/go-data-dir.js';
+import { valuesFolderOf } from '../../disk/data-dir/layout.js';
 import { rewriteDatabase } from '../../disk/offline/rewritten-database.js';
 import { openStoppedValues } from '../../disk/offline/scratch-values.js';
 import { rejectOnWriteFailure } from '../../disk/offline/tool-failure.js';
+import { defragment } from '../../disk/values/defragmentation.js';
 import type { Command } from '../command-tree.js';
 import { text } from '../flags.js';
 import { withRequirements } from './arguments.js';

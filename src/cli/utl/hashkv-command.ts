@@ -1,8 +1,8 @@
 /** `quorateutl hashkv`: hashes the key history in a database, for comparison with a running member. */
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { errorText } from '../../base/fault.js';
-import { databaseIn, rejectDatabasePlaceholder } from '../../disk/go-data-dir.js';
+import { errorText } from '../../base/error-text.js';
+import { databaseIn, rejectDatabasePlaceholder } from '../../disk/data-dir/go-data-dir.js';
 import { databaseHash, hashErrorText } from '../../disk/offline/database-hash.js';
 import { stoppedHash } from '../../disk/offline/rescue.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';

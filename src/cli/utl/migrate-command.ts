@@ -1,6 +1,6 @@
 /** `quorateutl migrate`: lets an older or a newer server start on the data of a stopped member. */
-import { errorText } from '../../base/fault.js';
-import { type Parsed, parsed, parseFailure, quote } from '../../base/go-text.js';
+import { errorText } from '../../base/error-text.js';
+import { type Parsed, parsed, parseFailure, quote } from '../../base/text/go-text.js';
 import { compareVersions, type Version } from '../../cluster/version.js';
 import { migrateStorage, oldestStorage } from '../../disk/offline/storage-version.js';
 import type { Command } from '../command-tree.js';

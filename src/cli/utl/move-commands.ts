@@ -1,18 +1,18 @@
 /** `quorateutl adopt` and `quorateutl export`: convert a member's data directory from etcd to Quorate, and back. */
 
 import { quotaAdvice } from '../../apply/quota.js';
-import { errorText } from '../../base/fault.js';
+import { errorText } from '../../base/error-text.js';
 import { idToHex } from '../../base/ids.js';
-import { shellCommand } from '../../base/shell-word.js';
-import { Unservable } from '../../base/unservable.js';
-import { visibleText } from '../../base/visible-text.js';
+import { Unservable } from '../../base/storage/unservable.js';
+import { shellCommand } from '../../base/text/shell-word.js';
+import { visibleText } from '../../base/text/visible-text.js';
 import { shortVersion } from '../../cluster/version.js';
 import {
   adopt,
   type ConvertedDirectory,
   type ConvertOptions,
   exportDirectory,
-} from '../../disk/offline/moved-directory.js';
+} from '../../disk/offline/converted-directory.js';
 import type { Command, CommandFlag } from '../command-tree.js';
 import { bool, text } from '../flags.js';
 import { exitCode, failed } from './failure.js';

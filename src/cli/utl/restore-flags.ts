@@ -1,7 +1,8 @@
 /** The flags that configure the restored member. */
-import { type Parsed, parsed } from '../../base/go-text.js';
+
+import { parseMemberUrls } from '../../base/addresses/urls.js';
 import type { Logger } from '../../base/logger.js';
-import { parseMemberUrls } from '../../base/urls.js';
+import { type Parsed, parsed } from '../../base/text/go-text.js';
 import { bootstrapMembers, type InitialCluster } from '../../cluster/initial.js';
 import type { RestoreOptions } from '../../disk/offline/restore-directory.js';
 import { openLogger } from '../../host/logging/open-logger.js';

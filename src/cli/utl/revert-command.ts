@@ -1,7 +1,7 @@
 /** `quorateutl revert`: lets etcd start on the data directory of a stopped member. */
 
-import { errorText } from '../../base/fault.js';
-import { Unservable } from '../../base/unservable.js';
+import { errorText } from '../../base/error-text.js';
+import { Unservable } from '../../base/storage/unservable.js';
 import { parseVersion, type Version } from '../../cluster/version.js';
 import { exportAside, finishRevert, revertStateOf, revertStep } from '../../disk/offline/revert.js';
 import type { Command } from '../command-tree.js';

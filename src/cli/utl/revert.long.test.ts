@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { databaseIn, isGoDataDir } from '../../disk/go-data-dir.js';
+import { databaseIn, isGoDataDir } from '../../disk/data-dir/go-data-dir.js';
 import { startMember } from '../../host/embed.js';
 import { base64, call, putKeys } from '../fixtures/filled-directory.js';
 import { Program } from '../fixtures/launched-program.js';

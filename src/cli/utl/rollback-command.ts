@@ -1,8 +1,8 @@
 /** `quorateutl rollback`: lets an older release of Quorate start on the data of a stopped member. */
 
 import { quotaAdvice } from '../../apply/quota.js';
-import { errorText } from '../../base/fault.js';
-import { Unservable } from '../../base/unservable.js';
+import { errorText } from '../../base/error-text.js';
+import { Unservable } from '../../base/storage/unservable.js';
 import { type OlderFormat, rollBack, rollBackPlaceholder } from '../../disk/offline/rollback.js';
 import type { Command } from '../command-tree.js';
 import { text } from '../flags.js';

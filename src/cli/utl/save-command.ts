@@ -2,9 +2,9 @@
 
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { errorText } from '../../base/fault.js';
-import { printBytes } from '../../base/go-text.js';
-import { shellCommand } from '../../base/shell-word.js';
+import { errorText } from '../../base/error-text.js';
+import { printBytes } from '../../base/text/go-text.js';
+import { shellCommand } from '../../base/text/shell-word.js';
 import { type RescueResult, rescue } from '../../disk/offline/rescue.js';
 import { writeFailure } from '../../disk/offline/tool-failure.js';
 import type { Command } from '../command-tree.js';

@@ -1,9 +1,9 @@
 /** `quorateutl snapshot`: describes a snapshot file, or creates a data directory from one. */
 
 import { statSync } from 'node:fs';
-import { errorText } from '../../base/fault.js';
-import { printBytes } from '../../base/go-text.js';
-import { rejectDatabasePlaceholder } from '../../disk/go-data-dir.js';
+import { errorText } from '../../base/error-text.js';
+import { printBytes } from '../../base/text/go-text.js';
+import { rejectDatabasePlaceholder } from '../../disk/data-dir/go-data-dir.js';
 import { type DatabaseStatus, databaseStatus } from '../../disk/offline/database-status.js';
 import { restoreDirectory } from '../../disk/offline/restore-directory.js';
 import { BoltError } from '../../wire/bolt/format.js';

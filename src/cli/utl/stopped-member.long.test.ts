@@ -16,7 +16,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { text } from '../../base/bytes.js';
-import { valuesFolderOf } from '../../disk/member-folders.js';
+import { valuesFolderOf } from '../../disk/data-dir/layout.js';
 import { rewriteDatabase } from '../../disk/offline/rewritten-database.js';
 import { catalogIn } from '../../disk/values/catalog-entries.js';
 import { StoppedCatalog } from '../../disk/values/stopped-catalog.js';

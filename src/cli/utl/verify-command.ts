@@ -1,8 +1,8 @@
 /** `quorateutl verify`: checks all files of a stopped member, and says what can be done about damage. */
 
 import { dirname } from 'node:path';
-import { type ShellFlags, shellCommand } from '../../base/shell-word.js';
-import { visibleJson, visibleText } from '../../base/visible-text.js';
+import { type ShellFlags, shellCommand } from '../../base/text/shell-word.js';
+import { visibleJson, visibleText } from '../../base/text/visible-text.js';
 import type { Finding } from '../../disk/offline/verify/findings.js';
 import { type VerifyReport, verify } from '../../disk/offline/verify/verify.js';
 import { catalogIn } from '../../disk/values/catalog-entries.js';

@@ -1,6 +1,6 @@
 /** `quorateutl wal dump`: prints the WAL of a stopped member as text. */
-import { errorText } from '../../base/fault.js';
-import { logFolderOf } from '../../disk/member-folders.js';
+import { errorText } from '../../base/error-text.js';
+import { logFolderOf } from '../../disk/data-dir/layout.js';
 import { readLogRecords } from '../../disk/offline/log-records.js';
 import { decodeEntry } from '../../wire/raftpb/codec.js';
 import { recordType } from '../../wire/wal/format.js';

@@ -1,7 +1,7 @@
 /** Manages users, roles and permissions. */
 
 import { type Bytes, equalBytes, noBytes, text } from '../../base/bytes.js';
-import { rangeEndOfPrefix } from '../../base/range-ends.js';
+import { rangeEndOfPrefix } from '../../base/keys/range-ends.js';
 import { authService, type Permission as PermissionMessage, PermissionType } from '../../gen/api.js';
 import type { Caller, CallOptions } from '../caller.js';
 import { type Keys, spanOf } from '../kv/keys.js';

@@ -9,7 +9,7 @@
  */
 import type { Init, Method } from '../../base/message-table.js';
 import { checkMilliseconds } from '../../base/option-checks.js';
-import { timerMsMax } from '../../base/timer-limit.js';
+import { timerMsMax } from '../../base/timers/timer-limit.js';
 import { clusterService } from '../../gen/api.js';
 import { type ClientLimits, clientDefaults } from '../../wire/grpc/client.js';
 import { keepaliveDefaults } from '../../wire/http2/pings.js';

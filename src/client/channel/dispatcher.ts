@@ -8,8 +8,8 @@
  * little overhead.
  */
 import type { Bytes } from '../../base/bytes.js';
+import { SerialMap } from '../../base/collections/serial-map.js';
 import type { Init, Method } from '../../base/message-table.js';
-import { SerialMap } from '../../base/serial-map.js';
 import { authService, leaseService } from '../../gen/api.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import { encode } from '../../wire/proto/table-codec.js';
@@ -21,13 +21,13 @@ import { CallTimer } from './call-timer.js';
 import type { Credentials } from './credentials.js';
 import { Failover } from './failover.js';
 import { grantSentMs } from './grant-times.js';
-import { RestoreDetector, type RestoreDetectorHost } from './history.js';
 import type { Link } from './link.js';
 import type { Links } from './links.js';
 import { Login } from './login.js';
 import { traitsOf } from './method-traits.js';
 import type { Monitor } from './monitor.js';
 import type { RequestCall } from './request-call.js';
+import { RestoreDetector, type RestoreDetectorHost } from './restore-detector.js';
 import type { RetryDecision } from './retry-policy.js';
 import { UnaryCall, type WithHeader } from './unary-call.js';
 

@@ -3,9 +3,9 @@
  * etcd's client accepts, except as docs/reference/compatibility.md says.
  */
 import { basename } from 'node:path';
-import { quote } from '../../base/go-text.js';
-import { canonicalHost, joinHostPort } from '../../base/ip.js';
-import { splitHostPort, urlAddress, urlOf } from '../../base/urls.js';
+import { canonicalHost, joinHostPort } from '../../base/addresses/ip.js';
+import { splitHostPort, urlAddress, urlOf } from '../../base/addresses/urls.js';
+import { quote } from '../../base/text/go-text.js';
 import { isSecure } from '../../net/address.js';
 import { asciiName } from '../../net/dns/resolver.js';
 import { portNamed } from './named-port.js';

@@ -1,5 +1,5 @@
 /** A link manages the connection to one endpoint, including reconnection backoff. */
-import { errorText } from '../../base/fault.js';
+import { errorText } from '../../base/error-text.js';
 import { dialErrorText } from '../../net/tls/tls-errors.js';
 import { CallHead, type ClientConnection } from '../../wire/grpc/client.js';
 import { pingTimeoutReason } from '../../wire/http2/connection.js';

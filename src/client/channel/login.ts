@@ -1,7 +1,7 @@
 /** Gets a token when calls need one. All calls that wait meanwhile share one login. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { errorText } from '../../base/fault.js';
+import { errorText } from '../../base/error-text.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import { EtcdError } from '../errors.js';
 import type { AuthCredentials, Credentials } from './credentials.js';

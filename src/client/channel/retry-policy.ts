@@ -9,7 +9,7 @@
 import type { Bytes } from '../../base/bytes.js';
 import { RangeRequest, type RequestOp, TxnRequest } from '../../gen/api.js';
 import { errors } from '../../wire/errors.js';
-import { retryableMethods } from '../../wire/grpc/repeatable.js';
+import { retryableMethods } from '../../wire/grpc/retryable-methods.js';
 import { type GrpcCode, grpcCode } from '../../wire/grpc/service.js';
 import { decode } from '../../wire/proto/table-codec.js';
 import type { EtcdError } from '../errors.js';

@@ -1,5 +1,5 @@
 /** Resolves endpoints from a domain's SRV records, and resolves them again when none can be reached. */
-import { errorText } from '../../base/fault.js';
+import { errorText } from '../../base/error-text.js';
 import type { SrvResolver } from '../../net/srv-records.js';
 import { type SrvEndpoint, srvEndpoints } from '../srv-endpoints.js';
 

@@ -1,7 +1,7 @@
 /** One unary call with all its attempts. */
 import type { Bytes } from '../../base/bytes.js';
+import { Slab } from '../../base/collections/slab.js';
 import type { Table } from '../../base/message-table.js';
-import { Slab } from '../../base/slab.js';
 import type { ResponseHeader } from '../../gen/api.js';
 import type { CallHead, ClientCall } from '../../wire/grpc/client.js';
 import { type GrpcCode, grpcCode } from '../../wire/grpc/service.js';

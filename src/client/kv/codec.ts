@@ -1,6 +1,6 @@
 /** Encodes and decodes values as raw bytes, JSON, or schema-validated JSON. */
 import { type Bytes, text, utf8 } from '../../base/bytes.js';
-import { visibleText } from '../../base/visible-text.js';
+import { visibleText } from '../../base/text/visible-text.js';
 import { bytesOf } from './keys.js';
 
 /** Converts values to the bytes that are stored, and back. */

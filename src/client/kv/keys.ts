@@ -1,7 +1,7 @@
 /** Converts keys and ranges to etcd's form: a single key, or a half-open range of bytes. */
 
 import { type Bytes, compareBytes, concatBytes, noBytes, plainBytes, utf8 } from '../../base/bytes.js';
-import { rangeEndOfPrefix } from '../../base/range-ends.js';
+import { rangeEndOfPrefix } from '../../base/keys/range-ends.js';
 
 /** A key. Strings are encoded as UTF-8. */
 export type Key = string | Uint8Array;

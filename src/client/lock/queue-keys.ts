@@ -4,7 +4,7 @@
  * Every entry has a lease. A key without one is something else, for example a result that was written under
  * the name of a lock, and it would block the queue for ever.
  */
-import { blockersOfLock } from '../../base/lock-keys.js';
+import { blockersOfLock } from '../../base/keys/lock-keys.js';
 import type { CallOptions } from '../caller.js';
 import { EtcdError } from '../errors.js';
 import type { Pair } from '../kv/pair.js';

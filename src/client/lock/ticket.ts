@@ -4,7 +4,7 @@
  * Rule: no key is left behind, no matter when the attempt is abandoned. A shared lease may live as long as its process,
  * and a leftover key would block the queue until then.
  */
-import { anySignal } from '../../base/any-of.js';
+import { anySignal } from '../../base/timers/any-signal.js';
 import { abortable } from '../abortable.js';
 import type { CallOptions } from '../caller.js';
 import { EtcdError } from '../errors.js';

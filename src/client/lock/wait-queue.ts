@@ -4,7 +4,7 @@
  * Each waiter watches the key before its own, so a release wakes only the next waiter. By default, the keys, order and
  * conditions match the `concurrency` package of etcd's Go client, so both clients can share a queue.
  */
-import { anySignal } from '../../base/any-of.js';
+import { anySignal } from '../../base/timers/any-signal.js';
 import type { CallOptions } from '../caller.js';
 import { type Lease, LeaseEndedError } from '../lease/lease.js';
 import { checkLockOptions } from '../mistyped-options.js';

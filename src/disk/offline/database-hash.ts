@@ -2,7 +2,7 @@
 
 import type { Bytes } from '../../base/bytes.js';
 import { silentLogger } from '../../base/logger.js';
-import { finish } from '../../base/work.js';
+import { finish } from '../../base/tasks/work.js';
 import { DatabaseImport } from '../../member/snapshot/database-import.js';
 import { buckets } from '../../mvcc/buckets.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
@@ -15,7 +15,7 @@ import type { ValueStore, ValueVisitor } from '../../mvcc/value-store.js';
 import { BoltFile } from '../../wire/bolt/bolt-file.js';
 import type { DatabaseSource } from '../../wire/database-source.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
-import { DatabaseFile } from '../database-file.js';
+import { DatabaseFile } from '../snapshot/database-file.js';
 
 /** Reads the revisions from the file each time. The few other records are in memory. */
 class DatabaseValues extends MemoryValues {

@@ -10,7 +10,7 @@ import { BoltError } from '../../wire/bolt/format.js';
 import { KeyValue } from '../../wire/messages/key-value.js';
 import { decodeFailure } from '../../wire/proto/failure.js';
 import { checksum } from '../checksum.js';
-import { DatabaseFile } from '../database-file.js';
+import { DatabaseFile } from '../snapshot/database-file.js';
 
 export interface DatabaseStatus {
   /** CRC-32C of all buckets: the name, then the key and value of each entry. */

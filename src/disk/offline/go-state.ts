@@ -1,18 +1,18 @@
 /** Reads a stopped Go etcd's state as etcd would at startup. Used by both `adopt` and the in-place conversion. */
 import { uint64Bytes } from '../../base/bytes.js';
 import type { MemberId } from '../../base/ids.js';
-import { Unservable } from '../../base/unservable.js';
+import { Unservable } from '../../base/storage/unservable.js';
 import { MembershipStore } from '../../cluster/store.js';
 import { forceSingleMember } from '../../member/log/force-new.js';
 import { migrateV2Store } from '../../member/log/old-v2-store.js';
 import type { RecoveredLog } from '../../member/log/recovered-log.js';
+import { type EtcdHistory, hasOldClientData, reconcileMembers } from '../../member/records/etcd-membership.js';
 import { loadMembers } from '../../member/records/recorded-members.js';
-import { type EtcdHistory, hasOldClientData, reconcileMembers } from '../../member/records/trusted-members.js';
 import { appliedKey, buckets, readRecordedNumber, termKey } from '../../mvcc/buckets.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
-import { databaseIn } from '../go-data-dir.js';
-import { snapFolderOf } from '../member-folders.js';
-import { importDatabase } from '../restore-values.js';
+import { databaseIn } from '../data-dir/go-data-dir.js';
+import { snapFolderOf } from '../data-dir/layout.js';
+import { importDatabase } from '../snapshot/restore-values.js';
 import { committed } from '../values/stored-values.js';
 import { snapshotAt } from './stopped-log.js';
 import type { Progress } from './verify/findings.js';

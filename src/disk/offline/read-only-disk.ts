@@ -3,7 +3,7 @@
  * reported, not truncated.
  */
 import type { DiskFile, Done } from '../../wire/wal/disk.js';
-import { NodeDisk } from '../disk.js';
+import { NodeDisk } from '../os/node-disk.js';
 
 export class ReadOnlyDisk extends NodeDisk {
   override open(path: string): DiskFile {

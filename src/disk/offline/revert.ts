@@ -13,17 +13,17 @@
  */
 import { existsSync, lstatSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { errorText } from '../../base/fault.js';
+import { errorText } from '../../base/error-text.js';
 import { compareVersions, parseVersion, shortVersion, type Version, versionText } from '../../cluster/version.js';
-import { hasGoDatabase } from '../go-data-dir.js';
-import { logFolderOf, valuesFolderOf } from '../member-folders.js';
-import { removeEmpty, revertFolderOf } from '../new-directory.js';
+import { hasGoDatabase } from '../data-dir/go-data-dir.js';
+import { logFolderOf, valuesFolderOf } from '../data-dir/layout.js';
+import { removeEmpty, revertFolderOf } from '../data-dir/new-directory.js';
 import { isMountPoint, renameNow, syncFolderNow } from '../platform.js';
 import { folderInUse } from '../values/replacement.js';
 import { checkCatalog } from '../values/stopped-catalog.js';
-import { logExists } from '../wal.js';
+import { logExists } from '../wal/wal.js';
 import { appliedInDatabase } from './conversion.js';
-import { type ConvertOptions, exportDirectory } from './moved-directory.js';
+import { type ConvertOptions, exportDirectory } from './converted-directory.js';
 
 export interface RevertState {
   /** Who can run on `member`. `both`: it has an etcd database, but Quorate's values are newer. */

@@ -6,8 +6,8 @@ import { type Bytes, compareBytes, text, utf8 } from '../../base/bytes.js';
 import { buckets } from '../../mvcc/buckets.js';
 import { BoltFile } from '../../wire/bolt/bolt-file.js';
 import { BoltPlan, BoltWriter } from '../../wire/bolt/bolt-writer.js';
-import { DatabaseFile } from '../database-file.js';
-import { AtomicFile } from '../unfinished-file.js';
+import { AtomicFile } from '../os/atomic-file.js';
+import { DatabaseFile } from '../snapshot/database-file.js';
 import type { Progress } from './verify/findings.js';
 
 export interface MetaChange {

@@ -13,7 +13,7 @@ import { readAppliedRevision } from '../../member/applying/applied-revision.js';
 import { compareRevisions, type RowPosition } from '../../member/repair/revisions.js';
 import { appliedKey, buckets, finishedCompactionKey, readRecordedNumber } from '../../mvcc/buckets.js';
 import { readCompactions, scheduleCompaction } from '../../mvcc/compaction.js';
-import { valuesFolderOf } from '../member-folders.js';
+import { valuesFolderOf } from '../data-dir/layout.js';
 import { catalogIn } from '../values/catalog-entries.js';
 import { listedBlocks } from '../values/listed-blocks.js';
 import { folderInUse } from '../values/replacement.js';

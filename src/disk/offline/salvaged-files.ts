@@ -3,7 +3,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { noBytes } from '../../base/bytes.js';
 import { byteView } from '../../wire/lz.js';
-import { DatabaseFile } from '../database-file.js';
+import { DatabaseFile } from '../snapshot/database-file.js';
 import { Block, blockHeaderBytes, dictionaryIn, storedBytesAt } from '../values/block.js';
 import { BlockIndex } from '../values/block-index.js';
 import { byFirstRevision, type ListedFile } from '../values/stopped-catalog.js';

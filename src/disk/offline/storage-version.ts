@@ -9,10 +9,10 @@
  */
 import { type Bytes, text, utf8 } from '../../base/bytes.js';
 import type { Logger } from '../../base/logger.js';
-import { shellCommand } from '../../base/shell-word.js';
+import { shellCommand } from '../../base/text/shell-word.js';
 import { compareVersions, parseVersion, type Version, versionText } from '../../cluster/version.js';
 import { buckets, clusterVersionKey, storageVersionKey, termKey } from '../../mvcc/buckets.js';
-import { databaseIn, isGoDataDir } from '../go-data-dir.js';
+import { databaseIn, isGoDataDir } from '../data-dir/go-data-dir.js';
 import { committed } from '../values/stored-values.js';
 import { metaRecord, rewriteDatabase } from './rewritten-database.js';
 import { openStoppedValues } from './scratch-values.js';

@@ -1,6 +1,6 @@
 /** Handles write failures in offline tools, which must clean up and report the error where a member would exit. */
-import { errorText } from '../../base/fault.js';
-import { printBytes } from '../../base/go-text.js';
+import { errorText } from '../../base/error-text.js';
+import { printBytes } from '../../base/text/go-text.js';
 import { freeBytesOf } from '../values/held-files.js';
 
 let failWork: (cause: unknown) => void = (cause) => {

@@ -1,7 +1,7 @@
 /** The scrub of a member's data directory: which files it reads, and how each kind is repaired. */
 
-import type { DiskCounters } from '../../base/counters.js';
 import type { Logger } from '../../base/logger.js';
+import type { DiskCounters } from '../../base/metrics/counters.js';
 import { damageAdvice } from '../../wire/wal/open.js';
 import type { LogTrimmer } from '../space/log-trimmer.js';
 import type { StoredValues } from '../values/stored-values.js';

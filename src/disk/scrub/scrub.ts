@@ -8,10 +8,10 @@
  * file that is replaced, purged or written during a check is never reported.
  */
 import { isBug } from '../../base/check.js';
-import type { DiskCounters } from '../../base/counters.js';
-import { errorText } from '../../base/fault.js';
-import { printDuration } from '../../base/go-text.js';
+import { errorText } from '../../base/error-text.js';
 import type { Logger } from '../../base/logger.js';
+import type { DiskCounters } from '../../base/metrics/counters.js';
+import { printDuration } from '../../base/text/go-text.js';
 import type { Io } from '../io.js';
 import { codeOf } from '../platform.js';
 import { DirectReader } from './direct-reader.js';

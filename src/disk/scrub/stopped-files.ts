@@ -1,13 +1,13 @@
 /** Gives a repair access to a halted member's files. */
 import { dirname } from 'node:path';
 import type { Bytes } from '../../base/bytes.js';
-import { errorText } from '../../base/fault.js';
+import { errorText } from '../../base/error-text.js';
 import { blocksFolderIn, type MemberFiles } from '../../member/damage/replacement.js';
 import type { Damage } from '../../member/damage/status.js';
 import type { StoppedFiles } from '../../member/repair/examination.js';
 import { DiskFailure } from '../../wire/wal/disk.js';
+import { valuesFolderOf } from '../data-dir/layout.js';
 import { fileBytesOf, type Io } from '../io.js';
-import { valuesFolderOf } from '../member-folders.js';
 import { ReadOnlyDisk } from '../offline/read-only-disk.js';
 import { codeOf } from '../platform.js';
 import { freeBytesOf } from '../values/held-files.js';

@@ -3,8 +3,8 @@
 import { basename, join } from 'node:path';
 import { type Bytes, concatBytes, equalBytes, noBytes, uint64Of } from '../../base/bytes.js';
 import { isBug } from '../../base/check.js';
-import { errorText } from '../../base/fault.js';
-import { workSizes } from '../../base/work-sizes.js';
+import { errorText } from '../../base/error-text.js';
+import { workSizes } from '../../base/tasks/work-sizes.js';
 import type { Damage } from '../../member/damage/status.js';
 import type { DamagedBlock, ExaminedValues } from '../../member/repair/examination.js';
 import {
@@ -19,8 +19,8 @@ import { appliedKey, buckets, finishedCompactionKey } from '../../mvcc/buckets.j
 import { type ByteView, byteView, Compressor } from '../../wire/lz.js';
 import { DamagedFile, damagedBytes } from '../damage.js';
 import { withFileNow } from '../io.js';
-import { makeDurableFolders } from '../make-folders.js';
 import { nodeIo } from '../node-io.js';
+import { makeDurableFolders } from '../os/make-folders.js';
 import { codeOf } from '../platform.js';
 import { Block, blockHeaderBytes, dictionaryIn, isIntact, storedBytesAt } from '../values/block.js';
 import { catalogIn } from '../values/catalog-entries.js';

@@ -3,9 +3,9 @@
  * accepting data. The log has a volume of its own if `--wal-dir` is on another file system.
  */
 import { join } from 'node:path';
-import type { DiskCounters } from '../../base/counters.js';
-import type { DiskSpace } from '../../base/disk-space.js';
 import type { Fields, Logger } from '../../base/logger.js';
+import type { DiskCounters } from '../../base/metrics/counters.js';
+import type { DiskSpace } from '../../base/storage/disk-space.js';
 import { quarantineIn } from '../../member/damage/replacement.js';
 import type { Io } from '../io.js';
 import { nodeIo } from '../node-io.js';

@@ -7,7 +7,7 @@
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { DiskFailure, type DiskFile, type Done } from '../../wire/wal/disk.js';
 import { segmentBytes } from '../../wire/wal/format.js';
-import { type DiskOptions, NodeDisk } from '../disk.js';
+import { type DiskOptions, NodeDisk } from '../os/node-disk.js';
 import type { Volume } from './volume.js';
 
 export class ReservedDisk extends NodeDisk {

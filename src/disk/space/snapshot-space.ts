@@ -1,13 +1,13 @@
 /** The space that received snapshots take on a running member's disk. `IncomingSnapshots` decides what is removed. */
 import { join } from 'node:path';
 import { isBug } from '../../base/check.js';
-import { errorText } from '../../base/fault.js';
+import { errorText } from '../../base/error-text.js';
 import type { Logger } from '../../base/logger.js';
 import type { StoredDatabase } from '../../member/snapshot/incoming-snapshots.js';
 import { hex16 } from '../../wire/wal/format.js';
 import { parseSnapDbName, snapDbName } from '../../wire/wal/snap-file.js';
 import type { Io } from '../io.js';
-import { IncomingFiles } from '../transfer/incoming-files.js';
+import { IncomingFiles } from '../snapshot/incoming-files.js';
 import type { MemberSpace } from './member-space.js';
 
 export interface SnapshotSpaceDeps {

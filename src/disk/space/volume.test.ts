@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { silentLogger } from '../../base/logger.js';
 import { nodeIo } from '../node-io.js';
-import { isDiskFull } from './room.js';
+import { isDiskFull } from './disk-reserve.js';
 import { mebibyte, Volume } from './volume.js';
 
 const failure = (code: string, call = 'write') => Object.assign(new Error(`${code}: it failed, ${call}`), { code });

@@ -6,13 +6,13 @@
  * The volume is low when the headroom is used up. The margin absorbs the writes in flight until the alarm stops them.
  * The reserve is a file, so other programs cannot take it: a write that fails gets a piece of it and is retried.
  */
-import { errorText } from '../../base/fault.js';
+import { errorText } from '../../base/error-text.js';
 import type { Logger } from '../../base/logger.js';
 import type { Io, VolumeStats } from '../io.js';
 import { nodeIo } from '../node-io.js';
 import { blockBytesOf } from '../platform.js';
+import { type DiskReserve, isDiskFull } from './disk-reserve.js';
 import { Reserve, spareFilesMax } from './reserve.js';
-import { type DiskReserve, isDiskFull } from './room.js';
 
 export const mebibyte = 1 << 20;
 /** The reserve size for a member without data. */

@@ -17,7 +17,7 @@
 
 import { type Bytes, concatBytes, joinHalves, noBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
-import type { Work } from '../../base/work.js';
+import type { Work } from '../../base/tasks/work.js';
 import { type ByteView, byteView, Compressor, Decompressor } from '../../wire/lz.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { checksum } from '../checksum.js';

@@ -8,14 +8,14 @@
 
 import { type Bytes, utf8 } from '../../base/bytes.js';
 import { isBug } from '../../base/check.js';
-import { errorText } from '../../base/fault.js';
+import { errorText } from '../../base/error-text.js';
 import type { RecordVisitor } from '../../mvcc/value-store.js';
 import { checksum } from '../checksum.js';
 import { DamagedFile } from '../damage.js';
-import { DatabaseFile } from '../database-file.js';
 import type { Io } from '../io.js';
 import { codeOf } from '../platform.js';
-import type { DiskReserve } from '../space/room.js';
+import { DatabaseFile } from '../snapshot/database-file.js';
+import type { DiskReserve } from '../space/disk-reserve.js';
 import { hasBit, packedEntryBytes } from './block-index.js';
 import {
   eachRow,

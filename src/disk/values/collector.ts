@@ -14,12 +14,12 @@
  */
 
 import { isBug } from '../../base/check.js';
-import type { DiskCounters } from '../../base/counters.js';
-import { errorText } from '../../base/fault.js';
-import { printBytes } from '../../base/go-text.js';
+import { errorText } from '../../base/error-text.js';
+import type { DiskCounters } from '../../base/metrics/counters.js';
+import { printBytes } from '../../base/text/go-text.js';
 import type { Io } from '../io.js';
 import { codeOf } from '../platform.js';
-import { type DiskReserve, isDiskFull } from '../space/room.js';
+import { type DiskReserve, isDiskFull } from '../space/disk-reserve.js';
 import type { Catalog } from './catalog.js';
 import { type Changes, updateOf } from './changes.js';
 import { copyLiveRows, eachDroppedSince, pickRun, pickSparsest, type RunRules, type Source } from './collect.js';

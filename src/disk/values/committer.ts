@@ -7,9 +7,9 @@
  *
  * Rule: one commit runs at a time. Those requested meanwhile are combined into the next.
  */
-import type { DiskCounters } from '../../base/counters.js';
+import type { DiskCounters } from '../../base/metrics/counters.js';
 import type { Io } from '../io.js';
-import type { DiskReserve } from '../space/room.js';
+import type { DiskReserve } from '../space/disk-reserve.js';
 import type { Catalog, SealedRecords } from './catalog.js';
 import type { Changes, ValueFileUpdate } from './changes.js';
 import { type UnwrittenBlock, writeBlocks } from './write-blocks.js';

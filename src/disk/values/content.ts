@@ -3,7 +3,7 @@
  * changes durable. Between two commits, `Collector` reclaims space and the catalog maintains its files.
  */
 import { fullCaches } from '../../member/config/memory-plan.js';
-import type { DiskReserve } from '../space/room.js';
+import type { DiskReserve } from '../space/disk-reserve.js';
 import { BlockCache } from './block-cache.js';
 import { Catalog } from './catalog.js';
 import { Changes } from './changes.js';

@@ -7,7 +7,7 @@
  * while there is enough space. The reasons are in docs/internals/decisions/held-views.md.
  */
 
-import type { DiskCounters } from '../../base/counters.js';
+import type { DiskCounters } from '../../base/metrics/counters.js';
 import { nodeIo } from '../node-io.js';
 import { blockBytesOf } from '../platform.js';
 import type { StoredView } from './stored-view.js';

@@ -4,7 +4,7 @@ import { type Bytes, concatBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import { type Io, type OpenFile, writeFully } from '../io.js';
 import { canMoveOpenFiles } from '../platform.js';
-import { type DiskReserve, isDiskFull } from '../space/room.js';
+import { type DiskReserve, isDiskFull } from '../space/disk-reserve.js';
 import { entryHeaderBytes, type LargeValue, type Page, type Value } from './entry-table.js';
 import {
   bytesOf,

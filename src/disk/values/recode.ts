@@ -3,7 +3,7 @@
  * The dictionary is an even sample of the rows. It only reads, and usually runs in a thread: see `recoder.ts`.
  */
 import { type Bytes, concatBytes, noBytes } from '../../base/bytes.js';
-import type { Work } from '../../base/work.js';
+import type { Work } from '../../base/tasks/work.js';
 import { type ByteView, byteView, Compressor } from '../../wire/lz.js';
 import { damagedBytes } from '../damage.js';
 import { type Io, type OpenFile, withFileNow } from '../io.js';

@@ -1,11 +1,11 @@
 /** Reads a stopped member's catalog, in any format, without changing it. */
 import { join } from 'node:path';
 import { type Bytes, equalBytes, noBytes, text, uint64Of } from '../../base/bytes.js';
-import { errorText } from '../../base/fault.js';
+import { errorText } from '../../base/error-text.js';
 import { appliedKey, buckets } from '../../mvcc/buckets.js';
 import { DamagedFile } from '../damage.js';
-import { DatabaseFile } from '../database-file.js';
 import { nodeIo } from '../node-io.js';
+import { DatabaseFile } from '../snapshot/database-file.js';
 import { BlockIndex } from './block-index.js';
 import { catalogIn, eachRow, fileNumberIn, readStoredFile, recordName, type StoredFile } from './catalog-entries.js';
 import { scanPages } from './entry-table.js';

@@ -5,7 +5,7 @@ import { closeSync, ftruncateSync, openSync, readdirSync, statSync, writeSync } 
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { type Bytes, utf8 } from '../../base/bytes.js';
-import { DiskCounters } from '../../base/counters.js';
+import { DiskCounters } from '../../base/metrics/counters.js';
 import { Random } from '../../base/random.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import { DamagedFile } from '../damage.js';

@@ -11,15 +11,15 @@
 
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
-import { DiskCounters } from '../../base/counters.js';
-import type { DiskSpace } from '../../base/disk-space.js';
-import { errorText } from '../../base/fault.js';
+import { errorText } from '../../base/error-text.js';
+import { DiskCounters } from '../../base/metrics/counters.js';
+import type { DiskSpace } from '../../base/storage/disk-space.js';
 import { fullCaches } from '../../member/config/memory-plan.js';
 import type { PackedValue, RecordVisitor, ValueStore, ValueVisitor } from '../../mvcc/value-store.js';
 import { checksum } from '../checksum.js';
 import type { Io } from '../io.js';
-import { makeFolders } from '../make-folders.js';
 import { nodeIo } from '../node-io.js';
+import { makeFolders } from '../os/make-folders.js';
 import { canMoveOpenFiles } from '../platform.js';
 import { Block, BlockWriter, blockHeaderBytes, rowHeaderBytes } from './block.js';
 import type { CollectCallback } from './collector.js';

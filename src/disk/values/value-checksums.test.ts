@@ -5,7 +5,7 @@ import { type TestContext, test } from 'node:test';
 import { noBytes, utf8 } from '../../base/bytes.js';
 import { noLease } from '../../base/ids.js';
 import { Random } from '../../base/random.js';
-import { finish } from '../../base/work.js';
+import { finish } from '../../base/tasks/work.js';
 import { loadStore } from '../../mvcc/loader.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import { PlainIndex } from '../../mvcc/plain-index.js';

@@ -6,7 +6,7 @@
  */
 import { join } from 'node:path';
 import type { Io } from '../io.js';
-import { type DiskReserve, isDiskFull } from '../space/room.js';
+import { type DiskReserve, isDiskFull } from '../space/disk-reserve.js';
 import type { Catalog } from './catalog.js';
 import { ValueFile, valueFileName } from './value-file.js';
 

@@ -2,7 +2,7 @@
 import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import { type OpenFile, writeFully } from '../io.js';
-import type { DiskReserve } from '../space/room.js';
+import type { DiskReserve } from '../space/disk-reserve.js';
 import type { ValueFile } from './value-file.js';
 
 export interface UnwrittenBlock {

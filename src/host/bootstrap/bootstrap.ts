@@ -4,12 +4,13 @@
  */
 
 import { noQuotaPath } from '../../apply/quota.js';
-import { errorText } from '../../base/fault.js';
-import type { Parsed } from '../../base/go-text.js';
+import { errorText } from '../../base/error-text.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
-import { fieldOf, parseJson } from '../../base/json.js';
 import type { Logger } from '../../base/logger.js';
+import type { Parsed } from '../../base/text/go-text.js';
+import { fieldOf, parseJson } from '../../base/text/json.js';
 import { apiVersion } from '../../base/version.js';
+import { membershipErrors } from '../../cluster/error-texts.js';
 import { clusterIdFrom, hasOtherIds, hasRun } from '../../cluster/first-start.js';
 import {
   type BootstrapFlags,
@@ -21,7 +22,6 @@ import {
 import { checkVersions, findSelf, type Incompatibility } from '../../cluster/joining.js';
 import type { Member } from '../../cluster/member.js';
 import { noResolve, type Resolve } from '../../cluster/same-urls.js';
-import { membershipErrors } from '../../cluster/texts.js';
 import { shortVersion } from '../../cluster/version.js';
 import type { Identity } from '../../disk/storage.js';
 import { get, type RequestOptions } from '../../net/http-client.js';

@@ -5,7 +5,7 @@
 
 import { idToHex } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
-import { shellCommand } from '../../base/shell-word.js';
+import { shellCommand } from '../../base/text/shell-word.js';
 import { hasStalePeerUrls, type Member } from '../../cluster/member.js';
 import { MembershipStore } from '../../cluster/store.js';
 import type { Storage } from '../../disk/storage.js';

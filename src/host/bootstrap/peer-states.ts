@@ -4,9 +4,9 @@
  * The query is etcd's `GET /members`, so Go members support it. A member without data responds with 503 and a marker
  * header, which etcd treats as no response.
  */
-import { errorText } from '../../base/fault.js';
+import { errorText } from '../../base/error-text.js';
 import { type ClusterId, idFromHex, idToHex } from '../../base/ids.js';
-import { parseJson } from '../../base/json.js';
+import { parseJson } from '../../base/text/json.js';
 import type { PeerState } from '../../cluster/first-start.js';
 import type { Member } from '../../cluster/member.js';
 import { bodiless, type Serve } from '../../http/exchange.js';

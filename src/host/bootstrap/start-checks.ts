@@ -2,8 +2,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { idToHex } from '../../base/ids.js';
-import { shellCommand } from '../../base/shell-word.js';
-import { Unservable } from '../../base/unservable.js';
+import { Unservable } from '../../base/storage/unservable.js';
+import { shellCommand } from '../../base/text/shell-word.js';
 import { hasRun, sharesUrl } from '../../cluster/first-start.js';
 import type { RunningCluster } from '../../cluster/joining.js';
 import type { Member } from '../../cluster/member.js';

@@ -4,8 +4,8 @@
  */
 import { readFileSync } from 'node:fs';
 import { noTokens, type Tokens } from '../../auth/tokens.js';
-import { parseDurationMs } from '../../base/go-text.js';
 import type { Logger } from '../../base/logger.js';
+import { parseDurationMs } from '../../base/text/go-text.js';
 import { JsonWebTokens, jwtAlgorithms } from './json-web-tokens.js';
 
 const invalidOptions = 'auth: invalid auth options';

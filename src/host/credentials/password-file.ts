@@ -1,6 +1,6 @@
 /** Reads a password from a file, such as a mounted Kubernetes Secret. */
 import { readFileSync } from 'node:fs';
-import { decodeTextFile } from '../../base/saved-text.js';
+import { decodeTextFile } from '../../base/text/text-file.js';
 
 /** Strips the byte order mark and trailing blank lines. Throws if the file is unreadable, empty or not text. */
 export function readPassword(path: string): string {

@@ -1,6 +1,6 @@
 /** Detects a peer port that accepts clients' certificates. That port serves all data, and checks no permissions. */
 
-import { isLoopback, parseIp } from '../../base/ip.js';
+import { isLoopback, parseIp } from '../../base/addresses/ip.js';
 import type { Logger } from '../../base/logger.js';
 import { addressOfUrl, isSecure } from '../../net/address.js';
 import { FileBacked } from '../../net/file-backed.js';

@@ -7,7 +7,7 @@ import { chown, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { promisify } from 'node:util';
-import { errorText } from '../../base/fault.js';
+import { errorText } from '../../base/error-text.js';
 import { rename } from '../../disk/platform.js';
 import type { OpenFile } from './log-writer.js';
 import type { OldLogFiles } from './old-log-files.js';

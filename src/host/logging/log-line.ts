@@ -1,8 +1,8 @@
 /** Formats log lines in zap's two encodings. The output never contains URL passwords or control characters. */
 
 import type { Fields, FieldValue, Level } from '../../base/logger.js';
-import { withoutCredentials } from '../../base/redact.js';
-import { visibleJson, visibleText } from '../../base/visible-text.js';
+import { withoutCredentials } from '../../base/text/redact.js';
+import { visibleJson, visibleText } from '../../base/text/visible-text.js';
 
 export type Entry = {
   readonly level: Level;

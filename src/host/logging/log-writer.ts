@@ -8,7 +8,7 @@
 import { fstatSync, write, writeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { errorText } from '../../base/fault.js';
+import { errorText } from '../../base/error-text.js';
 import { bufferBytesMax, type DroppedLines, type Sink } from './log-sink.js';
 
 const writeBytes = promisify(write);

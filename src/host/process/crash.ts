@@ -5,7 +5,7 @@
  * Go program does when it panics. Everything that it acknowledged is in its log.
  */
 import { isBug } from '../../base/check.js';
-import { diskFailedExitCode } from '../../disk/wal.js';
+import { diskFailedExitCode } from '../../disk/wal/wal.js';
 import { DiskFailure } from '../../wire/wal/disk.js';
 import type { LineLogger } from '../logging/logger.js';
 import { reportFailure } from './failure.js';

@@ -1,8 +1,8 @@
 /** Reports why the process exits: in the log, and in plain words if a person is watching. */
 import { isatty } from 'node:tty';
 import type { Fields, Level } from '../../base/logger.js';
-import { withoutCredentials } from '../../base/redact.js';
-import { visibleText } from '../../base/visible-text.js';
+import { withoutCredentials } from '../../base/text/redact.js';
+import { visibleText } from '../../base/text/visible-text.js';
 import type { LineLogger } from '../logging/logger.js';
 
 export interface Failure {

@@ -1,6 +1,6 @@
 /** Records how long the garbage collector stops the process. */
 import { constants, type PerformanceEntry, PerformanceObserver, performance } from 'node:perf_hooks';
-import { exponentialBuckets, HistogramVec } from '../../base/histogram.js';
+import { exponentialBuckets, HistogramVec } from '../../base/metrics/histogram.js';
 
 /** `minor` collects young objects, `major` all, and `incremental` is a step of a major collection. */
 export type CollectionKind = 'minor' | 'major' | 'incremental' | 'weak';

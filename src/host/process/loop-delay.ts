@@ -6,7 +6,7 @@
  * 99th percentile of this histogram is what one in a hundred requests had to wait.
  */
 import { performance } from 'node:perf_hooks';
-import { exponentialBuckets, Histogram } from '../../base/histogram.js';
+import { exponentialBuckets, Histogram } from '../../base/metrics/histogram.js';
 import { IdleTicker } from '../../net/idle-ticker.js';
 
 const busyMs = 20;

@@ -1,6 +1,6 @@
 /** Memory statistics for `/debug/vars`, named after Go's `runtime.MemStats`. Fields that V8 lacks are 0. */
 import { getHeapStatistics } from 'node:v8';
-import type { JsonOut } from '../../base/json.js';
+import type { JsonOut } from '../../base/text/json.js';
 import type { GarbageCollections, Pause } from './garbage-collections.js';
 
 const nanos = (ms: number) => BigInt(Math.round(ms * 1000)) * 1000n;

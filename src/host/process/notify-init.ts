@@ -6,9 +6,9 @@
  */
 import { channel } from 'node:diagnostics_channel';
 import { getSystemErrorName } from 'node:util';
-import { errorText } from '../../base/fault.js';
+import { errorText } from '../../base/error-text.js';
 import type { Logger } from '../../base/logger.js';
-import { loadKoffi } from '../../disk/native-packages.js';
+import { loadKoffi } from '../../disk/os/native-packages.js';
 import { progressChannel } from '../../disk/progress-channel.js';
 import { readyChannel } from './ready-channel.js';
 

@@ -1,10 +1,10 @@
 /** What an operator can do about damage that the process does not repair. */
 
 import { dirname } from 'node:path';
-import { shellCommand } from '../../base/shell-word.js';
-import { Unservable } from '../../base/unservable.js';
+import { Unservable } from '../../base/storage/unservable.js';
+import { shellCommand } from '../../base/text/shell-word.js';
 import { DamagedFile } from '../../disk/damage.js';
-import { DiskFull } from '../../disk/space/room.js';
+import { DiskFull } from '../../disk/space/disk-reserve.js';
 import type { RepairDirectory } from '../../member/damage/directory.js';
 import type { StopReason } from '../../member/lifecycle/lifecycle.js';
 import { conflictAdvice } from '../../member/repair/conflict-alarm.js';

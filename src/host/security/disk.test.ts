@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { noBytes } from '../../base/bytes.js';
 import { checksum } from '../../disk/checksum.js';
-import { NodeDisk } from '../../disk/disk.js';
+import { NodeDisk } from '../../disk/os/node-disk.js';
 import { RecordingLogger } from '../../server/fixtures/recording-logger.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { WalEncoder } from '../../wire/wal/encoder.js';

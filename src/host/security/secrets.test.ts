@@ -9,7 +9,7 @@ import { after, test } from 'node:test';
 import { inspect } from 'node:util';
 import { routeDemands } from '../../auth/demands.js';
 import { utf8 } from '../../base/bytes.js';
-import { jsonText } from '../../base/json.js';
+import { jsonText } from '../../base/text/json.js';
 import { Auth, KV, Watch } from '../../gen/etcdserverpb/rpc_pb.js';
 import { RecordingLogger } from '../../server/fixtures/recording-logger.js';
 import { startMember } from '../embed.js';

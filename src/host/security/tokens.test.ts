@@ -13,7 +13,7 @@ import { type Bytes, noBytes, text, utf8 } from '../../base/bytes.js';
 import { Dialer } from '../../client/connection.js';
 import { UnaryClient } from '../../client/unary.js';
 import { Auth, Cluster, KV } from '../../gen/etcdserverpb/rpc_pb.js';
-import { checkRootAccess } from '../../http/root-refusal.js';
+import { checkRootAccess } from '../../http/root-access.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import { Listener } from '../../net/listener.js';
 import { selfSigned } from '../../net/tls/certificate.js';

@@ -17,7 +17,7 @@ import {
   textType,
 } from '../message.js';
 import type { Gzip } from '../metrics/scrape.js';
-import { rootCaller } from '../root-refusal.js';
+import { rootCaller } from '../root-access.js';
 import { onlyGet, type Routes } from '../router.js';
 import type { CpuProfile, Profiler } from './profiler.js';
 

@@ -6,11 +6,11 @@
  */
 import type { Guard } from '../../auth/guard.js';
 import { text } from '../../base/bytes.js';
-import { jsonText } from '../../base/json.js';
 import { changeLevel, type Logger, levelOf } from '../../base/logger.js';
+import { jsonText } from '../../base/text/json.js';
 import { errors } from '../../wire/errors.js';
 import { errorResponse, type Handler, type HttpRequest, type HttpResponse, jsonResponse } from '../message.js';
-import { checkRootAccess } from '../root-refusal.js';
+import { checkRootAccess } from '../root-access.js';
 
 export const logLevelPath = '/config/local/log';
 

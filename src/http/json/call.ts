@@ -5,15 +5,15 @@
  */
 
 import { type Bytes, noBytes, utf8 } from '../../base/bytes.js';
-import type { Slices } from '../../base/task-queue.js';
-import type { Usage } from '../../base/usage.js';
+import type { Usage } from '../../base/metrics/usage.js';
+import type { Slices } from '../../base/tasks/task-queue.js';
 import { type ApiError, errors } from '../../wire/errors.js';
 import { type Call, type CallObserver, type GrpcCode, grpcCode, type Method } from '../../wire/grpc/service.js';
 import type { Exchange } from '../exchange.js';
 import type { Endpoint } from './endpoint.js';
+import { jsonHeaders, sendError, sendStreamError } from './error-response.js';
 import type { GatewayHead } from './head.js';
 import { metadataOf } from './metadata.js';
-import { jsonHeaders, sendError, sendStreamError } from './refusal.js';
 import { ResponseJson } from './response-json.js';
 
 /** etcd's gateway passes on the gRPC response's content type as the second header. */

@@ -2,8 +2,8 @@
 import type { DescMethod } from '@bufbuild/protobuf';
 import type { Guard } from '../../auth/guard.js';
 import { check } from '../../base/check.js';
-import { type ClientCounters, MethodCounters } from '../../base/counters.js';
-import type { TaskQueue } from '../../base/task-queue.js';
+import { type ClientCounters, MethodCounters } from '../../base/metrics/counters.js';
+import type { TaskQueue } from '../../base/tasks/task-queue.js';
 import type { Method, Services } from '../../wire/grpc/service.js';
 import { type SlowCallOptions, SlowCalls } from '../../wire/grpc/slow-calls.js';
 import type { GatewayCall } from './call.js';

@@ -1,7 +1,7 @@
 /** The values derived from a request's head. Clients repeat their heads, so this is cached per connection. */
-import type { RequestCount } from '../../base/counters.js';
+import type { RequestCount } from '../../base/metrics/counters.js';
+import { trustedCommonName } from '../dashboard-requests.js';
 import type { HttpHead } from '../message.js';
-import { trustedCommonName } from '../page-requests.js';
 import type { Endpoint } from './endpoint.js';
 import { metadataOf, timeoutMsOf } from './metadata.js';
 

@@ -4,7 +4,7 @@ import { writeAscii, writeInteger } from '../../wire/ascii.js';
 import { type Int64, unsignedOf } from '../../wire/proto/int64.js';
 import type { Reader } from '../../wire/proto/reader.js';
 import type { Writer } from '../../wire/proto/writer.js';
-import { backslash, quote } from './json-text.js';
+import { backslash, quote } from './json-tokenizer.js';
 import type { Field } from './shape.js';
 
 /** Reads the value of a field that is a number, a boolean or an enum. */

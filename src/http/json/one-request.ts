@@ -11,9 +11,9 @@ import { grpcCode } from '../../wire/grpc/service.js';
 import type { Exchange, Receiver } from '../exchange.js';
 import { GatewayCall } from './call.js';
 import type { Endpoint } from './endpoint.js';
+import { sendError, tooLarge } from './error-response.js';
 import type { GatewayHead } from './head.js';
 import { JsonScanner, skipSpaces } from './json-scanner.js';
-import { sendError, tooLarge } from './refusal.js';
 import { RequestJson } from './request-json.js';
 
 const shortBytes = 65_536;

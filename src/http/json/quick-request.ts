@@ -10,7 +10,7 @@ import { Writer } from '../../wire/proto/writer.js';
 import { writePlainBase64 } from './base64.js';
 import { exactDigitsOf, parseInteger } from './integer.js';
 import { isSpace } from './json-scanner.js';
-import { backslash, closeBrace, closeBracket, comma, openBrace, openBracket, quote } from './json-text.js';
+import { backslash, closeBrace, closeBracket, comma, openBrace, openBracket, quote } from './json-tokenizer.js';
 import { reserveLength, writeLength } from './message-length.js';
 import type { Field, Shape } from './shape.js';
 

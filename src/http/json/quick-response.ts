@@ -8,7 +8,7 @@ import { decodeFailure } from '../../wire/proto/failure.js';
 import { Reader } from '../../wire/proto/reader.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { writeBase64 } from './base64.js';
-import { closeBrace, closeBracket, comma, openBrace, openBracket, quote } from './json-text.js';
+import { closeBrace, closeBracket, comma, openBrace, openBracket, quote } from './json-tokenizer.js';
 import { readNumber, writeEscaped, writeNumber } from './json-values.js';
 import type { Field, FieldKind, Shape } from './shape.js';
 

@@ -9,7 +9,7 @@ import type { Int64 } from '../../wire/proto/int64.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { writeBytesField } from './base64.js';
 import { exactDigitsOf, type IntegerKind, parseInteger } from './integer.js';
-import { closeBrace, closeBracket, JsonTokenizer, openBrace, openBracket, quote } from './json-text.js';
+import { closeBrace, closeBracket, JsonTokenizer, openBrace, openBracket, quote } from './json-tokenizer.js';
 import { reserveLength, writeLength } from './message-length.js';
 import { QuickRequest } from './quick-request.js';
 import type { Field, Shape } from './shape.js';

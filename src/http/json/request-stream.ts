@@ -9,9 +9,9 @@ import { Writer } from '../../wire/proto/writer.js';
 import type { Exchange, Receiver } from '../exchange.js';
 import { GatewayCall } from './call.js';
 import type { Endpoint } from './endpoint.js';
+import { tooLarge } from './error-response.js';
 import type { GatewayHead } from './head.js';
 import { JsonScanner, skipSpaces } from './json-scanner.js';
-import { tooLarge } from './refusal.js';
 import { RequestJson } from './request-json.js';
 
 const json = new RequestJson();

@@ -1,5 +1,5 @@
 /** Metrics about a member's configuration, so that a problem can be seen before it has an effect. */
-import type { PeerCounters } from '../../base/counters.js';
+import type { PeerCounters } from '../../base/metrics/counters.js';
 import { hasStalePeerUrls, type Member } from '../../cluster/member.js';
 import {
   certificateMetric,

@@ -11,8 +11,8 @@ import type {
   MvccCounters,
   RequestOutcome,
   ServerCounters,
-} from '../../base/counters.js';
-import type { HistogramVec } from '../../base/histogram.js';
+} from '../../base/metrics/counters.js';
+import type { HistogramVec } from '../../base/metrics/histogram.js';
 import { apiVersion } from '../../base/version.js';
 import { grpcFamilies } from './grpc-metrics.js';
 import { type Rows, rowFamilies } from './metric-rows.js';

@@ -2,7 +2,7 @@
  * The `grpc_server_*` metrics. Every method has a series for every status code from the start, so that a rate can be
  * computed from the first call on.
  */
-import { type Counters, MethodCounters } from '../../base/counters.js';
+import { type Counters, MethodCounters } from '../../base/metrics/counters.js';
 import { codeNames } from '../../wire/errors.js';
 import type { Method, Services } from '../../wire/grpc/service.js';
 import type { Family, Labels, Sample } from './metrics-text.js';

@@ -1,5 +1,5 @@
 /** Metrics without labels, as tables: each row says which field of a group of counters holds the value. */
-import { Histogram } from '../../base/histogram.js';
+import { Histogram } from '../../base/metrics/histogram.js';
 import type { Family } from './metrics-text.js';
 
 /** Name, type, field and help text. */

@@ -4,7 +4,7 @@
  * The package prom-client is not used, because it counts in maps of label objects. That takes about 300 ns per count,
  * and a plain number takes 1 ns. All that remains is printing, which is this file.
  */
-import type { Histogram } from '../../base/histogram.js';
+import type { Histogram } from '../../base/metrics/histogram.js';
 
 export type Labels = Readonly<Record<string, string>>;
 export type Sample = readonly [labels: Labels, value: number];

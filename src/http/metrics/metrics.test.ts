@@ -2,8 +2,8 @@
 
 import { equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
-import { Counters, MethodCounters } from '../../base/counters.js';
-import { Histogram } from '../../base/histogram.js';
+import { Counters, MethodCounters } from '../../base/metrics/counters.js';
+import { Histogram } from '../../base/metrics/histogram.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import { V2Store } from '../../v2/store.js';
 import { storeFamilies } from '../v2/metrics.js';

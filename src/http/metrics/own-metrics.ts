@@ -1,7 +1,13 @@
 /** Metrics of the member that etcd does not have. Those of the process are in `process-metrics.ts`. */
 
-import type { ClientCounters, Counters, DiskCounters, MvccCounters, ServerCounters } from '../../base/counters.js';
-import { workClasses } from '../../base/thread-time.js';
+import type {
+  ClientCounters,
+  Counters,
+  DiskCounters,
+  MvccCounters,
+  ServerCounters,
+} from '../../base/metrics/counters.js';
+import { workClasses } from '../../base/tasks/thread-time.js';
 import { productVersion } from '../../base/version.js';
 import { threadShareMetric } from '../../diagnosis/vitals.js';
 import { reasons } from '../../member/proposals/admission.js';

@@ -1,6 +1,6 @@
 /** etcd's metrics of the traffic between members. Each peer has its own series, labelled with its hexadecimal id. */
-import type { PeerCount, PeerCounters } from '../../base/counters.js';
-import type { Histogram } from '../../base/histogram.js';
+import type { PeerCount, PeerCounters } from '../../base/metrics/counters.js';
+import type { Histogram } from '../../base/metrics/histogram.js';
 import type { Family, Labels } from './metrics-text.js';
 
 type NumberField = { [Key in keyof PeerCount]: PeerCount[Key] extends number ? Key : never }[keyof PeerCount];

@@ -1,5 +1,5 @@
 /** Metrics of the process: `process_*` and `os_fd_*` like Go's client, and metrics of Node.js instead of `go_*`. */
-import type { Histogram, HistogramVec } from '../../base/histogram.js';
+import type { Histogram, HistogramVec } from '../../base/metrics/histogram.js';
 import { type Rows, rowFamilies } from './metric-rows.js';
 import type { Family } from './metrics-text.js';
 

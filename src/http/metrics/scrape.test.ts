@@ -4,7 +4,7 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { noBytes, plainBytes } from '../../base/bytes.js';
-import { Histogram } from '../../base/histogram.js';
+import { Histogram } from '../../base/metrics/histogram.js';
 import type { HttpResponse } from '../message.js';
 import type { Family } from './metrics-text.js';
 import { type Gzip, scrapeHandler } from './scrape.js';

@@ -6,12 +6,12 @@ import type { LocalLogins } from '../../auth/local-logins.js';
 import { backgroundContext } from '../../member/ports/member-api.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
 import type { AccessRules } from '../access.js';
+import { trustedCommonName } from '../dashboard-requests.js';
 import { errorResponse, type Handler, type HttpRequest, type Respond } from '../message.js';
-import { trustedCommonName } from '../page-requests.js';
-import { credentialsOf } from '../root-refusal.js';
+import { credentialsOf } from '../root-access.js';
 import { onlyGet } from '../router.js';
 import { checkOrigin } from './origin-check.js';
-import type { ViewDeps } from './viewed-member.js';
+import type { ViewDeps } from './view-deps.js';
 import type { Access, Setting } from './views.js';
 
 interface Admitted {

@@ -5,9 +5,9 @@
  */
 import { text } from '../../base/bytes.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
-import { jsonText } from '../../base/json.js';
+import { jsonText } from '../../base/text/json.js';
 import { fanOut, getRequest, type PeerResponse } from '../../member/ports/peers.js';
-import type { ViewDeps } from './viewed-member.js';
+import type { ViewDeps } from './view-deps.js';
 import type { Member } from './views.js';
 
 /** The timeout for each member. It is short because the dashboard polls once a second. */

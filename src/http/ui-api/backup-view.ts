@@ -1,12 +1,12 @@
 /**
  * The continuous backup's endpoints. They require the root role, because errors name buckets, paths and cloud accounts.
  */
-import type { BackupCounters } from '../../base/backup-counters.js';
-import { jsonText } from '../../base/json.js';
+import type { BackupCounters } from '../../base/metrics/backup-counters.js';
+import { jsonText } from '../../base/text/json.js';
 import { backgroundContext } from '../../member/ports/member-api.js';
 import { errors } from '../../wire/errors.js';
 import { errorResponse, jsonResponse, type Respond } from '../message.js';
-import type { ViewDeps } from './viewed-member.js';
+import type { ViewDeps } from './view-deps.js';
 import type { BackupReport } from './views.js';
 
 /** Empty without `--backup-to`. */

@@ -2,8 +2,8 @@
 
 import type { LocalLogins } from '../../auth/local-logins.js';
 import { idToHex } from '../../base/ids.js';
-import { jsonText } from '../../base/json.js';
-import type { TaskQueue } from '../../base/task-queue.js';
+import type { TaskQueue } from '../../base/tasks/task-queue.js';
+import { jsonText } from '../../base/text/json.js';
 import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
 import type { Renewers } from '../../lease/renewers.js';
 import type { HashCheck } from '../../member/hashes/hash-check.js';
@@ -14,7 +14,7 @@ import { memberView, type SampleCounts, sampleCountsOf } from './member-view.js'
 import type { Recorder } from './recorder.js';
 import { RepairWatch } from './repair-watch.js';
 import type { SlowRequests } from './slow-requests.js';
-import type { ViewDeps } from './viewed-member.js';
+import type { ViewDeps } from './view-deps.js';
 import type { Cluster, Setting } from './views.js';
 import type { VitalsReader } from './vitals-reader.js';
 

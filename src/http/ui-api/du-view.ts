@@ -1,9 +1,9 @@
 /** `/quorate/du`: keys, live bytes and history by prefix. It reads only the index, in slices, and keeps the largest rows. */
 import { base64Encode } from '@bufbuild/protobuf/wire';
 import { type Bytes, noBytes, startsWith, text } from '../../base/bytes.js';
-import { endOfPrefix } from '../../base/range-ends.js';
-import { visibleText } from '../../base/visible-text.js';
-import type { Work } from '../../base/work.js';
+import { endOfPrefix } from '../../base/keys/range-ends.js';
+import type { Work } from '../../base/tasks/work.js';
+import { visibleText } from '../../base/text/visible-text.js';
 import type { SizeCursor, SizeVisitor } from '../../mvcc/key-index.js';
 import type { Tenant } from '../../quotas/tenant.js';
 import { within } from './key-tree.js';

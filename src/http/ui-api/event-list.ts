@@ -4,7 +4,7 @@
  */
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
-import type { ViewDeps } from './viewed-member.js';
+import type { ViewDeps } from './view-deps.js';
 import type { ClusterEvent } from './views.js';
 
 const eventsMax = 200;

@@ -9,8 +9,8 @@
 import { base64Encode } from '@bufbuild/protobuf/wire';
 import { noBytes, text } from '../../base/bytes.js';
 import { noLease } from '../../base/ids.js';
-import type { JsonOut } from '../../base/json.js';
-import { endOfPrefix } from '../../base/range-ends.js';
+import { endOfPrefix } from '../../base/keys/range-ends.js';
+import type { JsonOut } from '../../base/text/json.js';
 import { KeySearch } from './key-search.js';
 import { countWithin, listFolder, type TreeEntry, type TreePage } from './key-tree.js';
 import { checkRevision, type KeyResult, type KeyViewDeps } from './key-view.js';

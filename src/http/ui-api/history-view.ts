@@ -3,7 +3,7 @@
  * cannot see past a deletion, and a watch would scan the changes of all keys.
  */
 import { noLease } from '../../base/ids.js';
-import { endOfKey } from '../../base/range-ends.js';
+import { endOfKey } from '../../base/keys/range-ends.js';
 import { KeyState } from '../../mvcc/key-index.js';
 import { errors } from '../../wire/errors.js';
 import { checkRevision, covers, type KeyView } from './key-view.js';

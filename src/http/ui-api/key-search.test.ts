@@ -7,7 +7,7 @@ import { KeyRanges } from '../../auth/key-ranges.js';
 import { type Bytes, noBytes, text, utf8 } from '../../base/bytes.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
 import { Random } from '../../base/random.js';
-import { type Task, TaskQueue } from '../../base/task-queue.js';
+import { type Task, TaskQueue } from '../../base/tasks/task-queue.js';
 import { MemoryCluster } from '../../server/fixtures/memory-cluster.js';
 import { KeySearch, type SearchDeps } from './key-search.js';
 import type { Folder, TreePage } from './key-tree.js';

@@ -4,8 +4,8 @@
  */
 import type { KeyRange } from '../../auth/key-range.js';
 import type { Bytes } from '../../base/bytes.js';
-import { endOfKey, endOfPrefix } from '../../base/range-ends.js';
-import type { Slices } from '../../base/task-queue.js';
+import { endOfKey, endOfPrefix } from '../../base/keys/range-ends.js';
+import type { Slices } from '../../base/tasks/task-queue.js';
 import type { Store } from '../../mvcc/store.js';
 import {
   entryOf,

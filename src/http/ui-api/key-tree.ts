@@ -14,7 +14,7 @@
 import type { KeyRange } from '../../auth/key-range.js';
 import { type Bytes, compareBytes } from '../../base/bytes.js';
 import type { LeaseId } from '../../base/ids.js';
-import { compareEnds, endOfKey, endOfPrefix } from '../../base/range-ends.js';
+import { compareEnds, endOfKey, endOfPrefix } from '../../base/keys/range-ends.js';
 import type { KeyIndex, KeyState, KeyVisitor } from '../../mvcc/key-index.js';
 
 export type TreeEntry =

@@ -2,10 +2,10 @@
 
 import type { KeyRange } from '../../auth/key-range.js';
 import { type Bytes, compareBytes } from '../../base/bytes.js';
-import type { JsonOut } from '../../base/json.js';
-import { compareEnds } from '../../base/range-ends.js';
-import type { TaskQueue } from '../../base/task-queue.js';
-import type { Usage } from '../../base/usage.js';
+import { compareEnds } from '../../base/keys/range-ends.js';
+import type { Usage } from '../../base/metrics/usage.js';
+import type { TaskQueue } from '../../base/tasks/task-queue.js';
+import type { JsonOut } from '../../base/text/json.js';
 import type { LeaseStore } from '../../lease/store.js';
 import type { Store } from '../../mvcc/store.js';
 import type { Quotas } from '../../quotas/quotas.js';

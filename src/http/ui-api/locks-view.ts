@@ -8,8 +8,8 @@
  */
 import { type Bytes, noBytes, text, utf8 } from '../../base/bytes.js';
 import { noLease } from '../../base/ids.js';
-import { endOfPrefix } from '../../base/range-ends.js';
-import { type Budget, cost, type Work } from '../../base/work.js';
+import { endOfPrefix } from '../../base/keys/range-ends.js';
+import { type Budget, cost, type Work } from '../../base/tasks/work.js';
 import { instanceOf } from '../../diagnosis/holders.js';
 import { lockKeyOf } from '../../diagnosis/locks.js';
 import { KeyState } from '../../mvcc/key-index.js';

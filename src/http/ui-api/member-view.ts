@@ -7,7 +7,7 @@ import { parseRepair } from '../../diagnosis/repair.js';
 import type { ViewSources } from './cluster-view.js';
 import { minutesMax, type Recorder, secondsMax } from './recorder.js';
 import type { SampleSeries } from './samples.js';
-import type { ViewDeps } from './viewed-member.js';
+import type { ViewDeps } from './view-deps.js';
 import { type Follower, longPeriods, type Row, type Series, type View } from './views.js';
 
 /** How many samples a request asks for: `?seconds=3&minutes=0`. All of them by default. */

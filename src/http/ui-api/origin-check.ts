@@ -7,7 +7,7 @@
  *
  * With authentication, the page would need a token, which browsers never send automatically.
  */
-import { splitHostPort } from '../../base/urls.js';
+import { splitHostPort } from '../../base/addresses/urls.js';
 import { type AccessRules, isCrossSite } from '../access.js';
 import type { HttpHead } from '../message.js';
 

@@ -5,7 +5,7 @@
  * under a proxy's path prefix.
  */
 import type { Bytes } from '../../base/bytes.js';
-import { jsonText } from '../../base/json.js';
+import { jsonText } from '../../base/text/json.js';
 import { bodiless, type Serve } from '../exchange.js';
 import { errorResponse, type Handler, notFound } from '../message.js';
 import { acceptedOf } from '../metrics/negotiation.js';

@@ -3,13 +3,14 @@
  * last day, and its size and revision each minute for a day. It costs a few microseconds a second. Requests are only
  * counted where they end (`RecentTimes`).
  */
-import type { DiskCounters } from '../../base/counters.js';
+
 import type { MemberId } from '../../base/ids.js';
-import type { DurationSummary } from '../../base/recent-times.js';
+import type { DiskCounters } from '../../base/metrics/counters.js';
+import type { DurationSummary } from '../../base/metrics/recent-times.js';
 import { Downsampler } from './downsampler.js';
 import { EventList } from './event-list.js';
 import { Samples } from './samples.js';
-import type { ViewDeps } from './viewed-member.js';
+import type { ViewDeps } from './view-deps.js';
 import { longPeriods, metricNames } from './views.js';
 
 export const secondsMax = 600;

@@ -5,11 +5,11 @@
  */
 import { text } from '../../base/bytes.js';
 import { idToHex } from '../../base/ids.js';
-import { parseJson } from '../../base/json.js';
+import { parseJson } from '../../base/text/json.js';
 import { parseRepair, type RepairProgress } from '../../diagnosis/repair.js';
 import { getRequest } from '../../member/ports/peers.js';
 import type { MemberResponse } from './all-members.js';
-import type { ViewDeps } from './viewed-member.js';
+import type { ViewDeps } from './view-deps.js';
 
 const timeoutMs = 900;
 /** Older responses are stale, which happens when no dashboard has been polling. */

@@ -4,14 +4,14 @@
  */
 
 import { type Bytes, noBytes } from '../../base/bytes.js';
-import { type JsonOut, jsonText } from '../../base/json.js';
-import { totalsOf, type UsageTable } from '../../base/usage.js';
+import { totalsOf, type UsageTable } from '../../base/metrics/usage.js';
+import { type JsonOut, jsonText } from '../../base/text/json.js';
 import type { QuotaReport } from '../../diagnosis/quotas.js';
 import type { UsageRow } from '../../diagnosis/usage.js';
 import { userOf } from '../../rpc/clients/user-limits.js';
 import type { AccessRules } from '../access.js';
 import { errorResponse, type Handler, type HttpResponse, jsonResponse, methodNotAllowed } from '../message.js';
-import { credentialsOf } from '../root-refusal.js';
+import { credentialsOf } from '../root-access.js';
 import { onlyGet } from '../router.js';
 import { accessOf, forUsers } from './admission.js';
 import { membersJson, queryMembers } from './all-members.js';
@@ -19,15 +19,15 @@ import { backupReports, requestSnapshot } from './backup-view.js';
 import { ClusterViews, memberPath, type ViewSources } from './cluster-view.js';
 import { duView } from './du-view.js';
 import { folderView } from './folder-view.js';
+import { headroomView } from './headroom-view.js';
 import { historyView } from './history-view.js';
 import { leaseClients, leaseIdsIn } from './lease-clients.js';
 import { locksView } from './locks-view.js';
 import { memberView, sampleCountsOf } from './member-view.js';
 import { pageHeaders } from './page.js';
 import { Query } from './query.js';
-import { headroomView } from './quota-room-view.js';
 import { sizeView } from './size-view.js';
-import type { ViewDeps } from './viewed-member.js';
+import type { ViewDeps } from './view-deps.js';
 
 type HttpRoute = readonly [path: string, handler: Handler];
 

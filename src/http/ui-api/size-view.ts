@@ -1,7 +1,7 @@
 /** `/quorate/size`: adds up the keys of a folder, however large. It works in slices, at one revision. */
 import { type Bytes, noBytes } from '../../base/bytes.js';
-import { endOfPrefix } from '../../base/range-ends.js';
-import type { Work } from '../../base/work.js';
+import { endOfPrefix } from '../../base/keys/range-ends.js';
+import type { Work } from '../../base/tasks/work.js';
 import type { KeyState } from '../../mvcc/key-index.js';
 import { atOneRevision } from '../../mvcc/one-revision.js';
 import { within } from './key-tree.js';

@@ -1,6 +1,6 @@
 /** The JSON types of the `/quorate/` endpoints, shared by the server and the dashboard in `ui/`. */
 
-import type { BackupContents } from '../../base/backup-counters.js';
+import type { BackupContents } from '../../base/metrics/backup-counters.js';
 import type { QuotaRow } from '../../diagnosis/quotas.js';
 import type { RepairProgress } from '../../diagnosis/repair.js';
 import type { Vitals } from '../../diagnosis/vitals.js';

@@ -9,8 +9,8 @@ import { isSamePassword, type PasswordCall, type Passwords } from '../../auth/pa
 import { text } from '../../base/bytes.js';
 import { guestName, type KeyAccess, permits, rootName, type User } from '../../v2/users.js';
 import type { Exchange } from '../exchange.js';
-import { rootCaller } from '../root-refusal.js';
-import type { V2Deps } from './parts.js';
+import { rootCaller } from '../root-access.js';
+import type { V2Deps } from './deps.js';
 import { messageResponse, v2ErrorResponse } from './responses.js';
 import type { UserStore } from './user-store.js';
 import { internalError, toV2Error } from './writes.js';

@@ -1,7 +1,7 @@
 /** `/v2/auth`: the users and roles of the v2 API. Error texts and semantics are etcd's. */
 import { text } from '../../base/bytes.js';
 import { idToHex } from '../../base/ids.js';
-import type { JsonOut } from '../../base/json.js';
+import type { JsonOut } from '../../base/text/json.js';
 import { isV2Error, type V2Result } from '../../v2/store.js';
 import {
   changedRole,
@@ -20,7 +20,7 @@ import type { ErrorName } from '../../wire/errors.js';
 import { buffered, type Exchange, type Serve } from '../exchange.js';
 import type { HttpRequest, HttpResponse } from '../message.js';
 import { type Access, passwordCall } from './access.js';
-import type { V2Deps } from './parts.js';
+import type { V2Deps } from './deps.js';
 import { jsonReply, messageResponse, v2ErrorResponse, wrongMethod } from './responses.js';
 import { readRole, readUser } from './user-json.js';
 import { isConflict, isDuplicate, isMissing, type UserStore } from './user-store.js';

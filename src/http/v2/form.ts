@@ -1,7 +1,7 @@
 /** The parameters of a request: those of the form in its body, then those of its query. Error texts are Go's. */
 import { type Bytes, text, utf8 } from '../../base/bytes.js';
-import { quote } from '../../base/go-text.js';
-import { Slab } from '../../base/slab.js';
+import { Slab } from '../../base/collections/slab.js';
+import { quote } from '../../base/text/go-text.js';
 import { isUtf8 } from '../../wire/proto/utf8.js';
 import type { HttpHead } from '../message.js';
 

@@ -5,11 +5,11 @@
 
 import { Caller } from '../../auth/caller.js';
 import { type Bytes, utf8 } from '../../base/bytes.js';
-import { jsonText } from '../../base/json.js';
-import { Slab } from '../../base/slab.js';
-import type { Task } from '../../base/task-queue.js';
-import type { Usage } from '../../base/usage.js';
-import { workSizes } from '../../base/work-sizes.js';
+import { Slab } from '../../base/collections/slab.js';
+import type { Usage } from '../../base/metrics/usage.js';
+import type { Task } from '../../base/tasks/task-queue.js';
+import { workSizes } from '../../base/tasks/work-sizes.js';
+import { jsonText } from '../../base/text/json.js';
 import { isV2Error, type V2Result } from '../../v2/store.js';
 import { plainV2Request, type V2Request } from '../../wire/messages/v2-request.js';
 import { clientOf } from '../audited-routes.js';

@@ -1,6 +1,6 @@
 /** Reads the parameters of a request to `/v2/keys`. They are checked in etcd's order, which picks the error. */
 import { type Bytes, noBytes } from '../../base/bytes.js';
-import { parseBoolean } from '../../base/go-text.js';
+import { parseBoolean } from '../../base/text/go-text.js';
 import type { V2Error, V2ErrorName } from '../../v2/errors.js';
 import type { Form } from './form.js';
 

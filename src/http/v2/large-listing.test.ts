@@ -5,7 +5,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, concatBytes, text } from '../../base/bytes.js';
 import { runTasks } from '../../base/fixtures/run-tasks.js';
-import { TaskQueue } from '../../base/task-queue.js';
+import { TaskQueue } from '../../base/tasks/task-queue.js';
 import { MemoryCluster } from '../../server/fixtures/memory-cluster.js';
 import { MemoryServers } from '../../server/fixtures/memory-servers.js';
 import { requestV2, serveV2 } from '../../server/fixtures/v2-member.js';

@@ -1,8 +1,8 @@
 /** A listing that takes several turns. It is written piece by piece, as fast as its client reads. */
 
-import type { Slices, Task, TaskQueue } from '../../base/task-queue.js';
-import type { Usage } from '../../base/usage.js';
-import { workSizes } from '../../base/work-sizes.js';
+import type { Usage } from '../../base/metrics/usage.js';
+import type { Slices, Task, TaskQueue } from '../../base/tasks/task-queue.js';
+import { workSizes } from '../../base/tasks/work-sizes.js';
 import type { Listing } from '../../v2/listing.js';
 import { type Listings, type OpenListing, retainedBytesHigh } from '../../v2/listings.js';
 import type { Exchange } from '../exchange.js';

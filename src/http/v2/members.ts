@@ -1,14 +1,15 @@
 /** `/v2/members` lists and changes the members; `/v2/machines` lists the client URLs, for the oldest clients. */
+
+import { parseMemberUrls } from '../../base/addresses/urls.js';
 import { text } from '../../base/bytes.js';
 import { idFromHex, idToHex, type MemberId, noMember } from '../../base/ids.js';
-import { parseMemberUrls } from '../../base/urls.js';
 import type { Member } from '../../cluster/member.js';
 import type { ErrorName } from '../../wire/errors.js';
 import { bodiless, buffered, type Exchange, type Serve } from '../exchange.js';
 import { errorResponse, type HttpRequest, type HttpResponse, textType } from '../message.js';
 import type { Access } from './access.js';
 import { parseBody } from './body-json.js';
-import type { V2Deps } from './parts.js';
+import type { V2Deps } from './deps.js';
 import { jsonReply, messageResponse, wrongMethod } from './responses.js';
 
 const prefix = '/v2/members';

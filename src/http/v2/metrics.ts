@@ -1,5 +1,5 @@
 /** The metrics of the v2 store and of the requests for its keys. Names and meanings are those of etcd 3.4. */
-import { exponentialBuckets, HistogramVec } from '../../base/histogram.js';
+import { exponentialBuckets, HistogramVec } from '../../base/metrics/histogram.js';
 import type { RequestKind } from '../../v2/stats.js';
 import type { V2Store } from '../../v2/store.js';
 import type { Family, Sample } from '../metrics/metrics-text.js';

@@ -1,5 +1,5 @@
 /** Responses that all endpoints of the v2 API share. */
-import { type JsonOut, jsonText } from '../../base/json.js';
+import { type JsonOut, jsonText } from '../../base/text/json.js';
 import { type V2Error, v2Errors } from '../../v2/errors.js';
 import { errorResponse, type HttpResponse } from '../message.js';
 

@@ -2,9 +2,9 @@
 import { bodilessRoutes, type Routes } from '../router.js';
 import { Access } from './access.js';
 import { authRoutes } from './auth.js';
+import type { V2Deps } from './deps.js';
 import { keysEndpoint } from './keys.js';
 import { machinesEndpoint, membersEndpoint } from './members.js';
-import type { V2Deps } from './parts.js';
 import { type StatsDeps, statsRoutes } from './stats.js';
 import { UserStore } from './user-store.js';
 import { Writes } from './writes.js';

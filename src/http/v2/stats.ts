@@ -1,13 +1,14 @@
 /** `/v2/stats`: this member's Raft state, the leader's latency to its followers, and the store's counters. */
-import type { PeerCounters, ServerCounters } from '../../base/counters.js';
-import { printDuration } from '../../base/go-text.js';
+
 import { idToHex, noMember } from '../../base/ids.js';
-import type { JsonOut } from '../../base/json.js';
+import type { PeerCounters, ServerCounters } from '../../base/metrics/counters.js';
+import { printDuration } from '../../base/text/go-text.js';
+import type { JsonOut } from '../../base/text/json.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import { timeText } from '../../v2/time-text.js';
 import type { Handler } from '../message.js';
 import { onlyGet } from '../router.js';
-import type { V2Deps } from './parts.js';
+import type { V2Deps } from './deps.js';
 import { jsonReply, messageResponse } from './responses.js';
 
 export interface StatsDeps extends Pick<V2Deps, 'member' | 'members' | 'v2' | 'wallMs'> {

@@ -3,13 +3,13 @@
  * the log.
  */
 import { utf8 } from '../../base/bytes.js';
-import { jsonText } from '../../base/json.js';
+import { jsonText } from '../../base/text/json.js';
 import { privateRoot } from '../../v2/node.js';
 import { isV2Error, type V2Result } from '../../v2/store.js';
 import { enabledPath, isAuthEnabled, type Role, rootName, rootRole, type User, withRootRole } from '../../v2/users.js';
 import { plainV2Request, type V2Request } from '../../wire/messages/v2-request.js';
 import type { Exchange } from '../exchange.js';
-import type { V2Deps } from './parts.js';
+import type { V2Deps } from './deps.js';
 import type { Writes } from './writes.js';
 
 const usersPath = `${privateRoot}/users`;

@@ -14,7 +14,7 @@ import type { V2Result } from '../../v2/store.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
 import { type V2Request, writeV2Request } from '../../wire/messages/v2-request.js';
 import { Writer } from '../../wire/proto/writer.js';
-import type { V2Deps } from './parts.js';
+import type { V2Deps } from './deps.js';
 
 export interface Write {
   readonly context: RequestContext;

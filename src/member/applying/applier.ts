@@ -15,7 +15,7 @@ import { type Bytes, uint64Bytes } from '../../base/bytes.js';
 import { check, isBug } from '../../base/check.js';
 import { type MemberId, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
-import type { Budget } from '../../base/work.js';
+import type { Budget } from '../../base/tasks/work.js';
 import { snapshotImage } from '../../cluster/snapshot-image.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import { compareVersions, parseVersion } from '../../cluster/version.js';
@@ -34,7 +34,7 @@ import { encodeConfState } from '../records/conf-state-record.js';
 import type { ClusterEvents } from '../state/cluster-events.js';
 import type { CommittedState } from '../state/state-committer.js';
 import { recordAppliedRevision } from './applied-revision.js';
-import { entryRef } from './entry-mark.js';
+import { entryRef } from './entry-ref.js';
 import type { SkippedEntries } from './skipped-entries.js';
 
 /** How many entries `revisionAt` remembers: more than a busy member applies within two heartbeats. */

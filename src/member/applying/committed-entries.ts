@@ -9,8 +9,8 @@
 import type { Outcome } from '../../apply/outcome.js';
 import { requestField } from '../../apply/request-field.js';
 import { check } from '../../base/check.js';
-import type { ThreadTime } from '../../base/thread-time.js';
-import { Unservable } from '../../base/unservable.js';
+import { Unservable } from '../../base/storage/unservable.js';
+import type { ThreadTime } from '../../base/tasks/thread-time.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import type { InternalRaftRequest } from '../../wire/messages/raft-request.js';
 import { type Entry, entryType, type Message } from '../../wire/raftpb/types.js';

@@ -6,7 +6,7 @@ import { utf8 } from '../../base/bytes.js';
 import { type Logger, silentLogger } from '../../base/logger.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import type { Entry } from '../../wire/raftpb/types.js';
-import { entryRef, isEntryRef } from './entry-mark.js';
+import { entryRef, isEntryRef } from './entry-ref.js';
 import { SkippedEntries } from './skipped-entries.js';
 
 const entryAt = (index: number, content: string): Entry => ({ type: 0, term: 2, index, data: utf8(content) });

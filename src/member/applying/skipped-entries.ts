@@ -10,7 +10,7 @@ import type { Logger } from '../../base/logger.js';
 import { buckets, skippedEntriesKey } from '../../mvcc/buckets.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
 import type { Entry } from '../../wire/raftpb/types.js';
-import { entryRef } from './entry-mark.js';
+import { entryRef } from './entry-ref.js';
 
 export class SkippedEntries {
   readonly #refs: readonly string[];

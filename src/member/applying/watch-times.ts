@@ -1,7 +1,7 @@
 /** Measures how long it takes to send a transaction's events to all its watchers. */
 
 import type { Bytes } from '../../base/bytes.js';
-import type { ServerCounters } from '../../base/counters.js';
+import type { ServerCounters } from '../../base/metrics/counters.js';
 import type { ChangeListener } from '../../mvcc/changes.js';
 import type { WatchHub } from '../../mvcc/watch/hub.js';
 

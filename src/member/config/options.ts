@@ -1,7 +1,7 @@
 /** The configuration of a member, fixed at its start. */
 
 import type { ClusterId, MemberId } from '../../base/ids.js';
-import { sliceCost } from '../../base/work.js';
+import { sliceCost } from '../../base/tasks/work.js';
 import type { AutoCompaction } from '../../mvcc/auto-compaction.js';
 import { fullCaches } from './memory-plan.js';
 
@@ -29,7 +29,7 @@ export interface MemberOptions {
   readonly strictReconfigCheck: boolean;
   /** Interval at which a leader checks whether a downgrade is complete; 0 for never. */
   readonly downgradeCheckMs: number;
-  /** Cost limit per turn for applying entries, and for transactions that only read. See `base/work.ts`. */
+  /** Cost limit per turn for applying entries, and for transactions that only read. See `base/tasks/work.ts`. */
   readonly sliceCost: number;
   /** A simple token expires when it has not been used for this long. */
   readonly tokenLifetimeMs: number;

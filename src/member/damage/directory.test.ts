@@ -3,7 +3,7 @@
 import { deepEqual, equal, ok, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { noBytes } from '../../base/bytes.js';
-import { crc32c } from '../../base/crc32c.js';
+import { crc32c } from '../../base/hashes/crc32c.js';
 import { type ClusterId, type MemberId, noMember } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
 import { Random } from '../../base/random.js';

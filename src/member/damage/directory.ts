@@ -10,8 +10,8 @@
 import { check } from '../../base/check.js';
 import { type MemberId, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
-import { shellWord } from '../../base/shell-word.js';
-import { Unservable } from '../../base/unservable.js';
+import { Unservable } from '../../base/storage/unservable.js';
+import { shellWord } from '../../base/text/shell-word.js';
 import { encodeMember, type Member } from '../../cluster/member.js';
 import type { HardState } from '../../wire/raftpb/types.js';
 import { type Disk, DiskFailure } from '../../wire/wal/disk.js';

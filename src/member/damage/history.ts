@@ -4,7 +4,7 @@
  * contents are compared too.
  */
 import { type Bytes, equalBytes } from '../../base/bytes.js';
-import { crc32c } from '../../base/crc32c.js';
+import { crc32c } from '../../base/hashes/crc32c.js';
 import type { RaftLog } from '../../raft/raft-log.js';
 import { type Entry, entryType, type Message, messageType } from '../../wire/raftpb/types.js';
 import { countField } from './status.js';

@@ -3,9 +3,9 @@
  * `member/conflict` while the member's history conflicts with a peer's.
  */
 
-import { fieldOf } from '../../base/json.js';
+import { fieldOf } from '../../base/text/json.js';
 import type { Disk } from '../../wire/wal/disk.js';
-import { decodeLine, encodeLine, readSmallFile } from './checked-line.js';
+import { decodeLine, encodeLine, readSmallFile } from './checksummed-line.js';
 import { type Conflict, parseHistoryMark } from './history.js';
 import { countField, type Damage, damageOf, stringField } from './status.js';
 

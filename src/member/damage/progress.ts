@@ -1,8 +1,8 @@
 /** Tracks this process's repairs for logs, metrics and status requests, and backs off if they keep recurring. */
 
 import { exponentialMs } from '../../base/backoff.js';
-import { printDuration } from '../../base/go-text.js';
 import type { Logger } from '../../base/logger.js';
+import { printDuration } from '../../base/text/go-text.js';
 import {
   type Damage,
   noSpaceFailure,

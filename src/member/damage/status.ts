@@ -1,5 +1,5 @@
 /** What was damaged, and how far its repair has come. `docs/how-to/repair.md` describes the phases. */
-import { fieldOf } from '../../base/json.js';
+import { fieldOf } from '../../base/text/json.js';
 
 /**
  * `values`: a value file or the catalog. `log`: a segment of the log, or entries that the member has acknowledged are

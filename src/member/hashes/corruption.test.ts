@@ -11,7 +11,7 @@ import { decodeHashKvRequest, encodeHashKvResponse, type PeerHash } from '../../
 import type { PeerResponse } from '../ports/peers.js';
 import { CorruptionChecker } from './corruption.js';
 import { corruptionChecks } from './corruption-checks.js';
-import type { HashKvResult } from './kv-hashing.js';
+import type { HashKvResult } from './kv-hasher.js';
 
 const ids = [1n, 2n, 3n] as MemberId[];
 const [own = 1n as MemberId] = ids;

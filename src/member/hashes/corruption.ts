@@ -17,14 +17,14 @@
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Fields } from '../../base/logger.js';
 import { quorumOf } from '../../cluster/readiness.js';
-import { compareHashes } from '../../diagnosis/hash-verdict.js';
+import { compareHashes } from '../../diagnosis/hash-comparison.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import { errors } from '../../wire/errors.js';
 import type { PeerHash } from '../../wire/messages/hash-kv-json.js';
 import { fetchPeerHashes, type PeerHashDeps, type PeerHashResult } from '../peers/peer-hashes.js';
+import { raiseCorrupt } from '../ports/internal-requests.js';
 import { backgroundContext, type MemberApi } from '../ports/member-api.js';
-import { raiseCorrupt } from '../ports/own-requests.js';
-import type { HashKvResult, KvHasher } from './kv-hashing.js';
+import type { HashKvResult, KvHasher } from './kv-hasher.js';
 
 export interface CorruptionDeps extends PeerHashDeps {
   readonly member: Pick<MemberApi, 'readIndex' | 'propose'>;

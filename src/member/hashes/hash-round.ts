@@ -11,12 +11,12 @@ import { type MemberId, noMember } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
 import type { Member } from '../../cluster/member.js';
 import type { MembershipStore } from '../../cluster/store.js';
-import type { MemberHash } from '../../diagnosis/hash-verdict.js';
+import type { MemberHash } from '../../diagnosis/hash-comparison.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import { fetchPeerHashes, type PeerHashDeps, type PeerHashResult } from '../peers/peer-hashes.js';
 import { backgroundContext, type MemberApi } from '../ports/member-api.js';
 import { fanOut, getRequest, type Peers } from '../ports/peers.js';
-import type { KvHasher } from './kv-hashing.js';
+import type { KvHasher } from './kv-hasher.js';
 
 /** Hashing 8 GiB on a slow disk takes minutes. */
 const hashTimeoutMs = 5 * 60_000;

@@ -4,14 +4,15 @@
  * Such a member need not wait a full election timeout to find out that there is no leader. As soon as it is connected
  * to two other voters, most of that time counts as passed. The rest leaves time for a leader's heartbeat to arrive.
  */
-import { printDuration } from '../../base/go-text.js';
+
 import { idToHex, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
+import { printDuration } from '../../base/text/go-text.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import type { MemberOptions } from '../config/options.js';
+import type { LocalMember } from '../local/local-member.js';
+import type { RaftLoop } from '../local/raft-loop.js';
 import type { Peers } from '../ports/peers.js';
-import type { RaftLoop } from '../replica/raft-loop.js';
-import type { LocalMember } from '../replica/replica.js';
 
 /** A member that has not connected to the others within this time waits for the full timeout. */
 const waitMs = 5000;

@@ -3,18 +3,18 @@
  * transfer, so each waiter waits until the new leader is known or it times out.
  */
 import type { AlarmStore } from '../../apply/alarm-store.js';
-import { printDuration } from '../../base/go-text.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
+import { printDuration } from '../../base/text/go-text.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
+import type { LocalMember } from '../local/local-member.js';
+import type { RaftLoop } from '../local/raft-loop.js';
 import type { AppendTimes } from '../peers/append-times.js';
 import { backgroundContext, type Waiter } from '../ports/member-api.js';
 import type { Peers } from '../ports/peers.js';
-import type { RaftLoop } from '../replica/raft-loop.js';
-import type { LocalMember } from '../replica/replica.js';
-import type { OutgoingSnapshots } from '../snapshot/snapshot-sends.js';
+import type { OutgoingSnapshots } from '../snapshot/outgoing-snapshots.js';
 
 export interface TransferWaiter extends Waiter {
   /** Set for `move-leader`. */

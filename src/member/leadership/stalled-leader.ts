@@ -7,15 +7,16 @@
  * leader with such a disk too. The leader stays unless a quorum works without it, and a successor is caught up and
  * acknowledges entries in a fraction of the stall's duration.
  */
-import { printDuration } from '../../base/go-text.js';
+
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
+import { printDuration } from '../../base/text/go-text.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import { type MemberOptions, stallElections } from '../config/options.js';
+import type { LocalMember } from '../local/local-member.js';
 import type { LogWriter } from '../log/log-writer.js';
 import type { AppendTimes } from '../peers/append-times.js';
 import { backgroundContext } from '../ports/member-api.js';
-import type { LocalMember } from '../replica/replica.js';
 import type { StateCommitter } from '../state/state-committer.js';
 import type { LeaderTransfer } from './leader-transfer.js';
 

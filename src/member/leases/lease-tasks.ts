@@ -18,8 +18,8 @@ import { Expiry } from '../../lease/expiry.js';
 import type { LeaseStore } from '../../lease/store.js';
 import { errors } from '../../wire/errors.js';
 import { Leadership, type LeadershipMember, type LeadershipTimes } from '../leadership/leadership.js';
+import type { LocalMember } from '../local/local-member.js';
 import { backgroundContext, type ProposalWaiter, type ReadWaiter } from '../ports/member-api.js';
-import type { LocalMember } from '../replica/replica.js';
 import { PendingRevocations, type UnappliedLog } from './pending-revocations.js';
 
 export interface LeaseTaskDeps {

@@ -7,7 +7,7 @@ import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { type Bytes, noBytes, utf8 } from '../../base/bytes.js';
 import { runTasks } from '../../base/fixtures/run-tasks.js';
 import { type LeaseId, type MemberId, noMember } from '../../base/ids.js';
-import { TaskQueue } from '../../base/task-queue.js';
+import { TaskQueue } from '../../base/tasks/task-queue.js';
 import { LeaseKeepAliveRequestSchema, LeaseKeepAliveResponseSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import { LeaseInternalRequestSchema, LeaseInternalResponseSchema } from '../../gen/leasepb/lease_pb.js';
 import type { RenewWaiter, TimeToLive } from '../../lease/lessor.js';

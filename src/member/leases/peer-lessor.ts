@@ -11,7 +11,7 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import { type Bytes, text } from '../../base/bytes.js';
 import { type LeaseId, type MemberId, noMember } from '../../base/ids.js';
-import { type Slices, type Task, type TaskQueue, untilWoken } from '../../base/task-queue.js';
+import { type Slices, type Task, type TaskQueue, untilWoken } from '../../base/tasks/task-queue.js';
 import {
   LeaseKeepAliveRequestSchema,
   LeaseKeepAliveResponseSchema,

@@ -10,9 +10,9 @@
 import type { LeaseId, MemberId } from '../../base/ids.js';
 import type { Member } from '../../cluster/member.js';
 import { type MarkerStores, memberMarker } from '../../v2/marker-leases.js';
+import type { LocalMember } from '../local/local-member.js';
 import { backgroundContext } from '../ports/member-api.js';
 import { fanOut, getRequest, type Peers } from '../ports/peers.js';
-import type { LocalMember } from '../replica/replica.js';
 
 /** Every release with a v2 store serves this path, and etcd does not. */
 const quorateOnlyPath = '/quorate/member?seconds=0&minutes=0';

@@ -10,7 +10,7 @@ import type { RaftLog } from '../../raft/raft-log.js';
 import { decodeGenerated } from '../../wire/messages/generated.js';
 import { InternalRaftRequest } from '../../wire/messages/raft-request.js';
 import { type Entry, entryType } from '../../wire/raftpb/types.js';
-import type { LocalMember } from '../replica/replica.js';
+import type { LocalMember } from '../local/local-member.js';
 
 export type UnappliedLog = Pick<RaftLog, 'committed' | 'slice'>;
 

@@ -16,9 +16,9 @@ import { memberMarker, storeLease, withoutStore } from '../../v2/marker-leases.j
 import { isAuthEnabled } from '../../v2/users.js';
 import { plainV2Request, writeV2Request } from '../../wire/messages/v2-request.js';
 import { Writer } from '../../wire/proto/writer.js';
+import type { LocalMember } from '../local/local-member.js';
 import { backgroundContext } from '../ports/member-api.js';
 import type { World } from '../ports/world.js';
-import type { LocalMember } from '../replica/replica.js';
 import type { ReplicatedState } from '../state/replicated-state.js';
 import { PeerMarkers } from './peer-markers.js';
 

@@ -1,7 +1,7 @@
 /** Wraps a dump so that damage found while reading it fails the reader, instead of yielding a truncated file. */
 import { noBytes } from '../../base/bytes.js';
 import type { DatabaseDump } from '../ports/database-dump.js';
-import type { ErrorBoundary } from './boundary.js';
+import type { ErrorBoundary } from './error-boundary.js';
 
 export function guardedDump(dump: DatabaseDump, boundary: ErrorBoundary): DatabaseDump {
   let onLost = () => {};

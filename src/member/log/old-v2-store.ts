@@ -8,8 +8,8 @@
 import { requestField } from '../../apply/request-field.js';
 import { writeV2 } from '../../apply/v2-requests.js';
 import { noBytes, uint64Bytes, utf8 } from '../../base/bytes.js';
-import { Unservable } from '../../base/unservable.js';
-import { Budget, finish } from '../../base/work.js';
+import { Unservable } from '../../base/storage/unservable.js';
+import { Budget, finish } from '../../base/tasks/work.js';
 import { changesClientData, type OldNode, readOldStore } from '../../cluster/old-store.js';
 import { MembershipStore } from '../../cluster/store.js';
 import { encodeLease, leaseKey } from '../../lease/record.js';
@@ -28,7 +28,7 @@ import {
   oldRequestIn,
   requestIn,
   withoutRejectedLearners,
-} from '../records/trusted-members.js';
+} from '../records/etcd-membership.js';
 import type { RecoveredLog } from './recovered-log.js';
 
 /**

@@ -2,7 +2,7 @@
 // snapshot if they cannot be read. What is retained on disk is bounded.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { crc32c } from '../../base/crc32c.js';
+import { crc32c } from '../../base/hashes/crc32c.js';
 import { silentLogger } from '../../base/logger.js';
 import { emptyConfState, MemoryStorage } from '../../raft/memory-storage.js';
 import { ScriptedCluster } from '../../sim/runs/scripted-cluster.js';

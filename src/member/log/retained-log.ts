@@ -10,7 +10,7 @@
  */
 
 import type { Logger } from '../../base/logger.js';
-import { workSizes } from '../../base/work-sizes.js';
+import { workSizes } from '../../base/tasks/work-sizes.js';
 import { countWithin } from '../../raft/entry-size.js';
 import type { MemoryStorage } from '../../raft/memory-storage.js';
 import { noEntries } from '../../raft/message.js';

@@ -6,8 +6,8 @@ import { utf8 } from '../../base/bytes.js';
 import type { MemberId } from '../../base/ids.js';
 import { MemoryCluster } from '../../server/fixtures/memory-cluster.js';
 import type { ErrorName } from '../../wire/errors.js';
+import type { OnDone } from '../ports/internal-requests.js';
 import { backgroundContext } from '../ports/member-api.js';
-import type { OnDone } from '../ports/own-requests.js';
 import type { Downgrades } from './downgrades.js';
 
 /** Sets the versions that the servers report, by member. An empty one means that the server does not answer. */

@@ -8,7 +8,7 @@ import { requestField } from '../../apply/request-field.js';
 import { decideClusterVersion, downgradeDone, shortVersion } from '../../cluster/version.js';
 import { ClusterVersionSetRequestSchema, DowngradeInfoSetRequestSchema } from '../../gen/membershippb/membership_pb.js';
 import { errors } from '../../wire/errors.js';
-import { proposeInternal } from '../ports/own-requests.js';
+import { proposeInternal } from '../ports/internal-requests.js';
 import { fetchVersions, type ServerVersions, type VersionDeps } from './server-versions.js';
 
 /** Source: etcd `monitorVersionInterval`. */

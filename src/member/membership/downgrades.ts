@@ -26,8 +26,8 @@ import {
 } from '../../cluster/version.js';
 import { ClusterVersionSetRequestSchema, DowngradeInfoSetRequestSchema } from '../../gen/membershippb/membership_pb.js';
 import type { ErrorName } from '../../wire/errors.js';
+import { type OnDone, proposeInternal } from '../ports/internal-requests.js';
 import { backgroundContext, type RequestContext } from '../ports/member-api.js';
-import { type OnDone, proposeInternal } from '../ports/own-requests.js';
 import { fetchVersions, type VersionDeps } from './server-versions.js';
 
 const retryMs = 4000;

@@ -1,10 +1,10 @@
 /** Lets a follower fetch a learner's progress from the leader or the learner. Go members do not report it. */
 
 import { idToHex, type MemberId } from '../../base/ids.js';
-import { fieldOf, jsonText } from '../../base/json.js';
+import { fieldOf, jsonText } from '../../base/text/json.js';
 import type { RawNode } from '../../raft/raw-node.js';
+import type { LocalMember } from '../local/local-member.js';
 import { getRequest, jsonOf, type Peers } from '../ports/peers.js';
-import type { LocalMember } from '../replica/replica.js';
 
 export const progressPath = '/members/progress';
 /** Older members have the same fields among the metrics for their dashboard. */

@@ -14,11 +14,11 @@ import type { Logger } from '../../base/logger.js';
 import { ClusterMemberAttrSetRequestSchema } from '../../gen/membershippb/membership_pb.js';
 import { errors } from '../../wire/errors.js';
 import type { MemberOptions } from '../config/options.js';
+import type { LocalMember } from '../local/local-member.js';
+import { proposeInternal } from '../ports/internal-requests.js';
 import type { MemberApi } from '../ports/member-api.js';
 import type { Mode } from '../ports/mode.js';
-import { proposeInternal } from '../ports/own-requests.js';
-import type { LocalMember } from '../replica/replica.js';
-import type { RestoreListener } from '../snapshot/restoring.js';
+import type { RestoreListener } from '../snapshot/restorer.js';
 
 type PublishingMember = Pick<MemberApi, 'memberId' | 'clusterId' | 'leader' | 'term' | 'propose'> &
   Pick<LocalMember, 'requestTimeoutMs'>;

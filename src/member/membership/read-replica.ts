@@ -12,9 +12,9 @@ import type { MembershipStore } from '../../cluster/store.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import type { MemberOptions } from '../config/options.js';
 import type { V2Tasks } from '../leases/v2-tasks.js';
+import type { LocalMember } from '../local/local-member.js';
+import type { RaftLoop } from '../local/raft-loop.js';
 import { backgroundContext } from '../ports/member-api.js';
-import type { RaftLoop } from '../replica/raft-loop.js';
-import type { LocalMember } from '../replica/replica.js';
 import type { ClusterEvents } from '../state/cluster-events.js';
 
 export interface ReadReplicaDeps {

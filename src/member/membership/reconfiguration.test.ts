@@ -5,7 +5,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, noBytes, text, utf8 } from '../../base/bytes.js';
 import type { MemberId } from '../../base/ids.js';
-import { jsonText } from '../../base/json.js';
+import { jsonText } from '../../base/text/json.js';
 import { type Member, memberJson } from '../../cluster/member.js';
 import { ask } from '../../http/fixtures/value-exchange.js';
 import { MemoryCluster, recoveredFrom, type TestMember } from '../../server/fixtures/memory-cluster.js';

@@ -12,23 +12,23 @@
 
 import type { Guard } from '../../auth/guard.js';
 import { noBytes, text } from '../../base/bytes.js';
-import type { ServerCounters } from '../../base/counters.js';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
-import { parseJson } from '../../base/json.js';
 import type { Logger } from '../../base/logger.js';
+import type { ServerCounters } from '../../base/metrics/counters.js';
+import { parseJson } from '../../base/text/json.js';
+import { membershipErrors } from '../../cluster/error-texts.js';
 import { memberIdOf } from '../../cluster/ids.js';
 import { type Member as ClusterMember, encodeContext, membersOfJson } from '../../cluster/member.js';
 import { quorumOf, readyToAddVoter, readyToPromote, readyToRemoveVoter } from '../../cluster/readiness.js';
 import type { MembershipStore } from '../../cluster/store.js';
-import { membershipErrors } from '../../cluster/texts.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
 import { type ConfChange, type ConfChangeType, confChangeType } from '../../wire/raftpb/types.js';
+import type { LocalMember } from '../local/local-member.js';
 import { backgroundContext, type MemberApi, rejectIfStale, type Waiter } from '../ports/member-api.js';
 import type { PeerResponse } from '../ports/peers.js';
 import type { World } from '../ports/world.js';
 import type { Survey } from '../repair/survey.js';
-import type { LocalMember } from '../replica/replica.js';
 import { fetchLearnerIndex } from './learner-progress.js';
 import { blockingMembers } from './quorum-check.js';
 

@@ -12,8 +12,8 @@ import { idToHex } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
+import { proposeAlarm } from '../ports/internal-requests.js';
 import type { MemberApi } from '../ports/member-api.js';
-import { proposeAlarm } from '../ports/own-requests.js';
 
 export interface RemovedAlarmsDeps {
   readonly member: Pick<MemberApi, 'memberId' | 'propose'>;

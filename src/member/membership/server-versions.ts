@@ -1,15 +1,15 @@
 /** Asks all members of the cluster which version of etcd's API they serve. */
 
 import { idToHex } from '../../base/ids.js';
-import { fieldOf } from '../../base/json.js';
 import type { Logger } from '../../base/logger.js';
+import { fieldOf } from '../../base/text/json.js';
 import { apiVersion } from '../../base/version.js';
 import type { Member } from '../../cluster/member.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import { compareVersions, parseVersion } from '../../cluster/version.js';
+import type { LocalMember } from '../local/local-member.js';
 import { fanOut, getRequest, jsonOf, type PeerResponse } from '../ports/peers.js';
 import type { World } from '../ports/world.js';
-import type { LocalMember } from '../replica/replica.js';
 
 export interface VersionDeps {
   readonly member: Pick<LocalMember, 'memberId' | 'isLeader' | 'requestTimeoutMs' | 'propose' | 'readIndex' | 'nowMs'>;

@@ -9,7 +9,7 @@
  * Each of these times is sampled for one entry at a time, so that a busy leader seldom reads the clock.
  */
 import type { MemberId } from '../../base/ids.js';
-import { RecentTimes } from '../../base/recent-times.js';
+import { RecentTimes } from '../../base/metrics/recent-times.js';
 
 /** Times one entry at a time. */
 class TimedEntry {

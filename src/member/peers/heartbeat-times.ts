@@ -1,7 +1,8 @@
 /** Detects late heartbeats from a leader with a slow disk or too much load. Source: etcd `contention`. */
-import type { ServerCounters } from '../../base/counters.js';
+
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
+import type { ServerCounters } from '../../base/metrics/counters.js';
 
 export interface HeartbeatTimesDeps {
   readonly heartbeatMs: number;

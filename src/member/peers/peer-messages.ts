@@ -5,14 +5,14 @@
  *     peer -> accepts() -> raft
  */
 import { utf8 } from '../../base/bytes.js';
-import type { ServerCounters } from '../../base/counters.js';
 import { idToHex, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
+import type { ServerCounters } from '../../base/metrics/counters.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import type { MemberOptions } from '../config/options.js';
 import type { World } from '../ports/world.js';
-import type { OutgoingSnapshots } from '../snapshot/snapshot-sends.js';
+import type { OutgoingSnapshots } from '../snapshot/outgoing-snapshots.js';
 import { AppendTimes } from './append-times.js';
 import { CommitNotices } from './commit-notices.js';
 import { HeartbeatTimes } from './heartbeat-times.js';

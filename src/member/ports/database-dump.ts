@@ -3,7 +3,7 @@
  * writes continue. Followers that are too far behind receive it, and `Maintenance.Snapshot` streams it to clients.
  */
 import type { Bytes } from '../../base/bytes.js';
-import type { Histogram } from '../../base/histogram.js';
+import type { Histogram } from '../../base/metrics/histogram.js';
 import type { ConfState } from '../../wire/raftpb/types.js';
 
 export interface DatabaseDump {

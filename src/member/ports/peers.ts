@@ -7,7 +7,7 @@
  */
 import { type Bytes, noBytes, text } from '../../base/bytes.js';
 import type { MemberId } from '../../base/ids.js';
-import { parseJson } from '../../base/json.js';
+import { parseJson } from '../../base/text/json.js';
 
 /** A request to another member's peer port, such as `/leases`, `/members/promote/1` or `/version`. */
 export interface PeerRequest {

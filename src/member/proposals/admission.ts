@@ -16,9 +16,9 @@
  */
 import { keyOverheadBytes } from '../../apply/quota.js';
 import { type RequestField, requestField } from '../../apply/request-field.js';
-import type { ServerCounters } from '../../base/counters.js';
 import type { Logger } from '../../base/logger.js';
-import type { Usage } from '../../base/usage.js';
+import type { ServerCounters } from '../../base/metrics/counters.js';
+import type { Usage } from '../../base/metrics/usage.js';
 import type { Store } from '../../mvcc/store.js';
 import type { ErrorName } from '../../wire/errors.js';
 import type { RequestOp } from '../../wire/messages/txn-request.js';

@@ -8,7 +8,7 @@ import type { RequestField } from '../../apply/request-field.js';
 import { type Caller, thisMember } from '../../auth/caller.js';
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
-import { Slab } from '../../base/slab.js';
+import { Slab } from '../../base/collections/slab.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import { RequestHeader, raftRequestSize, writeRaftRequest } from '../../wire/messages/raft-request.js';
 import { Writer } from '../../wire/proto/writer.js';

@@ -6,8 +6,8 @@
 
 import type { Outcome } from '../../apply/outcome.js';
 import type { Bytes } from '../../base/bytes.js';
-import { SerialMap } from '../../base/serial-map.js';
-import type { Usage } from '../../base/usage.js';
+import { SerialMap } from '../../base/collections/serial-map.js';
+import type { Usage } from '../../base/metrics/usage.js';
 import type { ErrorName } from '../../wire/errors.js';
 import { isDone, type ProposalWaiter } from '../ports/member-api.js';
 import type { InFlight } from './writes-in-flight.js';

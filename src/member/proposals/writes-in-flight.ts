@@ -8,7 +8,7 @@
  * must not wait for the lag to end, because other members' writes can keep it up.
  */
 
-import type { Usage } from '../../base/usage.js';
+import type { Usage } from '../../base/metrics/usage.js';
 
 /** The limit never drops below this, so an election or a stalled disk causes no rejections under an ordinary load. */
 const backlogBytesMax = 8 << 20;

@@ -2,7 +2,7 @@
 import { type Bytes, text, utf8 } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import type { MemberId } from '../../base/ids.js';
-import { jsonText, parseJson } from '../../base/json.js';
+import { jsonText, parseJson } from '../../base/text/json.js';
 import type { ConfState } from '../../wire/raftpb/types.js';
 
 /** `{"voters":[u64..],"learners":[..],"auto_leave":false}`. Empty lists are omitted, and ids are JSON numbers. */

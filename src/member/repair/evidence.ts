@@ -5,9 +5,9 @@ import type { MemberId } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
 import type { HistoryMark } from '../damage/history.js';
 import { fetchPeerHashes } from '../peers/peer-hashes.js';
-import type { RepairPeers } from './contacts.js';
 import type { ExaminedValues } from './examination.js';
 import type { Agreement } from './plan.js';
+import type { RepairPeers } from './repair-peers.js';
 import { compareRevisions, type FetchRevisions, type Row, successorOf } from './revisions.js';
 import type { Survey } from './survey.js';
 

@@ -12,11 +12,11 @@ import type { RawNode } from '../../raft/raw-node.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import type { RepairDirectory } from '../damage/directory.js';
 import { contradictionIn, type HistoryMark, historyMarkOf, type LocalHistory } from '../damage/history.js';
-import type { ErrorBoundary } from '../lifecycle/boundary.js';
+import type { ErrorBoundary } from '../lifecycle/error-boundary.js';
+import type { Inbox } from '../local/inbox.js';
+import type { LocalMember } from '../local/local-member.js';
 import type { Mode } from '../ports/mode.js';
 import type { World } from '../ports/world.js';
-import type { Inbox } from '../replica/inbox.js';
-import type { LocalMember } from '../replica/replica.js';
 import { contradictedRevision } from './snapshot-history.js';
 import { surveyPeer } from './survey.js';
 

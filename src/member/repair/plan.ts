@@ -9,7 +9,7 @@ import { type Bytes, equalBytes } from '../../base/bytes.js';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Member } from '../../cluster/member.js';
 import { quorumOf } from '../../cluster/readiness.js';
-import { compareHashes } from '../../diagnosis/hash-verdict.js';
+import { compareHashes } from '../../diagnosis/hash-comparison.js';
 import type { HistoryMatch } from '../damage/history.js';
 import type { BlockCandidate } from './examination.js';
 import { canCommit, type Survey, type SurveyResult } from './survey.js';

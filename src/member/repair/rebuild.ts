@@ -14,10 +14,10 @@ import { type NewLog, snapFolderIn } from '../damage/replacement.js';
 import { type Damage, noSpaceFailure } from '../damage/status.js';
 import type { LifecycleEvent } from '../lifecycle/lifecycle.js';
 import { fanOut } from '../ports/peers.js';
-import type { RepairPeers } from './contacts.js';
 import { gatherAgreement, gatherHashes } from './evidence.js';
 import { type BlockCandidate, type DamagedBlock, type Examination, examine, type StoppedFiles } from './examination.js';
 import { type Agreement, chooseBlock, type Evidence, type PlanInputs, planRepair, type RepairPlan } from './plan.js';
+import type { RepairPeers } from './repair-peers.js';
 import { type FetchRevisions, revisionFetcher } from './revisions.js';
 import { repairPath, type Survey } from './survey.js';
 

@@ -3,7 +3,7 @@ import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { text } from '../../base/bytes.js';
 import type { ClusterId, MemberId } from '../../base/ids.js';
-import { parseJson } from '../../base/json.js';
+import { parseJson } from '../../base/text/json.js';
 import { endOfRevisions, parseRange, revisionFetcher } from './revisions.js';
 
 test('a range without an end reaches a peer unchanged', () => {

@@ -7,10 +7,10 @@
  */
 
 import { type Bytes, concatBytes, uint64Bytes, uint64Of, utf8 } from '../../base/bytes.js';
-import { crc32c } from '../../base/crc32c.js';
+import { crc32c } from '../../base/hashes/crc32c.js';
 import { type ClusterId, idToHex, type MemberId } from '../../base/ids.js';
-import { fieldOf, jsonText } from '../../base/json.js';
-import { workSizes } from '../../base/work-sizes.js';
+import { workSizes } from '../../base/tasks/work-sizes.js';
+import { fieldOf, jsonText } from '../../base/text/json.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
 import { countField } from '../damage/status.js';
 import type { Peers } from '../ports/peers.js';

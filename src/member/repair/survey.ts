@@ -1,7 +1,7 @@
 /** Surveys: members fetch each other's state from `/quorate/repair` on the peer port. */
 
 import { type ClusterId, idToHex, type MemberId, noMember } from '../../base/ids.js';
-import { fieldOf, type JsonOut, jsonText } from '../../base/json.js';
+import { fieldOf, type JsonOut, jsonText } from '../../base/text/json.js';
 import { type Member, memberJson, membersOfJson } from '../../cluster/member.js';
 import { isHealthy } from '../../diagnosis/membership.js';
 import { parseRepair } from '../../diagnosis/repair.js';

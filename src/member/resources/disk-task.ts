@@ -1,9 +1,10 @@
 /** Triggers a snapshot on an idle member that is short of disk space, so that it can truncate its log. */
-import type { DiskSpace } from '../../base/disk-space.js';
+
 import { noMember } from '../../base/ids.js';
+import type { DiskSpace } from '../../base/storage/disk-space.js';
 import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
+import { proposeAlarm } from '../ports/internal-requests.js';
 import type { MemberApi } from '../ports/member-api.js';
-import { proposeAlarm } from '../ports/own-requests.js';
 
 export interface DiskTaskDeps {
   readonly member: Pick<MemberApi, 'propose'>;

@@ -7,8 +7,8 @@
  * or disk space is left, because all members must reach the same state.
  */
 
-import type { ServerCounters } from '../../base/counters.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
+import type { ServerCounters } from '../../base/metrics/counters.js';
 import { unreservedShare } from '../../diagnosis/thresholds.js';
 import { type MemoryPlan, memoryPlanOf } from '../config/memory-plan.js';
 import type { Mode } from '../ports/mode.js';

@@ -10,8 +10,8 @@ import type { AlarmStore } from '../../apply/alarm-store.js';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
+import { proposeAlarm } from '../ports/internal-requests.js';
 import type { MemberApi } from '../ports/member-api.js';
-import { proposeAlarm } from '../ports/own-requests.js';
 import type { Peers } from '../ports/peers.js';
 import { clusterStatusOf, hasQuorum, hasRecovered, isFull, type Voter } from './pressure.js';
 

@@ -4,7 +4,7 @@
  */
 
 import { AuthStore } from '../../auth/store.js';
-import { withBudget } from '../../base/work.js';
+import { withBudget } from '../../base/tasks/work.js';
 import { LeaseStore } from '../../lease/store.js';
 import { PagedKeyIndex } from '../../mvcc/index/paged-key-index.js';
 import { loadStore } from '../../mvcc/loader.js';

@@ -19,7 +19,7 @@ import { KeyValue } from '../../wire/messages/key-value.js';
 import { decodeFailure } from '../../wire/proto/failure.js';
 import type { ConfState } from '../../wire/raftpb/types.js';
 import { decodeConfState } from '../records/conf-state-record.js';
-import { validateConfState } from '../records/trusted-members.js';
+import { validateConfState } from '../records/etcd-membership.js';
 import type { DatabaseSink } from './database-import.js';
 
 export class DatabaseChecker implements DatabaseSink {

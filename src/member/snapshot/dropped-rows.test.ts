@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
 import { noLease } from '../../base/ids.js';
-import { withBudget } from '../../base/work.js';
+import { withBudget } from '../../base/tasks/work.js';
 import { committed, openStoredValues } from '../../disk/values/stored-values.js';
 import { PagedKeyIndex } from '../../mvcc/index/paged-key-index.js';
 import { loadStore } from '../../mvcc/loader.js';

@@ -12,7 +12,7 @@
 
 import { type Bytes, compareBytes, noBytes, text, uint64Bytes, utf8 } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
-import { Budget, type Work } from '../../base/work.js';
+import { Budget, type Work } from '../../base/tasks/work.js';
 import {
   appliedKey,
   authRevisionKey,

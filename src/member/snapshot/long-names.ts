@@ -9,7 +9,7 @@
  */
 import { fromBinary } from '@bufbuild/protobuf';
 import { type Bytes, concatBytes, equalBytes } from '../../base/bytes.js';
-import { sha256 } from '../../base/digest.js';
+import { sha256 } from '../../base/hashes/digest.js';
 import { RoleSchema, UserSchema } from '../../gen/authpb/auth_pb.js';
 import { buckets } from '../../mvcc/buckets.js';
 import { keyBytesMax } from '../../wire/bolt/format.js';

@@ -6,8 +6,8 @@ import { test } from 'node:test';
 import { create, toBinary } from '@bufbuild/protobuf';
 import { requestField } from '../../apply/request-field.js';
 import { text, utf8 } from '../../base/bytes.js';
-import { endOfKey } from '../../base/range-ends.js';
-import { Budget, finish, withBudget } from '../../base/work.js';
+import { endOfKey } from '../../base/keys/range-ends.js';
+import { Budget, finish, withBudget } from '../../base/tasks/work.js';
 import {
   AlarmRequest_AlarmAction as AlarmAction,
   AlarmRequestSchema,

@@ -19,8 +19,8 @@ import {
 } from '../../mvcc/auto-compaction.js';
 import { buckets, compactionSamplesKey } from '../../mvcc/buckets.js';
 import type { Store } from '../../mvcc/store.js';
+import { proposeInternal } from '../ports/internal-requests.js';
 import type { MemberApi } from '../ports/member-api.js';
-import { proposeInternal } from '../ports/own-requests.js';
 import type { StateCommitter } from './state-committer.js';
 
 const saveEveryMsMax = 60_000;

@@ -8,7 +8,7 @@
 
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
-import type { Unservable } from '../../base/unservable.js';
+import type { Unservable } from '../../base/storage/unservable.js';
 
 /** How long a member runs after applying its own removal, so that its peers learn of the commit. Source: etcd. */
 const lingerMs = 1000;

@@ -4,9 +4,9 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { noBytes } from '../../base/bytes.js';
-import { Histogram } from '../../base/histogram.js';
 import type { MemberId } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
+import { Histogram } from '../../base/metrics/histogram.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import { emptyConfState, MemoryStorage } from '../../raft/memory-storage.js';
 import type { Snapshot } from '../../wire/raftpb/types.js';

@@ -10,9 +10,9 @@
  * too. Between snapshots, committed entries may leave memory, and followers then get them from the log's files.
  */
 import { check } from '../../base/check.js';
-import type { Histogram } from '../../base/histogram.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
+import type { Histogram } from '../../base/metrics/histogram.js';
 import type { MemoryStorage } from '../../raft/memory-storage.js';
 import type { ConfState, Snapshot } from '../../wire/raftpb/types.js';
 import type { MemberOptions } from '../config/options.js';

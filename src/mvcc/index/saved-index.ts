@@ -11,7 +11,7 @@
  * A corrupt file is ignored, and so is one from a machine with another byte order, because the index can be rebuilt.
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
-import { crc32c } from '../../base/crc32c.js';
+import { crc32c } from '../../base/hashes/crc32c.js';
 import type { Checksum } from '../../wire/wal/format.js';
 import { readCompactions } from '../compaction.js';
 import type { Store } from '../store.js';

@@ -2,7 +2,7 @@
  * Brings lagging watchers up to date. They wait in a queue, and catch up in rounds: a round reads the history once for
  * all watchers that need about the same revisions, in slices, and sends each of them many revisions in one response.
  */
-import type { Usage } from '../../base/usage.js';
+import type { Usage } from '../../base/metrics/usage.js';
 import type { History } from '../changes.js';
 import type { EventBatch } from './event-batch.js';
 import type { EventSender } from './event-sender.js';
@@ -10,7 +10,7 @@ import { HistoryScan, type ScanOptions } from './history-scan.js';
 import type { HubLimits } from './hub-limits.js';
 import { laggingStreams } from './lagging-stream.js';
 import type { Ranges } from './ranges.js';
-import { RoundPicker } from './round-choice.js';
+import { RoundPicker } from './round-picker.js';
 import { type Watcher, type WatcherList, wantsPrevKvs } from './watcher.js';
 
 const tooLargeReason = "the events of one revision do not fit in the member's memory limit";

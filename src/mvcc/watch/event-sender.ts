@@ -6,7 +6,7 @@
  */
 
 import { check } from '../../base/check.js';
-import type { ThreadTime } from '../../base/thread-time.js';
+import type { ThreadTime } from '../../base/tasks/thread-time.js';
 import type { EventBatch } from './event-batch.js';
 import type { EventCollector } from './event-collector.js';
 import type { HubLimits } from './hub-limits.js';

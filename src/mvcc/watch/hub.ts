@@ -22,7 +22,7 @@
 
 import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
-import { ThreadTime } from '../../base/thread-time.js';
+import { ThreadTime } from '../../base/tasks/thread-time.js';
 import type { Int64 } from '../../wire/proto/int64.js';
 import type { ChangeListener, History } from '../changes.js';
 import { CatchUpRounds } from './catch-up-rounds.js';
@@ -30,7 +30,7 @@ import { EventCollector } from './event-collector.js';
 import { EventSender } from './event-sender.js';
 import { defaultHubLimits, type HubLimits } from './hub-limits.js';
 import { Ranges } from './ranges.js';
-import { skipToNextChange } from './round-choice.js';
+import { skipToNextChange } from './round-picker.js';
 import { Watcher, type WatcherGroup, type WatchSink, WatchStream } from './watcher.js';
 
 /** A larger response to synced watchers is shared by them instead of copied. */

@@ -7,8 +7,8 @@
  */
 
 import { type Bytes, compareBytes } from '../../base/bytes.js';
-import { mixHash } from '../../base/hash.js';
-import { compareEnds } from '../../base/range-ends.js';
+import { mixHash } from '../../base/hashes/hash.js';
+import { compareEnds } from '../../base/keys/range-ends.js';
 import type { WatcherGroup } from './watcher.js';
 
 class Node {

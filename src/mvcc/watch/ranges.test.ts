@@ -3,8 +3,8 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, compareBytes } from '../../base/bytes.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
+import { endOfKey } from '../../base/keys/range-ends.js';
 import type { Random } from '../../base/random.js';
-import { endOfKey } from '../../base/range-ends.js';
 import { endOfGroup, Ranges } from './ranges.js';
 import type { WatcherGroup } from './watcher.js';
 

@@ -7,9 +7,9 @@
  */
 
 import type { Bytes } from '../../base/bytes.js';
-import { hashByte, hashBytes, hashStart, mixHash } from '../../base/hash.js';
-import { endOfKey, endOfPrefix } from '../../base/range-ends.js';
-import { SlotTable } from '../../base/slot-table.js';
+import { SlotTable } from '../../base/collections/slot-table.js';
+import { hashByte, hashBytes, hashStart, mixHash } from '../../base/hashes/hash.js';
+import { endOfKey, endOfPrefix } from '../../base/keys/range-ends.js';
 import { IntervalTree } from './interval-tree.js';
 import { type RangeKind, WatcherGroup } from './watcher.js';
 

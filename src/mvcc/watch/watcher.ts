@@ -14,7 +14,7 @@
 
 import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
-import type { Usage } from '../../base/usage.js';
+import type { Usage } from '../../base/metrics/usage.js';
 import type { Int64 } from '../../wire/proto/int64.js';
 import type { EventBatch } from './event-batch.js';
 

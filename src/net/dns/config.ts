@@ -1,5 +1,5 @@
 /** Parses the system's resolver configuration files as Go does. */
-import { canonicalHost, joinHostPort, parseIp } from '../../base/ip.js';
+import { canonicalHost, joinHostPort, parseIp } from '../../base/addresses/ip.js';
 
 /** From `resolv.conf`. */
 export interface DnsConfig {

@@ -9,7 +9,7 @@
 import type { SrvRecord } from 'node:dns';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { domainToASCII } from 'node:url';
-import { canonicalHost, type Ip, ipBytes, isIpv4, parseIp, printIp } from '../../base/ip.js';
+import { canonicalHost, type Ip, ipBytes, isIpv4, parseIp, printIp } from '../../base/addresses/ip.js';
 import { addressQueries, LookupError, nameQuery, noSuchHost, search, srvQuery, timedOut } from './queries.js';
 import { SharedLookups } from './shared-lookups.js';
 import { type NameSystem, thisSystem } from './system.js';

@@ -2,7 +2,7 @@
 import { lookup, Resolver } from 'node:dns/promises';
 import { readFileSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { canonicalHost, joinHostPort, parseIp } from '../../base/ip.js';
+import { canonicalHost, joinHostPort, parseIp } from '../../base/addresses/ip.js';
 import { type DnsConfig, Hosts, needsLibc, parseNsswitch, parseResolvConf, type Sources } from './config.js';
 
 export interface NameSystem {

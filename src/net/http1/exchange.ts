@@ -14,7 +14,7 @@ import { writeAscii, writeInteger } from '../../wire/ascii.js';
 import { ChunkedBody } from '../../wire/http1/chunked-body.js';
 import type { RequestHead } from '../../wire/http1/request-head.js';
 import { Writer } from '../../wire/proto/writer.js';
-import type { CachedHead } from './known-head.js';
+import type { CachedHead } from './cached-head.js';
 import type { ResponseHeads } from './response-head.js';
 
 /** The part of the connection that an exchange uses. */

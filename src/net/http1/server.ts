@@ -8,7 +8,7 @@
 import { performance } from 'node:perf_hooks';
 import type { Duplex } from 'node:stream';
 import type { Receiver } from '../../http/exchange.js';
-import { connectionInfoOf } from '../socket-facts.js';
+import { connectionInfoOf } from '../socket-info.js';
 import { Turn } from '../turn.js';
 import { Ticker } from '../wake-ups.js';
 import { Http1Connection } from './connection.js';

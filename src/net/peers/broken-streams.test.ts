@@ -4,7 +4,7 @@ import { request as httpRequest } from 'node:http';
 import { afterEach, test } from 'node:test';
 import { idToHex } from '../../base/ids.js';
 import { a, append, b, badPeer, closeAll, opened, Place, peerHeaders, until } from '../fixtures/peers.js';
-import { linkHeartbeatMs } from './peer-setup.js';
+import { linkHeartbeatMs } from './peer-deps.js';
 
 afterEach(closeAll);
 

@@ -3,19 +3,19 @@
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import { type Bytes, plainBytes } from '../../base/bytes.js';
+import { Slab } from '../../base/collections/slab.js';
 import { idToHex } from '../../base/ids.js';
-import { Slab } from '../../base/slab.js';
-import { timerDelayMs } from '../../base/timer-limit.js';
+import { timerDelayMs } from '../../base/timers/timer-limit.js';
 import { AppendOrder } from '../../wire/peer/append-order.js';
 import type { StreamDecoder } from '../../wire/peer/message-stream.js';
 import { type ResponseHead, ResponseReader } from '../../wire/peer/response-reader.js';
 import { messageType } from '../../wire/raftpb/types.js';
 import { HttpRoute } from '../http-route.js';
 import { dialErrorText } from '../tls/tls-errors.js';
-import { featuresHeader, ownFeatures, type PeerDeps, requestHeaders } from './peer-setup.js';
+import { streamErrorText } from './error-responses.js';
+import { featuresHeader, ownFeatures, type PeerDeps, requestHeaders } from './peer-deps.js';
 import type { Channel, PeerStatus } from './peer-status.js';
 import type { PeerAddress, UrlPicker } from './peer-url.js';
-import { streamErrorText } from './refusals.js';
 
 const redialMs = 100;
 /**

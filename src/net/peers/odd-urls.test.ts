@@ -4,7 +4,7 @@ import { afterEach, test } from 'node:test';
 import { getRequest } from '../../member/ports/peers.js';
 import { messageType } from '../../wire/raftpb/types.js';
 import { a, b, closeAll, message, Place, pair, snapMessage, TestDump, until } from '../fixtures/peers.js';
-import { type PeerDeps, requestHeaders } from './peer-setup.js';
+import { type PeerDeps, requestHeaders } from './peer-deps.js';
 
 afterEach(closeAll);
 

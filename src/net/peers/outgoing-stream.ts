@@ -13,9 +13,9 @@ import type { StreamEncoder } from '../../wire/peer/message-stream.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import { writeChunk } from '../accepted-socket.js';
-import { isEncrypted } from '../socket-facts.js';
+import { isEncrypted } from '../socket-info.js';
 import type { Flushable } from '../turn.js';
-import type { PeerDeps } from './peer-setup.js';
+import type { PeerDeps } from './peer-deps.js';
 import type { Channel, PeerStatus } from './peer-status.js';
 
 /** Source: etcd `streamBufSize`. */

@@ -2,7 +2,7 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { type Bytes, concatBytes, plainBytes } from '../../base/bytes.js';
-import { errorText } from '../../base/fault.js';
+import { errorText } from '../../base/error-text.js';
 import { HttpRoute } from '../http-route.js';
 import { RouteAgent } from '../route-agent.js';
 import type { SecureDialing } from '../tls/secure-dialing.js';

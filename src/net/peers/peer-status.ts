@@ -1,9 +1,9 @@
 /** Whether a peer is active, according to its connections. Changes are logged. */
 
 import { performance } from 'node:perf_hooks';
-import type { PeerCount } from '../../base/counters.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
+import type { PeerCount } from '../../base/metrics/counters.js';
 import { SendAttempts } from '../../member/snapshot/transfer-progress.js';
 
 /** etcd's names for the message transports, as used in its log lines. */

@@ -3,8 +3,8 @@
  * requests while a stream is down, and probes of its latency and clock.
  */
 import type { Socket } from 'node:net';
-import type { PeerCount } from '../../base/counters.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
+import type { PeerCount } from '../../base/metrics/counters.js';
 import type { DatabaseDump } from '../../member/ports/database-dump.js';
 import { describeMessageType } from '../../raft/describe.js';
 import { AppendDecoder, AppendEncoder } from '../../wire/peer/append-stream.js';
@@ -12,8 +12,8 @@ import { MessageDecoder, MessageEncoder } from '../../wire/peer/message-stream.j
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import { IncomingStream } from './incoming-stream.js';
 import { OutgoingStream } from './outgoing-stream.js';
+import { linkHeartbeatMs, type PeerDeps } from './peer-deps.js';
 import type { PeerHttp } from './peer-http.js';
-import { linkHeartbeatMs, type PeerDeps } from './peer-setup.js';
 import { PeerStatus } from './peer-status.js';
 import { UrlPicker } from './peer-url.js';
 import { Pipeline } from './pipeline.js';

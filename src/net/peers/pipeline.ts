@@ -4,11 +4,11 @@ import { idToHex } from '../../base/ids.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { messageSize, writeMessage } from '../../wire/raftpb/codec.js';
 import type { Message } from '../../wire/raftpb/types.js';
+import { checkPostResponse } from './error-responses.js';
+import { type PeerDeps, requestHeaders } from './peer-deps.js';
 import { type HttpResult, headerOf, type PeerHttp } from './peer-http.js';
-import { type PeerDeps, requestHeaders } from './peer-setup.js';
 import type { PeerStatus } from './peer-status.js';
 import type { PeerAddress, UrlPicker } from './peer-url.js';
-import { checkPostResponse } from './refusals.js';
 
 const postsMax = 4;
 const postTimeoutMs = 5000;

@@ -1,13 +1,13 @@
 /** Probes a peer every few seconds to measure the round-trip time and the clock skew. */
 import { performance } from 'node:perf_hooks';
 import { text } from '../../base/bytes.js';
-import type { PeerCount } from '../../base/counters.js';
-import { printDuration } from '../../base/go-text.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
-import { parseJson } from '../../base/json.js';
+import type { PeerCount } from '../../base/metrics/counters.js';
+import { printDuration } from '../../base/text/go-text.js';
+import { parseJson } from '../../base/text/json.js';
 import { Ticker } from '../wake-ups.js';
+import { type PeerDeps, streamTimeoutMsMin } from './peer-deps.js';
 import type { HttpResult, PeerHttp } from './peer-http.js';
-import { type PeerDeps, streamTimeoutMsMin } from './peer-setup.js';
 import type { UrlPicker } from './peer-url.js';
 
 /** Below a peer's read timeout, so that the connection stays open between probes. Source: etcd `proberInterval`. */

@@ -19,10 +19,10 @@ import { decodeMessage } from '../../wire/raftpb/codec.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import type { Http1Exchange } from '../http1/exchange.js';
 import { Ticker } from '../wake-ups.js';
+import { logUnlessRepeated } from './log-throttle.js';
 import type { Peer, StreamKind } from './peer.js';
-import { featuresHeader, ownFeatures, type PeerDeps } from './peer-setup.js';
+import { featuresHeader, ownFeatures, type PeerDeps } from './peer-deps.js';
 import { PostedMessage } from './posted-message.js';
-import { logUnlessRepeated } from './repeats.js';
 import { filePaths } from './snapshot-files.js';
 import { SnapshotInbox } from './snapshot-inbox.js';
 

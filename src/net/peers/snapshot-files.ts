@@ -6,11 +6,11 @@
  *     records    like `/raft/snapshot`, with a database that lacks the revisions
  */
 import { type Bytes, text, utf8 } from '../../base/bytes.js';
-import { errorText } from '../../base/fault.js';
+import { errorText } from '../../base/error-text.js';
 import { checksum } from '../../disk/checksum.js';
-import { chunkBytes, releaseChunkBuffer, takeChunkBuffer } from '../../disk/transfer/chunk-buffers.js';
-import type { Chunk, ExportedFiles } from '../../disk/transfer/exported-files.js';
-import { type FileLengths, type FileReceiver, hashOfChunk } from '../../disk/transfer/incoming-files.js';
+import { chunkBytes, releaseChunkBuffer, takeChunkBuffer } from '../../disk/snapshot/chunk-buffers.js';
+import type { Chunk, ExportedFiles } from '../../disk/snapshot/exported-files.js';
+import { type FileLengths, type FileReceiver, hashOfChunk } from '../../disk/snapshot/incoming-files.js';
 import type { Exchange, Receiver } from '../../http/exchange.js';
 import { errorResponse, jsonResponse } from '../../http/message.js';
 import { PostedMessage } from './posted-message.js';

@@ -4,7 +4,7 @@
  */
 
 import type { MemberId } from '../../base/ids.js';
-import { isDiskFullText } from '../../disk/space/room.js';
+import { isDiskFullText } from '../../disk/space/disk-reserve.js';
 import type { Receiver } from '../../http/exchange.js';
 import { errorResponse } from '../../http/message.js';
 import {

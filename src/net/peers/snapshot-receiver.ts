@@ -2,9 +2,9 @@
 
 import { performance } from 'node:perf_hooks';
 import type { Bytes } from '../../base/bytes.js';
-import type { PeerCount } from '../../base/counters.js';
-import { printBytes, printDuration } from '../../base/go-text.js';
 import { idToHex, noMember } from '../../base/ids.js';
+import type { PeerCount } from '../../base/metrics/counters.js';
+import { printBytes, printDuration } from '../../base/text/go-text.js';
 import { checksum } from '../../disk/checksum.js';
 import type { DatabaseReceiver } from '../../disk/storage.js';
 import type { Exchange, Receiver } from '../../http/exchange.js';
@@ -15,7 +15,7 @@ import type { StreamError } from '../../wire/peer/message-stream.js';
 import { SnapshotPostReader } from '../../wire/peer/snapshot-post.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import type { Http1Exchange } from '../http1/exchange.js';
-import { checksumTrailer, type PeerDeps, type SnapshotStore } from './peer-setup.js';
+import { checksumTrailer, type PeerDeps, type SnapshotStore } from './peer-deps.js';
 import { filePaths, tokenHeader } from './snapshot-files.js';
 
 const unexpectedEof = 'unexpected EOF';

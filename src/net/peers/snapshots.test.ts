@@ -6,7 +6,7 @@ import { createServer as createHttpServer } from 'node:http';
 import { connect, createServer, Socket } from 'node:net';
 import { afterEach, type TestContext, test } from 'node:test';
 import { Random } from '../../base/random.js';
-import type { ExportedFiles } from '../../disk/transfer/exported-files.js';
+import type { ExportedFiles } from '../../disk/snapshot/exported-files.js';
 import { getRequest } from '../../member/ports/peers.js';
 import { MessageEncoder } from '../../wire/peer/message-stream.js';
 import { Writer } from '../../wire/proto/writer.js';

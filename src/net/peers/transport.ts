@@ -11,8 +11,8 @@ import type { PeerFeature, PeerRequest, PeerResponse, Peers } from '../../member
 import type { Message } from '../../wire/raftpb/types.js';
 import type { Http1Exchange } from '../http1/exchange.js';
 import { Peer } from './peer.js';
+import { type PeerDeps, parsePriority, streamTimeoutMsMin } from './peer-deps.js';
 import { PeerHttp } from './peer-http.js';
-import { type PeerDeps, parsePriority, streamTimeoutMsMin } from './peer-setup.js';
 import { PeerStatus } from './peer-status.js';
 import { type PeerAddress, UrlPicker } from './peer-url.js';
 import { Pipeline } from './pipeline.js';

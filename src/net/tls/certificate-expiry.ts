@@ -1,7 +1,7 @@
 /** Reads the expiry times, in Unix seconds, of local certificate files and of certificates that a server presents. */
 import type { TLSSocket } from 'node:tls';
 import { silentLogger } from '../../base/logger.js';
-import { timerDelayMs } from '../../base/timer-limit.js';
+import { timerDelayMs } from '../../base/timers/timer-limit.js';
 import { FileBacked } from '../file-backed.js';
 import { HttpRoute } from '../http-route.js';
 import { peerAddress } from '../peers/peer-url.js';

@@ -1,6 +1,6 @@
 /** Reads and validates certificate and key files, using Go's error messages where they exist. */
 import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
-import { errorText } from '../../base/fault.js';
+import { errorText } from '../../base/error-text.js';
 import { type Certificate, parseCertificate } from './x509/parse.js';
 import { type PemBlock, readPem, writePem } from './x509/pem.js';
 

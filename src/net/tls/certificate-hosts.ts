@@ -1,9 +1,9 @@
 /** A certificate's subject alternative names. As in Go, the common name never counts as a host. */
 import type { X509Certificate } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
-import { errorText } from '../../base/fault.js';
-import { quote } from '../../base/go-text.js';
-import { canonicalHost } from '../../base/ip.js';
+import { canonicalHost } from '../../base/addresses/ip.js';
+import { errorText } from '../../base/error-text.js';
+import { quote } from '../../base/text/go-text.js';
 import { type NameResolver, resolver } from '../dns/resolver.js';
 
 export interface CertificateHosts {

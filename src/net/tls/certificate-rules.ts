@@ -1,7 +1,7 @@
 /** Decides whether the certificates of the other side of a connection are accepted. The errors are etcd's. */
 import type { Bytes } from '../../base/bytes.js';
-import { errorText } from '../../base/fault.js';
-import { quote } from '../../base/go-text.js';
+import { errorText } from '../../base/error-text.js';
+import { quote } from '../../base/text/go-text.js';
 import { FileBacked } from '../file-backed.js';
 import type { Chain } from './presented-chain.js';
 import { type RevokedSerials, revokedSerials, serialText } from './revocation-list.js';

@@ -9,8 +9,8 @@
  */
 
 import { createHash, generateKeyPairSync, type KeyObject, randomBytes, sign, X509Certificate } from 'node:crypto';
+import { ipBytes, parseIp } from '../../base/addresses/ip.js';
 import { type Bytes, concatBytes, plainBytes, utf8 } from '../../base/bytes.js';
-import { ipBytes, parseIp } from '../../base/ip.js';
 import { tag as universalTag } from './x509/der.js';
 
 export interface CertificateOptions {

@@ -3,7 +3,7 @@
  *
  * They apply to TLS 1.2. As in Go, all suites of TLS 1.3 are always offered.
  */
-import { quote } from '../../base/go-text.js';
+import { quote } from '../../base/text/go-text.js';
 import type { TlsSettings } from './tls-settings.js';
 
 /** OpenSSL has no RC4 and no 3DES any more. Go still knows their names, so they are accepted, but never offered. */

@@ -9,7 +9,7 @@ import { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import { createServer, type Server, TLSSocket } from 'node:tls';
 import type { FileBacked } from '../file-backed.js';
-import { connectionInfoOf, setCommonName } from '../socket-facts.js';
+import { connectionInfoOf, setCommonName } from '../socket-info.js';
 import { checkRemoteAddress } from './certificate-hosts.js';
 import { allowListOf, type CertificateRules, checkChain, Revocations, type VerifyResult } from './certificate-rules.js';
 import { presentedChains } from './presented-chain.js';

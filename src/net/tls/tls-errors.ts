@@ -1,6 +1,6 @@
 /** Formats handshake errors as Go does, because operators know them from etcd's log. */
 
-import { errorText } from '../../base/fault.js';
+import { errorText } from '../../base/error-text.js';
 
 export type TlsError = NodeJS.ErrnoException & { readonly reason?: string };
 

@@ -1,5 +1,5 @@
 /** Logs a listener's TLS warnings as etcd does. */
-import { errorText } from '../../base/fault.js';
+import { errorText } from '../../base/error-text.js';
 import type { Logger } from '../../base/logger.js';
 import { type FileOrContent, pathOf } from '../file-backed.js';
 import { hostsOf } from './certificate-hosts.js';

@@ -12,7 +12,7 @@ import { plainHandler } from '../../http/http2.js';
 import { createGrpcServer } from '../../wire/grpc/server.js';
 import type { Method } from '../../wire/grpc/service.js';
 import { frameType, preface } from '../../wire/http2/protocol.js';
-import { ConnectionLimiter } from '../connections.js';
+import { ConnectionLimiter } from '../connection-limiter.js';
 import {
   certified,
   facts,

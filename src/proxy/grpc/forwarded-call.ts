@@ -7,7 +7,7 @@
  */
 
 import type { Bytes } from '../../base/bytes.js';
-import { Slab } from '../../base/slab.js';
+import { Slab } from '../../base/collections/slab.js';
 import type { CallSettings } from '../../client/channel/call.js';
 import type { Dispatcher } from '../../client/channel/dispatcher.js';
 import type { Link } from '../../client/channel/link.js';
@@ -16,7 +16,7 @@ import { canHedge, mayHaveApplied, retryDecisionOf } from '../../client/channel/
 import type { EtcdError } from '../../client/errors.js';
 import { type ApiError, errors } from '../../wire/errors.js';
 import type { CallHead, ClientCall } from '../../wire/grpc/client.js';
-import { retryableMethods } from '../../wire/grpc/repeatable.js';
+import { retryableMethods } from '../../wire/grpc/retryable-methods.js';
 import { type Call as ClientSide, type GrpcCode, grpcCode, type Method } from '../../wire/grpc/service.js';
 import type { RawResponse } from './cache/range-cache.js';
 import type { Mapping } from './mapping.js';

@@ -10,8 +10,8 @@
  */
 import { performance } from 'node:perf_hooks';
 import { allowAllGuard } from '../../auth/guard.js';
-import { Counters } from '../../base/counters.js';
 import type { Logger } from '../../base/logger.js';
+import { Counters } from '../../base/metrics/counters.js';
 import { Etcd } from '../../client/etcd.js';
 import type { Serve } from '../../http/exchange.js';
 import { plainHandler } from '../../http/http2.js';
@@ -21,7 +21,7 @@ import { type Rows, rowFamilies } from '../../http/metrics/metric-rows.js';
 import type { Family } from '../../http/metrics/metrics-text.js';
 import { type Routes, router } from '../../http/router.js';
 import type { NetAddress } from '../../net/address.js';
-import type { ConnectionLimiter } from '../../net/connections.js';
+import type { ConnectionLimiter } from '../../net/connection-limiter.js';
 import { Http1Server, http1Limits } from '../../net/http1/server.js';
 import { inflaters } from '../../net/inflate.js';
 import { Listener } from '../../net/listener.js';

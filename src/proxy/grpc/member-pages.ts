@@ -4,7 +4,7 @@
  * With `--listen-client-http-urls`, members serve no HTTP at the addresses that the proxy knows. The proxy then gets
  * the version and readiness over gRPC.
  */
-import { jsonText } from '../../base/json.js';
+import { jsonText } from '../../base/text/json.js';
 import type { Caller } from '../../client/caller.js';
 import { maintenanceService } from '../../gen/api.js';
 import { errorResponse, type Handler, type HttpResponse, jsonResponse, textType } from '../../http/message.js';

@@ -5,7 +5,7 @@
  * `rangeEnd`, `keys`, and `name` for locks and elections.
  */
 import { type Bytes, concatBytes, equalBytes } from '../../base/bytes.js';
-import { rangeEndOfPrefix } from '../../base/range-ends.js';
+import { rangeEndOfPrefix } from '../../base/keys/range-ends.js';
 
 type Change = (name: string, bytes: Bytes) => Bytes;
 

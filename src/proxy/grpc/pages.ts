@@ -3,8 +3,8 @@
  * below `/proxy/`.
  */
 
-import { jsonText } from '../../base/json.js';
 import type { Method } from '../../base/message-table.js';
+import { jsonText } from '../../base/text/json.js';
 import type { Caller } from '../../client/caller.js';
 import { EtcdError } from '../../client/errors.js';
 import type { Etcd } from '../../client/etcd.js';

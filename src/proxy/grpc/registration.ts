@@ -5,9 +5,9 @@
  */
 import { once } from 'node:events';
 import { hostname } from 'node:os';
-import { anySignal } from '../../base/any-of.js';
-import { errorText } from '../../base/fault.js';
+import { errorText } from '../../base/error-text.js';
 import type { Logger } from '../../base/logger.js';
+import { anySignal } from '../../base/timers/any-signal.js';
 import type { Pair } from '../../client/kv/pair.js';
 import type { Mirror } from '../../client/mirror.js';
 import type { Namespace } from '../../client/namespace.js';

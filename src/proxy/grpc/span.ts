@@ -1,6 +1,6 @@
 /** A key range in a request: a single key, or an interval. */
 import { type Bytes, compareBytes } from '../../base/bytes.js';
-import { endOfKey } from '../../base/range-ends.js';
+import { endOfKey } from '../../base/keys/range-ends.js';
 
 const smallestKey = Uint8Array.of(0);
 

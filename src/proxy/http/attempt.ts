@@ -1,7 +1,7 @@
 /** One attempt to get a response from one member, with a timeout for each phase. */
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { Bytes } from '../../base/bytes.js';
-import { timerDelayMs } from '../../base/timer-limit.js';
+import { timerDelayMs } from '../../base/timers/timer-limit.js';
 import type { PeerHttp, PeerHttpHead } from '../../net/peers/peer-http.js';
 import { peerAddress } from '../../net/peers/peer-url.js';
 import { dialErrorText } from '../../net/tls/tls-errors.js';

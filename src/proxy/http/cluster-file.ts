@@ -5,10 +5,10 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { utf8 } from '../../base/bytes.js';
-import { errorText } from '../../base/fault.js';
-import { jsonText, parseJson } from '../../base/json.js';
-import { decodeTextFile } from '../../base/saved-text.js';
-import { AtomicFile } from '../../disk/unfinished-file.js';
+import { errorText } from '../../base/error-text.js';
+import { jsonText, parseJson } from '../../base/text/json.js';
+import { decodeTextFile } from '../../base/text/text-file.js';
+import { AtomicFile } from '../../disk/os/atomic-file.js';
 
 export class ClusterFile {
   readonly path: string;

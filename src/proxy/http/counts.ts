@@ -1,5 +1,5 @@
 /** The proxy's metrics. Names, labels and buckets are etcd's. */
-import { exponentialBuckets, HistogramVec } from '../../base/histogram.js';
+import { exponentialBuckets, HistogramVec } from '../../base/metrics/histogram.js';
 import type { Family, Sample } from '../../http/metrics/metrics-text.js';
 
 export type DropReason = 'zero_endpoints' | 'failed_sending_request' | 'failed_getting_response';

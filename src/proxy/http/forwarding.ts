@@ -7,11 +7,11 @@
  */
 import type { IncomingMessage } from 'node:http';
 import { performance } from 'node:perf_hooks';
+import { splitHostPort } from '../../base/addresses/urls.js';
 import { type Bytes, noBytes, plainBytes } from '../../base/bytes.js';
-import { parseBoolean } from '../../base/go-text.js';
-import { jsonText } from '../../base/json.js';
 import type { Logger } from '../../base/logger.js';
-import { splitHostPort } from '../../base/urls.js';
+import { parseBoolean } from '../../base/text/go-text.js';
+import { jsonText } from '../../base/text/json.js';
 import { buffered, type Exchange, type Receiver, type Serve } from '../../http/exchange.js';
 import type { HttpHead } from '../../http/message.js';
 import type { PeerHttp } from '../../net/peers/peer-http.js';

@@ -9,10 +9,10 @@
  *     proxy.close();
  */
 import { randomInt, randomUUID } from 'node:crypto';
-import { errorText } from '../../base/fault.js';
-import { jsonText } from '../../base/json.js';
+import { errorText } from '../../base/error-text.js';
 import type { Logger } from '../../base/logger.js';
-import { timerDelayMs } from '../../base/timer-limit.js';
+import { jsonText } from '../../base/text/json.js';
+import { timerDelayMs } from '../../base/timers/timer-limit.js';
 import { type AccessRules, withAccess } from '../../http/access.js';
 import { bodiless, type Serve } from '../../http/exchange.js';
 import { textType } from '../../http/message.js';

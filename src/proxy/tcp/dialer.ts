@@ -1,6 +1,6 @@
 /** Opens the gateway's connections to the cluster, but none to the gateway itself. As in etcd, they use no HTTP proxy. */
 import type { Socket } from 'node:net';
-import { joinHostPort, parseIp } from '../../base/ip.js';
+import { joinHostPort, parseIp } from '../../base/addresses/ip.js';
 import { type DialOptions, dial } from '../../net/dial.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 import { dialErrorText } from '../../net/tls/tls-errors.js';

@@ -5,7 +5,7 @@
  * etcd compares names when it starts. Here, addresses are compared whenever a connection is opened, because names can
  * get other addresses at any time, and because a gateway that listens on all addresses has many.
  */
-import { type Ip, isIpv4, isLoopback, isUnspecified, isWildcard, parseIp } from '../../base/ip.js';
+import { type Ip, isIpv4, isLoopback, isUnspecified, isWildcard, parseIp } from '../../base/addresses/ip.js';
 import { localAddresses } from '../../net/local-addresses.js';
 
 export class OwnAddress {

@@ -1,8 +1,8 @@
 /** Resolves a cluster's endpoints from DNS SRV records, and refreshes them periodically. */
 
-import { errorText } from '../../base/fault.js';
+import { errorText } from '../../base/error-text.js';
 import type { Logger } from '../../base/logger.js';
-import { timerDelayMs } from '../../base/timer-limit.js';
+import { timerDelayMs } from '../../base/timers/timer-limit.js';
 import { srvEndpoints } from '../../client/srv-endpoints.js';
 import { addressOfUrl } from '../../net/address.js';
 import type { SrvResolver } from '../../net/srv-records.js';

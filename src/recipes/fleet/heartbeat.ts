@@ -1,6 +1,6 @@
 /** Reports the state of a machine periodically. */
 import { EventEmitter } from 'node:events';
-import { timerMsMax } from '../../base/timer-limit.js';
+import { timerMsMax } from '../../base/timers/timer-limit.js';
 import { abortable, type Comparison, type Limits, type Namespace } from '../../client/index.js';
 import { asWrite } from '../error-context.js';
 import { OrderedWrites } from '../ordered-writes.js';

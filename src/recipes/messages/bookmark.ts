@@ -2,7 +2,7 @@
 import { type Namespace, retry } from '../../client/index.js';
 import { awaitCleanup } from '../cleanup.js';
 import { OrderedWrites } from '../ordered-writes.js';
-import { retryOverQuota } from '../retry-until-room.js';
+import { retryOverQuota } from '../retry-over-quota.js';
 
 export class Bookmark {
   readonly #keys: Namespace;

@@ -6,7 +6,7 @@
  *
  * Messages expire with their leases, so no cleanup is needed.
  */
-import { anySignal } from '../../base/any-of.js';
+import { anySignal } from '../../base/timers/any-signal.js';
 import {
   AbortableIterator,
   abortable,

@@ -1,5 +1,5 @@
 /** Runs a callback in one elected process, with failover. */
-import { anySignal } from '../../base/any-of.js';
+import { anySignal } from '../../base/timers/any-signal.js';
 import {
   isClientClosed,
   type Leadership,
@@ -10,7 +10,7 @@ import {
 } from '../../client/index.js';
 import { awaitCleanup } from '../cleanup.js';
 import { checkedName } from '../names.js';
-import { retryOverQuota } from '../retry-until-room.js';
+import { retryOverQuota } from '../retry-over-quota.js';
 
 /** Options for `whileLeading`. */
 export interface LeadingOptions {

@@ -6,8 +6,8 @@
  */
 import { EventEmitter } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { anySignal } from '../../base/any-of.js';
 import { exponentialMs } from '../../base/backoff.js';
+import { anySignal } from '../../base/timers/any-signal.js';
 import {
   abortable,
   isClientClosed,

@@ -1,6 +1,6 @@
 /** A live view of registered processes, with events when they join, change or leave. */
 import { EventEmitter, once, setMaxListeners } from 'node:events';
-import { anySignal } from '../../base/any-of.js';
+import { anySignal } from '../../base/timers/any-signal.js';
 import type { Change, Limits, Mirror, Namespace } from '../../client/index.js';
 import { limitOf } from '../time-limit.js';
 

@@ -25,7 +25,7 @@ import {
 } from '../../client/index.js';
 import { asWrite } from '../error-context.js';
 import { numericRange } from '../names.js';
-import { retryOverQuota } from '../retry-until-room.js';
+import { retryOverQuota } from '../retry-over-quota.js';
 import { dueAfter, redeliveryMs } from './delay.js';
 import { type Claim, type ItemOutcome, itemLost } from './item.js';
 

@@ -1,7 +1,7 @@
 /** Scans a queue for its next items, and waits for new ones. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { check } from '../../base/check.js';
-import { timerMsMax } from '../../base/timer-limit.js';
+import { timerMsMax } from '../../base/timers/timer-limit.js';
 import {
   type CallOptions,
   type Listing,

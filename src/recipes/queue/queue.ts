@@ -1,6 +1,7 @@
 /** Queues of work that is not lost when a worker dies. */
-import { anySignal } from '../../base/any-of.js';
+
 import { plainBytes, utf8 } from '../../base/bytes.js';
+import { anySignal } from '../../base/timers/any-signal.js';
 import {
   AbortableIterator,
   type CallOptions,

@@ -1,6 +1,6 @@
 /** Holds back the items of a queue until its start condition is met. */
 import { type Namespace, QuotaExceededError, retry } from '../../client/index.js';
-import { retryOverQuota } from '../retry-until-room.js';
+import { retryOverQuota } from '../retry-over-quota.js';
 import type { QueueLayout } from './layout.js';
 
 /** @deprecated Use `'manual'`. */

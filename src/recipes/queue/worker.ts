@@ -1,7 +1,7 @@
 /** Takes items from a queue one at a time, using one lease. */
 import { randomInt, randomUUID } from 'node:crypto';
-import { anySignal } from '../../base/any-of.js';
-import { childOf } from '../../base/lock-keys.js';
+import { childOf } from '../../base/keys/lock-keys.js';
+import { anySignal } from '../../base/timers/any-signal.js';
 import {
   abortable,
   type Codec,

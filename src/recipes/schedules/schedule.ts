@@ -13,7 +13,7 @@ import { checkScheduleOptions } from '../mistyped-options.js';
 import { checkedName } from '../names.js';
 import { OrderedWrites } from '../ordered-writes.js';
 import { whileLeading } from '../presence/leading.js';
-import { retryOverQuota } from '../retry-until-room.js';
+import { retryOverQuota } from '../retry-over-quota.js';
 import { limitOf } from '../time-limit.js';
 import { Cron } from './cron.js';
 

@@ -2,7 +2,7 @@
 import { type Limits, type Namespace, retry, signalOf } from '../../client/index.js';
 import type { RotatingLease } from '../messages/rotating-lease.js';
 import { limitOf } from '../time-limit.js';
-import { forceEndTask } from './end-tasks.js';
+import { forceEndTask } from './force-end-task.js';
 import { failure, type Outcome, taskRefs } from './task-keys.js';
 
 /**

@@ -1,6 +1,6 @@
 /** Runs the tasks that are assigned to this process. */
 import { EventEmitter } from 'node:events';
-import { anySignal } from '../../base/any-of.js';
+import { anySignal } from '../../base/timers/any-signal.js';
 import {
   abortable,
   isClientClosed,
@@ -15,9 +15,9 @@ import {
 import { asWrite } from '../error-context.js';
 import type { RotatingLease } from '../messages/rotating-lease.js';
 import type { Presence } from '../presence/presence.js';
-import { retryOverQuota } from '../retry-until-room.js';
+import { retryOverQuota } from '../retry-over-quota.js';
 import { limitOf } from '../time-limit.js';
-import { forceEndTask } from './end-tasks.js';
+import { forceEndTask } from './force-end-task.js';
 import { endTask, failure, inputOf, type Outcome, taskRefs } from './task-keys.js';
 
 /** A task as its handler sees it. */

@@ -7,8 +7,8 @@
 import { base64Encode } from '@bufbuild/protobuf/wire';
 import { localLoginPath } from '../../auth/local-logins.js';
 import { type Bytes, text } from '../../base/bytes.js';
-import { needsNoEscapes } from '../../base/json.js';
-import { visibleJson } from '../../base/visible-text.js';
+import { needsNoEscapes } from '../../base/text/json.js';
+import { visibleJson } from '../../base/text/visible-text.js';
 import { type Call, type CallObserver, type GrpcCode, grpcCode } from '../../wire/grpc/service.js';
 import { DeleteRangeRequest, PutRequest } from '../../wire/messages/kv-requests.js';
 import { type RequestOp, TxnRequest } from '../../wire/messages/txn-request.js';

@@ -3,8 +3,8 @@
 
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { TaskQueue } from '../../base/task-queue.js';
-import { Usage, UsageTable } from '../../base/usage.js';
+import { Usage, UsageTable } from '../../base/metrics/usage.js';
+import { TaskQueue } from '../../base/tasks/task-queue.js';
 import { RecordingCall } from '../../server/fixtures/recording-call.js';
 import { testDecisions } from '../../server/fixtures/test-admission.js';
 import { FairShares } from './fair-shares.js';

@@ -14,12 +14,12 @@
  * keep-alives and watches, never wait.
  */
 
-import type { Usage } from '../../base/usage.js';
+import type { Usage } from '../../base/metrics/usage.js';
 import { fullPlan } from '../../member/config/memory-plan.js';
 import type { AdmissionDecisions, RejectionReason } from '../../member/proposals/admission.js';
 import { callBytes } from '../../member/proposals/writes-in-flight.js';
 import type { Call } from '../../wire/grpc/service.js';
-import { reject } from '../answers.js';
+import { reject } from '../responder.js';
 import { type Lane, type QueuedRequest, RequestQueue } from './request-queue.js';
 
 export const lanes: Readonly<Record<string, Lane>> = {

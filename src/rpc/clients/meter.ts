@@ -2,8 +2,8 @@
 import { type Caller, type Credentials, callerOf } from '../../auth/caller.js';
 import type { Guard } from '../../auth/guard.js';
 import type { Bytes } from '../../base/bytes.js';
-import { hostOfPeer, type Usage, UsageTable } from '../../base/usage.js';
-import { visibleText } from '../../base/visible-text.js';
+import { hostOfPeer, type Usage, UsageTable } from '../../base/metrics/usage.js';
+import { visibleText } from '../../base/text/visible-text.js';
 import type { Call } from '../../wire/grpc/service.js';
 import { Reader } from '../../wire/proto/reader.js';
 import type { AuditLog } from './audit-log.js';

@@ -23,8 +23,8 @@ import type { WriteGrowth } from '../../quotas/write-growth.js';
 import { errors } from '../../wire/errors.js';
 import type { Call } from '../../wire/grpc/service.js';
 import type { RequestOp } from '../../wire/messages/txn-request.js';
-import { type Responder, reject, rejectUnproposed } from '../answers.js';
 import { CallContext } from '../call-context.js';
+import { type Responder, reject, rejectUnproposed } from '../responder.js';
 import { classifyRequest, hasOperation, type RequestLimits } from './limited-requests.js';
 import { userOf } from './user-limits.js';
 

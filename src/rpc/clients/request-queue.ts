@@ -2,7 +2,7 @@
  * The waiting requests of one client in one lane. They start in order, except that reads go round-robin by connection.
  * So a get does not wait behind the lists of another process that happens to have the same user or address.
  */
-import type { Usage } from '../../base/usage.js';
+import type { Usage } from '../../base/metrics/usage.js';
 import { callBytes } from '../../member/proposals/writes-in-flight.js';
 import type { Call } from '../../wire/grpc/service.js';
 

@@ -8,15 +8,16 @@
  *
  * The cluster's checkers run throughout, and inspect every member at the end.
  */
+
+import type { HostPort } from '../../base/addresses/urls.js';
 import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
-import { crc32c } from '../../base/crc32c.js';
+import { crc32c } from '../../base/hashes/crc32c.js';
 import type { MemberId } from '../../base/ids.js';
 import type { Random } from '../../base/random.js';
-import type { HostPort } from '../../base/urls.js';
 import { Channel } from '../../client/channel/channel.js';
 import { type ConnectOptions, connect, type Etcd, retry } from '../../client/index.js';
-import { Http2Socket } from '../../net/sockets.js';
+import { Http2Socket } from '../../net/http2-socket.js';
 import { Turn } from '../../net/turn.js';
 import { proxyServices } from '../../proxy/grpc/services.js';
 import { upstreamLimits } from '../../proxy/grpc/upstream.js';

@@ -9,8 +9,8 @@ import crypto from 'node:crypto';
 import { syncBuiltinESMExports } from 'node:module';
 import net from 'node:net';
 import timers from 'node:timers/promises';
+import type { HostPort } from '../../base/addresses/urls.js';
 import type { Random } from '../../base/random.js';
-import type { HostPort } from '../../base/urls.js';
 import type { Schedule } from '../schedule.js';
 
 /** One simulated Node process. */

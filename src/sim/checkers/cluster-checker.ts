@@ -12,7 +12,7 @@
  * `raft-checker.ts` adds election safety, log matching, leader completeness, and commits that a quorum has stored.
  * `raft-steps.ts`, `read-steps.ts` and `lease-steps.ts` check the steps on which these rules rest.
  */
-import { crc32c } from '../../base/crc32c.js';
+import { crc32c } from '../../base/hashes/crc32c.js';
 import { type MemberId, noMember } from '../../base/ids.js';
 import type { RecoveredLog } from '../../member/log/recovered-log.js';
 import type { WalBatch } from '../../member/ports/world.js';
@@ -22,9 +22,9 @@ import type { SimCall } from '../clients/calls.js';
 import type { SimHost } from '../machine/host.js';
 import type { LogObserver } from '../machine/world.js';
 import { Checker as RaftChecker, type ObservedNode as RaftObserved } from '../raft/raft-checker.js';
+import { CanceledWrites } from './canceled-writes.js';
 import { assert, assertEq, Checker } from './checker.js';
 import { DurableLog } from './durable-log.js';
-import { CanceledWrites } from './ended-writes.js';
 import { LeaseSteps } from './lease-steps.js';
 import { checkVoters } from './member-state.js';
 import { decodeRequest } from './model.js';

@@ -2,7 +2,7 @@
  * Charges the work of the codec to the simulated process that does it. The codec has no counters, so its methods are
  * wrapped here, which costs production nothing.
  */
-import type { Work } from '../../base/work.js';
+import type { Work } from '../../base/tasks/work.js';
 import { Compressor, Decompressor } from '../../wire/lz.js';
 
 export type CodecWork = 'compressedBytes' | 'unpackedBytes';

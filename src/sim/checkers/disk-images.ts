@@ -10,9 +10,9 @@
  */
 
 import { SimpleTokens } from '../../auth/simple-tokens.js';
-import { Counters } from '../../base/counters.js';
 import { noMember } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
+import { Counters } from '../../base/metrics/counters.js';
 import { Random } from '../../base/random.js';
 import type { Storage } from '../../disk/storage.js';
 import { appliedPosition, type RecoveredLog, withoutTornStart } from '../../member/log/recovered-log.js';

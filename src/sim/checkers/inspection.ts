@@ -13,7 +13,7 @@ import {
 } from '@bufbuild/protobuf';
 import { noBytes } from '../../base/bytes.js';
 import type { Random } from '../../base/random.js';
-import { workSizes } from '../../base/work-sizes.js';
+import { workSizes } from '../../base/tasks/work-sizes.js';
 import {
   HashKVRequestSchema,
   HashKVResponseSchema,

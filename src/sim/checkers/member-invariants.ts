@@ -12,7 +12,7 @@
  * A halted or stopped member is exempt, because it runs no more code.
  */
 import { noLease, noMember } from '../../base/ids.js';
-import type { Usage } from '../../base/usage.js';
+import type { Usage } from '../../base/metrics/usage.js';
 import { callBytes, type InFlight } from '../../member/proposals/writes-in-flight.js';
 import type { Server } from '../../server/server.js';
 import { assert } from './checker.js';

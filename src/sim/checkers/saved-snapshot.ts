@@ -1,7 +1,7 @@
 /** Checks a database that a client has received: it is complete, and holds the state after exactly one entry. */
 import { fromBinary } from '@bufbuild/protobuf';
 import { type Bytes, concatBytes, equalBytes, noBytes, uint64Of, utf8 } from '../../base/bytes.js';
-import { sha256 } from '../../base/digest.js';
+import { sha256 } from '../../base/hashes/digest.js';
 import { SnapshotResponseSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import { KeyValueSchema } from '../../gen/mvccpb/kv_pb.js';
 import { appliedKey, buckets } from '../../mvcc/buckets.js';

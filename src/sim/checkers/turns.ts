@@ -2,7 +2,7 @@
  * Checks that a turn is bounded. It counts what the main thread of a serving member does at one instant: its blocking
  * calls to the disk, and the bytes that it reads, unpacks and compresses.
  */
-import { sliceCost, valueCost } from '../../base/work.js';
+import { sliceCost, valueCost } from '../../base/tasks/work.js';
 import { blockBytesMax } from '../../disk/values/block.js';
 import { sliceBytes } from '../../disk/values/recoder.js';
 import { valueBytesMax } from '../clients/random-client.js';

@@ -1,5 +1,5 @@
 /** etcd issues in which a crash left the data in a state that no sequence of requests can produce. */
-import { TaskQueue } from '../../base/task-queue.js';
+import { TaskQueue } from '../../base/tasks/task-queue.js';
 import { storeMaintenance } from '../../server/store-maintenance.js';
 import type { SimHost } from '../machine/host.js';
 import type { EtcdIssue } from '../runs/scenario.js';

@@ -9,7 +9,7 @@
  */
 
 import { noBytes } from '../../base/bytes.js';
-import { crc32c } from '../../base/crc32c.js';
+import { crc32c } from '../../base/hashes/crc32c.js';
 import type { MemberId } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
 import type { Random } from '../../base/random.js';

@@ -6,7 +6,7 @@ import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { type Caller, callerOf } from '../../auth/caller.js';
 import { type Bytes, text } from '../../base/bytes.js';
 import { type LeaseId, noLease } from '../../base/ids.js';
-import type { WorkClass } from '../../base/thread-time.js';
+import type { WorkClass } from '../../base/tasks/thread-time.js';
 import { DeleteRangeRequestSchema, TxnRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import { backgroundContext, requestField } from '../../member/ports/member-api.js';
 import { entryType, messageType } from '../../wire/raftpb/types.js';

@@ -1,5 +1,5 @@
 /** Plants the faults of `faults.ts` that concern what is written and read back. */
-import { crc32c } from '../../base/crc32c.js';
+import { crc32c } from '../../base/hashes/crc32c.js';
 import { noMember } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
 import type { Storage } from '../../disk/storage.js';

@@ -1,7 +1,7 @@
 /** A process as the other members see it: a member that runs, or one that waits for its repair. */
 import { utf8 } from '../../base/bytes.js';
 import type { MemberId } from '../../base/ids.js';
-import type { ExportedFiles } from '../../disk/transfer/exported-files.js';
+import type { ExportedFiles } from '../../disk/snapshot/exported-files.js';
 import type { Serve } from '../../http/exchange.js';
 import { ask } from '../../http/fixtures/value-exchange.js';
 import type { PeerRequest, PeerResponse } from '../../member/ports/peers.js';

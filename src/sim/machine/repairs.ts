@@ -1,11 +1,11 @@
 /** What the lifecycle needs of a simulated machine while no server runs: its files, and its peer port. */
 
-import { DiskCounters } from '../../base/counters.js';
-import { crc32c } from '../../base/crc32c.js';
+import { crc32c } from '../../base/hashes/crc32c.js';
 import type { MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
+import { DiskCounters } from '../../base/metrics/counters.js';
 import { stoppedFiles } from '../../disk/scrub/stopped-files.js';
-import { haltedSnapshotStore } from '../../host/repair/repair-intake.js';
+import { haltedSnapshotStore } from '../../host/repair/repair-receiver.js';
 import { stoppedPeerPort } from '../../http/repair.js';
 import { RepairDirectory } from '../../member/damage/directory.js';
 import type { PeerRequest, PeerResponse } from '../../member/ports/peers.js';

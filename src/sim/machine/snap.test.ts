@@ -2,8 +2,8 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { text, utf8 } from '../../base/bytes.js';
-import { crc32c } from '../../base/crc32c.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
+import { crc32c } from '../../base/hashes/crc32c.js';
 import type { MemberId } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
 import { Random } from '../../base/random.js';

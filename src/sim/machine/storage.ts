@@ -1,15 +1,15 @@
 /** Opens the production storage of a simulated process, and lets the checker see what goes into it. */
 
-import { DiskCounters, PeerCounters } from '../../base/counters.js';
-import { crc32c } from '../../base/crc32c.js';
+import { crc32c } from '../../base/hashes/crc32c.js';
 import type { MemberId } from '../../base/ids.js';
 import { type Fields, type Logger, silentLogger } from '../../base/logger.js';
+import { DiskCounters, PeerCounters } from '../../base/metrics/counters.js';
 import { DamagedFile } from '../../disk/damage.js';
 import { diskStorage } from '../../disk/disk-storage.js';
 import type { Storage } from '../../disk/storage.js';
 import { buckets } from '../../mvcc/buckets.js';
 import type { ValueStore, ValuesView } from '../../mvcc/value-store.js';
-import type { SnapshotStore } from '../../net/peers/peer-setup.js';
+import type { SnapshotStore } from '../../net/peers/peer-deps.js';
 import { SnapshotInbox } from '../../net/peers/snapshot-inbox.js';
 import type { Message } from '../../wire/raftpb/types.js';
 import { Violation } from '../checkers/checker.js';

@@ -1,6 +1,6 @@
 /** Reads the value store on a machine's disk from outside, and damages it as a failing disk would. */
 import { type Bytes, concatBytes, equalBytes, noBytes, text, uint64Of, utf8 } from '../../base/bytes.js';
-import { crc32c } from '../../base/crc32c.js';
+import { crc32c } from '../../base/hashes/crc32c.js';
 import { Random } from '../../base/random.js';
 import { blockHeaderBytes } from '../../disk/values/block.js';
 import { manifestIn } from '../../disk/values/catalog-entries.js';

@@ -6,12 +6,12 @@
  * On a slow machine, the next turn is delayed instead.
  */
 import type { Random } from '../../base/random.js';
-import { cost } from '../../base/work.js';
-import { workSizes } from '../../base/work-sizes.js';
+import { cost } from '../../base/tasks/work.js';
+import { workSizes } from '../../base/tasks/work-sizes.js';
 import type { AssembledMember } from '../../member/assembly.js';
 
 const sliceMs = 2;
-/** The cost of a small range, in the steps of `base/work.ts`. */
+/** The cost of a small range, in the steps of `base/tasks/work.ts`. */
 const rangeCost = 40;
 
 export interface ThreadOptions {

@@ -3,8 +3,8 @@
 import { deepEqual, equal, ok, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { equalBytes } from '../../base/bytes.js';
-import { crc32c } from '../../base/crc32c.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
+import { crc32c } from '../../base/hashes/crc32c.js';
 import { type ClusterId, type MemberId, noMember } from '../../base/ids.js';
 import { Random } from '../../base/random.js';
 import type { ConfState, Entry, HardState, Snapshot } from '../../wire/raftpb/types.js';

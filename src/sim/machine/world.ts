@@ -19,7 +19,7 @@ import type { Fault } from '../faults/faults.js';
 import { type CrashMode, SimDisk } from './disk.js';
 import { countPath, noPathCounts } from './engine-paths.js';
 import { SimIo } from './io.js';
-import { soloPlacement } from './site.js';
+import { soloPlacement } from './placement.js';
 import { StoredFiles, valuesFolder } from './stored-files.js';
 
 /** Exists and is durable before the member starts for the first time. */

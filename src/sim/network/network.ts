@@ -18,7 +18,7 @@ import { AppendDecoder, AppendEncoder } from '../../wire/peer/append-stream.js';
 import { MessageDecoder, MessageEncoder } from '../../wire/peer/message-stream.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import type { PeerProcess } from '../machine/peer-process.js';
-import type { SimPort } from '../machine/site.js';
+import type { SimPort } from '../machine/placement.js';
 import type { Schedule } from '../schedule.js';
 import { Post, Stream } from './link.js';
 import { SnapshotTransfer } from './snapshots.js';

@@ -1,7 +1,7 @@
 /** Sends a snapshot over a link: first the value files, if there are any, and then the database. */
 
 import { type Bytes, noBytes, text } from '../../base/bytes.js';
-import type { ExportedFiles } from '../../disk/transfer/exported-files.js';
+import type { ExportedFiles } from '../../disk/snapshot/exported-files.js';
 import type { DatabaseDump } from '../../member/ports/database-dump.js';
 import {
   type SendAttempts,
@@ -9,7 +9,7 @@ import {
   StallDetector,
   transferTickMs,
 } from '../../member/snapshot/transfer-progress.js';
-import { checksumTrailer, streamTimeoutMsMin } from '../../net/peers/peer-setup.js';
+import { checksumTrailer, streamTimeoutMsMin } from '../../net/peers/peer-deps.js';
 import { type FileLink, filePaths, sendFiles, tokenHeader } from '../../net/peers/snapshot-files.js';
 import { outcomeOf } from '../../net/peers/snapshot-sender.js';
 import { writeUint64 } from '../../wire/peer/message-stream.js';

@@ -7,7 +7,7 @@
  * commit before a quorum has stored the entry, and reads that miss nothing.
  */
 import { check } from '../../base/check.js';
-import { crc32c } from '../../base/crc32c.js';
+import { crc32c } from '../../base/hashes/crc32c.js';
 import { type MemberId, noMember } from '../../base/ids.js';
 import { type Configuration, describeConfiguration } from '../../raft/configuration.js';
 import { checkInvariants } from '../../raft/fixtures/invariants.js';

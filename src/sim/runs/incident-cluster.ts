@@ -14,7 +14,7 @@ import { assert } from '../checkers/checker.js';
 import type { Fault } from '../faults/faults.js';
 import { Machine } from '../machine/machine.js';
 import type { PeerProcess } from '../machine/peer-process.js';
-import { founder } from '../machine/site.js';
+import { founder } from '../machine/placement.js';
 import { SimWorld, type WorldOptions } from '../machine/world.js';
 import { SimNetwork } from '../network/network.js';
 import { Schedule } from '../schedule.js';

@@ -5,13 +5,13 @@
  * profile but `broad` names a condition, and has only the faults and workloads that bring it about or matter in it.
  */
 import { Random } from '../../base/random.js';
-import { sliceCost } from '../../base/work.js';
+import { sliceCost } from '../../base/tasks/work.js';
 import type { MemberOptions } from '../../member/config/options.js';
 import { hasQuotas } from '../checkers/quota-usage.js';
 import type { OperatorPlan } from '../clients/operator.js';
 import { isOrdinary, ordinaryOptions } from '../clients/ordinary-client.js';
-import { allTriggerPoints, type FaultTrigger, type TriggerPoint } from '../faults/ambushes.js';
 import { drawFaultKinds, type FaultKind } from '../faults/fault-injector.js';
+import { allTriggerPoints, type FaultTrigger, type TriggerPoint } from '../faults/fault-triggers.js';
 import { storeSizes, type WorldOptions } from '../machine/world.js';
 import { usesV2 } from '../v2/users.js';
 import type { WorkloadName } from '../workloads/workloads.js';

@@ -19,7 +19,7 @@ import type { CrashMode } from '../machine/disk.js';
 import type { SimHost } from '../machine/host.js';
 import { Machine } from '../machine/machine.js';
 import type { PeerProcess } from '../machine/peer-process.js';
-import { founder, type Placement } from '../machine/site.js';
+import { founder, type Placement } from '../machine/placement.js';
 import { SimWorld, type WorldOptions } from '../machine/world.js';
 import { SimNetwork } from '../network/network.js';
 import { Schedule } from '../schedule.js';

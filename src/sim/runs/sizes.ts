@@ -1,6 +1,6 @@
 /** Lowers the sizes of the core's slices for a run, so that a few keys exercise the same code paths as a million. */
 import type { Random } from '../../base/random.js';
-import { workSizes } from '../../base/work-sizes.js';
+import { workSizes } from '../../base/tasks/work-sizes.js';
 import { defaultHubLimits, type HubLimits } from '../../mvcc/watch/hub-limits.js';
 
 type WorkSizes = typeof workSizes;

@@ -4,7 +4,7 @@
  * Rule: a call is delayed or rejected because of what its own client holds. The limit on the total applies only to
  * clients that hold more than a small share.
  */
-import type { Usage } from '../../base/usage.js';
+import type { Usage } from '../../base/metrics/usage.js';
 import type { MessageReceiver } from './message-receiver.js';
 import type { ServerCall } from './server-call.js';
 import type { Method } from './service.js';

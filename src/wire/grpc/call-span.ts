@@ -1,5 +1,5 @@
 /** The span of a gRPC call, with the names and attributes of OpenTelemetry's library for Go, which etcd uses. */
-import { splitHostPort } from '../../base/urls.js';
+import { splitHostPort } from '../../base/addresses/urls.js';
 import { type Attributes, Span } from '../traces/span.js';
 import type { Tracer } from '../traces/tracer.js';
 import { type Call, type GrpcCode, grpcCode } from './service.js';

@@ -2,7 +2,7 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
-import { Counters } from '../../base/counters.js';
+import { Counters } from '../../base/metrics/counters.js';
 import { countMethods } from '../../http/metrics/grpc-metrics.js';
 import { Pipe } from '../../server/fixtures/pipe.js';
 import { CallHead } from './client-call.js';

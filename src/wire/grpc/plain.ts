@@ -5,7 +5,7 @@
  * may be started, written and ended in different turns.
  */
 import type { Bytes } from '../../base/bytes.js';
-import type { ConnectionInfo } from '../connection-facts.js';
+import type { ConnectionInfo } from '../connection-info.js';
 import { nameKind } from '../http2/header-field.js';
 import { type Header, RepeatedBlock } from '../http2/hpack-encoder.js';
 import { errorCode } from '../http2/protocol.js';

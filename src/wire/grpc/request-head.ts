@@ -2,7 +2,7 @@
  * What a request's header block means to gRPC: the method to call, or an immediate error. The texts and status codes
  * are grpc-go's. A head is built once per header block, and all requests with the same block share it.
  */
-import { ClientCounters, MethodCounters, RequestCount } from '../../base/counters.js';
+import { ClientCounters, MethodCounters, RequestCount } from '../../base/metrics/counters.js';
 import { nameKind } from '../http2/header-field.js';
 import type { HeaderBlock } from '../http2/hpack-decoder.js';
 import type { GrpcCode, Method, Services } from './service.js';

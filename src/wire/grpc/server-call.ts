@@ -4,7 +4,7 @@
  */
 
 import { type Bytes, noBytes } from '../../base/bytes.js';
-import type { Usage } from '../../base/usage.js';
+import type { Usage } from '../../base/metrics/usage.js';
 import { type Header, RepeatedBlock } from '../http2/hpack-encoder.js';
 import { chunkBytes } from '../http2/output.js';
 import { errorCode, flag, frameHeaderBytes, frameType, writeFrameHeader } from '../http2/protocol.js';

@@ -6,8 +6,8 @@
  */
 
 import { type Bytes, noBytes } from '../../base/bytes.js';
-import type { ClientCounters } from '../../base/counters.js';
-import type { ConnectionInfo } from '../connection-facts.js';
+import type { ClientCounters } from '../../base/metrics/counters.js';
+import type { ConnectionInfo } from '../connection-info.js';
 import { errors } from '../errors.js';
 import { Connection, pingTimeoutReason } from '../http2/connection.js';
 import type { HeaderBlock } from '../http2/hpack-decoder.js';

@@ -9,8 +9,8 @@
  * `net/listener.ts` does this for real sockets.  `wake` is called when the output queue becomes non-empty.
  */
 
-import { ClientCounters, type MethodCounters } from '../../base/counters.js';
-import type { ConnectionInfo } from '../connection-facts.js';
+import { ClientCounters, type MethodCounters } from '../../base/metrics/counters.js';
+import type { ConnectionInfo } from '../connection-info.js';
 import { type ConnectionLimits, connectionDefaults } from '../http2/limits.js';
 import type { ChunkPool } from '../http2/output.js';
 import type { Tracer } from '../traces/tracer.js';

@@ -6,7 +6,7 @@
  */
 
 import type { Bytes } from '../../base/bytes.js';
-import type { Usage } from '../../base/usage.js';
+import type { Usage } from '../../base/metrics/usage.js';
 import type { Span } from '../traces/span.js';
 
 /** The numeric codes of gRPC. Source: grpc/grpc `doc/statuscodes.md`. */

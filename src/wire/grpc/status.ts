@@ -1,7 +1,7 @@
 /** gRPC status on the wire: `grpc-message` and `grpc-timeout`. Source: grpc/grpc `doc/PROTOCOL-HTTP2.md`. */
 
 import { text, utf8 } from '../../base/bytes.js';
-import { goEscapes } from '../../base/go-text.js';
+import { goEscapes } from '../../base/text/go-text.js';
 
 const plainText = /^[ -$&-~]*$/;
 

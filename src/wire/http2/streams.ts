@@ -5,7 +5,7 @@
  *
  * Rule: an id is used once. Opening a stream closes all lower ids that were skipped (RFC 9113, 5.1.1).
  */
-import { SerialMap } from '../../base/serial-map.js';
+import { SerialMap } from '../../base/collections/serial-map.js';
 import { streamIdMax } from './protocol.js';
 import type { Stream } from './stream.js';
 

@@ -3,8 +3,8 @@ import { type DescMessage, fromBinary, type MessageShape } from '@bufbuild/proto
 import { configureTextEncoding, getTextEncoding } from '@bufbuild/protobuf/wire';
 import type { Bytes } from '../../base/bytes.js';
 import { type DecodeFailure, decodeFailure } from '../proto/failure.js';
+import { dropMistypedFields } from '../proto/mistyped-fields.js';
 import { rawBytes, rawText } from '../proto/raw-text.js';
-import { dropMistypedFields } from '../proto/well-typed.js';
 
 export type Generated<Schema extends DescMessage> =
   | { readonly ok: true; readonly message: MessageShape<Schema> }

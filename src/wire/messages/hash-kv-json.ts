@@ -3,7 +3,7 @@
  * writes them, with plain numbers and without zero fields.
  */
 import { type Bytes, text, utf8 } from '../../base/bytes.js';
-import { jsonText, parseJson } from '../../base/json.js';
+import { jsonText, parseJson } from '../../base/text/json.js';
 
 export interface PeerHash {
   readonly hash: number;

@@ -8,8 +8,8 @@
  *     const { header } = decode(PutResponse, bytes);
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
+import { Slab } from '../../base/collections/slab.js';
 import type { FieldKind, FieldLabel, Init, Table } from '../../base/message-table.js';
-import { Slab } from '../../base/slab.js';
 import { decodeFailure, failureText } from './failure.js';
 import { Reader } from './reader.js';
 import { Writer } from './writer.js';

@@ -1,7 +1,7 @@
 // Proves: a log that begins a new segment early, as it does on a nearly full disk, opens wherever the process ends.
 import { equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { crc32c } from '../../base/crc32c.js';
+import { crc32c } from '../../base/hashes/crc32c.js';
 import { Random } from '../../base/random.js';
 import { SimDisk } from '../../sim/machine/disk.js';
 import { createWal, openWalAt } from './open.js';

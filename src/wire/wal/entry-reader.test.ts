@@ -2,7 +2,7 @@
 // damage never yields a wrong entry.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { crc32c } from '../../base/crc32c.js';
+import { crc32c } from '../../base/hashes/crc32c.js';
 import { Random } from '../../base/random.js';
 import { SimDisk } from '../../sim/machine/disk.js';
 import type { Entry } from '../raftpb/types.js';

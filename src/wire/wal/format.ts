@@ -18,7 +18,7 @@ export const frameHeaderBytes = 8;
 /** A disk writes a sector completely or not at all. */
 export const sectorBytes = 512;
 
-/** Continues the checksum `previous` over `bytes[start, end)`. Implemented by `base/crc32c.ts` or by native code. */
+/** Continues the checksum `previous` over `bytes[start, end)`. Implemented by `base/hashes/crc32c.ts` or by native code. */
 export type Checksum = (bytes: Uint8Array, start: number, end: number, previous: number) => number;
 
 export interface SegmentName {

@@ -2,7 +2,7 @@
 import { deepEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { noBytes } from '../../base/bytes.js';
-import { crc32c } from '../../base/crc32c.js';
+import { crc32c } from '../../base/hashes/crc32c.js';
 import { noMember } from '../../base/ids.js';
 import { Random } from '../../base/random.js';
 import { emptyConfState } from '../../raft/memory-storage.js';

@@ -2,7 +2,7 @@
 // reading starts at a chosen snapshot or not. The reader reports how far terms fail to identify the entries in the files.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { crc32c } from '../../base/crc32c.js';
+import { crc32c } from '../../base/hashes/crc32c.js';
 import { type ClusterId, type MemberId, noMember } from '../../base/ids.js';
 import { Random } from '../../base/random.js';
 import { SimDisk } from '../../sim/machine/disk.js';

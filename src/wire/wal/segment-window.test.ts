@@ -3,8 +3,8 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { crc32c } from '../../base/crc32c.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
+import { crc32c } from '../../base/hashes/crc32c.js';
 import { raftStorage } from '../../member/log/recovered-log.js';
 import { emptyConfState } from '../../raft/memory-storage.js';
 import { Writer } from '../proto/writer.js';

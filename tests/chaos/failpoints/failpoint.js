@@ -8,7 +8,7 @@
 import { once } from 'node:events';
 import { writeSync } from 'node:fs';
 import { MessageChannel, receiveMessageOnPort, Worker } from 'node:worker_threads';
-import { splitHostPort } from '../../../dist/base/urls.js';
+import { splitHostPort } from '../../../dist/base/addresses/urls.js';
 import { nextTerm, parseSettings, parseTerms, refusalOf } from './terms.js';
 
 /** @type {Map<string, Failpoint>} */

@@ -7,7 +7,7 @@
 import './raft-points.js';
 import './request-points.js';
 import './storage-points.js';
-import { RaftLoop } from '../../../dist/member/replica/raft-loop.js';
+import { RaftLoop } from '../../../dist/member/local/raft-loop.js';
 import { Pipeline } from '../../../dist/net/peers/pipeline.js';
 import { RawNode } from '../../../dist/raft/raw-node.js';
 import { messageType } from '../../../dist/wire/raftpb/types.js';

@@ -1,16 +1,16 @@
 // @ts-check
 /** The failpoints of the log, of messages to peers, of applying entries, and of snapshots from the leader. */
 import fs from 'node:fs';
-import { MemberLog } from '../../../dist/disk/member-log.js';
-import { MemberValues } from '../../../dist/disk/member-values.js';
+import { MemberValues } from '../../../dist/disk/values/member-values.js';
+import { MemberLog } from '../../../dist/disk/wal/member-log.js';
 import { Applier } from '../../../dist/member/applying/applier.js';
+import { Inbox } from '../../../dist/member/local/inbox.js';
+import { LocalMember } from '../../../dist/member/local/local-member.js';
+import { RaftLoop } from '../../../dist/member/local/raft-loop.js';
 import { LogWriter } from '../../../dist/member/log/log-writer.js';
 import { PeerMessages } from '../../../dist/member/peers/peer-messages.js';
 import { requestField } from '../../../dist/member/ports/member-api.js';
-import { Inbox } from '../../../dist/member/replica/inbox.js';
-import { RaftLoop } from '../../../dist/member/replica/raft-loop.js';
-import { LocalMember } from '../../../dist/member/replica/replica.js';
-import { Restorer } from '../../../dist/member/snapshot/restoring.js';
+import { Restorer } from '../../../dist/member/snapshot/restorer.js';
 import { StateCommitter } from '../../../dist/member/state/state-committer.js';
 import { MemoryStorage } from '../../../dist/raft/memory-storage.js';
 import { entryType } from '../../../dist/wire/raftpb/types.js';

@@ -3,7 +3,7 @@
 import { Lessor } from '../../../dist/lease/lessor.js';
 import { RangeStreamMethod } from '../../../dist/rpc/range-stream.js';
 import { WatchMethod } from '../../../dist/rpc/watch.js';
-import { WatchResponder } from '../../../dist/rpc/watch-answers.js';
+import { WatchResponder } from '../../../dist/rpc/watch-responder.js';
 import { Failpoint } from './failpoint.js';
 import { around, during, surround } from './wrap.js';
 

@@ -5,7 +5,7 @@
  * Source: go.etcd.io/gofail, `runtime/terms.go`. `break`, which starts gdb, is left out. A term that gofail would accept
  * and then ignore, such as `sleep("soon")`, is refused.
  */
-import { parseDurationMs } from '../../../dist/base/go-text.js';
+import { parseDurationMs } from '../../../dist/base/text/go-text.js';
 
 /**
  * @typedef {object} Term

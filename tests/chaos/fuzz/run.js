@@ -7,7 +7,7 @@
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { parseArgs } from 'node:util';
-import { quoteBytes } from '../../../dist/base/go-text.js';
+import { quoteBytes } from '../../../dist/base/text/go-text.js';
 import { root } from '../../harness/programs.js';
 import { supervise } from './supervise.js';
 

@@ -1,7 +1,7 @@
 /** Our side of a peer link without a member behind it. It records everything that arrives. */
 import { createHash } from 'node:crypto';
 import { createServer } from 'node:net';
-import { PeerCounters } from '../../../dist/base/counters.js';
+import { PeerCounters } from '../../../dist/base/metrics/counters.js';
 import { router } from '../../../dist/http/router.js';
 import { Http1Server, http1Limits } from '../../../dist/net/http1/server.js';
 import { PeerTransport } from '../../../dist/net/peers/transport.js';

@@ -12,7 +12,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Random } from '../../../dist/base/random.js';
 import { checksum } from '../../../dist/disk/checksum.js';
-import { NodeDisk } from '../../../dist/disk/disk.js';
+import { NodeDisk } from '../../../dist/disk/os/node-disk.js';
 import { createWal, openWal } from '../../../dist/wire/wal/open.js';
 import { metadataBytes } from '../../../dist/wire/wal/records.js';
 import { WalWriter } from '../../../dist/wire/wal/writer.js';

@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { shellWord } from '../../../dist/base/shell-word.js';
+import { shellWord } from '../../../dist/base/text/shell-word.js';
 import { freePorts } from '../../../dist/net/fixtures/free-ports.js';
 import { blocksOf, sessionOf } from '../../../tools/docs/code-blocks.js';
 import { freePort, startMember } from '../../harness/member.js';

@@ -5,7 +5,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
-import { lockHolder } from '../../../dist/disk/data-dir-lock.js';
+import { lockHolder } from '../../../dist/disk/data-dir/data-dir-lock.js';
 import { filesIn } from '../../../dist/disk/fixtures/power-failures.js';
 import { sessionOf, textOf } from '../../../tools/docs/code-blocks.js';
 import { activeOf, folderPlace, restoreFlagsOf, untilSaved } from '../../harness/backup-places.js';

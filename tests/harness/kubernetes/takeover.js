@@ -4,7 +4,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { shellWord } from '../../../dist/base/shell-word.js';
+import { shellWord } from '../../../dist/base/text/shell-word.js';
 import { Certificates } from '../certificates.js';
 import { shellBlocksOf } from '../manual.js';
 import { outputOf } from '../processes.js';

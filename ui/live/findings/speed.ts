@@ -1,6 +1,6 @@
 /** Members that are too slow to take over from a failed one. */
 
-import { shellCommand } from '../../../src/base/shell-word';
+import { shellCommand } from '../../../src/base/text/shell-word';
 import { namesOf } from '../../../src/diagnosis/state';
 import type { Follower, Member } from '../../../src/http/ui-api/views';
 import { quorumOf, votersAmong } from '../../api/membership';

@@ -13,14 +13,14 @@ import { uint64Bytes, utf8 } from '../../../base/bytes.js';
 import type { ClusterId, MemberId } from '../../../base/ids.js';
 import { silentLogger } from '../../../base/logger.js';
 import { checksum } from '../../../disk/checksum.js';
-import { NodeDisk } from '../../../disk/disk.js';
-import { databaseIn, isGoDataDir } from '../../../disk/go-data-dir.js';
-import { logFolderOf, snapFolderOf } from '../../../disk/member-folders.js';
-import { createDataDir, isEmptyDir } from '../../../disk/new-directory.js';
+import { databaseIn, isGoDataDir } from '../../../disk/data-dir/go-data-dir.js';
+import { logFolderOf, snapFolderOf } from '../../../disk/data-dir/layout.js';
+import { createDataDir, isEmptyDir } from '../../../disk/data-dir/new-directory.js';
 import { ReadOnlyDisk } from '../../../disk/offline/read-only-disk.js';
 import { metaRecord } from '../../../disk/offline/rewritten-database.js';
 import { newestSnapshot, openStoppedLog } from '../../../disk/offline/stopped-log.js';
-import { AtomicFile } from '../../../disk/unfinished-file.js';
+import { AtomicFile } from '../../../disk/os/atomic-file.js';
+import { NodeDisk } from '../../../disk/os/node-disk.js';
 import { appliedKey, buckets, storageVersionKey } from '../../../mvcc/buckets.js';
 import { BoltPlan, BoltWriter } from '../../../wire/bolt/bolt-writer.js';
 import type { Snapshot } from '../../../wire/raftpb/types.js';
@@ -30,7 +30,7 @@ import { metadataBytes } from '../../../wire/wal/records.js';
 import { SnapDirectory } from '../../../wire/wal/snap-directory.js';
 import { snapName } from '../../../wire/wal/snap-file.js';
 import { WalWriter } from '../../../wire/wal/writer.js';
-import { type BackupLog, filterLog } from './kept-entries.js';
+import { type BackupLog, filterLog } from './filter-log.js';
 
 export interface BackupOptions {
   readonly dataDir: string;

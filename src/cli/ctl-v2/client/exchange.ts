@@ -1,6 +1,6 @@
 /** A single HTTP request to a member. */
-import { anySignal } from '../../../base/any-of.js';
-import { timerDelayMs } from '../../../base/timer-limit.js';
+import { anySignal } from '../../../base/timers/any-signal.js';
+import { timerDelayMs } from '../../../base/timers/timer-limit.js';
 import { request } from '../../../net/http-client.js';
 import type { SecureDialing } from '../../../net/tls/secure-dialing.js';
 import { dialErrorText } from '../../../net/tls/tls-errors.js';

@@ -1,5 +1,5 @@
 /** Keys and directories, at `/v2/keys`. */
-import type { JsonOut } from '../../../base/json.js';
+import type { JsonOut } from '../../../base/text/json.js';
 import type { Session } from '../session.js';
 import type { SendOptions } from './cluster.js';
 import type { ApiRequest, Reply } from './exchange.js';

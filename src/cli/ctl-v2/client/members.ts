@@ -1,5 +1,5 @@
 /** The members of the cluster, at `/v2/members`. */
-import { parseMemberUrls } from '../../../base/urls.js';
+import { parseMemberUrls } from '../../../base/addresses/urls.js';
 import { failure } from '../failure.js';
 import type { Cluster } from './cluster.js';
 import type { ApiRequest } from './exchange.js';

@@ -1,5 +1,5 @@
 /** Parses v2 API responses. */
-import { parseJson, scalarText } from '../../../base/json.js';
+import { parseJson, scalarText } from '../../../base/text/json.js';
 import { failure } from '../failure.js';
 import { KeyError } from './errors.js';
 import type { Reply } from './exchange.js';

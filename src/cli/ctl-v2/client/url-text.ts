@@ -1,5 +1,5 @@
 /** Paths and parameters of URLs, escaped as Go does, so that `--debug` prints the same commands as `etcdctl`. */
-import { cleanPath as goCleanPath } from '../../../base/go-text.js';
+import { cleanPath as goCleanPath } from '../../../base/text/go-text.js';
 
 const escapeAll = (text: string, chars: RegExp): string =>
   text.replace(chars, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`);

@@ -1,6 +1,6 @@
 /** Reads the flags of the program or of a command, and stops at the first error. */
 import { check } from '../../../base/check.js';
-import { parseBoolean, parseDurationMs, parseInteger } from '../../../base/go-text.js';
+import { parseBoolean, parseDurationMs, parseInteger } from '../../../base/text/go-text.js';
 import type { CommandFlag } from '../../command-tree.js';
 import { invalidValueText, scanFlags } from '../../go-flags.js';
 

@@ -1,5 +1,5 @@
 /** `backup` copies the v2 keys from a data directory of etcd 3.5 or older into a new directory. */
-import { errorText } from '../../../base/fault.js';
+import { errorText } from '../../../base/error-text.js';
 import { bool, text } from '../../flags.js';
 import type { Command } from '../command-line/command.js';
 import { badArguments } from '../failure.js';

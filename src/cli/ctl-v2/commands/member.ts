@@ -1,7 +1,7 @@
 /** `member`: shows and changes the members of the cluster. */
 
-import { quote } from '../../../base/go-text.js';
-import { shellCommand } from '../../../base/shell-word.js';
+import { quote } from '../../../base/text/go-text.js';
+import { shellCommand } from '../../../base/text/shell-word.js';
 import { limitForNewMember } from '../../../cluster/replica-limit.js';
 import { parseSamples, totalOf, vitalsOf } from '../../../diagnosis/vitals.js';
 import { exchange } from '../client/exchange.js';

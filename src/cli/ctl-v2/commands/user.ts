@@ -1,5 +1,5 @@
 /** `user`: adds, shows and changes the users of the v2 API. */
-import { promptPassword } from '../../ctl/ask-password.js';
+import { promptPassword } from '../../ctl/prompt-password.js';
 import { texts } from '../../flags.js';
 import { callAuthApi, type Role, requestAccount, type UserChange } from '../client/accounts.js';
 import { parseAdminReply } from '../client/responses.js';

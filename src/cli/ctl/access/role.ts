@@ -1,8 +1,8 @@
 /** `quoratectl role` */
 
 import { type Bytes, equalBytes, noBytes } from '../../../base/bytes.js';
-import { quote } from '../../../base/go-text.js';
-import { rangeEndOfPrefix } from '../../../base/range-ends.js';
+import { rangeEndOfPrefix } from '../../../base/keys/range-ends.js';
+import { quote } from '../../../base/text/go-text.js';
 import type { Span } from '../../../client/kv/keys.js';
 import { type AuthRoleGetResponse, authService, type Permission, PermissionType } from '../../../gen/api.js';
 import type { Command, CommandFlag } from '../../command-tree.js';

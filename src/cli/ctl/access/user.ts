@@ -2,12 +2,12 @@
 import { authService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { bool, text } from '../../flags.js';
-import { promptPassword } from '../ask-password.js';
 import { callAndConfirm } from '../confirmation.js';
 import { badArguments } from '../failure.js';
 import { groups } from '../groups.js';
 import { checkedPassword } from '../passwords.js';
 import { messageFormats } from '../printable.js';
+import { promptPassword } from '../prompt-password.js';
 import { inSession, type Session } from '../session.js';
 import { readLine } from '../stdin.js';
 import { formatRole } from './role.js';

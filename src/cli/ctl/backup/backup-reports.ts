@@ -1,9 +1,9 @@
 /** Fetches the status of a running cluster's continuous backup. */
 
-import { visibleText } from '../../../base/visible-text.js';
+import { visibleText } from '../../../base/text/visible-text.js';
 import type { BackupReport, MemberReports } from '../../../http/ui-api/views.js';
+import { QuorateApi } from '../quorate-api.js';
 import type { Session } from '../session.js';
-import { QuorateApi } from '../view-api.js';
 
 export type NamedReport = BackupReport & { readonly name: string };
 

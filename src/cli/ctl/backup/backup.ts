@@ -1,9 +1,9 @@
 /** `quoratectl backup restore`: restores the keys under a prefix from a backup into the running cluster. */
 import { setTimeout } from 'node:timers/promises';
 import type { HistoryMark } from '../../../backup/format/names.js';
-import { errorText } from '../../../base/fault.js';
+import { errorText } from '../../../base/error-text.js';
 import { idToHex } from '../../../base/ids.js';
-import { visibleLines } from '../../../base/visible-text.js';
+import { visibleLines } from '../../../base/text/visible-text.js';
 import { EtcdError } from '../../../client/errors.js';
 import { kvService } from '../../../gen/api.js';
 import { parsePointFlags, pointFlags, sourceFlags, sourceOf } from '../../backup-flags.js';

@@ -2,9 +2,9 @@
 
 import type { StoredPair } from '../../../backup/restore/restored-state.js';
 import { type Bytes, equalBytes, noBytes } from '../../../base/bytes.js';
-import { visibleText } from '../../../base/visible-text.js';
+import { visibleText } from '../../../base/text/visible-text.js';
 import { type KeyValue, leaseService } from '../../../gen/api.js';
-import { joinByKey } from '../../key-pairs.js';
+import { joinByKey } from '../../join-by-key.js';
 import { BatchWriter, type Write } from '../batch-writer.js';
 import { briefText } from '../data/plain-text.js';
 import { pairsUnder, warnOfQuotas } from '../quota-forecast.js';

@@ -1,9 +1,9 @@
 /** `quoratectl backup snapshot`: asks the cluster to add a full snapshot to its backup, and waits for it. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { visibleJson, visibleText } from '../../../base/visible-text.js';
+import { visibleJson, visibleText } from '../../../base/text/visible-text.js';
 import type { Command } from '../../command-tree.js';
-import { connectionFlagsOf } from '../context/addressing.js';
+import { connectionFlagsOf } from '../context/connection-flags.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 import { inSession, type Session } from '../session.js';
 import { BackupApi, type NamedReport, problemLines } from './backup-reports.js';

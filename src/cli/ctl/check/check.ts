@@ -1,20 +1,20 @@
 /** `quoratectl check`: measures a cluster's write performance and memory use. */
 
-import { errorText } from '../../../base/fault.js';
-import { quote } from '../../../base/go-text.js';
-import { shellCommand } from '../../../base/shell-word.js';
+import { errorText } from '../../../base/error-text.js';
+import { quote } from '../../../base/text/go-text.js';
+import { shellCommand } from '../../../base/text/shell-word.js';
 import { type DeleteRangeResponse, kvService, maintenanceService } from '../../../gen/api.js';
 import type { Command, CommandFlag } from '../../command-tree.js';
 import { bool, text } from '../../flags.js';
 import { endpointsOf } from '../connect.js';
-import { connectionFlagsOf } from '../context/addressing.js';
+import { connectionFlagsOf } from '../context/connection-flags.js';
 import { badFeature, exitCode, Failure, goErrorText, invalidInput } from '../failure.js';
 import { groups } from '../groups.js';
 import { keyRange } from '../kv/key-range.js';
 import { fetchMetrics } from '../metrics.js';
 import { warnOfLoad } from '../quota-forecast.js';
 import { inSession, type Session } from '../session.js';
-import { LoadGenerator } from './load.js';
+import { LoadGenerator } from './load-generator.js';
 
 /** Cleanup gets a longer timeout, because it deletes and compacts many keys. */
 const cleanupOptions = { timeoutMs: 30_000 };

@@ -1,6 +1,6 @@
 /** `quoratectl defrag` */
 import { performance } from 'node:perf_hooks';
-import { printDuration } from '../../../base/go-text.js';
+import { printDuration } from '../../../base/text/go-text.js';
 import { maintenanceService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { exitCode, Failure, goErrorText } from '../failure.js';

@@ -1,7 +1,7 @@
 /** `quoratectl endpoint health`: checks that each member can reach a quorum. */
 import { performance } from 'node:perf_hooks';
 import { utf8 } from '../../../base/bytes.js';
-import { printDuration } from '../../../base/go-text.js';
+import { printDuration } from '../../../base/text/go-text.js';
 import { EtcdError } from '../../../client/errors.js';
 import { AlarmRequestAlarmAction, kvService, maintenanceService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';

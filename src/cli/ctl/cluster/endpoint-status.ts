@@ -1,6 +1,7 @@
 /** `quoratectl endpoint status`: prints the status of each member. */
-import { printBytes } from '../../../base/go-text.js';
+
 import { idToHex } from '../../../base/ids.js';
+import { printBytes } from '../../../base/text/go-text.js';
 import { StatusResponse } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { exitCode, Failure } from '../failure.js';

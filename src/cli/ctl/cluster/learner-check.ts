@@ -1,5 +1,5 @@
 /** Keeps `member add` within every member's `--max-learners`, and passes that limit on to the new member. */
-import { visibleText } from '../../../base/visible-text.js';
+import { visibleText } from '../../../base/text/visible-text.js';
 import {
   checkLearnerLimit,
   checkReplicaLimit,

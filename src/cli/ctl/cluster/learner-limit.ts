@@ -1,6 +1,6 @@
 /** Fetches a member's `--max-learners`. The dashboard's console has its own version of this module. */
 import { idToHex } from '../../../base/ids.js';
-import { fieldOf, parseJson } from '../../../base/json.js';
+import { fieldOf, parseJson } from '../../../base/text/json.js';
 import { parseSamples, vitalsOf } from '../../../diagnosis/vitals.js';
 import type { Member } from '../../../gen/api.js';
 import { fetchPage } from '../metrics.js';

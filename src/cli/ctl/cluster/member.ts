@@ -1,9 +1,10 @@
 /** `quoratectl member` */
-import { quote } from '../../../base/go-text.js';
+
+import { parseMemberUrls } from '../../../base/addresses/urls.js';
 import { idToHex } from '../../../base/ids.js';
-import type { JsonOut } from '../../../base/json.js';
 import type { Table } from '../../../base/message-table.js';
-import { parseMemberUrls } from '../../../base/urls.js';
+import { quote } from '../../../base/text/go-text.js';
+import type { JsonOut } from '../../../base/text/json.js';
 import {
   clusterService,
   ResponseHeader as headerTable,

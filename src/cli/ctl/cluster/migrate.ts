@@ -1,11 +1,12 @@
 /** `quoratectl migrate`: checks and finalizes a migration from etcd to Quorate. */
+
+import { visibleText } from '../../../base/text/visible-text.js';
 import { apiVersion } from '../../../base/version.js';
-import { visibleText } from '../../../base/visible-text.js';
 import { finalizeAction, shortVersion } from '../../../cluster/version.js';
 import { type DowngradeRequestDowngradeAction, maintenanceService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { text, texts } from '../../flags.js';
-import { connectionFlagsOf } from '../context/addressing.js';
+import { connectionFlagsOf } from '../context/connection-flags.js';
 import { fetchMemberInfo, findMembers } from '../diagnostics/member-info.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 import { groups } from '../groups.js';

@@ -1,8 +1,8 @@
 /** `quoratectl snapshot save`: a copy of all data, which `quorateutl snapshot restore` turns into new members. */
 import { type FileHandle, open, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { errorText } from '../../../base/fault.js';
-import { visibleText } from '../../../base/visible-text.js';
+import { errorText } from '../../../base/error-text.js';
+import { visibleText } from '../../../base/text/visible-text.js';
 import { requireSpace, writeFailure } from '../../../disk/offline/tool-failure.js';
 import { rename, syncFolder } from '../../../disk/platform.js';
 import { maintenanceService } from '../../../gen/api.js';

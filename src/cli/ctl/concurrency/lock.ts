@@ -1,7 +1,7 @@
 /** `quoratectl lock` */
 
-import { anySignal } from '../../../base/any-of.js';
 import { utf8 } from '../../../base/bytes.js';
+import { anySignal } from '../../../base/timers/any-signal.js';
 import { Lock } from '../../../client/lock/lock.js';
 import { type Acquired, etcdctlOptions, WaitQueue } from '../../../client/lock/wait-queue.js';
 import { retry } from '../../../client/retry.js';

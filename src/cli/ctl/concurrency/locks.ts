@@ -1,8 +1,8 @@
 /** `quoratectl locks`: who holds each lock, and who waits. */
 import { type Bytes, compareBytes, concatBytes, noBytes, text, utf8 } from '../../../base/bytes.js';
-import { blockersOfWriter, parsePermit, permitValue } from '../../../base/lock-keys.js';
-import { rangeEndOfPrefix } from '../../../base/range-ends.js';
-import { visibleText } from '../../../base/visible-text.js';
+import { blockersOfWriter, parsePermit, permitValue } from '../../../base/keys/lock-keys.js';
+import { rangeEndOfPrefix } from '../../../base/keys/range-ends.js';
+import { visibleText } from '../../../base/text/visible-text.js';
 import { EtcdError } from '../../../client/errors.js';
 import { holdersIn, type LeaseHolder } from '../../../diagnosis/holders.js';
 import { keyChars, type LockState, lockKeyIn, lockKeyOf, lockStatesOf } from '../../../diagnosis/locks.js';
@@ -20,8 +20,8 @@ import { goErrorText } from '../failure.js';
 import { hex16 } from '../fields.js';
 import { groups } from '../groups.js';
 import { printListing } from '../listing.js';
+import { QuorateApi } from '../quorate-api.js';
 import { inSession, type Session } from '../session.js';
-import { QuorateApi } from '../view-api.js';
 import { candidatePairs, inBatches, prefixOf } from './leased-pairs.js';
 
 type Contender = LockState<KeyValue> & { readonly name: string };

@@ -2,10 +2,10 @@
 import { mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { errorText } from '../../../base/fault.js';
-import { closestName } from '../../../base/nearest.js';
-import { decodeTextFile } from '../../../base/saved-text.js';
-import { visibleText } from '../../../base/visible-text.js';
+import { errorText } from '../../../base/error-text.js';
+import { closestName } from '../../../base/text/closest-name.js';
+import { decodeTextFile } from '../../../base/text/text-file.js';
+import { visibleText } from '../../../base/text/visible-text.js';
 import { renameNow } from '../../../disk/platform.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 

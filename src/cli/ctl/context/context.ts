@@ -1,9 +1,9 @@
 /** `quoratectl context`: saves how to reach a cluster under a name, and switches between clusters. */
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { errorText } from '../../../base/fault.js';
-import { shellCommand } from '../../../base/shell-word.js';
-import { visibleText } from '../../../base/visible-text.js';
+import { errorText } from '../../../base/error-text.js';
+import { shellCommand } from '../../../base/text/shell-word.js';
+import { visibleText } from '../../../base/text/visible-text.js';
 import type { Command } from '../../command-tree.js';
 import { bool, text } from '../../flags.js';
 import { openChannel } from '../connect.js';

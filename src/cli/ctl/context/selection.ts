@@ -5,7 +5,7 @@
  * command away from a context that the user has named.
  */
 import { basename, dirname, resolve } from 'node:path';
-import { visibleText } from '../../../base/visible-text.js';
+import { visibleText } from '../../../base/text/visible-text.js';
 import { endpointsOf } from '../../../client/channel/endpoint.js';
 import { nameOf } from '../../command-help.js';
 import { variablesOf } from '../environment.js';

@@ -3,8 +3,8 @@
  * page. A folder that does not end within its page is counted by the server and then skipped.
  */
 import { type Bytes, compareBytes, equalBytes } from '../../../base/bytes.js';
+import { endOfKey, endOfPrefix, rangeEndOfPrefix } from '../../../base/keys/range-ends.js';
 import type { Init } from '../../../base/message-table.js';
-import { endOfKey, endOfPrefix, rangeEndOfPrefix } from '../../../base/range-ends.js';
 import type { RangeRequest, RangeResponse } from '../../../gen/api.js';
 
 export interface Child {

@@ -1,8 +1,8 @@
 /** `quoratectl cp` and `quoratectl mv`. The decisions are in `relocation.ts`. */
 
 import { type Bytes, concatBytes } from '../../../base/bytes.js';
-import { countText } from '../../../base/count-text.js';
-import { visibleText } from '../../../base/visible-text.js';
+import { countText } from '../../../base/text/count-text.js';
+import { visibleText } from '../../../base/text/visible-text.js';
 import { kvService } from '../../../gen/api.js';
 import { smallBytes } from '../../../quotas/tenant.js';
 import type { Command } from '../../command-tree.js';

@@ -2,7 +2,7 @@
 
 import { compareBytes, equalBytes } from '../../../base/bytes.js';
 import type { Init } from '../../../base/message-table.js';
-import { visibleText } from '../../../base/visible-text.js';
+import { visibleText } from '../../../base/text/visible-text.js';
 import { pagesOf } from '../../../client/kv/pages.js';
 import { paced } from '../../../client/paced-caller.js';
 import type { KeyValue, RangeRequest } from '../../../gen/api.js';

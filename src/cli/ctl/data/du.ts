@@ -1,7 +1,7 @@
 /** `quoratectl du`: shows database usage by prefix. */
 
-import { printBytes } from '../../../base/go-text.js';
-import { visibleJson, visibleText } from '../../../base/visible-text.js';
+import { printBytes } from '../../../base/text/go-text.js';
+import { visibleJson, visibleText } from '../../../base/text/visible-text.js';
 import { amountText, type QuotaRow } from '../../../diagnosis/quotas.js';
 import type { DiskUsage, Sizes } from '../../../http/ui-api/views.js';
 import type { Command } from '../../command-tree.js';
@@ -10,8 +10,8 @@ import { columns, table } from '../../table.js';
 import { argumentBytes } from '../argument-bytes.js';
 import { badArguments } from '../failure.js';
 import { groups } from '../groups.js';
+import { QuorateApi } from '../quorate-api.js';
 import { inSession, type Session } from '../session.js';
-import { QuorateApi } from '../view-api.js';
 
 /** Long enough for large databases: a member scans a few million revisions per second. */
 const timeoutMsDefault = 120_000;

@@ -1,8 +1,8 @@
 /** Warns before an import empties keys. In the output of `get --keys-only -w json`, all values look empty. */
 import type { Bytes } from '../../../base/bytes.js';
-import { countText } from '../../../base/count-text.js';
 import type { Init } from '../../../base/message-table.js';
-import { visibleText } from '../../../base/visible-text.js';
+import { countText } from '../../../base/text/count-text.js';
+import { visibleText } from '../../../base/text/visible-text.js';
 import { EtcdError } from '../../../client/errors.js';
 import { kvService, type TxnRequest } from '../../../gen/api.js';
 import type { Session } from '../session.js';

@@ -1,5 +1,5 @@
 /** `quoratectl history`: prints every change to a key since the last compaction. */
-import { visibleText } from '../../../base/visible-text.js';
+import { visibleText } from '../../../base/text/visible-text.js';
 import type { Event } from '../../../gen/api.js';
 import { EventEventType } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';

@@ -3,8 +3,8 @@
 import { createReadStream, statSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import { noBytes } from '../../../base/bytes.js';
-import { countText } from '../../../base/count-text.js';
-import { visibleText } from '../../../base/visible-text.js';
+import { countText } from '../../../base/text/count-text.js';
+import { visibleText } from '../../../base/text/visible-text.js';
 import { EtcdError } from '../../../client/errors.js';
 import type { Command } from '../../command-tree.js';
 import { bool } from '../../flags.js';

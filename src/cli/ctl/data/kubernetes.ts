@@ -1,6 +1,6 @@
 /** Formats stored Kubernetes objects. */
 import { type Bytes, text } from '../../../base/bytes.js';
-import { visibleText } from '../../../base/visible-text.js';
+import { visibleText } from '../../../base/text/visible-text.js';
 import type { KeyValue } from '../../../gen/api.js';
 import { changedFields, readStored, type StoredValue, shownFields } from '../../../kubernetes/stored.js';
 import { jsonOf } from '../../../kubernetes/tree.js';

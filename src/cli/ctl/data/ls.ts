@@ -1,7 +1,7 @@
 /** `quoratectl ls`: lists the direct children of a prefix. */
 import { type Bytes, concatBytes, utf8 } from '../../../base/bytes.js';
-import { rangeEndOfPrefix } from '../../../base/range-ends.js';
-import { visibleText } from '../../../base/visible-text.js';
+import { rangeEndOfPrefix } from '../../../base/keys/range-ends.js';
+import { visibleText } from '../../../base/text/visible-text.js';
 import { kvService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { text, uint } from '../../flags.js';

@@ -5,9 +5,9 @@
  *     {"key64":"//4=","value":"1","lease":"694d9e63..."}      binary data is base64-encoded in key64 and value64
  */
 import type { Bytes } from '../../../base/bytes.js';
-import { tryDecodeUtf8 } from '../../../base/go-text.js';
-import { type JsonOut, jsonText } from '../../../base/json.js';
-import { visibleJson } from '../../../base/visible-text.js';
+import { tryDecodeUtf8 } from '../../../base/text/go-text.js';
+import { type JsonOut, jsonText } from '../../../base/text/json.js';
+import { visibleJson } from '../../../base/text/visible-text.js';
 import type { KeyValue } from '../../../gen/api.js';
 import { hex16 } from '../fields.js';
 import { base64 } from '../message-json.js';

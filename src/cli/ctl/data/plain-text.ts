@@ -1,7 +1,7 @@
 /** Formats short previews of values. */
 import type { Bytes } from '../../../base/bytes.js';
-import { tryDecodeUtf8 } from '../../../base/go-text.js';
-import { visibleText } from '../../../base/visible-text.js';
+import { tryDecodeUtf8 } from '../../../base/text/go-text.js';
+import { visibleText } from '../../../base/text/visible-text.js';
 
 const widthMax = 60;
 

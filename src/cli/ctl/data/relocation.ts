@@ -10,8 +10,8 @@
  * - A value is put at the destination only while it is the source's current one, so the later revision is the later value.
  */
 import { type Bytes, compareBytes, concatBytes, equalBytes, noBytes } from '../../../base/bytes.js';
+import { endOfKey, rangeEndOfPrefix } from '../../../base/keys/range-ends.js';
 import type { Init } from '../../../base/message-table.js';
-import { endOfKey, rangeEndOfPrefix } from '../../../base/range-ends.js';
 import { keyChars, lockKeyIn } from '../../../diagnosis/locks.js';
 import {
   type Compare,

@@ -1,8 +1,8 @@
 /** Streams the lines of a UTF-8 or UTF-16 file. This is the counterpart of `decodeTextFile` for files of any size. */
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
-import { tryDecodeUtf8 } from '../../../base/go-text.js';
-import { encodingOf } from '../../../base/saved-text.js';
+import { tryDecodeUtf8 } from '../../../base/text/go-text.js';
+import { encodingOf } from '../../../base/text/text-file.js';
 
 /** Yields undefined for a line with invalid bytes, which Node's own decoding would replace silently. */
 export async function* textLines(input: Readable): AsyncIterable<string | undefined> {

@@ -10,7 +10,7 @@
  * A key may have a million slashes, so nothing here recurses or makes an object for each of them.
  */
 import { type Bytes, noBytes } from '../../../base/bytes.js';
-import { visibleText } from '../../../base/visible-text.js';
+import { visibleText } from '../../../base/text/visible-text.js';
 import type { KeyValue } from '../../../gen/api.js';
 import { briefValue } from './kubernetes.js';
 

@@ -1,10 +1,10 @@
 /** Diagnoses why none of the endpoints responded. */
-import { errorText } from '../../../base/fault.js';
-import { visibleText } from '../../../base/visible-text.js';
+import { errorText } from '../../../base/error-text.js';
+import { visibleText } from '../../../base/text/visible-text.js';
 import { certificateFindings } from '../../../diagnosis/certificates.js';
 import { failsHandshake } from '../../../diagnosis/membership.js';
 import { endpointsOf } from '../connect.js';
-import { connectionFlagsOf } from '../context/addressing.js';
+import { connectionFlagsOf } from '../context/connection-flags.js';
 import { fetchMetrics, fetchRepairProgress } from '../metrics.js';
 import type { Session } from '../session.js';
 import { clientCertificateExpirations, presentedExpirations } from './expirations.js';

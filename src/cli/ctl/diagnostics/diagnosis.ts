@@ -1,15 +1,15 @@
 /** Applies the rules of `src/diagnosis/` to what `quoratectl` has found out about a cluster. */
 
 import { idToHex } from '../../../base/ids.js';
-import { withoutCredentials } from '../../../base/redact.js';
+import { withoutCredentials } from '../../../base/text/redact.js';
+import { visibleText } from '../../../base/text/visible-text.js';
 import { joinableVersionMin } from '../../../base/version.js';
-import { visibleText } from '../../../base/visible-text.js';
 import { keptVersion } from '../../../cluster/version.js';
 import { diagnose as applyRules } from '../../../diagnosis/diagnose.js';
 import type { ClusterState, MemberState } from '../../../diagnosis/state.js';
 import { isReplica } from '../../../diagnosis/vitals.js';
 import { AlarmType } from '../../../gen/api.js';
-import type { AddConnectionFlags } from '../context/addressing.js';
+import type { AddConnectionFlags } from '../context/connection-flags.js';
 import { stuckWritesOf, syncMsOf } from './counter-sample.js';
 import type { Comparison } from './data-comparison.js';
 import { type Finding, formatFinding } from './finding-text.js';

@@ -7,16 +7,16 @@
  *     a             leader         0       120   0.8 ms   0.3 ms  900 kB    1%   3.7.1
  */
 
-import { printBytes } from '../../../base/go-text.js';
-import { shortNames } from '../../../base/short-names.js';
-import { alignLeft, alignRight, ellipsize, fitPrefix, widthOf } from '../../../base/text-width.js';
-import { workClasses } from '../../../base/thread-time.js';
-import { visibleText } from '../../../base/visible-text.js';
+import { workClasses } from '../../../base/tasks/thread-time.js';
+import { printBytes } from '../../../base/text/go-text.js';
+import { shortNames } from '../../../base/text/short-names.js';
+import { alignLeft, alignRight, ellipsize, fitPrefix, widthOf } from '../../../base/text/text-width.js';
+import { visibleText } from '../../../base/text/visible-text.js';
 import { backupAgesOf } from '../../../diagnosis/backups.js';
 import type { ClusterUsage } from '../../../diagnosis/usage.js';
 import { isReplica, quotaUsedBytesOf, threadUseOf } from '../../../diagnosis/vitals.js';
 import { type Color, colored } from '../color.js';
-import type { AddConnectionFlags } from '../context/addressing.js';
+import type { AddConnectionFlags } from '../context/connection-flags.js';
 import { syncMsOf } from './counter-sample.js';
 import { compareRevisions } from './data-comparison.js';
 import { diagnose, entriesBehind, memberIn, type Observation, quotaOf, stateOf } from './diagnosis.js';

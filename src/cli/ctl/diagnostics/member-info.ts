@@ -1,11 +1,11 @@
 /** Collects the status and response time of each member. */
 
 import { performance } from 'node:perf_hooks';
-import { errorText } from '../../../base/fault.js';
+import { errorText } from '../../../base/error-text.js';
 import { idToHex } from '../../../base/ids.js';
 import { silentLogger } from '../../../base/logger.js';
 import type { Method } from '../../../base/message-table.js';
-import { shellWord } from '../../../base/shell-word.js';
+import { shellWord } from '../../../base/text/shell-word.js';
 import type { CallOptions } from '../../../client/caller.js';
 import { EtcdError } from '../../../client/errors.js';
 import { clustersOf } from '../../../diagnosis/groups.js';

@@ -1,6 +1,6 @@
 /** Checks each member's `/readyz`, which catches problems that its status and metrics do not show. */
-import { withoutCredentials } from '../../../base/redact.js';
-import { visibleText } from '../../../base/visible-text.js';
+import { withoutCredentials } from '../../../base/text/redact.js';
+import { visibleText } from '../../../base/text/visible-text.js';
 import { isReplica } from '../../../diagnosis/vitals.js';
 import type { Finding } from './finding-text.js';
 import type { MemberInfo } from './member-info.js';

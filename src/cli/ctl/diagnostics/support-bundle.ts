@@ -6,15 +6,15 @@
 import { writeFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 import { idToHex } from '../../../base/ids.js';
-import { redacted, redactValue, withoutCredentials, withoutPassword } from '../../../base/redact.js';
+import { redacted, redactValue, withoutCredentials, withoutPassword } from '../../../base/text/redact.js';
+import { visibleJson, visibleLines } from '../../../base/text/visible-text.js';
 import { productVersion } from '../../../base/version.js';
-import { visibleJson, visibleLines } from '../../../base/visible-text.js';
 import type { MemberReports, Setting, SlowRequest } from '../../../http/ui-api/views.js';
 import { endpointsOf } from '../connect.js';
 import { goErrorText } from '../failure.js';
 import { requestAt } from '../metrics.js';
+import { QuorateApi } from '../quorate-api.js';
 import type { Session } from '../session.js';
-import { QuorateApi } from '../view-api.js';
 import { type MemberInfo, responsiveEndpoints } from './member-info.js';
 import { tarOf } from './tar.js';
 

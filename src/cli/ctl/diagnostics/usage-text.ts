@@ -1,13 +1,13 @@
 /** The busiest clients and prefixes and the fullest tenants, as `top` and `doctor` print them. */
-import { printBytes } from '../../../base/go-text.js';
-import { alignLeft, ellipsize } from '../../../base/text-width.js';
-import { visibleText } from '../../../base/visible-text.js';
+import { printBytes } from '../../../base/text/go-text.js';
+import { alignLeft, ellipsize } from '../../../base/text/text-width.js';
+import { visibleText } from '../../../base/text/visible-text.js';
 import { clusterQuotasOf, type QuotaReport, quotaText } from '../../../diagnosis/quotas.js';
 import { thresholds } from '../../../diagnosis/thresholds.js';
 import { type ClusterUsage, clusterUsageOf, heavyClients, type Rates } from '../../../diagnosis/usage.js';
 import type { DiskUsage, MemberReports } from '../../../http/ui-api/views.js';
 import { goErrorText } from '../failure.js';
-import type { QuorateApi } from '../view-api.js';
+import type { QuorateApi } from '../quorate-api.js';
 import type { Line } from './frame.js';
 
 const rowsMax = 5;

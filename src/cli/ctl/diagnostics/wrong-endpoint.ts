@@ -1,9 +1,9 @@
 /** Detects two common endpoint mistakes: the wrong scheme, and a peer URL instead of a client URL. */
 
-import { errorText } from '../../../base/fault.js';
+import { errorText } from '../../../base/error-text.js';
 import { silentLogger } from '../../../base/logger.js';
-import { shellWord } from '../../../base/shell-word.js';
-import { visibleText } from '../../../base/visible-text.js';
+import { shellWord } from '../../../base/text/shell-word.js';
+import { visibleText } from '../../../base/text/visible-text.js';
 import { parseCluster } from '../../../net/running-cluster.js';
 import { SecureDialing } from '../../../net/tls/secure-dialing.js';
 import { securityOf } from '../connect.js';

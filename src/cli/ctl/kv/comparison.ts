@@ -1,6 +1,7 @@
 /** Reads a condition of a transaction: `mod("key") > "0"`. */
-import { quote } from '../../../base/go-text.js';
+
 import type { Init } from '../../../base/message-table.js';
+import { quote } from '../../../base/text/go-text.js';
 import { type Compare, CompareCompareResult, CompareCompareTarget } from '../../../gen/api.js';
 import { argumentBytes } from '../argument-bytes.js';
 import { invalidInput } from '../failure.js';

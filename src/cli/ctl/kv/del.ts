@@ -1,7 +1,7 @@
 /** `quoratectl del` */
 import { setTimeout } from 'node:timers/promises';
-import { quote } from '../../../base/go-text.js';
 import type { Init } from '../../../base/message-table.js';
+import { quote } from '../../../base/text/go-text.js';
 import { type DeleteRangeRequest, DeleteRangeResponse, kvService } from '../../../gen/api.js';
 import type { Command, CommandFlag, FlagValues, Output } from '../../command-tree.js';
 import { bool } from '../../flags.js';

@@ -1,6 +1,7 @@
 /** `quoratectl txn` */
-import type { JsonOut } from '../../../base/json.js';
+
 import type { Init } from '../../../base/message-table.js';
+import type { JsonOut } from '../../../base/text/json.js';
 import {
   type Compare,
   kvService,

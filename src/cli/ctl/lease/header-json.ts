@@ -1,5 +1,5 @@
 /** Formats the response header for lease JSON, where etcdctl inlines its fields. */
-import type { JsonOut } from '../../../base/json.js';
+import type { JsonOut } from '../../../base/text/json.js';
 import { ResponseHeader } from '../../../gen/api.js';
 import { messageJson } from '../message-json.js';
 

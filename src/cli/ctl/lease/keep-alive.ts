@@ -1,6 +1,6 @@
 /** The renewals of `quoratectl lease keep-alive`. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { timerMsMax } from '../../../base/timer-limit.js';
+import { timerMsMax } from '../../../base/timers/timer-limit.js';
 import type { Channel } from '../../../client/channel/channel.js';
 import { EtcdError } from '../../../client/errors.js';
 import { intervalMsOf, Renewer } from '../../../client/lease/renewer.js';

@@ -1,10 +1,10 @@
 /** Reads from the Kubernetes API server, using this pod's service account. */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { errorText } from '../../../base/fault.js';
-import { joinHostPort } from '../../../base/ip.js';
-import { parseJson } from '../../../base/json.js';
+import { joinHostPort } from '../../../base/addresses/ip.js';
+import { errorText } from '../../../base/error-text.js';
 import { silentLogger } from '../../../base/logger.js';
+import { parseJson } from '../../../base/text/json.js';
 import { request } from '../../../net/http-client.js';
 import { SecureDialing } from '../../../net/tls/secure-dialing.js';
 import { exitCode, Failure } from '../failure.js';

@@ -6,7 +6,7 @@
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { idToHex, type MemberId } from '../../../base/ids.js';
-import { visibleText } from '../../../base/visible-text.js';
+import { visibleText } from '../../../base/text/visible-text.js';
 import type { Member } from '../../../client/admin/cluster.js';
 import { EtcdError } from '../../../client/errors.js';
 import type { Etcd } from '../../../client/etcd.js';
@@ -14,7 +14,7 @@ import { quorumOf } from '../../../cluster/readiness.js';
 import { exitCode, Failure } from '../failure.js';
 import type { Session } from '../session.js';
 import { replicasOf } from './api-server.js';
-import { retryUntilDone } from './attempts.js';
+import { retryUntilDone } from './retry.js';
 
 const statusTimeoutMs = 2000;
 const listTimeoutMs = 5000;

@@ -3,8 +3,8 @@
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { noBytes } from '../../../base/bytes.js';
-import { errorText } from '../../../base/fault.js';
-import { decodeTextFile } from '../../../base/saved-text.js';
+import { errorText } from '../../../base/error-text.js';
+import { decodeTextFile } from '../../../base/text/text-file.js';
 import { spanOf } from '../../../client/kv/keys.js';
 import { PermissionType } from '../../../gen/api.js';
 import { keyBytesMax } from '../../../wire/bolt/format.js';

@@ -3,7 +3,7 @@
  * success only after it has read the cluster and found none.
  */
 import { randomUUID } from 'node:crypto';
-import { visibleText } from '../../../base/visible-text.js';
+import { visibleText } from '../../../base/text/visible-text.js';
 import { Auth } from '../../../client/admin/auth.js';
 import type { Caller } from '../../../client/caller.js';
 import { EtcdError } from '../../../client/errors.js';
@@ -11,7 +11,7 @@ import { authService } from '../../../gen/api.js';
 import { openChannel } from '../connect.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 import type { Session } from '../session.js';
-import { retryUntilDone } from './attempts.js';
+import { retryUntilDone } from './retry.js';
 import {
   type Change,
   changesFor,

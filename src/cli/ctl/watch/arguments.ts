@@ -1,5 +1,5 @@
 /** What to watch, and which program to run on each event: `<key> [range_end] [-- program args...]`. */
-import { quote } from '../../../base/go-text.js';
+import { quote } from '../../../base/text/go-text.js';
 import { badArguments } from '../failure.js';
 
 export interface WatchArguments {

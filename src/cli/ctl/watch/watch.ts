@@ -1,7 +1,7 @@
 /** `quoratectl watch` */
 import { noBytes } from '../../../base/bytes.js';
-import { quote, quoteBytes } from '../../../base/go-text.js';
-import type { JsonOut } from '../../../base/json.js';
+import { quote, quoteBytes } from '../../../base/text/go-text.js';
+import type { JsonOut } from '../../../base/text/json.js';
 import { Event, EventEventType, type KeyValue, ResponseHeader, WatchResponse } from '../../../gen/api.js';
 import { errors } from '../../../wire/errors.js';
 import { readFlags } from '../../command-flags.js';

@@ -2,7 +2,7 @@
 // `tests/differential/config-file.test.js` asks Go itself.
 import { deepEqual, match } from 'node:assert/strict';
 import { test } from 'node:test';
-import { decodeTextFile } from '../../../base/saved-text.js';
+import { decodeTextFile } from '../../../base/text/text-file.js';
 import type { Config } from '../options.js';
 import { readConfigFile } from './config-file.js';
 

@@ -4,8 +4,9 @@
  * Keys match case-insensitively. A value of the wrong type is rejected with the error of Go's JSON decoder. An unknown
  * key has no effect, as in etcd, but is logged.
  */
-import { type Parsed, parsed, parseFailure } from '../../../base/go-text.js';
-import { closestName } from '../../../base/nearest.js';
+
+import { closestName } from '../../../base/text/closest-name.js';
+import { type Parsed, parsed, parseFailure } from '../../../base/text/go-text.js';
 import { hiddenSpaceHint } from '../../value-hints.js';
 import { type OldOption, oldOptions } from '../options/old-options.js';
 import type { Option } from '../options/option.js';

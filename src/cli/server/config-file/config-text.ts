@@ -1,5 +1,5 @@
 /** Formats the output of `--check-config`: a configuration file with each value's origin in a comment. */
-import { isSecretName, withoutCredentials } from '../../../base/redact.js';
+import { isSecretName, withoutCredentials } from '../../../base/text/redact.js';
 import type { Setting } from '../../../http/ui-api/views.js';
 import type { Option } from '../options/option.js';
 import { anyOption, type Config, type OptionName, optionNames } from '../options.js';

@@ -6,8 +6,8 @@
  */
 import { createRequire } from 'node:module';
 import type * as Yaml from 'yaml';
-import { type Parsed, parsed, parseFailure } from '../../../base/go-text.js';
-import { lineAt } from '../../../base/saved-text.js';
+import { type Parsed, parsed, parseFailure } from '../../../base/text/go-text.js';
+import { lineAt } from '../../../base/text/text-file.js';
 import { jsonKind } from '../options/value-types.js';
 import type { Note } from '../validation/note.js';
 import { isTable, type Table, YamlValues } from './yaml-values.js';

@@ -1,6 +1,6 @@
 /** Converts YAML nodes to the same values that Go's library would produce. */
 import type * as Yaml from 'yaml';
-import { lineAt } from '../../../base/saved-text.js';
+import { lineAt } from '../../../base/text/text-file.js';
 import { plainScalar } from './yaml-scalar.js';
 
 export type Table = Readonly<Record<string, unknown>>;

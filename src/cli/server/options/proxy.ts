@@ -1,5 +1,5 @@
 /** Options for the v2 HTTP proxy mode, which etcd supported up to 3.5. */
-import { parsed } from '../../../base/go-text.js';
+import { parsed } from '../../../base/text/go-text.js';
 import { option } from './option.js';
 import { oneOf, uint, type ValueType } from './value-types.js';
 

@@ -5,6 +5,7 @@
  * Errors use Go's wording for the reason. The caller adds the name of the flag or key.
  */
 
+import { parseUrls } from '../../../base/addresses/urls.js';
 import {
   type Parsed,
   parseBoolean,
@@ -14,9 +15,8 @@ import {
   parseInteger,
   printDuration,
   quote,
-} from '../../../base/go-text.js';
-import { parseUrls } from '../../../base/urls.js';
-import { isEntryRef } from '../../../member/applying/entry-mark.js';
+} from '../../../base/text/go-text.js';
+import { isEntryRef } from '../../../member/applying/entry-ref.js';
 import { type FeatureGates, parseFeatureGates, printFeatureGates } from '../feature-gates.js';
 
 export interface ValueType<T> {

@@ -2,7 +2,7 @@
  * Parses `--auto-compaction-mode` and `--auto-compaction-retention` together, because the mode decides whether an
  * integer means hours or revisions.
  */
-import { durationErrorText, type Parsed, parseDurationMs, parsed, parseFailure } from '../../../base/go-text.js';
+import { durationErrorText, type Parsed, parseDurationMs, parsed, parseFailure } from '../../../base/text/go-text.js';
 import type { AutoCompaction } from '../../../mvcc/auto-compaction.js';
 import type { Config } from '../options.js';
 

@@ -4,9 +4,9 @@
  * A machine with several addresses would otherwise use any of them. Members that verify certificates reject a
  * connection from an address that is not in the certificate.
  */
-import { isLoopback, isUnspecified, parseIp, printIp } from '../../../base/ip.js';
+import { isLoopback, isUnspecified, parseIp, printIp } from '../../../base/addresses/ip.js';
+import { urlAddress } from '../../../base/addresses/urls.js';
 import type { Logger } from '../../../base/logger.js';
-import { urlAddress } from '../../../base/urls.js';
 import { featureEnabled } from '../feature-gates.js';
 import type { Config } from '../options.js';
 

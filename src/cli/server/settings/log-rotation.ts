@@ -1,5 +1,5 @@
 /** Parses `--log-rotation-config-json`, using lumberjack's keys and etcd's error messages. */
-import { type Parsed, parsed, parseFailure } from '../../../base/go-text.js';
+import { type Parsed, parsed, parseFailure } from '../../../base/text/go-text.js';
 import type { Rotation } from '../../../host/logging/old-log-files.js';
 
 const streams: readonly string[] = ['default', 'stderr', 'stdout'];

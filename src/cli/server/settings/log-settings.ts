@@ -1,7 +1,7 @@
 /** Logging options. They are validated before all others, because every later error is logged with them. */
 
-import { quote } from '../../../base/go-text.js';
 import { levelOf } from '../../../base/logger.js';
+import { quote } from '../../../base/text/go-text.js';
 import { journalOutput, type LogSettings } from '../../../host/logging/open-logger.js';
 import type { Config } from '../options.js';
 import { readRotation } from './log-rotation.js';

@@ -1,6 +1,6 @@
 /** Turns the security options into the TLS settings of a member. */
 import type { Logger } from '../../../base/logger.js';
-import { ensureSelfSigned } from '../../../host/credentials/own-certificate.js';
+import { ensureSelfSigned } from '../../../host/credentials/auto-tls.js';
 import { addressOfUrl } from '../../../net/address.js';
 import { type FileOrContent, pathOf } from '../../../net/file-backed.js';
 import {

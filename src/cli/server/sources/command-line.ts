@@ -1,5 +1,5 @@
 /** Reads the server's command line. */
-import { type Parsed, parseBoolean, parsed, parseFailure } from '../../../base/go-text.js';
+import { type Parsed, parseBoolean, parsed, parseFailure } from '../../../base/text/go-text.js';
 import { invalidValueText, scanFlags, splitFlag } from '../../go-flags.js';
 import { oldFlags } from '../options/old-options.js';
 import { anyOption, ignoredFlags, type OptionName, optionNames } from '../options.js';

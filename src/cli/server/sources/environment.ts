@@ -5,8 +5,8 @@
  * ignored silently.
  */
 
-import { quote } from '../../../base/go-text.js';
-import { redacted, redactValue } from '../../../base/redact.js';
+import { quote } from '../../../base/text/go-text.js';
+import { redacted, redactValue } from '../../../base/text/redact.js';
 import { oldFlags } from '../options/old-options.js';
 import {
   anyOption,

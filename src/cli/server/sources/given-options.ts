@@ -1,5 +1,5 @@
 /** Tracks the explicitly set options and their origins: a flag, an environment variable or the configuration file. */
-import { type Parsed, parsed } from '../../../base/go-text.js';
+import { type Parsed, parsed } from '../../../base/text/go-text.js';
 import type { OldOption } from '../options/old-options.js';
 import { anyOption, type Config, defaultConfig, type OptionName } from '../options.js';
 

@@ -1,5 +1,5 @@
 /** Suggests corrections for misspelled flags and environment variables. */
-import { closestName } from '../../../base/nearest.js';
+import { closestName } from '../../../base/text/closest-name.js';
 import { hiddenSpaceHint, valueHint } from '../../value-hints.js';
 import { featureNames } from '../feature-gates.js';
 import type { ValueType } from '../options/value-types.js';

@@ -1,5 +1,5 @@
 /** Translates the options of older etcd versions to current ones, using the table in `old-options.ts`. */
-import { redactValue } from '../../../base/redact.js';
+import { redactValue } from '../../../base/text/redact.js';
 import { type FeatureName, featureEnabled, namedGates } from '../feature-gates.js';
 import { oldValues } from '../options/old-options.js';
 import { anyOption, environmentName, environmentPrefixOf, type OptionName } from '../options.js';

@@ -1,16 +1,16 @@
 /** Starts a proxy for the v2 API from the program's configuration. */
 import { performance } from 'node:perf_hooks';
-import { ClientCounters } from '../../../base/counters.js';
 import type { Logger } from '../../../base/logger.js';
+import { ClientCounters } from '../../../base/metrics/counters.js';
 import { lookUpBoth } from '../../../client/srv-endpoints.js';
 import { initialMembers } from '../../../cluster/initial.js';
 import { clusterAtUrl } from '../../../host/bootstrap/discovery/by-url.js';
-import { asListenerError } from '../../../host/listener-fault.js';
+import { asListenerError } from '../../../host/listener-error.js';
 import { trackConnectionBytes, trackMemoryLimit } from '../../../host/process/memory-limit.js';
 import { processMemory } from '../../../host/process/process-memory.js';
 import { fdLimit, ProcessWatch } from '../../../host/process/process-stats.js';
 import { processFamilies } from '../../../http/metrics/process-metrics.js';
-import { createLimiters } from '../../../net/connections.js';
+import { createLimiters } from '../../../net/connection-limiter.js';
 import { Http1Server, http1Limits } from '../../../net/http1/server.js';
 import { Listener } from '../../../net/listener.js';
 import { SecureDialing } from '../../../net/tls/secure-dialing.js';

@@ -1,5 +1,5 @@
 /** The summary printed on a terminal after startup: where the member serves, and a command to try. */
-import { shellCommand } from '../../../base/shell-word.js';
+import { shellCommand } from '../../../base/text/shell-word.js';
 import { isSecure } from '../../../net/address.js';
 import { ctlInvocation } from '../../ctl-invocation.js';
 import type { Config } from '../options.js';

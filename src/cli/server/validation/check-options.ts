@@ -3,8 +3,8 @@
 import { readFile } from '../read-options.js';
 import { parseCommandLine } from '../sources/command-line.js';
 import type { Environment } from '../sources/environment.js';
-import { type FileContent, resolveConfig } from './examine.js';
 import { type OptionsReport, reportOf } from './options-report.js';
+import { type FileContent, resolveConfig } from './resolve-config.js';
 
 export interface OptionsToCheck {
   /** The arguments after the program's name. */

@@ -1,5 +1,5 @@
 /** Derives unset options from the others, and raises values to etcd's minimums. */
-import { parseMemberUrl, splitHostPort } from '../../../base/urls.js';
+import { parseMemberUrl, splitHostPort } from '../../../base/addresses/urls.js';
 import { type Config, defaultConfig } from '../options.js';
 import type { Note } from './note.js';
 

@@ -1,10 +1,10 @@
 /** A human-readable report of a configuration's errors and warnings. */
-import { withoutCredentials } from '../../../base/redact.js';
+import { withoutCredentials } from '../../../base/text/redact.js';
 import type { Config } from '../options.js';
 import type { Translation } from '../sources/translate.js';
-import type { Problem, Resolution } from './examine.js';
 import { noteText } from './note.js';
-import { startupErrors } from './start-fault.js';
+import type { Problem, Resolution } from './resolve-config.js';
+import { startupErrors } from './startup-errors.js';
 
 export interface OptionsReport {
   /** The errors that would prevent startup. Any error that etcd would report comes first. */

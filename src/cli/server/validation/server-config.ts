@@ -6,9 +6,9 @@
  */
 
 import { quotaBytesOf } from '../../../apply/quota.js';
-import { redactArguments } from '../../../base/redact.js';
-import { visibleText } from '../../../base/visible-text.js';
-import { finish } from '../../../base/work.js';
+import { finish } from '../../../base/tasks/work.js';
+import { redactArguments } from '../../../base/text/redact.js';
+import { visibleText } from '../../../base/text/visible-text.js';
 import type { LogSettings } from '../../../host/logging/open-logger.js';
 import { parseRules } from '../../../host/quotas-file.js';
 import { isForUsers } from '../../../quotas/rules.js';
@@ -17,12 +17,12 @@ import { help, usage, versionText } from '../help.js';
 import type { Config, OptionName } from '../options.js';
 import { quotaWarnings } from '../settings/quota-warnings.js';
 import { parseCommandLine } from '../sources/command-line.js';
-import { type Inputs, type Problem, type Resolution, resolveConfig } from './examine.js';
 import type { Note } from './note.js';
 import { reportOf } from './options-report.js';
+import { type Inputs, type Problem, type Resolution, resolveConfig } from './resolve-config.js';
 import { unsetAdvertiseClientUrls } from './validate.js';
 
-export type { FileContent, Inputs } from './examine.js';
+export type { FileContent, Inputs } from './resolve-config.js';
 
 /** `early` lines are logged with the default settings. `late` lines use `logging`, if it was parsed. */
 type Lines = {

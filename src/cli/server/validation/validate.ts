@@ -4,9 +4,9 @@
  * Errors use etcd's messages. Questionable settings produce notes instead.
  */
 
-import { printDuration, quote } from '../../../base/go-text.js';
-import { parseIp } from '../../../base/ip.js';
-import { parseMemberUrl, splitHostPort } from '../../../base/urls.js';
+import { parseIp } from '../../../base/addresses/ip.js';
+import { parseMemberUrl, splitHostPort } from '../../../base/addresses/urls.js';
+import { printDuration, quote } from '../../../base/text/go-text.js';
 import { replicaOptionErrors } from '../../../member/config/options.js';
 import { featureEnabled } from '../feature-gates.js';
 import { validateReplacement } from '../options/replacement.js';

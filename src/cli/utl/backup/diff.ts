@@ -1,14 +1,14 @@
 /** `quorateutl backup diff`: what differs between two points in a backup. */
 import type { RestoredState, StoredPair } from '../../../backup/restore/restored-state.js';
 import { type Bytes, equalBytes, utf8 } from '../../../base/bytes.js';
-import { visibleText } from '../../../base/visible-text.js';
+import { visibleText } from '../../../base/text/visible-text.js';
 import { parsePointFlags, pointFlags } from '../../backup-flags.js';
 import { findPoint, stateText, withPoint } from '../../backup-reading.js';
 import type { Output } from '../../command-tree.js';
 import { colored } from '../../ctl/color.js';
 import { briefText } from '../../ctl/data/plain-text.js';
 import { text } from '../../flags.js';
-import { joinByKey } from '../../key-pairs.js';
+import { joinByKey } from '../../join-by-key.js';
 import { BadArguments, backupSubcommand, required } from './subcommand.js';
 
 export const diffCommand = backupSubcommand(

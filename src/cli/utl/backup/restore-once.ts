@@ -7,12 +7,12 @@ import { decideFromVolume, type RestoreRecord, type Step, stepsFor } from '../..
 import { bumpBeyond } from '../../../backup/restore/revision-bump.js';
 import { type ObjectStore, wholeOf } from '../../../backup/store/object-store.js';
 import { utf8 } from '../../../base/bytes.js';
-import { parseJson } from '../../../base/json.js';
-import { removeEmptyMemberDir } from '../../../disk/data-dir.js';
-import { makeDurableFolders } from '../../../disk/make-folders.js';
-import { restoreMarkerIn, restoreMarkerName } from '../../../disk/member-folders.js';
+import { parseJson } from '../../../base/text/json.js';
+import { removeEmptyMemberDir } from '../../../disk/data-dir/data-dir.js';
+import { restoreMarkerIn, restoreMarkerName } from '../../../disk/data-dir/layout.js';
+import { AtomicFile } from '../../../disk/os/atomic-file.js';
+import { makeDurableFolders } from '../../../disk/os/make-folders.js';
 import { renameNow, syncFolderNow } from '../../../disk/platform.js';
-import { AtomicFile } from '../../../disk/unfinished-file.js';
 import { pointFlags } from '../../backup-flags.js';
 import { isRelativeTime } from '../../backup-time.js';
 import { text } from '../../flags.js';

@@ -2,16 +2,16 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { errorText } from '../../../base/fault.js';
+import { errorText } from '../../../base/error-text.js';
 import { DatabaseChecker } from '../../../member/snapshot/database-checker.js';
 import { DatabaseImport } from '../../../member/snapshot/database-import.js';
 import { BoltFile } from '../../../wire/bolt/bolt-file.js';
 import type { Snapshot } from '../../../wire/raftpb/types.js';
 import { decodeSnapFile, parseSnapDbName, snapName } from '../../../wire/wal/snap-file.js';
 import { checksum } from '../../checksum.js';
-import { DatabaseFile } from '../../database-file.js';
 import { nodeIo } from '../../node-io.js';
-import { databaseOfReceived, isReceivedFolder } from '../../transfer/received-folder.js';
+import { DatabaseFile } from '../../snapshot/database-file.js';
+import { databaseOfReceived, isReceivedFolder } from '../../snapshot/received-folder.js';
 import { ReadOnlyDisk } from '../read-only-disk.js';
 import type { Findings, Part } from './findings.js';
 import { verifyValues } from './verify-values.js';

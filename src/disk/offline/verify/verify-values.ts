@@ -3,14 +3,14 @@
 import { closeSync, existsSync, fstatSync, openSync, readSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { equalBytes, uint64Of } from '../../../base/bytes.js';
-import { errorText } from '../../../base/fault.js';
+import { errorText } from '../../../base/error-text.js';
 import { DatabaseChecker } from '../../../member/snapshot/database-checker.js';
 import { appliedKey, buckets } from '../../../mvcc/buckets.js';
 import { checksum } from '../../checksum.js';
 import { DamagedFile } from '../../damage.js';
-import { savedIndexIn } from '../../saved-index.js';
 import { catalogIn } from '../../values/catalog-entries.js';
 import { type ListedBlock, listedBlocks } from '../../values/listed-blocks.js';
+import { savedIndexIn } from '../../values/saved-index.js';
 import { type ListedFile, StoppedCatalog } from '../../values/stopped-catalog.js';
 import { valueFileName } from '../../values/value-file.js';
 import type { Findings } from './findings.js';

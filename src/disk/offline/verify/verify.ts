@@ -2,8 +2,8 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { snapDbName } from '../../../wire/wal/snap-file.js';
-import { databaseIn, isGoDataDir } from '../../go-data-dir.js';
-import { logFolderOf, snapFolderOf } from '../../member-folders.js';
+import { databaseIn, isGoDataDir } from '../../data-dir/go-data-dir.js';
+import { logFolderOf, snapFolderOf } from '../../data-dir/layout.js';
 import { folderInUse } from '../../values/replacement.js';
 import { type Finding, Findings, type Progress } from './findings.js';
 import { ownerOf, verifyLog } from './verify-log.js';

@@ -4,10 +4,11 @@
  * The records name hosts, not members. This member recognizes itself by the addresses of its peer URLs. The others get
  * numbers as names until they have published their own. The errors are etcd's.
  */
-import { errorText } from '../../../base/fault.js';
-import { type Parsed, parsed, parseFailure, quote } from '../../../base/go-text.js';
-import { parseIp } from '../../../base/ip.js';
+
+import { parseIp } from '../../../base/addresses/ip.js';
+import { errorText } from '../../../base/error-text.js';
 import type { Logger } from '../../../base/logger.js';
+import { type Parsed, parsed, parseFailure, quote } from '../../../base/text/go-text.js';
 import { addressOfUrl } from '../../../net/address.js';
 import { LookupError, noSuchHost } from '../../../net/dns/queries.js';
 import { resolver } from '../../../net/dns/resolver.js';

@@ -1,7 +1,7 @@
 /** Finds the members of a new cluster through v2 discovery, which etcd supports up to 3.5. */
 
 import type { Logger } from '../../../base/logger.js';
-import { withoutPassword } from '../../../base/redact.js';
+import { withoutPassword } from '../../../base/text/redact.js';
 import { hasFoundedAlone, isValid, registrantOf, sizeOf } from '../../../cluster/discovery.js';
 import type { LocalPeer } from './by-srv.js';
 import { DiscoveryFailed, joinCluster, type LogEvent, RegistryJoin, withRetries } from './joining.js';

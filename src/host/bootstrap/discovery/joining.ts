@@ -3,9 +3,9 @@
  * unresponsive registry are retried indefinitely.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { errorText } from '../../../base/fault.js';
-import { printDuration } from '../../../base/go-text.js';
+import { errorText } from '../../../base/error-text.js';
 import type { Fields } from '../../../base/logger.js';
+import { printDuration } from '../../../base/text/go-text.js';
 import { clusterIsFull, isValid, nextStep, type Registrant, retryMsOf, type Step } from '../../../cluster/discovery.js';
 import { type JoinableRegistry, RegistryError } from './registry.js';
 

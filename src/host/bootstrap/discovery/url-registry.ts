@@ -4,10 +4,11 @@
  *     TOKEN/_config/size    how many members the new cluster has
  *     TOKEN/ID              one of them: name=url,name=url
  */
-import { quote } from '../../../base/go-text.js';
-import { parseJson, scalarText } from '../../../base/json.js';
+
 import type { Logger } from '../../../base/logger.js';
-import { withoutPassword } from '../../../base/redact.js';
+import { quote } from '../../../base/text/go-text.js';
+import { parseJson, scalarText } from '../../../base/text/json.js';
+import { withoutPassword } from '../../../base/text/redact.js';
 import type { Registrant } from '../../../cluster/discovery.js';
 import { type HttpClientResponse, type HttpRequest, request } from '../../../net/http-client.js';
 import { type ProxyServer, parseProxy } from '../../../net/proxy-rules.js';

@@ -1,5 +1,5 @@
 /** The client that changes the membership: a connection to the leader's client port, as a user with the role root. */
-import { errorText } from '../../../base/fault.js';
+import { errorText } from '../../../base/error-text.js';
 import type { ClusterId, MemberId } from '../../../base/ids.js';
 import { Channel } from '../../../client/channel/channel.js';
 import { EtcdError } from '../../../client/errors.js';

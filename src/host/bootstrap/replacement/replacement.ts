@@ -13,10 +13,10 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isBug } from '../../../base/check.js';
-import type { ServerCounters } from '../../../base/counters.js';
-import { errorText } from '../../../base/fault.js';
+import { errorText } from '../../../base/error-text.js';
 import { idToHex, type MemberId } from '../../../base/ids.js';
 import type { Logger } from '../../../base/logger.js';
+import type { ServerCounters } from '../../../base/metrics/counters.js';
 import { EtcdError } from '../../../client/errors.js';
 import { findOwn, hasRun, lostMajority, type PeerState, sharesUrl } from '../../../cluster/first-start.js';
 import type { RunningCluster } from '../../../cluster/joining.js';

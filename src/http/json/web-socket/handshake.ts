@@ -1,6 +1,6 @@
 /** The opening handshake of WebSocket, and where its requests carry a token. Source: RFC 6455, section 4.2. */
 import { text, utf8 } from '../../../base/bytes.js';
-import { sha1 } from '../../../base/digest.js';
+import { sha1 } from '../../../base/hashes/digest.js';
 import { Writer } from '../../../wire/proto/writer.js';
 import { errorResponse, type HttpHead, type HttpResponse } from '../../message.js';
 import { writeBase64 } from '../base64.js';

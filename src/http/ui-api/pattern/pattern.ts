@@ -6,8 +6,8 @@
  * `StepBudget`, and can pause in the middle of a key.
  */
 import { type Bytes, equalBytes } from '../../../base/bytes.js';
-import { runeBytes, strayOffset, symbolCount } from './letters.js';
 import { matchStep, type Program, programOf, type Step } from './program.js';
+import { runeBytes, strayOffset, symbolCount } from './runes.js';
 import { literal, readPattern } from './syntax.js';
 
 interface State {

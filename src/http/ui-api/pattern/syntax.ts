@@ -8,7 +8,7 @@
  *     a|b  (ab)  (?:ab)  ^  $              alternation, a group, the beginning and the end of the key
  */
 import { type Bytes, utf8 } from '../../../base/bytes.js';
-import { complementOf, encodingsOf, type Range, strayOffset, symbolCount } from './letters.js';
+import { complementOf, encodingsOf, type Range, strayOffset, symbolCount } from './runes.js';
 
 /** 1 for each symbol in the set. */
 export type ByteSet = Uint8Array;

@@ -1,5 +1,5 @@
 /** The extensions of a certificate that Go knows. Source: RFC 5280, section 4.2. */
-import { quote } from '../../../base/go-text.js';
+import { quote } from '../../../base/text/go-text.js';
 import { type DerReader, field, nestedField, tag } from './der.js';
 import { type NameConstraints, readNameConstraints } from './name-constraints.js';
 import { type GeneralNames, readAlternativeNames } from './names.js';

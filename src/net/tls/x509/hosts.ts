@@ -1,5 +1,5 @@
 /** Whether a certificate is valid for a host, as Go decides it. The common name never counts as a host. */
-import { canonicalHost, parseIp } from '../../../base/ip.js';
+import { canonicalHost, parseIp } from '../../../base/addresses/ip.js';
 import type { Certificate } from './parse.js';
 
 /** Prints an address of 4 or 16 bytes in its shortest form. */

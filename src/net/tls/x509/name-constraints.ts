@@ -3,7 +3,7 @@
  * constrained. Source: RFC 5280, section 4.2.1.10.
  */
 import { isIP } from 'node:net';
-import { quote } from '../../../base/go-text.js';
+import { quote } from '../../../base/text/go-text.js';
 import { type DerReader, nestedField } from './der.js';
 import { addressText } from './hosts.js';
 import { type GeneralNames, generalNames, hostOfUri, isDomain } from './names.js';

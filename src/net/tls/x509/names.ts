@@ -1,6 +1,6 @@
 /** Parses a certificate's subject, issuer and alternative names. Source: RFC 5280, section 4. */
 import { isUtf8 } from 'node:buffer';
-import { quote } from '../../../base/go-text.js';
+import { quote } from '../../../base/text/go-text.js';
 import { type DerReader, type Element, field, tag } from './der.js';
 
 export interface Name {

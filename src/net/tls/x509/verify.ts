@@ -7,7 +7,7 @@
  * Here, every path from the leaf to a trusted certificate is tried, and one path that meets all rules is enough.
  * `tests/differential/certificates.test.js` compares the results with Go's.
  */
-import { quote } from '../../../base/go-text.js';
+import { quote } from '../../../base/text/go-text.js';
 import { checkNameConstraints } from './name-constraints.js';
 import type { Certificate } from './parse.js';
 import { hasValidPolicies } from './policies.js';

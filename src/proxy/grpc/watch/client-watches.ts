@@ -11,10 +11,10 @@ import { Span } from '../span.js';
 import { ClientWatcher, type WatchSpec } from './client-watcher.js';
 import { type EventBatch, fragmentBytes } from './event-batch.js';
 import { Fifo } from './fifo.js';
-import type { WatchGroup } from './joined-watches.js';
 import { Outbox } from './outbox.js';
 import { Replay } from './replay.js';
 import { stalledMs } from './scheduler.js';
+import type { WatchGroup } from './watch-group.js';
 
 /** The limits of a member's response to a watcher that resumes. */
 const responseLimits = { bytes: 32 << 20, revisions: 1000 };

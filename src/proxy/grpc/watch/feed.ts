@@ -8,7 +8,7 @@ import type { StreamWatch } from '../../../client/watch/stream.js';
 import type { WatchResponse } from '../../../gen/api.js';
 import { type ClientWatcher, createRequestOf, type WatchSelector } from './client-watcher.js';
 import type { EventBatch, UpstreamResponse } from './event-batch.js';
-import type { WatchGroup } from './joined-watches.js';
+import type { WatchGroup } from './watch-group.js';
 
 export class Feed implements StreamWatch {
   /** Includes the watchers whose replays are about to join. */

@@ -7,9 +7,9 @@ import { ByToken, TokenCaller } from '../by-token.js';
 import { tokenOf } from '../identity.js';
 import type { Namespace } from '../namespace.js';
 import { ClientWatches } from './client-watches.js';
-import { WatchGroup } from './joined-watches.js';
 import { Scheduler, type WatchDeps } from './scheduler.js';
 import { WatchCaller } from './watch-caller.js';
+import { WatchGroup } from './watch-group.js';
 
 export interface WatchStats {
   /** The number of client watches. */

@@ -5,7 +5,7 @@ import { toBinary } from '@bufbuild/protobuf';
 import { kindOf } from '../../../../dist/apply/request-table.js';
 import { entryText } from '../../../../dist/apply/request-text.js';
 import { concatBytes, text, utf8 } from '../../../../dist/base/bytes.js';
-import { jsonText, parseJson } from '../../../../dist/base/json.js';
+import { jsonText, parseJson } from '../../../../dist/base/text/json.js';
 import { memberJson, membersOfJson } from '../../../../dist/cluster/member.js';
 import * as api from '../../../../dist/gen/api.js';
 import { InternalRaftRequestSchema } from '../../../../dist/gen/etcdserverpb/raft_internal_pb.js';

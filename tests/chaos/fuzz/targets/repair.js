@@ -4,11 +4,11 @@
 import { equal, ok } from 'node:assert/strict';
 import { parsePeerStatus } from '../../../../dist/backup/member/peer-status.js';
 import { concatBytes, text, uint64Bytes, utf8 } from '../../../../dist/base/bytes.js';
-import { crc32c } from '../../../../dist/base/crc32c.js';
-import { jsonText, parseJson } from '../../../../dist/base/json.js';
+import { crc32c } from '../../../../dist/base/hashes/crc32c.js';
+import { jsonText, parseJson } from '../../../../dist/base/text/json.js';
 import { parseRepair } from '../../../../dist/diagnosis/repair.js';
 import { repairPeerRoute } from '../../../../dist/http/repair.js';
-import { encodeLine } from '../../../../dist/member/damage/checked-line.js';
+import { encodeLine } from '../../../../dist/member/damage/checksummed-line.js';
 import { decodeIdentity, encodeIdentity } from '../../../../dist/member/damage/identity-file.js';
 import { readMarker } from '../../../../dist/member/damage/marker.js';
 import { repairOf } from '../../../../dist/member/damage/status.js';

@@ -3,11 +3,11 @@
 import { equal, ok } from 'node:assert/strict';
 import { isIP } from 'node:net';
 import { Readable } from 'node:stream';
+import { parseIp, parseSubnet, printIp } from '../../../../dist/base/addresses/ip.js';
+import { parseUrls } from '../../../../dist/base/addresses/urls.js';
 import { plainBytes, text, utf8 } from '../../../../dist/base/bytes.js';
-import { parseIp, parseSubnet, printIp } from '../../../../dist/base/ip.js';
-import { decodeTextFile } from '../../../../dist/base/saved-text.js';
-import { parseUrls } from '../../../../dist/base/urls.js';
-import { finish } from '../../../../dist/base/work.js';
+import { finish } from '../../../../dist/base/tasks/work.js';
+import { decodeTextFile } from '../../../../dist/base/text/text-file.js';
 import { readFlags } from '../../../../dist/cli/command-flags.js';
 import { InvalidRecord, PairReader } from '../../../../dist/cli/ctl/data/pair-file.js';
 import { pairLine } from '../../../../dist/cli/ctl/data/pair-line.js';

@@ -1,15 +1,15 @@
 /** The implementation of `quoratectl migrate check`, loaded on demand. */
 import { readFileSync } from 'node:fs';
-import { errorText } from '../../../../base/fault.js';
+import { errorText } from '../../../../base/error-text.js';
 import { idToHex } from '../../../../base/ids.js';
-import { fieldOf, parseJson } from '../../../../base/json.js';
-import { withoutCredentials } from '../../../../base/redact.js';
-import { decodeTextFile } from '../../../../base/saved-text.js';
-import { visibleText } from '../../../../base/visible-text.js';
+import { fieldOf, parseJson } from '../../../../base/text/json.js';
+import { withoutCredentials } from '../../../../base/text/redact.js';
+import { decodeTextFile } from '../../../../base/text/text-file.js';
+import { visibleText } from '../../../../base/text/visible-text.js';
 import { shortVersion } from '../../../../cluster/version.js';
 import { openBundle } from '../../../bundle.js';
 import { colored } from '../../color.js';
-import { completeAdvice, connectionFlagsOf } from '../../context/addressing.js';
+import { completeAdvice, connectionFlagsOf } from '../../context/connection-flags.js';
 import { badArguments, badFeature, exitCode, Failure, goErrorText, invalidInput, isExpected } from '../../failure.js';
 import type { Session } from '../../session.js';
 import { readInput } from '../../stdin.js';

@@ -1,9 +1,9 @@
 /** The findings of `migrate check`, and the checks that apply to both running clusters and stopped members. */
 
 import { quotaAdvice } from '../../../../apply/quota.js';
-import { printBytes } from '../../../../base/go-text.js';
 import { idToHex } from '../../../../base/ids.js';
-import { shellCommand } from '../../../../base/shell-word.js';
+import { printBytes } from '../../../../base/text/go-text.js';
+import { shellCommand } from '../../../../base/text/shell-word.js';
 import { joinableVersionMin } from '../../../../base/version.js';
 import { compareVersions, parseVersion, shortVersion } from '../../../../cluster/version.js';
 import { grantedBytesMax } from '../../../../rpc/auth-limits.js';

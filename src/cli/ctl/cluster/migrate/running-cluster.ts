@@ -1,10 +1,10 @@
 /** Examines a running cluster for `migrate check`, using read-only requests. */
 
 import { quotaBytesDefault } from '../../../../apply/quota.js';
-import { errorText } from '../../../../base/fault.js';
-import { fieldOf, parseJson } from '../../../../base/json.js';
+import { errorText } from '../../../../base/error-text.js';
 import { silentLogger } from '../../../../base/logger.js';
-import { shellCommand } from '../../../../base/shell-word.js';
+import { fieldOf, parseJson } from '../../../../base/text/json.js';
+import { shellCommand } from '../../../../base/text/shell-word.js';
 import { minClusterVersion } from '../../../../base/version.js';
 import { compareVersions, parseVersion, shortVersion, versionText } from '../../../../cluster/version.js';
 import { authService } from '../../../../gen/api.js';
@@ -20,7 +20,6 @@ import { fetchMemberInfo, findMembers, type MemberInfo } from '../../diagnostics
 import { goErrorText, isExpected } from '../../failure.js';
 import { fetchMetrics } from '../../metrics.js';
 import type { Session } from '../../session.js';
-import { invalidNameFinding, olderEtcdFindings } from './disagreements.js';
 import {
   type Account,
   accountFindings,
@@ -34,6 +33,7 @@ import {
   quotaFindings,
   unchecked,
 } from './findings.js';
+import { invalidNameFinding, olderEtcdFindings } from './incompatibilities.js';
 
 /** What a member reports over HTTP. */
 interface HttpInfo {

@@ -6,39 +6,38 @@ import { AlarmStore } from '../../../../apply/alarm-store.js';
 import { quotaBytesOf } from '../../../../apply/quota.js';
 import { AuthStore } from '../../../../auth/store.js';
 import { text } from '../../../../base/bytes.js';
-import { errorText } from '../../../../base/fault.js';
-import { printBytes } from '../../../../base/go-text.js';
+import { errorText } from '../../../../base/error-text.js';
 import { idToHex } from '../../../../base/ids.js';
-import { shellCommand } from '../../../../base/shell-word.js';
-import { Unservable } from '../../../../base/unservable.js';
+import { Unservable } from '../../../../base/storage/unservable.js';
+import { printBytes } from '../../../../base/text/go-text.js';
+import { shellCommand } from '../../../../base/text/shell-word.js';
 import { apiVersion, minClusterVersion } from '../../../../base/version.js';
 import { MembershipStore } from '../../../../cluster/store.js';
 import { shortVersion } from '../../../../cluster/version.js';
-import { DatabaseFile } from '../../../../disk/database-file.js';
-import { databaseIn, isGoDataDir } from '../../../../disk/go-data-dir.js';
-import { logFolderOf, snapFolderOf } from '../../../../disk/member-folders.js';
-import { identityOf } from '../../../../disk/member-log.js';
+import { databaseIn, isGoDataDir } from '../../../../disk/data-dir/go-data-dir.js';
+import { logFolderOf, snapFolderOf } from '../../../../disk/data-dir/layout.js';
 import { newestSnapshot, openStoppedLog, snapshotAt } from '../../../../disk/offline/stopped-log.js';
 import { verify } from '../../../../disk/offline/verify/verify.js';
+import { DatabaseFile } from '../../../../disk/snapshot/database-file.js';
 import { freeBytesOf } from '../../../../disk/values/held-files.js';
-import { logExists } from '../../../../disk/wal.js';
+import { identityOf } from '../../../../disk/wal/member-log.js';
+import { logExists } from '../../../../disk/wal/wal.js';
 import { AlarmType } from '../../../../gen/api.js';
 import { migrateV2Store } from '../../../../member/log/old-v2-store.js';
-import { loadMembers } from '../../../../member/records/recorded-members.js';
 import {
   type EtcdHistory,
   hasOldClientData,
   reconcileMembers,
   replayMembers,
   withoutRejectedLearners,
-} from '../../../../member/records/trusted-members.js';
+} from '../../../../member/records/etcd-membership.js';
+import { loadMembers } from '../../../../member/records/recorded-members.js';
 import { appliedKey, buckets, readRecordedNumber } from '../../../../mvcc/buckets.js';
 import { MemoryValues } from '../../../../mvcc/memory-values.js';
 import { BoltFile } from '../../../../wire/bolt/bolt-file.js';
 import { hasRawBytes, rawText } from '../../../../wire/proto/raw-text.js';
 import type { OpenWal } from '../../../../wire/wal/open.js';
 import { dataDirError } from '../../../utl/stopped-directory.js';
-import { invalidNameFinding, unappliedFindings, unknownPatchFindings } from './disagreements.js';
 import {
   accountFindings,
   type CheckResult,
@@ -50,6 +49,7 @@ import {
   quotaFindings,
   unchecked,
 } from './findings.js';
+import { invalidNameFinding, unappliedFindings, unknownPatchFindings } from './incompatibilities.js';
 
 export interface StoppedMember {
   readonly dataDir: string;

@@ -4,8 +4,8 @@ import type { Config } from '../../../../server/options.js';
 import { autoCompactionOf, isDurationAsRevisions } from '../../../../server/settings/auto-compaction.js';
 import { type Finding, note, obstacle } from '../findings.js';
 import type { EnvEntry, Mount } from './objects.js';
+import { hasSeparateWal } from './rollback-target.js';
 import type { Setting, Settings } from './settings.js';
-import { hasSeparateWal } from './way-back.js';
 import type { Workload } from './workload.js';
 
 /** The chart sets these itself, or they matter only at a cluster's first start. */

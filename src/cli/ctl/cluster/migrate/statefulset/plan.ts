@@ -11,8 +11,8 @@ import { MemberValues } from './member-values.js';
 import { type KubernetesObject, Objects, referenceTo } from './objects.js';
 import { workloadFindings } from './obstacles.js';
 import { podValues } from './pod-values.js';
+import { rollbackTarget } from './rollback-target.js';
 import { settingsOf } from './settings.js';
-import { rollbackTarget } from './way-back.js';
 import { etcdContainerOf, Workload } from './workload.js';
 
 export interface Plan {

@@ -1,0 +1,62 @@
+/** An HTTP client for the `/quorate/` endpoints, authenticated with the command's credentials. */
+import { parseJson } from '../../base/text/json.js';
+import { visibleText } from '../../base/text/visible-text.js';
+import { EtcdError } from '../../client/errors.js';
+import { authService } from '../../gen/api.js';
+import { dashboardHeader } from '../../http/dashboard-requests.js';
+import { endpointsOf } from './connect.js';
+import { exitCode, Failure, goErrorText } from './failure.js';
+import { requestAt } from './metrics.js';
+import type { Session } from './session.js';
+
+export class QuorateApi {
+  readonly #session: Session;
+  /** Names the requested information in error messages. */
+  readonly #subject: string;
+  #token = '';
+  /** The endpoints to try first. After a success, this is the one that responded. */
+  #endpoints: readonly string[];
+
+  /** `preferred` endpoints are tried before those on the command line, which may be etcd members without this API. */
+  constructor(session: Session, subject: string, preferred: readonly string[] = []) {
+    this.#session = session;
+    this.#subject = subject;
+    this.#endpoints = preferred;
+  }
+
+  async fetch(method: string, path: string, timeoutMs = this.#session.durationMs('command-timeout')): Promise<unknown> {
+    let [reason, isDenied] = ['', false];
+    for (const endpoint of new Set([...this.#endpoints, ...(await endpointsOf(this.#session))])) {
+      const send = () =>
+        requestAt(this.#session, endpoint, {
+          method,
+          path,
+          timeoutMs,
+          // The member accepts certificate authentication here only if `dashboardHeader` is present.
+          headers: { [dashboardHeader]: 'quoratectl', ...(this.#token !== '' && { Authorization: this.#token }) },
+        }).catch((cause: unknown) => ({ status: 0, body: goErrorText(cause) }));
+      let reply = await send();
+      if ([401, 403].includes(reply.status) && (await this.#logIn())) reply = await send();
+      if (reply.status === 200) {
+        this.#endpoints = [endpoint];
+        return parseJson(reply.body);
+      }
+      // Keep a permission error, which says more than the failure of a later endpoint.
+      if (isDenied) continue;
+      isDenied = reply.status === 403;
+      reason = `${endpoint}: ${reply.status === 404 ? 'the endpoint is etcd, a proxy or an older Quorate release' : reply.body.trim().slice(0, 400)}`;
+    }
+    throw new Failure(visibleText(`cannot fetch ${this.#subject} from ${reason}`), exitCode.error);
+  }
+
+  async #logIn(): Promise<boolean> {
+    const { user: name, password, authToken = '' } = await this.#session.identity();
+    try {
+      this.#token =
+        name && password ? (await this.#session.call(authService.authenticate, { name, password })).token : authToken;
+    } catch (cause) {
+      if (!(cause instanceof EtcdError && cause.is('authNotEnabled'))) throw cause;
+    }
+    return this.#token !== '';
+  }
+}

@@ -1,0 +1,177 @@
+/**
+ * Keeps a running member from changing a data directory that is no longer its own.
+ *
+ * A member creates and deletes files by path. If someone moves its folders away and puts others in their place, as in a
+ * hasty restore, those paths lead to the new ones. So the member pins the inode of each of its main paths, and compares
+ * them before every call that changes something by path. Writes to open files need no such check.
+ *
+ * Rule: once a path leads to someone else's files, or `member` is missing, every further change is rejected.
+ */
+import { dirname, resolve, sep } from 'node:path';
+import { Unservable } from '../../base/storage/unservable.js';
+import type { Io, OpenMode } from '../io.js';
+import { nodeIo, type PathState, PinnedInode } from '../node-io.js';
+import { logFolderOf, snapFolderOf, valuesFolderOf } from './layout.js';
+import type { MemberFolders } from './quarantine-member.js';
+
+export type Ownership =
+  | { readonly state: 'intact' }
+  /** Part of the data is missing, and was not replaced. That is damage, which peers can repair. */
+  | { readonly state: 'incomplete'; readonly path: string }
+  | { readonly state: 'lost'; readonly path: string };
+
+/** `paths` lists folders before their contents. Without `member`, the lock and the recorded vote are gone too. */
+export function ownershipOf(member: string, paths: readonly (readonly [path: string, state: PathState])[]): Ownership {
+  const [lost] = paths.find(([path, state]) => state === 'other' || (state === 'missing' && path === member)) ?? [];
+  if (lost !== undefined) return { state: 'lost', path: lost };
+  const [missing] = paths.find(([, state]) => state === 'missing') ?? [];
+  return missing === undefined ? { state: 'intact' } : { state: 'incomplete', path: missing };
+}
+
+export class DirectoryLost extends Unservable {
+  constructor(
+    readonly path: string,
+    /** Whether the member's own files are at `path` again. */
+    readonly isBack: () => boolean,
+    whatToDo = 'put the files that the member should use in place, and start it again; if its data is lost, see docs/how-to/recovery.md',
+  ) {
+    super(
+      `${path} was moved, replaced or deleted while the member was running; what is there now was not changed`,
+      whatToDo,
+    );
+  }
+}
+
+export class DirectoryGuard {
+  /** The member must make all its changes through this. */
+  readonly io: Io;
+  readonly #member: string;
+  readonly #log: string;
+  readonly #folders: readonly string[];
+  readonly #inodes = new Map<string, PinnedInode>();
+  readonly #onLost: (cause: DirectoryLost) => void;
+  /** The log segment that is being written. Its folder may be a mount point, which can only be emptied. */
+  #segment = '';
+  #lost: DirectoryLost | undefined;
+  #isClosed = false;
+
+  /** The directory must be locked. `onLost` is called once, before the first change is rejected. */
+  constructor(folders: MemberFolders, onLost: (cause: DirectoryLost) => void, io = nodeIo) {
+    const { dataDir } = folders;
+    this.#member = resolve(dataDir, 'member');
+    this.#log = resolve(logFolderOf(folders));
+    this.#folders = [this.#member, this.#log, resolve(snapFolderOf(dataDir)), resolve(valuesFolderOf(dataDir))];
+    this.#onLost = onLost;
+    this.io = this.#guarded(io);
+    // The values folder is pinned at its first change, because a conversion from etcd may still replace it.
+    for (const folder of this.#folders.slice(0, -1)) this.#pin(folder);
+  }
+
+  check(): Ownership {
+    if (this.#lost !== undefined) return { state: 'lost', path: this.#lost.path };
+    const paths = [...this.#folders, this.#segment];
+    const found = ownershipOf(
+      this.#member,
+      paths.map((path) => [path, this.#inodes.get(path)?.stateAt(path) ?? 'unknown']),
+    );
+    if (found.state === 'lost') this.markLost(found.path);
+    return found;
+  }
+
+  /** Rejects all further changes, because `path` was moved, replaced or deleted. */
+  markLost(path: string, whatToDo?: string): void {
+    this.#lost = new DirectoryLost(path, this.#inodes.get(path)?.matcherAt(path) ?? (() => false), whatToDo);
+    this.#onLost(this.#lost);
+  }
+
+  /** A cheap part of `check`. The segment's path leads through the log's folder, and usually through `member`. */
+  get isLogInPlace(): boolean {
+    return this.#inodes.get(this.#segment)?.stateAt(this.#segment) === 'same';
+  }
+
+  /** Throws if the member must not change anything any more. */
+  requireOwned(): void {
+    this.check();
+    if (this.#lost !== undefined) throw this.#lost;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const path of this.#inodes.keys()) this.#unpin(path);
+  }
+
+  #guarded(io: Io): Io {
+    const beforeOpen = (path: string, mode: OpenMode) => {
+      if (mode !== 'read' && mode !== 'direct') this.#beforeChange(path);
+    };
+    return {
+      ...io,
+      openNow: (path, mode) => {
+        beforeOpen(path, mode);
+        const file = io.openNow(path, mode);
+        if (mode === 'writeThrough' || mode === 'create') this.#trackSegment(path);
+        return file;
+      },
+      open: async (path, mode) => {
+        beforeOpen(path, mode);
+        return io.open(path, mode);
+      },
+      trySymlink: (target, path) => io.trySymlink(target, this.#beforeChange(path)),
+      makeFolderNow: (path) => {
+        io.makeFolderNow(this.#beforeChange(path));
+        this.#unpin(resolve(path));
+      },
+      removeNow: (path) => io.removeNow(this.#beforeReplace(path)),
+      remove: async (path) => io.remove(this.#beforeReplace(path)),
+      renameNow: (from, to) => {
+        io.renameNow(this.#beforeReplace(from), this.#beforeReplace(to));
+        this.#trackSegment(to);
+      },
+      rename: async (from, to) => {
+        await io.rename(this.#beforeReplace(from), this.#beforeReplace(to));
+        this.#trackSegment(to);
+      },
+      link: async (from, to) => io.link(from, this.#beforeChange(to)),
+      copy: async (from, to) => io.copy(from, this.#beforeChange(to)),
+      // These two never fail.
+      preventReflinks: (path) => (this.check().state === 'lost' ? undefined : io.preventReflinks(path)),
+      touch: async (path) => (this.check().state === 'lost' ? undefined : io.touch(path)),
+    };
+  }
+
+  /** Called before a change at `path`, which it returns. */
+  #beforeChange(path: string): string {
+    this.requireOwned();
+    const changed = resolve(path);
+    for (const folder of this.#folders)
+      if (!this.#inodes.has(folder) && changed.startsWith(folder + sep)) this.#pin(folder);
+    return path;
+  }
+
+  /** Called before the member itself removes or replaces what is at `path`, which it returns. */
+  #beforeReplace(path: string): string {
+    this.#unpin(resolve(this.#beforeChange(path)));
+    return path;
+  }
+
+  #trackSegment(path: string): void {
+    if (!path.endsWith('.wal') || dirname(resolve(path)) !== this.#log) return;
+    this.#unpin(this.#segment);
+    this.#segment = resolve(path);
+    this.#pin(this.#segment);
+  }
+
+  #pin(path: string): void {
+    const inode = this.#isClosed ? undefined : PinnedInode.at(path);
+    if (inode !== undefined) this.#inodes.set(path, inode);
+  }
+
+  /** Unpins a path and everything below it. */
+  #unpin(path: string): void {
+    for (const [known, inode] of this.#inodes) {
+      if (known !== path && (path === '' || !known.startsWith(path + sep))) continue;
+      inode.close();
+      this.#inodes.delete(known);
+    }
+  }
+}

@@ -1,0 +1,93 @@
+// Proves: each state that a release or a crash can leave at member/snap/db becomes the folder at a start, and the link
+// at a rollback. A file that someone has put into the folder is reported and kept.
+import { deepEqual, equal, ok, throws } from 'node:assert/strict';
+import { lstatSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { after, test } from 'node:test';
+import { nodeIo } from '../node-io.js';
+import { rollBackPlaceholder } from '../offline/rollback.js';
+import {
+  blockEtcdStartup,
+  databaseIn,
+  hasGoDatabase,
+  renewPlaceholder,
+  requireEmptyPlaceholder,
+  restoreOldPlaceholder,
+} from './go-data-dir.js';
+
+const home = mkdtempSync(join(tmpdir(), 'placeholder-'));
+after(() => rmSync(home, { recursive: true }));
+
+function directory() {
+  const dir = mkdtempSync(join(home, 'data-'));
+  const path = databaseIn(dir);
+  mkdirSync(dirname(path), { recursive: true });
+  return { dir, path, names: () => readdirSync(dirname(path)) };
+}
+
+const leaveLink = (dir: string) => {
+  blockEtcdStartup(dir);
+  restoreOldPlaceholder(dir);
+};
+const states: Record<string, (dir: string) => void> = {
+  'the folder': (dir) => blockEtcdStartup(dir),
+  'the link': leaveLink,
+  'the text': (dir) => writeFileSync(databaseIn(dir), 'This is not a database'),
+  'a waiting folder': (dir) => mkdirSync(`${databaseIn(dir)}.quorate-new`),
+  'a waiting folder and the link': (dir) => {
+    leaveLink(dir);
+    mkdirSync(`${databaseIn(dir)}.quorate-new`);
+  },
+};
+
+for (const [name, leave] of Object.entries(states))
+  test(`a start and a rollback each complete ${name}`, () => {
+    for (const [act, isFolder] of [
+      [renewPlaceholder, true],
+      [rollBackPlaceholder, false],
+    ] as const) {
+      const { dir, path, names } = directory();
+      leave(dir);
+      ok(!hasGoDatabase(dir));
+      for (let i = 0; i < 2; i++) act(dir);
+      deepEqual([names(), lstatSync(path).isDirectory(), hasGoDatabase(dir)], [['db'], isFolder, false]);
+    }
+  });
+
+test('a directory that etcd never had gets no placeholder', () => {
+  const { dir, names } = directory();
+  renewPlaceholder(dir);
+  rollBackPlaceholder(dir);
+  deepEqual(names(), []);
+});
+
+test('a backup that was copied into the folder stops a start and a rollback', () => {
+  const { dir, path } = directory();
+  blockEtcdStartup(dir);
+  writeFileSync(join(path, 'backup.db'), 'keys');
+  for (const act of [requireEmptyPlaceholder, rollBackPlaceholder]) throws(() => act(dir), /backup\.db is not part/);
+  ok(readdirSync(path).includes('backup.db'));
+});
+
+test("a start and a rollback keep the user's files beside the folder, and hidden ones in it", () => {
+  const { dir, path, names } = directory();
+  writeFileSync(`${path}.new`, 'keys');
+  leaveLink(dir);
+  renewPlaceholder(dir);
+  deepEqual(names(), ['db', 'db.new']);
+  writeFileSync(join(path, '.backup'), 'keys');
+  requireEmptyPlaceholder(dir, nodeIo, { ignoresHidden: true });
+  throws(() => rollBackPlaceholder(dir), /\.backup is not part/);
+});
+
+test('on a full disk, the link stays', () => {
+  const { dir, path } = directory();
+  leaveLink(dir);
+  const makeFolderNow = () => {
+    throw Object.assign(new Error('full'), { code: 'ENOSPC' });
+  };
+  renewPlaceholder(dir, { ...nodeIo, makeFolderNow });
+  equal(lstatSync(path).isDirectory(), false);
+  ok(!hasGoDatabase(dir));
+});

@@ -1,0 +1,145 @@
+/**
+ * Detects the data directory of a Go etcd. We can read its log, but its state is in a database from which our members
+ * cannot serve.
+ *
+ * After a conversion, a folder takes the place of that database. A Go etcd cannot open it, so it never serves stale
+ * data. A script that copies the file as a backup fails too, but a copy of the entire directory works, such as the one
+ * that `kubeadm upgrade` makes.
+ *
+ * Releases 0.3.0 and 0.4.0 left a dangling link, and 0.2.0 a short text. They mistake a folder for a database, so a
+ * rollback restores their placeholder.
+ *
+ * A rename cannot replace a file with a folder, so the folder is staged next to the path. After a crash in between, the
+ * next start moves it in. Until then etcd finds no database, so it serves no stale data.
+ */
+import { basename, dirname, join } from 'node:path';
+import { text, utf8 } from '../../base/bytes.js';
+import { Unservable } from '../../base/storage/unservable.js';
+import { type Io, readFileNow, writeFileNow } from '../io.js';
+import { nodeIo } from '../node-io.js';
+import { AtomicFile } from '../os/atomic-file.js';
+import { codeOf } from '../platform.js';
+import { catalogIn } from '../values/catalog-entries.js';
+import { folderInUse } from '../values/replacement.js';
+import { snapFolderOf, valuesFolderOf } from './layout.js';
+
+/** The link points into a missing folder, so that no file can be created through it. */
+const linkTarget = 'converted-by-quorate/back-up-with-etcdctl-snapshot-save';
+const noticePrefix = 'This is not a database';
+const notice = `${noticePrefix}: Quorate has converted this data directory, and etcd cannot use it.
+For a backup, run "etcdctl snapshot save". To go back to etcd, run "quorateutl export".
+`;
+/** Explains the folder, and keeps it from being dropped by a copy that omits empty ones. */
+const readme = 'README';
+/** The size limit of the placeholder text. Every database is larger. */
+const noticeBytesMax = 1000;
+
+/** The file with a Go etcd's state. */
+export const databaseIn = (dir: string): string => join(snapFolderOf(dir), 'db');
+
+const stagingIn = (dir: string): string => `${databaseIn(dir)}.quorate-new`;
+const isFolder = (io: Io, path: string): boolean => io.exists(path) && io.statNow(path)?.isFolder === true;
+
+function isNotice(io: Io, path: string): boolean {
+  const stats = io.exists(path) ? io.statNow(path) : undefined;
+  return (
+    stats?.isFolder === false &&
+    stats.sizeBytes <= noticeBytesMax &&
+    text(readFileNow(io, path)).startsWith(noticePrefix)
+  );
+}
+
+export const hasGoDatabase = (dir: string, io = nodeIo): boolean =>
+  io.exists(databaseIn(dir)) && !isFolder(io, databaseIn(dir)) && !isNotice(io, databaseIn(dir));
+
+/** Call this before startup creates any missing files. */
+export const isGoDataDir = (dir: string, io = nodeIo): boolean =>
+  hasGoDatabase(dir, io) && !io.exists(catalogIn(folderInUse(valuesFolderOf(dir), io), io));
+
+/** Replaces etcd's database, if there is one, with a placeholder that keeps etcd from starting. */
+export function blockEtcdStartup(dir: string, io = nodeIo): void {
+  const [path, staging] = [databaseIn(dir), stagingIn(dir)];
+  if (isFolder(io, path)) return;
+  if (!isFolder(io, staging)) io.makeFolderNow(staging);
+  writeFileNow(io, join(staging, readme), utf8(notice));
+  io.syncFolderNow(dirname(path));
+  io.removeNow(path);
+  io.renameNow(staging, path);
+  io.syncFolderNow(dirname(path));
+}
+
+/** Replaces the placeholder of an older release, or completes an interrupted replacement. */
+export function renewPlaceholder(dir: string, io = nodeIo): void {
+  const path = databaseIn(dir);
+  const isOld = isNotice(io, path) || io.linkTargetOf(path)?.endsWith(linkTarget) === true;
+  try {
+    if (isOld || isFolder(io, stagingIn(dir))) blockEtcdStartup(dir, io);
+  } catch (cause) {
+    // A full disk must not keep a member from starting. The next start tries again.
+    if (codeOf(cause) !== 'ENOSPC' && codeOf(cause) !== 'EDQUOT') throw cause;
+  }
+}
+
+/**
+ * Throws if the placeholder folder has extra files, as when a runbook has copied a backup to the database's path. A
+ * start ignores hidden files, such as a file manager's. A rollback does not, because it deletes the folder.
+ */
+export function requireEmptyPlaceholder(dir: string, io = nodeIo, { ignoresHidden = false } = {}): void {
+  const path = databaseIn(dir);
+  const name = isFolder(io, path)
+    ? io.listNow(path).find((each) => each !== readme && !(ignoresHidden && each.startsWith('.')))
+    : undefined;
+  if (name === undefined) return;
+  throw new Unservable(
+    `${join(path, name)} is not part of this member's data, and a backup is not restored by putting it there; nothing was changed`,
+    'move the file away; to restore a backup, use quorateutl snapshot restore',
+  );
+}
+
+/** Puts back the placeholder that releases up to 0.4.0 know. The folder must have no files of the user's. */
+export function restoreOldPlaceholder(dir: string, io = nodeIo): void {
+  const [path, staging] = [databaseIn(dir), stagingIn(dir)];
+  if (isFolder(io, path)) {
+    io.removeNow(staging);
+    io.renameNow(path, staging);
+    io.syncFolderNow(dirname(path));
+  }
+  if (!isFolder(io, staging)) return;
+  if (!replaceByLink(io, path)) replaceByNotice(io, path);
+  io.removeNow(staging);
+  io.syncFolderNow(dirname(path));
+}
+
+function replaceByNotice(io: Io, path: string): void {
+  const file = new AtomicFile(path, '.tmp', io);
+  try {
+    file.write(utf8(notice));
+    file.finish();
+  } finally {
+    file.discard();
+  }
+}
+
+/** Returns false if no link can be created. */
+function replaceByLink(io: Io, path: string): boolean {
+  const unfinished = `${path}.tmp`;
+  io.removeNow(unfinished);
+  if (!io.trySymlink(linkTarget, unfinished)) return false;
+  io.renameNow(unfinished, path);
+  io.syncFolderNow(dirname(path));
+  return true;
+}
+
+/** Throws with advice if `path` is the `member/snap/db` of one of our members, or a copy of it. */
+export function rejectDatabasePlaceholder(path: string): void {
+  const isOurs =
+    nodeIo.exists(path) && !isFolder(nodeIo, path)
+      ? isNotice(nodeIo, path)
+      : nodeIo.linkTargetOf(path)?.endsWith(linkTarget) ||
+        (basename(path) === 'db' && nodeIo.exists(join(path, '../values')));
+  if (!isOurs) return;
+  throw new Error(
+    `${path} is not a database, because Quorate keeps no data in member/snap/db. ` +
+      'Use "quoratectl snapshot save FILE", or "quorateutl snapshot save FILE --data-dir DIR" for a stopped member',
+  );
+}

@@ -1,0 +1,93 @@
+/**
+ * Creates a data directory atomically.
+ *
+ *     DIR/unfinished/member    while it is being made; no member starts on such a directory
+ *     DIR/member               complete and durable
+ *
+ * The unfinished part is inside the directory, because that may be a mount point.
+ */
+import { existsSync, readdirSync, rmdirSync, rmSync, statSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { Unservable } from '../../base/storage/unservable.js';
+import { rejectOnWriteFailure, writeFailure } from '../offline/tool-failure.js';
+import { inheritOwner } from '../os/file-owner.js';
+import { makeFolders } from '../os/make-folders.js';
+import { renameNow, syncFolderNow } from '../platform.js';
+
+const tempName = 'unfinished';
+
+/** Entries that file systems, storage servers and desktops create. A directory with only these counts as empty. */
+const systemNames = ['lost+found', 'System Volume Information', '$RECYCLE.BIN'];
+
+/**
+ * Whether `createDataDir` can use `dir`: it must be missing, be empty, or hold only leftovers of an interrupted
+ * attempt. `allowed` names one additional entry to tolerate.
+ */
+export function isEmptyDir(dir: string, allowed?: string): boolean {
+  const isHarmless = (entry: string) =>
+    entry === tempName ? isUnfinished(dir) : entry === allowed || entry.startsWith('.') || systemNames.includes(entry);
+  return !existsSync(dir) || readdirSync(dir).every(isHarmless);
+}
+
+/** Whether `unfinished` holds only our own files. Otherwise it must not be deleted. */
+function isUnfinished(dir: string): boolean {
+  const path = join(dir, tempName);
+  return existsSync(path) && statSync(path).isDirectory() && readdirSync(path).every((entry) => entry === 'member');
+}
+
+/**
+ * Creates a data directory, whose content `fill` writes to the given path. On failure, it cleans up and rejects.
+ *
+ * `original` is the source directory, if any. Its owner also gets access to the result.
+ */
+export async function createDataDir<T>(dir: string, fill: (path: string) => Promise<T>, original?: string): Promise<T> {
+  const unfinished = resolve(dir, tempName);
+  let topmost = unfinished;
+  try {
+    if (existsSync(unfinished)) rmSync(unfinished, { recursive: true, force: true });
+    topmost = resolve(makeFolders(unfinished) ?? unfinished);
+    // Once this is durable, no member can start on the incomplete directory, even after a crash.
+    for (const folder of [dir, dirname(resolve(dir))]) syncFolderNow(folder);
+    const result = await rejectOnWriteFailure(() => fill(unfinished));
+    // An empty root-owned directory may be left from an interrupted attempt, so change its owner as if it were new.
+    const belongsToRoot = topmost === unfinished && statSync(dir).uid === 0;
+    inheritOwner(unfinished, belongsToRoot ? resolve(dir) : topmost, original);
+    renameNow(join(unfinished, 'member'), join(dir, 'member'));
+    syncFolderNow(dir);
+    rmSync(unfinished, { recursive: true });
+    return result;
+  } catch (cause) {
+    rmSync(unfinished, { recursive: true, force: true });
+    removeEmpty(dirname(unfinished), topmost);
+    throw writeFailure(dir, cause) ?? cause;
+  }
+}
+
+/** Removes the newly created folders from `path` up to `topmost`, unless they are no longer empty. */
+export function removeEmpty(path: string, topmost: string): void {
+  if (path.length < topmost.length) return;
+  try {
+    rmdirSync(path);
+  } catch {
+    return;
+  }
+  removeEmpty(dirname(path), topmost);
+}
+
+/** Where `offline/revert.ts` writes etcd's files before they take the place of `member`. */
+export const revertFolderOf = (dir: string): string => join(dir, 'reverting');
+
+/** Throws if the directory is incomplete. Call this before startup creates any missing files. */
+export function rejectUnfinished(dir: string): void {
+  if (existsSync(join(dir, 'member'))) return;
+  if (existsSync(join(revertFolderOf(dir), 'member')))
+    throw new Unservable(
+      `the data directory ${dir} is incomplete, because its conversion for etcd was interrupted`,
+      'run `quorateutl revert` again; both etcd and Quorate can start on the result',
+    );
+  if (!isUnfinished(dir)) return;
+  throw new Unservable(
+    `the data directory ${dir} is incomplete, because the command that created it was interrupted`,
+    'run that command again, for example `quorateutl snapshot restore`; it overwrites the incomplete directory',
+  );
+}

@@ -1,0 +1,74 @@
+/**
+ * A member's values on disk, and the databases that the leader sends to replace them.
+ *
+ * Rule: values are never behind the snapshot that the log starts from. If a crash interrupts an installation, the next
+ * start repeats it. The received database is kept until then.
+ */
+import { join } from 'node:path';
+import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
+import { BoltError } from '../../wire/bolt/format.js';
+import type { DataDirectory } from '../../wire/wal/data-directory.js';
+import { snapDbName } from '../../wire/wal/snap-file.js';
+import { DamagedFile } from '../damage.js';
+import { restoreValues } from '../snapshot/restore-values.js';
+import { recoverReplacement } from './replacement.js';
+import { openStoredValues, type StoredValues, type StoredValuesOptions } from './stored-values.js';
+
+export class MemberValues {
+  /** The object's identity is stable, even when its contents are replaced. */
+  readonly store: StoredValues;
+  readonly path: string;
+  readonly #snapFolder: string;
+  readonly #options: StoredValuesOptions;
+  #restoring: Promise<void> = Promise.resolve();
+  #isRestoring = false;
+
+  constructor(folders: DataDirectory, options: StoredValuesOptions) {
+    this.path = folders.values;
+    this.#snapFolder = folders.snap;
+    this.#options = options;
+    recoverReplacement(this.path, options.io);
+    this.store = openStoredValues(this.path, options);
+  }
+
+  /** Installs the received snapshot at `index` if the values are behind it. Returns false if they are not. */
+  async catchUp(index: number): Promise<boolean> {
+    if (readRecordedNumber(this.store, appliedKey) >= index) return false;
+    await this.restore(index).catch((cause: unknown) => {
+      throw cause instanceof BoltError ? new DamagedFile(this.#databaseOf(index), cause.message, { cause }) : cause;
+    });
+    return true;
+  }
+
+  /** Replaces all values by the database received with the snapshot at `index`, once `ready` has resolved. */
+  restore(index: number, ready = Promise.resolve()): Promise<void> {
+    this.#isRestoring = true;
+    this.#restoring = ready
+      .then(() => this.#restore(index))
+      .finally(() => {
+        this.#isRestoring = false;
+      });
+    return this.#restoring;
+  }
+
+  /** Whether `close` can finish after a failed commit. It cannot during a restore, which waits for its commits. */
+  get canClose(): boolean {
+    return !this.#isRestoring;
+  }
+
+  async #restore(index: number): Promise<void> {
+    const database = this.#databaseOf(index);
+    await restoreValues({ values: this.store, folder: this.path, options: this.#options, path: database, index });
+    await this.store.io.remove(database);
+  }
+
+  #databaseOf(index: number): string {
+    return join(this.#snapFolder, snapDbName(index));
+  }
+
+  async close(): Promise<void> {
+    // The restore's caller has already received this error.
+    await this.#restoring.catch(() => {});
+    await this.store.close();
+  }
+}

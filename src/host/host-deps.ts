@@ -1,0 +1,118 @@
+/** Resources that live as long as the member, and outlast the servers that repairs and replacements recreate. */
+import { performance } from 'node:perf_hooks';
+import type { CreateBackups } from '../backup/member/service.js';
+import type { Logger } from '../base/logger.js';
+import type { Counters } from '../base/metrics/counters.js';
+import type { Io } from '../disk/io.js';
+import { nodeIo } from '../disk/node-io.js';
+import type { Identity, Storage } from '../disk/storage.js';
+import { connectionBytesOf, memoryPlanOf } from '../member/config/memory-plan.js';
+import { createLimiters } from '../net/connection-limiter.js';
+import { http1Limits } from '../net/http1/server.js';
+import { type PeerEvents, streamTimeoutMsMin } from '../net/peers/peer-deps.js';
+import { PeerTransport } from '../net/peers/transport.js';
+import { SecureDialing } from '../net/tls/secure-dialing.js';
+import { Turn } from '../net/turn.js';
+import { BcryptPasswords } from './bcrypt-passwords.js';
+import type { Replacement } from './bootstrap/replacement/replacement.js';
+import type { DirectoryWatch } from './directory-watch.js';
+import type { HostOptions } from './host-options.js';
+import { Ports } from './ports.js';
+import { fdLimit, ProcessWatch } from './process/process-stats.js';
+
+const memoryPollMs = 2000;
+
+type Preloaded = Pick<HostDeps, 'log' | 'counters' | 'createBackups' | 'replacement'>;
+
+export class HostDeps {
+  readonly log: Logger;
+  readonly counters: Counters;
+  readonly createBackups: CreateBackups | undefined;
+  readonly replacement: Replacement | undefined;
+  readonly turn = new Turn();
+  readonly dialing: SecureDialing;
+  readonly ports: Ports;
+  readonly passwords: BcryptPasswords;
+  readonly processWatch: ProcessWatch;
+  /** The storage that is open now. Its files count against the limit of descriptors. */
+  storage: Storage | undefined;
+  /** Set once the data directory is locked. It outlasts `close`, because the storage is closed after that. */
+  directoryWatch: DirectoryWatch | undefined;
+  readonly #options: HostOptions;
+  readonly #memoryTimer: NodeJS.Timeout;
+  #closing: Promise<void> | undefined;
+
+  constructor(options: HostOptions, { log, counters, createBackups, replacement }: Preloaded) {
+    const { member, urls, reusePort = false, isBackground = false } = options;
+    const { turn } = this;
+    this.#options = options;
+    this.log = log;
+    this.counters = counters;
+    this.createBackups = createBackups;
+    this.replacement = replacement;
+    const { enforceMemoryLimit, ...shares } = createLimiters({
+      limit: fdLimit(),
+      files: () => this.storage?.openFiles ?? 0,
+      memoryBytes: () => this.#connectionBytes(),
+      processMemory: options.processMemory,
+      isSecure: [...urls.listenClientUrls, ...urls.listenClientHttpUrls].some((url) => /^(https|unixs):/.test(url)),
+      counters: counters.client,
+      log,
+      nowMs: () => performance.now(),
+    });
+    this.#memoryTimer = setInterval(enforceMemoryLimit, memoryPollMs).unref();
+    this.dialing = new SecureDialing(options.tls.peer ?? {}, log, options.localAddress);
+    const limits = http1Limits(member.maxRequestBytes);
+    this.ports = new Ports({ log, turn, limits, reusePort, isBackground, ...shares });
+    this.passwords = new BcryptPasswords(options.bcryptCost, () => turn.begin(), memoryPlanOf(member).passwordThreads);
+    this.processWatch = new ProcessWatch({
+      clientConnections: () => shares.clients.count,
+      waitingPasswords: () => this.passwords.waiting,
+    });
+  }
+
+  #connectionBytes(): number {
+    const { member, memoryLimitBytes } = this.#options;
+    const plan = memoryPlanOf({ memoryLimitBytes: memoryLimitBytes?.() ?? member.memoryLimitBytes });
+    // The reported budget excludes the memory that watchers have borrowed, and is 0 until first measured.
+    const { stateBytes, stateBudgetBytes } = this.counters.server;
+    const borrowedBytes = stateBudgetBytes > 0 ? Math.max(0, plan.stateBytes - stateBudgetBytes) : 0;
+    return connectionBytesOf(plan, stateBytes + borrowedBytes);
+  }
+
+  /** File access for the data directory. */
+  get io(): Io {
+    return this.directoryWatch?.guard.io ?? nodeIo;
+  }
+
+  connect({ memberId, clusterId }: Identity, events: PeerEvents): PeerTransport {
+    const { urls, member, peerTimeouts, snapshotBytesPerSecond } = this.#options;
+    return new PeerTransport({
+      memberId,
+      clusterId,
+      peerUrls: urls.advertisePeerUrls,
+      leaderPriority: member.leaderPriority,
+      dialTimeoutMs: 1000 + member.electionMs,
+      timeouts: peerTimeouts ?? { readMs: streamTimeoutMsMin, writeMs: streamTimeoutMsMin },
+      snapshotBytesPerSecond,
+      readReplica: member.readReplica,
+      log: this.log,
+      counters: this.counters.peers,
+      dialing: this.dialing,
+      turn: this.turn,
+      events,
+    });
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  async #close(): Promise<void> {
+    clearInterval(this.#memoryTimer);
+    this.processWatch.close();
+    await this.passwords.close();
+    await this.ports.close();
+  }
+}

@@ -1,0 +1,95 @@
+/**
+ * Bounds the entries that wait in a follower's memory for its disk, or for a snapshot to be installed. The leader's
+ * window does not, because a leader may have more memory, and it does not see the value store. Appends beyond the bound
+ * are dropped, and raft sends them again. During an installation, the bound also keeps the log out of the disk space that
+ * the installation needs.
+ *
+ * A leader beyond the bound ignores acknowledgements instead. Otherwise its followers would commit without it, and
+ * forward more and more. Heartbeats make them acknowledge again.
+ */
+import type { DiskSpace } from '../../base/storage/disk-space.js';
+import { payloadSizeOf } from '../../raft/entry-size.js';
+import type { RaftLog } from '../../raft/raft-log.js';
+import type { Entry, Message } from '../../wire/raftpb/types.js';
+import type { StateCommitter } from '../state/state-committer.js';
+
+/** Between two ticks, the backlog is measured again whenever this share of the limit has arrived. */
+const unmeasuredShare = 1 / 4;
+/** The value store may lag by this multiple of the limit. A leader of the same size throttles its clients earlier. */
+const valuesFactor = 2;
+/** The memory overhead of an entry. It matters during an installation, when entries wait for minutes. */
+const entryOverheadBytes = 512;
+/** The overhead of an entry in the WAL: the entry's record, and that of a hard state after it. */
+const recordOverheadBytes = 64;
+
+export class AppendBacklog {
+  readonly #log: RaftLog;
+  readonly #committer: StateCommitter;
+  readonly #memoryBytesMax: number;
+  readonly #space: DiskSpace | undefined;
+  #unmeasuredBytes = 0;
+  #isFull = false;
+  /** The entries that were dropped since the backlog became full, each counted once. */
+  readonly #dropped = { count: 0, bytes: 0, lastIndex: 0 };
+  #leaderCommit = 0;
+
+  constructor(log: RaftLog, committer: StateCommitter, memoryBytesMax: number, space: DiskSpace | undefined) {
+    this.#log = log;
+    this.#committer = committer;
+    this.#memoryBytesMax = memoryBytesMax;
+    this.#space = space;
+  }
+
+  get isFull(): boolean {
+    return this.#isFull;
+  }
+
+  /** About how many bytes of committed entries are missing. A leader soon stops sending, so most are never seen. */
+  get missedBytes(): number {
+    const { count, bytes } = this.#dropped;
+    return count === 0 ? 0 : (Math.max(0, this.#leaderCommit - this.#log.lastIndex()) * bytes) / count;
+  }
+
+  admits({ entries, commit }: Message): boolean {
+    this.#leaderCommit = commit;
+    if (this.#unmeasuredBytes > Math.min(this.#memoryBytesMax, this.#diskBytesMax) * unmeasuredShare) this.measure();
+    if (this.#isFull) this.#countDropped(entries);
+    else this.#unmeasuredBytes += this.#bytesOf(entries);
+    return !this.#isFull;
+  }
+
+  #countDropped(entries: readonly Entry[]): void {
+    const dropped = this.#dropped;
+    const unseen = entries.filter(({ index }) => index > dropped.lastIndex);
+    dropped.count += unseen.length;
+    dropped.bytes += this.#bytesOf(unseen);
+    dropped.lastIndex = unseen.at(-1)?.index ?? dropped.lastIndex;
+  }
+
+  get #isInstalling(): boolean {
+    return this.#log.unstable.snapshot !== undefined;
+  }
+
+  get #diskBytesMax(): number {
+    const space = this.#isInstalling ? this.#space : undefined;
+    return space?.logBytesDuringInstall ?? Number.POSITIVE_INFINITY;
+  }
+
+  #bytesOf(entries: readonly Entry[]): number {
+    return payloadSizeOf(entries) + (this.#isInstalling ? entryOverheadBytes * entries.length : 0);
+  }
+
+  measure(): void {
+    const { unstable, committed } = this.#log;
+    const entries = unstable.slice(unstable.offset, unstable.end);
+    const unwrittenBytes = this.#bytesOf(entries);
+    this.#unmeasuredBytes = 0;
+    this.#isFull =
+      unwrittenBytes > this.#memoryBytesMax ||
+      (this.#isInstalling && payloadSizeOf(entries) + recordOverheadBytes * entries.length > this.#diskBytesMax) ||
+      // Uncommitted entries alone must not count: it may take a new leader's entry to commit them.
+      (committed > this.#committer.durable &&
+        this.#committer.lagsBy(valuesFactor * this.#memoryBytesMax - unwrittenBytes));
+    if (!this.#isFull) Object.assign(this.#dropped, { count: 0, bytes: 0, lastIndex: 0 });
+  }
+}

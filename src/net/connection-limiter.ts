@@ -1,0 +1,208 @@
+/**
+ * Limits how many connections a server accepts, so that file descriptors remain for its files, and memory for its work. A
+ * member that cannot open the next segment of its log stops.
+ *
+ *     reserved    100 for files, plus one for each file whose number grows with the data;
+ *                 34 for peers and metrics; 16 for health probes
+ *     the rest    as many as fit into memory: 7/8 for clients, 1/8 for peers and metrics
+ *
+ * When a port exceeds its share, it closes the oldest connection that has never sent anything. If there is none, it
+ * closes the newest connection of the host that has the most. Client ports accept a few short-lived connections beyond
+ * their share, so that health probes are always served. gRPC clients cannot use these slots.
+ *
+ * Source: etcd reserves 150 descriptors (`reservedInternalFDNum`) and leaves all further connections, including probes,
+ * in the kernel's queue.
+ */
+
+import type { Logger } from '../base/logger.js';
+import type { ClientCounters } from '../base/metrics/counters.js';
+import type { ProcessMemory } from './tls/buffer-policy.js';
+import { secureConnectionBytes, TlsBuffers } from './tls/tls-buffers.js';
+
+const filesReserved = 100;
+const othersReserved = 34;
+const probeSlots = 16;
+const reserved = filesReserved + othersReserved + probeSlots;
+/** The part of the unreserved descriptors that is for peers and metrics. */
+const othersFraction = 1 / 8;
+/** The memory that an idle connection takes after messages of a few kilobytes, as measured on Linux. */
+const connectionBytes = { plain: 16 * 1024, secure: secureConnectionBytes };
+/** The buffers of large messages may always take the memory that clients leave, and at least this part of it. */
+const buffersFractionMin = 1 / 4;
+/** Minimum interval between two log lines about closed connections. */
+const logEveryMs = 60_000;
+
+/** The part of a socket that this module uses. */
+interface TrackedSocket {
+  readonly bytesRead: number;
+  readonly remoteAddress?: string | undefined;
+  destroy(): unknown;
+  once(event: 'close', closed: () => void): unknown;
+}
+
+/** The open connections of one kind of port. */
+export class ConnectionLimiter {
+  readonly #max: () => number;
+  readonly #probeSlots: number;
+  readonly #onEvict: () => void;
+  /** Maps each open connection to its remote host. */
+  readonly #open = new Map<TrackedSocket, string>();
+  readonly #countByHost = new Map<string, number>();
+  /** Connections that had not sent anything when last checked, oldest first. */
+  readonly #idle = new Set<TrackedSocket>();
+
+  constructor(
+    max: () => number,
+    probeSlots: number,
+    closed: () => void,
+    readonly buffers?: TlsBuffers,
+  ) {
+    this.#max = max;
+    this.#probeSlots = probeSlots;
+    this.#onEvict = closed;
+  }
+
+  get count(): number {
+    return this.#open.size;
+  }
+
+  /** Whether another connection can be admitted without closing one. */
+  get hasCapacity(): boolean {
+    return this.#open.size < this.#max();
+  }
+
+  /** Registers a new connection. Destroys it if the limit is reached. */
+  admit(socket: TrackedSocket): void {
+    const host = socket.remoteAddress ?? '';
+    this.#open.set(socket, host);
+    this.#countByHost.set(host, (this.#countByHost.get(host) ?? 0) + 1);
+    this.#idle.add(socket);
+    socket.once('close', () => this.#remove(socket));
+    this.#evictDownTo(this.#max() + this.#probeSlots, socket);
+  }
+
+  /** Admits a long-lived gRPC connection. Returns false if the limit is reached. */
+  admitPermanently(socket: TrackedSocket): boolean {
+    return this.#evictDownTo(this.#max(), socket);
+  }
+
+  /** Closes up to `count` connections that exceed the limit: the newest of the hosts that have the most. */
+  shed(count: number): void {
+    let left = Math.min(count, this.#open.size - this.#max());
+    if (left <= 0) return;
+    const heldBy = (socket: TrackedSocket) => this.#countByHost.get(this.#open.get(socket) ?? '') ?? 0;
+    for (const socket of [...this.#open.keys()].reverse().sort((a, b) => heldBy(b) - heldBy(a))) {
+      if (left-- === 0) return;
+      this.#close(socket);
+    }
+  }
+
+  #close(socket: TrackedSocket): void {
+    this.#remove(socket);
+    socket.destroy();
+    this.#onEvict();
+  }
+
+  #evictDownTo(max: number, latest: TrackedSocket): boolean {
+    while (this.#open.size > max) {
+      const victim = this.#oldestIdle(latest) ?? this.#newestOfBusiestHost(latest);
+      this.#close(victim);
+      if (victim === latest) return false;
+    }
+    return true;
+  }
+
+  #oldestIdle(latest: TrackedSocket): TrackedSocket | undefined {
+    for (const socket of this.#idle) {
+      if (socket === latest) continue;
+      this.#idle.delete(socket);
+      if (socket.bytesRead === 0) return socket;
+    }
+    return undefined;
+  }
+
+  /** Another host loses a connection only if it has far more, so that equal hosts do not displace each other. */
+  #newestOfBusiestHost(latest: TrackedSocket): TrackedSocket {
+    const own = this.#countByHost.get(this.#open.get(latest) ?? '') ?? 0;
+    const [host, most] = [...this.#countByHost].reduce((a, b) => (b[1] > a[1] ? b : a));
+    if (most <= Math.max(2 * own, this.#open.size / 16)) return latest;
+    return [...this.#open.keys()].findLast((socket) => this.#open.get(socket) === host) ?? latest;
+  }
+
+  #remove(socket: TrackedSocket): void {
+    const host = this.#open.get(socket);
+    if (host === undefined) return;
+    const left = (this.#countByHost.get(host) ?? 0) - 1;
+    if (left > 0) this.#countByHost.set(host, left);
+    else this.#countByHost.delete(host);
+    this.#open.delete(socket);
+    this.#idle.delete(socket);
+  }
+}
+
+export interface ConnectionBudget {
+  /** Number of descriptors that the process may open. 0 if unknown. */
+  readonly limit: number;
+  /** The number of open data files, which grows with the database. */
+  files(): number;
+  /** The memory that connections may take now. By default, it sets no limit. */
+  readonly memoryBytes?: (() => number) | undefined;
+  /** Lets TLS connections keep their buffers until memory is really short. Only for a process that runs nothing else. */
+  readonly processMemory?: ProcessMemory | undefined;
+  /** Whether clients may use TLS. */
+  readonly isSecure?: boolean;
+  readonly counters: ClientCounters;
+  readonly log: Logger;
+  nowMs(): number;
+}
+
+export function createLimiters(budget: ConnectionBudget) {
+  const { limit, files, memoryBytes, processMemory, isSecure, counters, log, nowMs } = budget;
+  if (limit > 0 && limit <= reserved) {
+    log.error('file descriptor limit of etcd process is too low; please set higher', {
+      limit,
+      'recommended-limit': reserved,
+    });
+    throw new Error(`file descriptor limit ${limit} is too low: ${reserved} are reserved`);
+  }
+  const descriptors = () => (limit === 0 ? Number.POSITIVE_INFINITY : Math.max(0, limit - reserved - files()));
+  const budgetBytes = memoryBytes ?? (() => Number.POSITIVE_INFINITY);
+  const eachBytes = connectionBytes[isSecure ? 'secure' : 'plain'];
+  const maxByMemory = () => Math.floor(budgetBytes() / eachBytes);
+  const left = () => Math.min(descriptors(), maxByMemory());
+  const clientsMax = () => Math.ceil(left() * (1 - othersFraction));
+  let loggedMs = Number.NEGATIVE_INFINITY;
+  let unlogged = 0;
+  const closed = (isForMemory = maxByMemory() < descriptors()) => {
+    counters.connectionsRejected++;
+    unlogged++;
+    if (nowMs() - loggedMs < logEveryMs) return;
+    if (isForMemory)
+      log.warn('closed connections because the memory limit leaves no room for more', {
+        closed: unlogged,
+        'client-connections-max': clientsMax(),
+      });
+    else
+      log.warn('closed connections because the remaining file descriptors are reserved', {
+        closed: unlogged,
+        limit,
+        reserved: reserved + files(),
+      });
+    loggedMs = nowMs();
+    unlogged = 0;
+  };
+  const bufferBudget = (): number =>
+    Math.max(budgetBytes() - clients.count * eachBytes, budgetBytes() * buffersFractionMin);
+  const buffers = new TlsBuffers(bufferBudget, () => closed(true), processMemory, nowMs);
+  const clients = new ConnectionLimiter(clientsMax, probeSlots, closed, buffers);
+  const others = new ConnectionLimiter(() => othersReserved + Math.floor(left() * othersFraction), 0, closed);
+  let lastMaxByMemory = maxByMemory();
+  /** Closes the connections that no longer fit the memory budget. Call it regularly if `memoryBytes` changes. */
+  const enforceMemoryLimit = () => {
+    const before = lastMaxByMemory;
+    lastMaxByMemory = maxByMemory();
+    if (lastMaxByMemory < before) for (const port of [clients, others]) port.shed(before - lastMaxByMemory);
+    buffers.shed();
+  };
+  return { clients, others, enforceMemoryLimit };
+}

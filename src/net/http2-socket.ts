@@ -1,0 +1,203 @@
+/**
+ * Connects a socket to its HTTP/2 state machine: chunks go in, one write a turn comes out, and backpressure works both
+ * ways.
+ *
+ * If the kernel stops taking output, the connection stops producing it (`sender.blocked`). If replies still pile up, a
+ * server no longer reads the socket. A blocked peer that takes nothing for `stalledReplyMs` is disconnected.
+ */
+import type { Socket } from 'node:net';
+import { type Bytes, plainBytes } from '../base/bytes.js';
+import { type Connection, pingTimeoutReason } from '../wire/http2/connection.js';
+import type { Stream } from '../wire/http2/stream.js';
+import { readChunks, writeChunk } from './accepted-socket.js';
+import { isEncrypted } from './socket-info.js';
+import type { Flushable, Turn } from './turn.js';
+
+/** A longer socket queue blocks the connection's output. Beyond `unreadBytesMax`, reading stops too. */
+const socketQueueBytesMax = 131_072;
+const unreadBytesMax = 1_048_576;
+/** After a chunk that takes longer than this, the connection is not read again in this turn, for fairness. */
+const chunkMsMax = 2;
+/** The delay before an ended socket is destroyed. Doing so while the peer still sends would lose our last bytes. */
+const lingerMs = 1_000;
+/** Like `lingerMs`, for a peer that violated the protocol. Its socket is no longer read. */
+const failedLingerMs = 300;
+
+/** The state machine behind a socket: `ServerConnection` or `ClientConnection`. */
+export interface Http2Machine<S extends Stream> {
+  readonly http2: Connection<S>;
+  /** Whether something is due so soon that ticks must be frequent. */
+  readonly needsFrequentTicks?: boolean;
+  receive(chunk: Bytes, nowMs: number): void;
+  takeOutput(): Bytes[];
+  /** Starts the calls that were delayed by backpressure. Returns true if there were any. */
+  resumeDelayed?(): boolean;
+  tick(nowMs: number): void;
+  /** `byPeer` is false if this side has closed the connection. */
+  lost(byPeer: boolean): void;
+  /** Starts a graceful shutdown. */
+  drain(): void;
+}
+
+/**
+ * Whether the other side has closed the connection, or the kernel has found it dead. etcd treats both as a
+ * cancellation. If this side has closed it, the client may retry its calls elsewhere.
+ */
+export const hasPeerClosed = ({ readableEnded, errored }: Pick<Socket, 'readableEnded' | 'errored'>): boolean =>
+  readableEnded || errored !== null;
+
+export class Http2Socket<S extends Stream> implements Flushable {
+  /** Called when input has made the machine urgent. */
+  onUrgent: (() => void) | undefined;
+  /**
+   * The TCP socket to reset if the peer stops responding. After a normal close, the kernel would go on retransmitting
+   * requests, which could then be applied after the caller's later ones.
+   */
+  resettable: Socket | undefined;
+  #machine: Http2Machine<S> | undefined;
+  /** When the length of the socket's write queue last changed, and its length then. */
+  #progressMs = 0;
+  #queuedBytes = 0;
+  #ended = false;
+  readonly #isSecure: boolean;
+
+  constructor(
+    readonly socket: Socket,
+    readonly turn: Turn,
+    readonly nowMs: () => number,
+    readonly onClose: (socket: Http2Socket<S>) => void,
+  ) {
+    this.#isSecure = isEncrypted(socket);
+  }
+
+  /** Starts passing the socket's bytes to the machine. */
+  attach(machine: Http2Machine<S>): void {
+    this.#machine = machine;
+    const { socket } = this;
+    socket.setNoDelay(true);
+    readChunks(socket, (chunk) => this.received(plainBytes(chunk)));
+    socket.on('drain', () => this.#drained(machine));
+    socket.on('end', () => socket.end());
+    socket.on('error', () => socket.destroy());
+    socket.on('close', () => {
+      machine.lost(hasPeerClosed(socket));
+      this.turn.begin();
+      this.onClose(this);
+    });
+  }
+
+  /** Processes bytes from the socket. Callers with their own read buffer call this directly, and may reuse it. */
+  readonly received = (chunk: Bytes): void => {
+    const machine = this.#machine;
+    if (machine === undefined) return;
+    const nowMs = this.nowMs();
+    machine.receive(chunk, nowMs);
+    if (machine.needsFrequentTicks === true) this.onUrgent?.();
+    this.turn.begin();
+    if (this.nowMs() - nowMs > chunkMsMax) this.#yieldToOthers(machine);
+    if (machine.http2.finished) this.turn.markDirty(this);
+    if (this.#waitsForReader(machine)) this.socket.pause();
+  };
+
+  /**
+   * Whether to stop reading from a client that keeps sending frames without reading the replies. Queued response data
+   * does not count, because it already delays new calls, and keep-alives must still get through.
+   *
+   * Our own client always reads, because its queue holds requests. If both sides waited for the other one to read,
+   * neither ever would.
+   */
+  #waitsForReader({ http2: { isServer, sender } }: Http2Machine<S>): boolean {
+    return isServer && sender.blocked && this.socket.writableLength > unreadBytesMax;
+  }
+
+  /** Pauses the socket until the others have been read, because it could otherwise deliver megabytes first. */
+  #yieldToOthers(machine: Http2Machine<S>): void {
+    this.socket.pause();
+    setImmediate(() => {
+      if (!this.#waitsForReader(machine) && !this.#ended) this.socket.resume();
+    });
+  }
+
+  get machine(): Http2Machine<S> | undefined {
+    return this.#machine;
+  }
+
+  /** Writes until the socket takes no more, or nothing is left. */
+  flush(): void {
+    const machine = this.#machine;
+    if (machine === undefined || this.socket.destroyed) return;
+    const { sender } = machine.http2;
+    do {
+      const wasIdle = this.#isSecure && this.socket.writableLength === 0;
+      this.#write(machine.takeOutput());
+      // Usually the kernel takes everything immediately, and the next connection can reuse the same memory. TLS copies
+      // the bytes while encrypting them.
+      if (wasIdle || this.socket.writableLength === 0) sender.output.written();
+      if (this.socket.writableLength > socketQueueBytesMax) this.#block(machine);
+      else if (sender.queuedBytes > 0) sender.pump();
+    } while (!sender.blocked && sender.output.pendingBytes > 0);
+    if (machine.http2.finished && sender.output.pendingBytes === 0) this.#finish();
+    else if (machine.resumeDelayed?.()) this.turn.begin();
+  }
+
+  #write(chunks: readonly Bytes[]): void {
+    if (chunks.length === 0 || this.#ended) return;
+    if (chunks.length === 1) {
+      writeChunk(this.socket, chunks[0] as Bytes);
+      return;
+    }
+    this.socket.cork();
+    for (const chunk of chunks) this.socket.write(chunk);
+    this.socket.uncork();
+  }
+
+  #block(machine: Http2Machine<S>): void {
+    const { sender } = machine.http2;
+    if (!sender.blocked) this.#progressMs = this.nowMs();
+    sender.blocked = true;
+    if (this.#waitsForReader(machine)) this.socket.pause();
+  }
+
+  #drained(machine: Http2Machine<S>): void {
+    const { sender } = machine.http2;
+    sender.output.written();
+    if (!sender.blocked) return;
+    sender.blocked = false;
+    this.socket.resume();
+    sender.pump();
+    this.flush();
+    // Requests may have waited for this client to read.
+    this.turn.begin();
+  }
+
+  #finish(): void {
+    if (this.#ended) return;
+    this.#ended = true;
+    // A socket that has been shut down cannot be reset.
+    if (this.resettable !== undefined && this.#machine?.http2.failure === pingTimeoutReason && this.socket.writable)
+      return void this.resettable.resetAndDestroy();
+    this.socket.end();
+    // After a protocol violation, the peer may still have megabytes in flight that are not worth reading.
+    const hasFailed = this.#machine?.http2.failure !== '';
+    if (hasFailed) this.socket.pause();
+    setTimeout(() => this.socket.destroy(), hasFailed ? failedLingerMs : lingerMs).unref();
+  }
+
+  tick(nowMs: number): void {
+    const machine = this.#machine;
+    if (machine === undefined) return;
+    machine.tick(nowMs);
+    const { http2 } = machine;
+    if (this.socket.writableLength === 0) http2.sender.output.written();
+    if (http2.sender.blocked) this.#closeIfStalled(nowMs, http2.limits.stalledReplyMs);
+    if (http2.finished && !this.#ended) this.turn.markDirty(this);
+  }
+
+  #closeIfStalled(nowMs: number, timeoutMs: number): void {
+    const queuedBytes = this.socket.writableLength;
+    if (queuedBytes !== this.#queuedBytes) {
+      this.#queuedBytes = queuedBytes;
+      this.#progressMs = nowMs;
+    } else if (nowMs - this.#progressMs >= timeoutMs) this.socket.destroy();
+  }
+}

@@ -1,0 +1,52 @@
+/**
+ * Sends a response body in pieces. Each piece is sent when the call is writable, and released afterwards. The large
+ * ranges of a read-only transaction are not even read before that.
+ */
+
+import { responseBytesMax } from '../apply/outcome.js';
+import { isDeferred, type Piece } from '../apply/response-body.js';
+import type { CallPermission } from '../auth/call-permission.js';
+import type { TaskQueue } from '../base/tasks/task-queue.js';
+import type { Store } from '../mvcc/store.js';
+import type { ErrorName } from '../wire/errors.js';
+import type { Call } from '../wire/grpc/service.js';
+import { DeferredRanges } from './deferred-ranges.js';
+import { LargeResponse, type ResponseSlices, untilWritable } from './large-response.js';
+import { rejectTooLarge } from './responder.js';
+
+const piecesPerSlice = 2;
+
+interface LargeBodyDeps {
+  readonly store: Store;
+  readonly taskQueue: TaskQueue;
+}
+
+/** The response to a write has no `permission`, because the client must learn that the write has happened. */
+export function sendLargeBody(call: Call, pieces: Piece[], deps: LargeBodyDeps, permission?: CallPermission): void {
+  let length = 0;
+  for (const piece of pieces) length += piece.length;
+  if (length > responseBytesMax) return rejectTooLarge(call, length);
+  // For a write, `compacted` would mean that it was not applied.
+  const lostError = permission === undefined ? 'responseExceedsMemory' : 'compacted';
+  LargeResponse.start(call, sendPieces(call, pieces, deps.store, lostError), { taskQueue: deps.taskQueue, permission });
+  call.beginMessage(length);
+}
+
+function* sendPieces(call: Call, pieces: Piece[], store: Store, lostError: ErrorName): ResponseSlices {
+  const deferred = pieces.filter(isDeferred);
+  const ranges = deferred.length === 0 ? undefined : new DeferredRanges(store, deferred);
+  try {
+    for (let next = 0, count = 0; ; count++) {
+      if (count % piecesPerSlice === 0 || !call.writable) yield* untilWritable(call);
+      if (ranges?.isLost === true) return lostError;
+      const piece = pieces[next];
+      if (piece === undefined) return void call.end();
+      if (ranges !== undefined) ranges.progress++;
+      const part = isDeferred(piece) ? ranges?.next(piece) : piece;
+      if (part === undefined || part === piece) delete pieces[next++];
+      if (part !== undefined && part.length > 0) call.sendPart(part);
+    }
+  } finally {
+    ranges?.close();
+  }
+}

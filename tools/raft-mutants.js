@@ -119,10 +119,10 @@ const faults = [
     'if (message.index !== 0) {',
     'if (message.index !== 0) { raft.log.unstable.stableTo(message.index, message.logTerm);',
   ],
-  ['answers reads without asking a quorum', 'reading', "raft.config.readOnly === 'leaseBased' ||", 'true ||'],
+  ['answers reads without asking a quorum', 'read-index', "raft.config.readOnly === 'leaseBased' ||", 'true ||'],
   [
     'answers reads before its first commit',
-    'reading',
+    'read-index',
     'if (!raft.committedInTerm) {\n        // More',
     'if (false) {\n        // More',
   ],

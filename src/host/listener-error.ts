@@ -9,7 +9,7 @@ import { errorText } from '../base/error-text.js';
 import { ListenError } from '../net/address.js';
 
 export class ListenerError extends Error {
-  override readonly name = 'ListenerFault';
+  override readonly name = 'ListenerFault'; // Released: embedding programs can see it.
 }
 
 /** Runs one step of opening a client port. A `ListenError`, such as a port in use, passes through unchanged. */

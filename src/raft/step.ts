@@ -61,8 +61,8 @@ export function step(raft: Raft, message: Message): Refusal | undefined {
 function enterTerm(raft: Raft, message: Message): boolean {
   const { logger, name } = raft;
   const { type } = message;
-  const isVoteRequest = type === messageType.vote || type === messageType.preVote;
-  if (isVoteRequest && !isTransfer(message) && inLeaderLease(raft)) {
+  const asksVote = type === messageType.vote || type === messageType.preVote;
+  if (asksVote && !isTransfer(message) && hearsLeader(raft)) {
     // Thesis 4.2.3: a node that still hears from a leader does not help to depose it. It does not even adopt the
     // candidate's term.
     const remaining = raft.config.electionTicks - raft.electionElapsed;
@@ -81,7 +81,7 @@ function enterTerm(raft: Raft, message: Message): boolean {
   return true;
 }
 
-function inLeaderLease(raft: Raft): boolean {
+function hearsLeader(raft: Raft): boolean {
   return raft.config.checkQuorum && raft.lead !== noMember && raft.electionElapsed < raft.config.electionTicks;
 }
 

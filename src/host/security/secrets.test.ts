@@ -108,9 +108,9 @@ test('a crash during a login', () => {
     const { clientUrl } = await startMember({ log });
     const client = await UserClient.dial(clientUrl);
     const { userAdd, userGrantRole, authEnable, authenticate } = Auth.method;
-    await client.call(userAdd, { name: 'root', password: '${first}' }).refusal;
-    await client.call(userGrantRole, { user: 'root', role: 'root' }).refusal;
-    await client.call(authEnable, {}).refusal;
+    await client.call(userAdd, { name: 'root', password: '${first}' }).rejection;
+    await client.call(userGrantRole, { user: 'root', role: 'root' }).rejection;
+    await client.call(authEnable, {}).rejection;
     Worker.prototype.postMessage = (task) => { throw new Error('no thread for ' + task.kind); };
     client.call(authenticate, { name: 'root', password: '${first}' });`;
   const { status, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', script], { encoding: 'utf8' });

@@ -17,5 +17,5 @@ export interface JoinableRegistry {
 
 /** A permanent error from the registry. It is not retried. */
 export class RegistryError extends Error {
-  override readonly name = 'RegistryError';
+  override readonly name = 'RegistryRefusal'; // Released: embedding programs can see it.
 }

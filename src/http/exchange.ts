@@ -38,7 +38,7 @@ export interface Receiver {
 
 export type ResponseHeaders = Readonly<Record<string, string>>;
 const noHeaders: ResponseHeaders = {};
-const always = (): boolean => true;
+export const always = (): boolean => true;
 
 /** What many responses have in common. It is encoded once for all that pass the same `headers` object. */
 export interface ReplyKind {

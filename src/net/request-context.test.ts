@@ -1,6 +1,6 @@
 // Proves: whatever its transport and whatever it has waited for, a request goes on only if its caller is still there and
 // still permitted. A write that Raft has taken keeps its result.
-import { deepEqual, equal } from 'node:assert/strict';
+import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict';
 import { performance } from 'node:perf_hooks';
 import { Duplex } from 'node:stream';
 import { type TestContext, test } from 'node:test';
@@ -52,6 +52,7 @@ class Stage {
 
 interface Client {
   succeeded(): boolean;
+  response?(): string;
   leave(): void | Promise<void>;
 }
 
@@ -83,7 +84,7 @@ async function http1({ t, servers, follower, chief }: Stage, [line, body]: V2, h
     socket.push(null);
     return nextTurn();
   };
-  return { succeeded: () => response.startsWith('HTTP/1.1 2'), leave };
+  return { succeeded: () => response.startsWith('HTTP/1.1 2'), response: () => response, leave };
 }
 
 function json(stage: Stage, [method, fields, path]: V3, timeoutMs?: number): Promise<Client> {
@@ -230,3 +231,50 @@ for (const event of ['leaves', 'times out', 'loses its role'] as const)
     equal(client.succeeded(), event !== 'leaves');
     for (const { assembled } of servers.members) equal(assembled.store.get(key) !== undefined, true);
   });
+
+async function putAtLeader(stage: Stage, path: string, body = ''): Promise<void> {
+  const client = await http1(Object.create(stage, { follower: { value: stage.leader } }), [`PUT ${path}`, body]);
+  stage.servers.pass(300);
+  await nextTurn();
+  equal(client.succeeded(), true, `${path}: ${client.response?.()}`);
+}
+
+for (const [waitsFor, request, status] of [
+  ['a read index', ['PUT /v2/auth/roles/r', '{"role":"r"}'], 201],
+  ['a read index', ['DELETE /v2/members/9', ''], 404],
+  ['a password hash', ['PUT /v2/auth/users/ada', '{"user":"ada","password":"slow"}'], 201],
+] as const)
+  for (const password of ['secret', 'wrong'])
+    test(`${request[0]} with the password "${password}" waits for ${waitsFor}, while v2 authentication is enabled`, async (t) => {
+      const stage = new Stage(t);
+      stage.servers.request(stage.leader, Auth.method.authDisable, {}, stage.root);
+      await putAtLeader(stage, '/v2/auth/users/root', '{"user":"root","password":"secret"}');
+      const wait = waits[waitsFor](stage);
+      const client = await http1(
+        Object.create(stage, { chief: { value: `Basic ${btoa(`root:${password}`)}` } }),
+        request,
+      );
+      stage.servers.pass(100);
+      await putAtLeader(stage, '/v2/auth/enable');
+      equal(client.response?.(), '', 'the request waits');
+      wait.end();
+      stage.servers.pass(2000);
+      await nextTurn();
+      equal(Number(client.response?.().split(' ')[1]), password === 'secret' ? status : 401);
+    });
+
+test('a v2 quorum read whose client leaves does not count as a failure of the server', async (t) => {
+  const stage = new Stage(t);
+  const wait = waits['a read index'](stage);
+  const client = await http1(stage, ['GET /v2/keys/?quorum=true', '']);
+  stage.servers.pass(300);
+  await client.leave();
+  stage.servers.pass(100);
+  wait.end();
+  stage.servers.pass(2000);
+  const metrics = await http1(stage, ['GET /metrics', '']);
+  stage.servers.pass(100);
+  await nextTurn();
+  match(metrics.response?.() ?? '', /etcd_http_received_total\{method="QGET"\} 1/);
+  doesNotMatch(metrics.response?.() ?? '', /etcd_http_failed_total\{code="500"/);
+});

@@ -8,7 +8,7 @@ import { Caller } from '../../auth/caller.js';
 import { isSamePassword, type PasswordCall, type Passwords } from '../../auth/passwords.js';
 import { text } from '../../base/bytes.js';
 import { guestName, type KeyAccess, permits, rootName, type User } from '../../v2/users.js';
-import type { Exchange } from '../exchange.js';
+import { always, type Exchange } from '../exchange.js';
 import { rootCaller } from '../root-access.js';
 import type { V2Deps } from './deps.js';
 import { messageResponse, v2ErrorResponse } from './responses.js';
@@ -24,6 +24,7 @@ export interface AccessDeps extends Pick<V2Deps, 'guard' | 'mode' | 'v2'> {
 
 /** What a request requires: access to a key, the root role, or (for `members`) that role and `mayChangeMembers`. */
 type Requirement = KeyAccess | 'root' | 'members';
+type Identity = Caller | User | 'guest' | undefined;
 
 /** Matches only complete base64 groups, because others cannot be decoded. */
 const basic = /^basic ((?:[\w+/]{4})*(?:[\w+/]{2}==|[\w+/]{3}=)?)$/i;
@@ -50,16 +51,17 @@ export class Access {
 
   #decide(exchange: Exchange, need: Requirement, decided: (caller: Caller | undefined) => void): void {
     const { store, guard } = this.#deps;
-    if (!store.isEnabled) {
-      const caller = this.#v3RootCaller(exchange);
+    const admit = (caller: Caller | undefined, identity: Identity) => {
+      exchange.isAllowed = always;
       decided(caller);
-      exchange.isAllowed = () => this.#isStillAllowed(exchange, need, caller);
-      return;
-    }
-    this.#identify(exchange, (user) => {
-      decided(user !== undefined && this.#permits(user, need) ? guard.self : undefined);
-      exchange.isAllowed = () => this.#isStillAllowed(exchange, need, user);
-    });
+      exchange.isAllowed = () => this.#isStillAllowed(exchange, need, identity);
+    };
+    if (store.isEnabled)
+      return this.#identify(exchange, (user) =>
+        admit(user && this.#permits(user, need) ? guard.self : undefined, user),
+      );
+    const caller = this.#v3RootCaller(exchange);
+    admit(caller, caller);
   }
 
   /** Rejects the request if the store is lost or being replaced, because it would appear to have no users. */
@@ -85,7 +87,7 @@ export class Access {
    * Rechecks a request against the current users and roles. `admitted` is its identity at admission. Password checks
    * are slow, so a login stays valid while its user's hash is unchanged.
    */
-  #isStillAllowed(exchange: Exchange, use: Requirement, admitted: Caller | User | 'guest' | undefined): boolean {
+  #isStillAllowed(exchange: Exchange, use: Requirement, admitted: Identity): boolean {
     const { store, guard } = this.#deps;
     if (use === 'members' && !this.mayChangeMembers(exchange)) return false;
     if (!store.isEnabled) {
@@ -104,7 +106,10 @@ export class Access {
     return (usersByCertificate && commonName !== undefined ? store.user(commonName) : undefined) ?? 'guest';
   }
 
-  /** Serves or rejects a non-key request. It requires root, unless the endpoint is public in etcd. */
+  /**
+   * Serves or rejects a non-key request. It requires root, unless the endpoint is public in etcd. Call this again if a
+   * wait ends with `permissionDenied`: authentication may have been enabled, and the password is then still unchecked.
+   */
   whenPermitted(exchange: Exchange, isPublic: boolean, serve: () => void, need: Requirement = 'root'): void {
     if (!isPublic && this.rejectIfNoStore(exchange)) return;
     if (isPublic && this.#deps.store.isEnabled) return serve();

@@ -74,7 +74,10 @@ class Auth {
 
   /** Changes depend on the current state, so this member must be up to date. */
   #afterReadIndex(exchange: Exchange, then: () => void): void {
-    const failed = (error: ErrorName) => exchange.respond(v2ErrorResponse(toV2Error(error)));
+    const failed = (error: ErrorName) =>
+      error === 'permissionDenied'
+        ? this.#access.whenPermitted(exchange, false, () => this.#afterReadIndex(exchange, then))
+        : exchange.respond(v2ErrorResponse(toV2Error(error)));
     this.#deps.member.readIndex({ context: exchange, confirmed: then, failed });
   }
 

@@ -68,7 +68,9 @@ export class KeyCall extends BufferedBody implements Write {
     this.#count(params);
     if (method === 'HEAD' || (method === 'GET' && !params.quorum)) return this.#list(params);
     if (method === 'GET') {
-      const failed = (error: Parameters<typeof toV2Error>[0]) => this.#respond(v2ErrorResponse(toV2Error(error)));
+      // The v2 API has no deadlines, so that error means that the client has left.
+      const failed = (error: Parameters<typeof toV2Error>[0]) =>
+        error === 'contextDeadlineExceeded' ? this.#recordEnd(200) : this.#respond(v2ErrorResponse(toV2Error(error)));
       return member.readIndex({ context, confirmed: () => this.#list(params), failed });
     }
     context.caller = new Caller(caller.address, caller.username, caller.authRevision);

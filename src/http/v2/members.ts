@@ -37,13 +37,17 @@ export function membersEndpoint(deps: V2Deps, access: Access): Serve {
             messageResponse(401, 'Insufficient credentials: only a root of the v3 API may change members'),
           );
         exchange.addHeaders({ 'X-Etcd-Cluster-Id': idToHex(deps.member.clusterId) });
-        route(deps, request, exchange);
+        route({ ...deps, authorize }, request, exchange);
       };
-      access.whenPermitted(exchange, method === 'GET', serve, 'members');
+      const authorize = () => access.whenPermitted(exchange, method === 'GET', serve, 'members');
+      authorize();
     })(exchange);
 }
 
-function route(deps: V2Deps, request: HttpRequest, exchange: Exchange): void {
+/** `authorize` checks the request's credentials, and serves it from the start. */
+type RouteDeps = V2Deps & { authorize(): void };
+
+function route(deps: RouteDeps, request: HttpRequest, exchange: Exchange): void {
   const { method, path } = request;
   const name = path.slice(prefix.length).replace(/^\//, '');
   if (method === 'GET') return exchange.respond(listing(deps, name));
@@ -71,14 +75,14 @@ const memberJson = ({ id, name, peerUrls, clientUrls }: Member) => ({
   clientURLs: clientUrls,
 });
 
-function add(deps: V2Deps, request: HttpRequest, exchange: Exchange): void {
+function add(deps: RouteDeps, request: HttpRequest, exchange: Exchange): void {
   const urls = peerUrlsOf(request);
   if (!Array.isArray(urls)) return exchange.respond(urls as HttpResponse);
   const added = deps.changes.newMember(urls, false);
   deps.changes.add(added, waiter(deps, added.id, exchange, jsonReply(memberJson(added), 201)));
 }
 
-function update(deps: V2Deps, request: HttpRequest, id: MemberId, exchange: Exchange): void {
+function update(deps: RouteDeps, request: HttpRequest, id: MemberId, exchange: Exchange): void {
   const urls = peerUrlsOf(request);
   if (!Array.isArray(urls)) return exchange.respond(urls as HttpResponse);
   deps.changes.update(id, urls, waiter(deps, id, exchange));
@@ -106,7 +110,7 @@ function peerUrlsIn(json: string): readonly string[] | undefined {
   }
 }
 
-function waiter({ members }: V2Deps, id: MemberId, context: Exchange, changed = noContent) {
+function waiter({ members, authorize }: RouteDeps, id: MemberId, context: Exchange, changed = noContent) {
   const respond = (response: HttpResponse) => context.respond(response);
   return {
     context,
@@ -114,7 +118,7 @@ function waiter({ members }: V2Deps, id: MemberId, context: Exchange, changed = 
     failed(error: ErrorName) {
       if (error === 'peerUrlExists') respond(messageResponse(409, 'membership: peerURL exists'));
       else if (error === 'memberExists') respond(messageResponse(409, 'membership: ID exists'));
-      else if (error === 'permissionDenied') respond(messageResponse(401, 'Insufficient credentials'));
+      else if (error === 'permissionDenied') authorize();
       else if (error !== 'memberNotFound') respond(messageResponse(500, 'Internal Server Error'));
       else if (members.isRemoved(id)) respond(messageResponse(410, `Member permanently removed: ${idToHex(id)}`));
       else respond(messageResponse(404, `No such member: ${idToHex(id)}`));

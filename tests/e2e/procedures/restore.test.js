@@ -2,7 +2,7 @@
 // without it: copying a restored folder over the old one, or swapping folders under a running member.
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { existsSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { lockHolder } from '../../../dist/disk/data-dir/data-dir-lock.js';
@@ -58,6 +58,18 @@ describe('the page', { concurrency: 2 }, () => {
     await restoreCluster(reader, members);
     await checkRecovered(members);
     await checkRevisions(members, revision);
+  });
+
+  test('a cluster restore stops if DATA_DIR is unset or mistyped', async (t) => {
+    const { cluster, members, reader, words } = await afterDeletion(t, 1);
+    const [at] = members;
+    await reader.paste('quoratectl snapshot save backup.db', { via: at, env: asRoot });
+    await cluster.stop();
+    for (const heading of ['Restore a cluster from a snapshot file', 'Restore a cluster to a point in time'])
+      for (const DATA_DIR of [undefined, join(reader.dir, 'typo')]) {
+        await rejects(reader.paste(steps(heading, 1)[0], { at, words, env: { DATA_DIR } }), /exit status/);
+        deepEqual(readdirSync(reader.dir), ['backup.db']);
+      }
   });
 
   test('Restore a cluster to a point in time', async (t) => {

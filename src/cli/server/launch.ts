@@ -1,5 +1,6 @@
 /** Starts the member described by the options, and exits as etcd does. `quorate.ts` lists the exit codes. */
 
+import { channel } from 'node:diagnostics_channel';
 import { existsSync, readdirSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isatty } from 'node:tty';
@@ -69,6 +70,7 @@ export async function launch(start: StartDecision, startMember: StartMember, sta
     else if (mode === 'member') await runMember(start, log, startMember, startProxy);
   } catch (cause) {
     if (isBug(cause)) exitWithPanic(log, cause, 'start');
+    showWarnings(log);
     reportFailure(log, failureOf(cause, config, log));
     process.exit(cause instanceof DiskFull ? diskFailedExitCode : 1);
   }
@@ -77,7 +79,7 @@ export async function launch(start: StartDecision, startMember: StartMember, sta
 /** Returns the last line that etcd would log for this error, and logs any lines that precede it. */
 function failureOf(cause: unknown, config: Config, log: LineLogger): Failure {
   const error = errorText(cause);
-  const fatal = (msg: string, whatToDo = startAdvice(error, config.dataDir)): Failure => ({
+  const fatal = (msg: string, whatToDo = startAdvice(error, config.dataDir, config.walDir)): Failure => ({
     level: 'fatal',
     msg,
     fields: { error },
@@ -141,6 +143,8 @@ async function run({ config, origins }: Running, log: LineLogger, startMember: S
   await member.ready;
   stopExtending();
   notifyReady(log, process.env);
+  // For `quorate dev`.
+  channel('quorate:ready').publish({});
   const { summary } = member;
   if (summary !== undefined && isatty(2)) setTimeout(() => printOnTerminal(summary()), summaryDelayMs).unref();
   try {
@@ -165,9 +169,15 @@ function logNotes(start: StartDecision): LineLogger | undefined {
   write(early, start.early);
   const log = start.logging === undefined ? early : tryOpenLogger(early, start.logging);
   if (log === undefined) return undefined;
+  if (rejection !== undefined) showWarnings(log);
   write(log, start.late);
   if (rejection !== undefined) printFailure(noteText(rejection), optionsAdvice);
   return log;
+}
+
+/** etcd logs some causes of a failed start as warnings, which a higher `--log-level` would hide. */
+function showWarnings(log: LineLogger): void {
+  if (log.level !== 'debug' && log.level !== 'info') log.level = 'warn';
 }
 
 const isRejection = ({ level, msg }: Note): boolean => level === 'fatal' || msg === failedToVerify;
@@ -260,7 +270,7 @@ function clusterFailure(config: Config, log: LineLogger, error: string): Failure
     hint('V3 discovery settings (i.e., --discovery-token, --discovery-endpoints) are not set');
   const last = warnings.pop() as Note;
   for (const { msg, fields } of warnings) log.warn(msg, fields);
-  return { ...last, cause: error, whatToDo: startAdvice(error, config.dataDir) };
+  return { ...last, cause: error, whatToDo: startAdvice(error, config.dataDir, config.walDir) };
 }
 
 /** SIGUSR2 toggles debug logging, even while the member cannot serve. SIGHUP reopens the log files, for logrotate. */

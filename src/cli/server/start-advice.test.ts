@@ -1,5 +1,6 @@
 // Proves: the advice after a failed start fits its cause.
 import { match } from 'node:assert/strict';
+import { resolve } from 'node:path';
 import { test } from 'node:test';
 import { startAdvice } from './start-advice.js';
 
@@ -26,4 +27,26 @@ test('a port or a certificate that is denied is not blamed on the data directory
 test('a lost disk leads to a replacement, and an unknown cause to the manual', () => {
   match(adviceOn('member 8e9e05c52164694d has already been bootstrapped'), /--replace-lost-member/);
   match(adviceOn('something else'), /recovery\.md/);
+});
+
+test('the names of directories and members do not decide the advice', () => {
+  for (const dir of ['/srv/etcd-tls', 'tls', '/srv/my.key']) {
+    for (const error of [
+      `cannot access data directory: open ${dir}/.touch: permission denied`,
+      `open ${resolve(dir)}/member/wal/0.wal: permission denied`,
+      `open ${dir}: permission denied`,
+    ])
+      match(startAdvice(error, dir), /^make the server's user the owner/, error);
+    match(startAdvice(`mkdir ${dir}: read-only file system`, '/data', dir), /--wal-dir/);
+    match(startAdvice(`open ${dir}/server.key: permission denied`, dir), /TLS flags/);
+  }
+  match(adviceOn('cannot access data directory: mkdir /tls: permission denied'), /^make the server's user/);
+  for (const name of ['tls-1', 'learner'])
+    match(adviceOn(`couldn't find local name "${name}" in the initial cluster configuration`), /^list every member/);
+});
+
+test('a member that cannot join is added only if it is missing', () => {
+  match(adviceOn('error validating peerURLs {Name:tls}: member count is unequal'), /member list.*if this member is/);
+  match(adviceOn('--replica cannot found a cluster: start it with --initial-cluster-state=existing'), /add --replica/);
+  match(adviceOn('membership: too many learner members in cluster'), /--max-learners/);
 });

@@ -1,11 +1,16 @@
 /** Advice for a failed start. Errors are matched by their text, because they come from many layers and the OS. */
 
+import { resolve } from 'node:path';
+
 const troubleshooting = 'docs/how-to/recovery.md';
 
 export const optionsAdvice =
   'correct the flag, variable or configuration file; --help lists the flags, and --check-config tests them';
 
-/** The first match wins, so permission errors for ports and certificates precede those for the data directory. */
+/**
+ * The first match wins. Errors that name members precede the keywords of TLS, which a name may contain. Permission errors
+ * for ports and certificates precede those for the data directory.
+ */
 const rows = (dataDir: string): readonly (readonly [cause: RegExp, whatToDo: string])[] => [
   [
     /address already in use/,
@@ -29,7 +34,33 @@ const rows = (dataDir: string): readonly (readonly [cause: RegExp, whatToDo: str
     `a folder in ${dataDir} cannot be renamed, as in a lower layer of overlayfs: copy the data directory to a volume`,
   ],
   [
-    /\btls\b|x509|cipher|cert-file|key-file|\.(crt|key|pem)\b/i,
+    /cannot fetch cluster info/,
+    'start the other members, and check that this machine can reach their URLs in --initial-cluster',
+  ],
+  [
+    /error validating peerURLs/,
+    'make --initial-cluster match the peer URLs of `quoratectl member list`; if this member is missing there, add it first',
+  ],
+  [
+    /incompatible with current running cluster/,
+    'start a version that matches the cluster, while the other members are running; see docs/how-to/upgrades.md',
+  ],
+  [/permanently removed/, `move the data directory aside, and add the member again; see ${troubleshooting}`],
+  [
+    /^--replica cannot found/,
+    'add it with `quoratectl member add --replica` and start it with the settings that the command prints, or leave out --replica',
+  ],
+  [/^discovery URL should not be set/, optionsAdvice],
+  [
+    /initial.cluster/,
+    'list every member in --initial-cluster, this one with its --name and its --initial-advertise-peer-urls',
+  ],
+  [
+    /too many learner|--max-learners|\d learners/,
+    'promote or remove a learner, or raise --max-learners on all members',
+  ],
+  [
+    /^(?!cannot access data directory).*(\btls\b|x509|cipher|cert-file|key-file|\.(crt|key|pem)\b)/is,
     "check the TLS flags, and that the server's user can read their files; see docs/how-to/tls.md",
   ],
   [/^(--[a-z-]+: |auth: |cannot bind both)/, optionsAdvice],
@@ -38,28 +69,13 @@ const rows = (dataDir: string): readonly (readonly [cause: RegExp, whatToDo: str
     `make the server's user the owner of all files in ${dataDir}; see ${troubleshooting}`,
   ],
   [/not a directory|read-only file system/i, 'set --data-dir and --wal-dir to directories that the server can write'],
-  [
-    /cannot fetch cluster info/,
-    'start the other members, and check that this machine can reach their URLs in --initial-cluster',
-  ],
-  [
-    /error validating peerURLs/,
-    'add this member with `quoratectl member add`, and start it with the settings that the command prints',
-  ],
-  [
-    /incompatible with current running cluster/,
-    'start a version that matches the cluster, while the other members are running; see docs/how-to/upgrades.md',
-  ],
-  [/learner/, 'promote or remove a learner, or raise --max-learners on all members'],
-  [/permanently removed/, `move the data directory aside, and add the member again; see ${troubleshooting}`],
-  [
-    /initial.cluster/,
-    'list every member in --initial-cluster, this one with its --name and its --initial-advertise-peer-urls',
-  ],
 ];
 
-export function startAdvice(error: string, dataDir: string): string {
-  const found = rows(dataDir).find(([cause]) => cause.test(error));
+export function startAdvice(error: string, dataDir: string, walDir = ''): string {
+  const dirs = [dataDir, walDir].filter((dir) => dir !== '').flatMap((dir) => [resolve(dir), dir]);
+  // A directory's name, such as `etcd-tls`, says nothing about the cause.
+  const text = dirs.reduce((rest, dir) => rest.replaceAll(`${dir}/`, '/').replaceAll(` ${dir}:`, ' /:'), error);
+  const found = rows(dataDir).find(([cause]) => cause.test(text));
   return (
     found?.[1] ??
     `correct what the error names, and start again; --check-config tests the flags; see ${troubleshooting}`

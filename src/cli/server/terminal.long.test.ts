@@ -7,7 +7,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { after, test } from 'node:test';
+import { after, type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { shellWord } from '../../base/text/shell-word.js';
 import { freePorts } from '../../net/fixtures/free-ports.js';
@@ -40,8 +40,9 @@ function start(flags: readonly string[], { onTerminal = false, variables = {} } 
   return run;
 }
 
-test('a start on a terminal ends with its URLs and a command that works', { skip }, async (context) => {
-  const run = start([], { onTerminal: true });
+/** Starts a member on a terminal, and runs the command of its summary in another directory. */
+async function trySummary(context: TestContext, flags: readonly string[]) {
+  const run = start(flags, { onTerminal: true });
   context.after(async () => {
     run.child.stdin.write('\x03');
     await run.closed;
@@ -50,11 +51,21 @@ test('a start on a terminal ends with its URLs and a command that works', { skip
     ok(run.child.exitCode === null, run.output);
     await Promise.race([once(run.child.stdout, 'data'), run.closed]);
   }
-  ok(run.output.includes(`  Clients:    ${urlAt(0)}\n  Dashboard:  ${urlAt(0)}/ui/\n`), run.output);
   const [line = ''] = /^.* endpoint status$/m.exec(run.output) ?? [];
   const { status, stdout, stderr } = spawnSync('sh', ['-c', line], { env, cwd: dir, encoding: 'utf8' });
   equal(status, 0, stderr);
+  return { summary: run.output, stdout };
+}
+
+test('a start on a terminal ends with its URLs and a command that works', { skip }, async (context) => {
+  const { summary, stdout } = await trySummary(context, []);
+  ok(summary.includes(`  Clients:    ${urlAt(0)}\n  Dashboard:  ${urlAt(0)}/ui/\n`), summary);
   ok(stdout.startsWith(urlAt(0)), stdout);
+});
+
+test('the command also works with a relative Unix socket', { skip }, async (context) => {
+  const { stdout } = await trySummary(context, ['--listen-client-urls=unix://localhost:1234']);
+  match(stdout, /^unix:\/\/\/.*localhost:1234, /);
 });
 
 const file = join(dir, 'file');
@@ -70,6 +81,12 @@ const failures: readonly (readonly [name: string, flags: string[], whatToDo: Reg
   ['a directory of two kinds', [`--data-dir=${both}`], /move the folder proxy/],
   ['missing data', ['--require-data'], /check --data-dir/],
   ['an invalid value', ['--heartbeat-interval=0'], /--check-config/],
+  ['an invalid value at the level error', ['--log-level=error', '--heartbeat-interval=900'], /--check-config/],
+  [
+    'an empty backup key at the level error',
+    ['--log-level=error', '--backup-to=b', `--backup-encryption-key-file=${file}`],
+    /--backup-/,
+  ],
   ['a variable and its flag', ['--name=a'], /--check-config/, { ETCD_NAME: 'b' }],
   ['a log that cannot be opened', [`--log-outputs=${dir}/none/log`], /--log-outputs/],
   ['no certificate', [`--listen-client-urls=https://127.0.0.1:${port}`], /TLS flags/],

@@ -5,11 +5,14 @@
  * The IPC channel to the parent closes however the parent ends, which is how the member notices. The parent also closes
  * it to stop the member, because Windows has no signal for that.
  */
+import { subscribe } from 'node:diagnostics_channel';
 import { raise } from '../../host/process/signals.js';
 import { quorate } from '../programs.js';
 
 // Ignore SIGUSR1, which would start Node's debugger.
 process.on('SIGUSR1', () => {});
 process.on('disconnect', () => raise('SIGTERM'));
+// The log cannot tell the parent, because the user chooses its level, format and output.
+subscribe('quorate:ready', () => process.send?.('ready', () => {}));
 // The parent may have exited while the modules were loading, before the disconnect listener was added.
 if (process.connected) await quorate(['quorate', ...process.argv.slice(2)]);

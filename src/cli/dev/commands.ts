@@ -55,9 +55,9 @@ export const commands: Readonly<Record<string, Command>> = {
     return 'killed';
   }),
   stop: eachMember('stop N', 'shut member N down cleanly', async (member) => {
-    if (!member.isAlive) return `is not running: ${member.state}`;
+    const outcome = member.isAlive ? 'stopped' : `is not running: ${member.state}; it stays down`;
     await member.stop();
-    return 'stopped';
+    return outcome;
   }),
   restart: eachMember('restart N', 'restart member N with its existing data', async (member) => {
     await member.stop();

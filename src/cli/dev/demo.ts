@@ -1,13 +1,16 @@
 /**
  * The workload of `quorate dev --demo`: a small shop with registered services, configuration, a lock, an election and
- * orders. It uses only the public client and the recipes, as an application would.
+ * orders. It uses the client and the recipes, as an application would.
  *
  * The user kills members at will, so every activity starts again after an error.
+ *
+ * Invariant: it writes only to a cluster that was empty, and only through members that `quorate dev` runs.
  */
 import { setTimeout } from 'node:timers/promises';
-import { connect } from '../../client/index.js';
+import { Channel } from '../../client/channel/channel.js';
+import { Etcd } from '../../client/etcd.js';
 import { service, whileLeading } from '../../recipes/index.js';
-import type { MemberConfig } from './member-process.js';
+import type { MemberProcess } from './member-process.js';
 import { rootAccount } from './users.js';
 
 const services = { api: 3, checkout: 2, search: 2 };
@@ -19,22 +22,42 @@ const configuration = {
 /** Orders overwrite each other, so that the number of keys stays small. */
 const orderKeys = 50;
 const retryMs = 1000;
+/** A client needs an endpoint, and nothing can listen on port 0. */
+const noEndpoint = '127.0.0.1:0';
 
 export class Demo {
-  readonly #etcd: ReturnType<typeof connect>;
+  readonly #members: readonly MemberProcess[];
+  readonly #channel: Channel;
+  readonly #etcd: Etcd;
   readonly #stopping = new AbortController();
 
-  constructor(members: readonly MemberConfig[]) {
-    const [first] = members;
-    this.#etcd = connect(
-      members.map(({ clientUrl }) => clientUrl),
-      { tls: first?.certificates?.client, auth: first?.hasUsers ? rootAccount : undefined },
-    );
+  constructor(members: readonly MemberProcess[]) {
+    const first = members[0]?.config;
+    this.#members = members;
+    this.#channel = new Channel({
+      endpoints: this.#endpoints(),
+      tls: first?.certificates?.client,
+      ...(first?.hasUsers && rootAccount),
+    });
+    this.#etcd = new Etcd(this.#channel);
+  }
+
+  /** Must be called whenever a member starts or stops serving. */
+  updateEndpoints(): void {
+    this.#channel.useEndpoints(this.#endpoints());
+  }
+
+  #endpoints(): readonly string[] {
+    const urls = this.#members.filter(({ isServing }) => isServing).map(({ config }) => config.clientUrl);
+    return urls.length > 0 ? urls : [noEndpoint];
   }
 
   /** Resolves when the configuration and the services are in place. The traffic continues until `stop`. */
   async start(): Promise<void> {
     const etcd = this.#etcd;
+    // The flags after `--` can name other data, or another cluster to join.
+    const { revision } = await etcd.list({ prefix: '' }, { limit: 1 });
+    if (revision > 1) throw new Error('the cluster already has data');
     for (const [key, value] of Object.entries(configuration)) await etcd.put(key, JSON.stringify(value));
     await Promise.all(Object.entries(services).map(([name, count], at) => this.#register(name, count, at + 1)));
     for (const worker of [1, 2, 3]) void this.#repeat(() => this.#holdLock(worker));

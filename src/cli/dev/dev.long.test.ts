@@ -4,9 +4,11 @@ import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { connect } from '../../client/index.js';
 import { freePorts } from '../../net/fixtures/free-ports.js';
@@ -177,6 +179,70 @@ test('the demo also runs with TLS and a login, and ends while its members are do
   equal((await dev.closed)[0], 0);
 });
 
+test('the demo rejects a data directory, and leaves data alone that a server flag names', async (context) => {
+  const [port, dir] = [await freePorts(2), scratch(context)];
+  equal(parseDevArguments(['--demo', `--data-dir=${dir}`]).kind, 'invalid');
+  for (const flags of [[], ['--demo']]) {
+    const dev = new Dev([`--base-port=${port}`, '--members=1', ...flags, ...quick, `--data-dir=${dir}`]);
+    context.after(() => dev.child.kill('SIGKILL'));
+    await dev.until(/members serve/);
+    await using etcd = connect(`http://127.0.0.1:${port}`, { requestTimeoutMs: timeoutMs });
+    if (flags.length === 0) await etcd.put('config/features', 'mine');
+    else match(dev.output, /the demo did not start: the cluster already has data/);
+    equal((await etcd.list({ prefix: '' })).revision, 2);
+    dev.type('stop all');
+    dev.type('quit');
+    await dev.closed;
+  }
+});
+
+test('the demo does not connect to the port of a member that is down, and resumes when it is back', async (context) => {
+  const port = await freePorts(2);
+  const dev = new Dev([`--base-port=${port}`, '--members=1', '--demo', ...quick]);
+  context.after(() => dev.child.kill('SIGKILL'));
+  await dev.until(/members serve/);
+  dev.type('stop all');
+  await dev.until(/m1 stopped/);
+  let connections = 0;
+  const other = createServer((socket) => {
+    connections++;
+    socket.destroy();
+  }).listen(port, '127.0.0.1');
+  context.after(() => other.close());
+  // This member runs for a moment, but never has the port.
+  dev.type('restart 1');
+  await dev.until(/m1 exited/);
+  await sleep(3000);
+  equal(connections, 0);
+  await once(other.close(), 'close');
+  dev.type('restart 1');
+  await dev.until(/ready to serve/);
+  await using etcd = connect(`http://127.0.0.1:${port}`, { requestTimeoutMs: timeoutMs });
+  for await (const _ of etcd.watch({ prefix: 'orders/' }, { signal: AbortSignal.timeout(timeoutMs) })) return;
+  ok(false, 'no order was placed');
+});
+
+test('the demo and the login do not depend on the log level', { timeout: timeoutMs }, async (context) => {
+  const port = await freePorts(2);
+  const dev = new Dev([`--base-port=${port}`, '--members=1', '--demo', '--auth', '--logs=error', ...quick]);
+  context.after(() => dev.child.kill('SIGKILL'));
+  await dev.until(/members serve/);
+  await using root = connect(`http://127.0.0.1:${port}`, { auth: { user: 'root', password: 'root' } });
+  ok(await root.get('config/features', { timeoutMs }));
+  dev.type('quit');
+  await dev.closed;
+});
+
+test('in the demo, a killed member stays down after stop', async (context) => {
+  const dev = new Dev([`--base-port=${await freePorts(4)}`, '--members=2', '--demo', ...quick]);
+  context.after(() => dev.child.kill('SIGKILL'));
+  await dev.until(/members serve/);
+  for (const line of ['kill 2', 'stop 2', 'kill 1']) dev.type(line);
+  equal(await dev.until(/── (m\d) started/), 'm1');
+  dev.type('quit');
+  await dev.closed;
+});
+
 test('after quit or Ctrl-C, no member and no directory is left', async () => {
   for (const leave of [(dev: Dev) => dev.type('quit'), (dev: Dev) => dev.child.kill('SIGINT')]) {
     const dev = new Dev([`--base-port=${await freePorts(2)}`, '--members', '1', ...quick]);
@@ -213,7 +279,7 @@ test('the arguments are parsed', () => {
   deepEqual(read, { kind: 'run', options });
   equal(parseDevArguments(['-h']).kind, 'help');
   for (const wrong of ['--members=0', '--members=x', '--base-port=65535', '--logs=loud', '--what', 'up', '--members']) {
-    equal(parseDevArguments([wrong]).kind, 'wrong', wrong);
+    equal(parseDevArguments([wrong]).kind, 'invalid', wrong);
   }
 });
 

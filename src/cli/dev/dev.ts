@@ -21,11 +21,10 @@ import type { MemberConfig, MemberProcess } from './member-process.js';
 import { type DevOptions, demoRestartSeconds, devHelp, parseDevArguments } from './options.js';
 import { leaderAmong } from './status.js';
 import { enableAuth, rootLogin } from './users.js';
-import { isNotable, memberIdIn, memberLine, messageOf, statusLine, type ViewOptions, withNames } from './view.js';
+import { isNotable, memberIdIn, memberLine, statusLine, type ViewOptions, withNames } from './view.js';
 
 const prompt = 'quorate> ';
 const certificatesDir = 'tls';
-const readyMessage = 'ready to serve client requests';
 
 export async function runDev(argv: readonly string[]): Promise<void> {
   reopenOutputPipes();
@@ -93,6 +92,10 @@ class Session {
     );
     this.#cluster = new DevCluster(this.#configs, options, {
       line: (member, line) => this.#memberLine(member, line),
+      servingChanged: (member) => {
+        this.#demo?.updateEndpoints();
+        if (member.isServing) void this.#memberReady(member);
+      },
       killed: (member) => this.#restartInDemo(member),
       exited: (member, how) =>
         this.#status(`${member.name} exited ${how}; type "restart ${member.name}" to bring it back`),
@@ -149,7 +152,6 @@ class Session {
     if (id !== undefined) this.#names.set(id, member.name);
     if (this.#options.logs !== 'brief') this.#print(memberLine(member.name, index, line, this.#view));
     else if (isNotable(line)) this.#print(memberLine(member.name, index, withNames(line, this.#names), this.#view));
-    if (messageOf(line) === readyMessage) void this.#memberReady(member);
   }
 
   /** Reports once, when all members are ready. */
@@ -170,7 +172,7 @@ class Session {
 
   async #startDemo(): Promise<void> {
     if (this.#closing !== undefined) return;
-    this.#demo = new Demo(this.#configs);
+    this.#demo = new Demo(this.#cluster.members);
     await this.#demo.start().catch((cause) => this.#status(`the demo did not start: ${errorText(cause)}`));
   }
 

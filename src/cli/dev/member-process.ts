@@ -23,6 +23,8 @@ export type MemberState = 'running' | 'paused' | 'stopped' | 'killed' | 'ended';
 
 export interface MemberListener {
   line(member: MemberProcess, line: string): void;
+  /** Called when `isServing` may have changed. */
+  servingChanged(member: MemberProcess): void;
   /** Called when the user has killed the process. */
   killed(member: MemberProcess): void;
   /** Called when the process exits unexpectedly. */
@@ -42,6 +44,7 @@ export class MemberProcess {
   /** Resumes a paused member if this process ends. */
   #waker: ChildProcess | undefined;
   #exited: Promise<unknown> = Promise.resolve();
+  #isReady = false;
   state: MemberState = 'stopped';
 
   constructor(config: MemberConfig, flags: readonly string[], listener: MemberListener) {
@@ -58,6 +61,11 @@ export class MemberProcess {
     return this.state === 'running' || this.state === 'paused';
   }
 
+  /** Whether this member is known to hold its client port. At other times, any program may listen there. */
+  get isServing(): boolean {
+    return this.isAlive && this.#isReady;
+  }
+
   start(): void {
     if (this.isAlive) return;
     // The member has its own session, so Ctrl-C reaches only this process, which then stops the member cleanly.
@@ -69,17 +77,25 @@ export class MemberProcess {
     });
     this.#child = child;
     this.state = 'running';
+    child.once('message', () => child === this.#child && this.#setReady(true));
     for (const stream of [child.stdout, child.stderr]) {
       if (stream !== null) createInterface({ input: stream }).on('line', (line) => this.#listener.line(this, line));
     }
     this.#exited = once(child, 'exit').then(([code, signal]) => this.#onExit(child, code, signal));
   }
 
-  /** Shuts the member down cleanly. */
+  #setReady(isReady: boolean): void {
+    this.#isReady = isReady;
+    this.#listener.servingChanged(this);
+  }
+
+  /** Shuts the member down cleanly. A killed member counts as stopped afterwards, so the demo does not restart it. */
   async stop(timeoutMs = stopTimeoutMs): Promise<void> {
+    if (this.state === 'killed') this.state = 'stopped';
     if (!this.isAlive) return;
     this.resume();
     this.state = 'stopped';
+    this.#setReady(false);
     if (this.#child?.connected === true) this.#child.disconnect();
     const killTimer = setTimeout(() => this.#child?.kill('SIGKILL'), timeoutMs);
     await this.#exited;
@@ -120,6 +136,7 @@ export class MemberProcess {
   #onExit(child: ChildProcess, code: unknown, signal: unknown): void {
     if (child !== this.#child) return;
     this.#child = undefined;
+    this.#setReady(false);
     this.#dismissWaker();
     if (this.state === 'killed') this.#listener.killed(this);
     if (!this.isAlive) return;

@@ -36,7 +36,7 @@ export const devHelp = `Usage:
 
   --demo
     Run a sample application: services with leases, configuration, a lock, an election and light
-    traffic. A member that you kill restarts after ${demoRestartSeconds} seconds.
+    traffic. A member that you kill restarts after ${demoRestartSeconds} seconds. Not with --data-dir.
   --members '3'
     Number of members: 1 to ${membersMax}.
   --base-port '2379'
@@ -83,6 +83,8 @@ export function parseDevArguments(argv: readonly string[]): DevArguments {
   const logs = logsShown.find((each) => each === values.logs);
   if (logs === undefined) return { kind: 'invalid', reason: `--logs must be one of ${logsShown.join(', ')}` };
   const dataDir = values['data-dir'] === '' ? undefined : values['data-dir'];
+  if (values.demo && dataDir !== undefined)
+    return { kind: 'invalid', reason: '--demo overwrites and compacts keys, so it cannot be used with --data-dir' };
   return {
     kind: 'run',
     options: { members, basePort, dataDir, tls: values.tls, auth: values.auth, demo: values.demo, logs, serverFlags },

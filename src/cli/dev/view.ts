@@ -43,12 +43,6 @@ export function statusLine(text: string, options: ViewOptions): string {
   return render([{ text: `── ${text}`, color: '\x1b[1m' }], { ...options, columns: Number.POSITIVE_INFINITY });
 }
 
-/** Returns the message of a member's log line as `Log` writes it, or undefined for any other output. */
-export function messageOf(line: string): string | undefined {
-  const fields = fieldsOf(line);
-  return fields === undefined ? undefined : scalarText(fields.msg);
-}
-
 const clusterEvents =
   /elected leader|lost leader|changed leader|became leader|ready to serve|(added|removed|promoted|updated) member|snapshot|closed etcd|cluster version|lease|alarm|corrupt/;
 /** Warnings to hide, because they matter only in production or repeat what another line says. */

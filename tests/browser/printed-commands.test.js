@@ -169,6 +169,7 @@ test('members', async (t) => {
     await page.getByRole('columnheader', { name: 'a' }).waitFor();
     await page.getByLabel('Name').fill('b');
     await page.getByLabel('Peer URL').fill(`http://127.0.0.1:${port + 1}`);
+    await page.getByLabel('Client URL').fill(`http://127.0.0.1:${port}`);
   };
   await fill();
   await run(await shown(`member add b --learner --peer-urls=http://127.0.0.1:${port + 1}`));

@@ -13,6 +13,9 @@ export const cluster = signal<Cluster | undefined>(undefined);
 /** The polling error, and when it began. The last metrics stay on screen meanwhile. */
 export const connectionLoss = signal<{ readonly sinceMs: number; readonly reason: string } | undefined>(undefined);
 
+/** True while the tab is hidden or waits for a login, and until the next poll has ended. */
+export const isPaused = signal(false);
+
 export const leader = computed(() => leaderAmong(cluster.value?.members ?? []));
 
 export const ownMember = computed(() => cluster.value?.members.find(({ id }) => id === cluster.value?.seenFrom));
@@ -88,7 +91,9 @@ const needsQuickPoll = () =>
 export async function startPolling(): Promise<void> {
   for (;;) {
     const began = performance.now();
-    if (!document.hidden && !mustLogIn.value) await poll();
+    const isDue = !document.hidden && !mustLogIn.value;
+    if (isDue) await poll();
+    isPaused.value = !isDue;
     const restMs = needsQuickPoll() ? 0 : pollMs - (performance.now() - began);
     await new Promise((resolve) => setTimeout(resolve, Math.max(quickPollMs, restMs)));
   }

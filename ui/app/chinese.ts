@@ -1004,6 +1004,9 @@ export const chinese = {
     '其他成员可能仍在提供服务。本页所属的成员恢复响应后，页面会自动恢复。',
   'Read-only. To edit keys, start the member with --ui=on.': '只读。如需编辑键，请使用 --ui=on 启动该成员。',
   'Client URL': '客户端地址',
+  '{url} is more open than the URLs of the members. Use TLS or loopback as they do.':
+    '{url} 比现有成员的地址更开放。请像它们一样使用 TLS 或回环地址。',
+  'Replace IP with the address on which it should listen.': '请将 IP 替换为它应监听的地址。',
   'Add the TLS flags of the other members, with its own certificate.':
     '请加上其他成员所用的 TLS 参数，并使用它自己的证书。',
   'The console does not offer "{name}". Use quoratectl in a shell, or type "help".':

@@ -1,9 +1,9 @@
+import { effect } from '@preact/signals';
 import { options, render } from 'preact';
-import { useEffect } from 'preact/hooks';
 import 'uplot/dist/uPlot.min.css';
 import '../style/index.css';
 import { visibleText } from '../../src/base/text/visible-text';
-import { cluster, connectionLoss, startPolling } from '../api/cluster';
+import { cluster, connectionLoss, isPaused, startPolling } from '../api/cluster';
 import { ConfirmationDialog } from '../components/confirmation';
 import { clock } from '../components/format';
 import { dashboardUrlOf, MemberLink } from '../components/member-link';
@@ -20,9 +20,6 @@ import { loadTranslations, t } from './texts';
 import { IfAvailable } from './unavailable';
 
 function App() {
-  useEffect(() => {
-    document.title = `${visibleText(status.value?.short ?? '…')} · Quorate`;
-  });
   // Keep the page mounted behind the login form, so that an expired login does not discard unsaved text.
   const isAsked = mustLogIn.value || wantsLogin.value;
   if (isAsked && cluster.value === undefined) return <Login />;
@@ -87,6 +84,9 @@ function OtherDashboards() {
   );
 }
 
+effect(() => {
+  document.title = isPaused.value ? 'Quorate' : `${visibleText(status.value?.short ?? '…')} · Quorate`;
+});
 addEventListener('keydown', onKeyDown);
 keepFocus();
 escapeRenderedText();

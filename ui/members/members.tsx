@@ -8,7 +8,7 @@ import { type ThreadUse, threadUseOf } from '../../src/diagnosis/vitals';
 import type { Member } from '../../src/http/ui-api/views';
 import { canManage } from '../api/access';
 import { fetchJson } from '../api/api';
-import { cluster, leader, ownMember } from '../api/cluster';
+import { cluster, leader } from '../api/cluster';
 import { decimalOf } from '../api/ids';
 import { followingRoleOf, fullNameOf, nameOf, quorumOf, votersAmong } from '../api/membership';
 import { t } from '../app/texts';
@@ -21,7 +21,7 @@ import { Events } from '../events/events';
 import { isSilent } from '../live/findings/presentation';
 import { lagText } from '../live/findings/speed';
 import { lastOf } from '../live/time-series';
-import { clientUrlBeside, listenUrlOf } from './new-member-urls';
+import { isMoreOpen, listenUrlOf } from './new-member-urls';
 
 type Fact = readonly [name: string, value: (member: Member) => string, isCode?: boolean];
 
@@ -189,15 +189,23 @@ function afterRemoval({ id, isLearner }: Member): string {
   return t('Voting members left: {n}, of which {spare} can fail.', { n: rest.length, spare });
 }
 
+function checkExposure(url: string, existing: readonly string[]): void {
+  if (isMoreOpen(url, existing))
+    throw new Error(t('{url} is more open than the URLs of the members. Use TLS or loopback as they do.', { url }));
+}
+
 function Adding() {
   const [name, setName] = useState('');
   const [url, setUrl] = useState('http://');
-  const [typedClientUrl, setClientUrl] = useState('');
-  const usualClientUrl = clientUrlBeside(url, ownMember.value?.clientUrls[0] ?? location.origin);
-  const clientUrl = typedClientUrl || usualClientUrl;
+  // There is no default, because the URLs that the members advertise do not say where they listen.
+  const [clientUrl, setClientUrl] = useState('');
+  const peerUrls = cluster.value?.members.flatMap((each) => each.peerUrls) ?? [];
+  const clientUrls = cluster.value?.members.flatMap((each) => each.clientUrls) ?? [];
   const [added, setAdded] = useState('');
   const [unchecked, setUnchecked] = useState('');
   const { refusal, submit } = useSubmission(async () => {
+    checkExposure(url, peerUrls);
+    checkExposure(clientUrl, clientUrls);
     const others = (cluster.value?.members ?? []).flatMap((each) =>
       each.peerUrls.map((peerUrl) => `${each.name}=${peerUrl}`),
     );
@@ -247,12 +255,12 @@ function Adding() {
         />
         <input
           type="url"
-          required={usualClientUrl === ''}
+          required
           class="mono"
           size={30}
           aria-label={t('Client URL')}
-          placeholder={usualClientUrl || t('Client URL')}
-          value={typedClientUrl}
+          placeholder={t('Client URL')}
+          value={clientUrl}
           onInput={(event) => setClientUrl(event.currentTarget.value)}
         />
         <button type="submit">{t('Add as learner')}</button>
@@ -269,7 +277,10 @@ function Adding() {
         <>
           <p role="status">{t('Member added. Start it on its host:')}</p>
           <Command text={added} />
-          {added.includes('https:') && <p>{t('Add the TLS flags of the other members, with its own certificate.')}</p>}
+          {added.includes('//IP:') && <p>{t('Replace IP with the address on which it should listen.')}</p>}
+          {[added, ...peerUrls, ...clientUrls].some((text) => text.includes('https:')) && (
+            <p>{t('Add the TLS flags of the other members, with its own certificate.')}</p>
+          )}
           {unchecked !== '' && (
             <p role="alert">
               {t('The --max-learners of {names} is unknown. All members need the same limit.', { names: unchecked })}

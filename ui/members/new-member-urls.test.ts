@@ -1,16 +1,22 @@
-// Proves: a new member gets a client URL on its own host, and listens where the server allows it.
+// Proves: a new member listens no more openly than the others.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { clientUrlBeside, listenUrlOf } from './new-member-urls';
+import { isMoreOpen, listenUrlOf } from './new-member-urls';
 
-test('the client URL is beside the peer URL, with the scheme of the other clients', () => {
-  equal(clientUrlBeside('http://10.0.0.2:2380', 'https://10.0.0.1:2379'), 'https://10.0.0.2:2379');
-  equal(clientUrlBeside('https://[fd00::2]:2380', 'http://a:2379'), 'http://[fd00::2]:2379');
-  equal(clientUrlBeside('http://', 'http://a:2379'), '');
+test('a URL needs a counterpart that is at least as open', () => {
+  const urls = ['https://localhost:1', 'http://127.0.0.2:1', 'https://b:1', 'http://10.0.0.2:1'];
+  const allowedBy = (...existing: string[]) => urls.map((url) => !isMoreOpen(url, existing));
+  deepEqual(allowedBy('https://[::1]:1'), [true, false, false, false]);
+  deepEqual(allowedBy('http://localhost:1', 'unix://a:1'), [true, true, false, false]);
+  deepEqual(allowedBy('https://a:1'), [true, false, true, false]);
+  deepEqual(allowedBy('http://127.0.0.1:1', 'https://a:1'), [true, true, true, false]);
+  deepEqual(allowedBy('http://a:1'), [true, true, true, true]);
+  for (const url of ['http://0.0.0.0:1', 'http://[::]:1', 'http://localhost.example:1', 'http://127.example:1'])
+    equal(isMoreOpen(url, ['http://localhost:1']), true, url);
 });
 
 test('only a host name is replaced for listening', () => {
   const kept = ['http://10.0.0.2:2380', 'http://[fd00::2]:2380', 'http://localhost:2380'];
   deepEqual(kept.map(listenUrlOf), kept);
-  equal(listenUrlOf('https://b.example:2380'), 'https://0.0.0.0:2380');
+  equal(listenUrlOf('https://b.example:2380'), 'https://IP:2380');
 });

@@ -1,12 +1,13 @@
-/** Derives the URLs of a new member's start command from its peer URL. */
+/** The URLs in a new member's start command, which must not expose the data more than the other members do. */
 
-/** The same host, one port lower, as with 2379 and 2380. The scheme is that of `example`. Empty without a port. */
-export function clientUrlBeside(peerUrl: string, example: string): string {
-  const [, host, port] = /^https?:\/\/(.+):(\d+)$/.exec(peerUrl) ?? [];
-  const scheme = example.startsWith('https:') ? 'https' : 'http';
-  return host === undefined ? '' : `${scheme}://${host}:${Number(port) - 1}`;
-}
+const isLoopback = (url: string): boolean => /^\w+:\/\/(localhost|127(\.\d+){3}|\[::1\])(:\d+)?$/i.test(url);
+const usesTls = (url: string): boolean => /^(https|unixs):/i.test(url);
 
-/** A member listens only on an IP address or on localhost, so another name becomes all addresses. */
-export const listenUrlOf = (url: string): string =>
-  url.replace(/^(https?:\/\/)(?!localhost:|[\d.]+:|\[)[^:]+/, (_, scheme) => `${scheme}0.0.0.0`);
+/** Whether every one of `existing` has TLS that `url` lacks, or is on loopback while `url` is not. */
+export const isMoreOpen = (url: string, existing: readonly string[]): boolean =>
+  !existing.some((other) => (usesTls(url) || !usesTls(other)) && (isLoopback(url) || isRemote(other)));
+
+const isRemote = (url: string): boolean => !isLoopback(url) && !url.startsWith('unix');
+
+/** A member listens only on an IP address or on localhost. Only the user knows the address of another name. */
+export const listenUrlOf = (url: string): string => url.replace(/^(https?:\/\/)(?!localhost:|[\d.]+:|\[)[^:]+/, '$1IP');

@@ -16,18 +16,19 @@ export function Users() {
   // What the user may see changes with each login.
   useEffect(() => void readAccounts(), [isEnabled, token.value]);
   const found = store.value;
+  const isKnown = found !== undefined && cluster.value !== undefined;
   return (
     <div class="page">
       <header>
         <h1>{t('Users and roles')}</h1>
-        {found !== undefined && (
+        {isKnown && (
           <span class="quiet grow">
             {isEnabled
               ? t('Authentication is enabled.')
               : t('Authentication is disabled: anyone who can reach a member has full access.')}
           </span>
         )}
-        {found !== undefined && canManage.value && (
+        {isKnown && canManage.value && (
           <button type="button" onClick={() => open(switchForm(isEnabled))}>
             {isEnabled ? t('Disable authentication…') : t('Enable authentication…')}
           </button>

@@ -20,6 +20,15 @@ async function expectLoss(page) {
   doesNotMatch(await page.locator('body').textContent(), /healthy|passing|no action needed/i);
 }
 
+/** Edits the state of the cluster on its way to the page. */
+function changeCluster(page, change) {
+  return page.route('**/quorate/cluster*', async (route) => {
+    const found = await (await route.fetch()).json();
+    change(found);
+    await route.fulfill({ json: found });
+  });
+}
+
 export const demos = {
   async 'the demo has services, configuration, traffic and a lock that changes hands'({ browser, demo, shots }) {
     const opened = await openPage(browser, `${demo.url}/`, { viewport });
@@ -79,6 +88,85 @@ export const demos = {
     deepEqual(await seriousFaults(page, '.notice'), []);
     demo.say('resume 1');
     await page.getByRole('heading', { name: /^Healthy/ }).waitFor();
+    await end(opened);
+  },
+
+  async 'in the demo, no link leads to etcd, to the same member or to the wrong machine'({ browser, demo }) {
+    const opened = await openPage(browser, `${demo.url}/ui/`);
+    const { page } = opened;
+    const linksAfterLoss = async (change) => {
+      await changeCluster(page, (found) => change(found.members.toSorted((a, b) => a.name.localeCompare(b.name))));
+      await page.reload();
+      await page.getByText('Connected to m1').waitFor();
+      await page.route('**/quorate/cluster*', (route) => route.abort());
+      await expectLoss(page);
+      return page.locator('.notice a').allInnerTexts();
+    };
+    deepEqual(await linksAfterLoss(([, m2]) => Object.assign(m2, { state: 'withoutMetrics', view: null })), ['m3']);
+    deepEqual(await linksAfterLoss(([m1, m2]) => (m2.clientUrls = m1.clientUrls)), ['m3']);
+    const remote = ([m1, , m3]) => ([m1.clientUrls, m3.clientUrls] = [['http://a.example:1'], ['http://c.example:1']]);
+    deepEqual(await linksAfterLoss(remote), ['m3']);
+    await page.unrouteAll({ behavior: 'ignoreErrors' });
+    await end(opened);
+  },
+
+  async 'in the demo, the users page says nothing of authentication before it knows'({ browser, demo }) {
+    const opened = await openPage(browser, `${demo.url}/ui/#/users`);
+    const { page } = opened;
+    let release;
+    const released = new Promise((resolve) => (release = resolve));
+    await page.route('**/quorate/cluster*', (route) => released.then(() => route.continue()));
+    await page.reload();
+    await page.locator('.halves').waitFor();
+    doesNotMatch(await page.locator('main').textContent(), /authentication/i);
+    release();
+    await page.getByText('Authentication is disabled').waitFor();
+    await page.unrouteAll({ behavior: 'ignoreErrors' });
+    await end(opened);
+  },
+
+  async 'in the demo, no start command has a more open listener than the members'({ browser, demo }) {
+    const opened = await openPage(browser, `${demo.url}/ui/#/members`);
+    const { page } = opened;
+    await changeCluster(page, ({ members }) => {
+      for (const member of members) {
+        member.clientUrls.push(`https://${member.name}.example:2379`);
+        member.peerUrls = [`http://${member.name}.example:2380`];
+      }
+    });
+    await page.route('**/v3/cluster/member/add', (route) => route.fulfill({ json: {} }));
+    await page.getByText('https://m1.example:2379').waitFor();
+    await page.getByLabel('Name').fill('m4');
+    await page.getByLabel('Peer URL').fill('http://m4.example:2380');
+    const add = async (clientUrl) => {
+      await page.getByLabel('Client URL').fill(clientUrl);
+      await page.getByRole('button', { name: 'Add as learner' }).click();
+    };
+    await add('http://m4.example:2379');
+    await page.locator('.adding [role=alert], .adding [role=status]').waitFor();
+    doesNotMatch(await page.locator('.adding').textContent(), /--listen/);
+    await add('https://m4.example:2379');
+    await page.getByText(/--listen-peer-urls=http:\/\/IP:2380 .*--listen-client-urls=https:\/\/IP:2379 /).waitFor();
+    for (const hint of ['Add the TLS flags', 'Replace IP']) await page.getByText(hint).waitFor();
+    await page.unrouteAll({ behavior: 'ignoreErrors' });
+    await end(opened);
+  },
+
+  async 'in the demo, the title follows the state, and has none in a hidden tab'({ browser, demo }) {
+    const opened = await openPage(browser, `${demo.url}/ui/`);
+    const { page } = opened;
+    const titled = (pattern) => page.waitForFunction((source) => new RegExp(source).test(document.title), pattern);
+    const hide = (value) =>
+      page.evaluate((value) => Object.defineProperty(document, 'hidden', { value, configurable: true }) && 0, value);
+    await titled('^healthy');
+    await hide(true);
+    await titled('^Quorate$');
+    await hide(false);
+    await titled('^healthy');
+    for (const member of [2, 3]) demo.say(`stop ${member}`);
+    await titled('^(?!healthy).* · Quorate$');
+    for (const member of [2, 3]) demo.say(`restart ${member}`);
+    await titled('^healthy');
     await end(opened);
   },
 };

@@ -109,6 +109,7 @@ const uses = {
     const peerPort = await freePort();
     await operator.type(page.getByLabel('Name'), 'm4');
     await operator.type(page.getByLabel('Peer URL'), `http://127.0.0.1:${peerPort}`);
+    await operator.type(page.getByLabel('Client URL'), `http://127.0.0.1:${await freePort()}`);
     await operator.sees(' member add m4 --learner');
     const start = page.locator('.command code', { hasText: '--initial-cluster=' });
     await operator.insist(() => operator.press('Add as learner'), start);

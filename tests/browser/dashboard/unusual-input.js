@@ -15,6 +15,7 @@ export const unusualInput = {
     await page.route('**/v3/cluster/member/add', accept);
     await page.getByLabel('Name').fill('-a $(b)');
     await page.getByLabel('Peer URL').fill('http://[::1]:1');
+    await page.getByLabel('Client URL').fill('http://[::1]:2');
     await page.getByText("member add --learner --peer-urls='http://[::1]:1' -- '-a $(b)'").waitFor();
     await page.getByRole('button', { name: 'Add as learner' }).click();
     await page.getByText(/--initial-cluster='[^']*,-a \$\(b\)=http:\/\/\[::1\]:1'$/).waitFor();

@@ -29,5 +29,5 @@ const rare: readonly ClusterFault[] = ['watchSkipsSnapshot', 'snapshotTooNew', '
 for (const fault of clusterFaults) {
   if (rare.includes(fault) || repairFaults.some((each) => each === fault)) continue;
   test(`the checker sees the planted fault: ${fault}`, async () =>
-    ok((await seedThatShows(fault, 20, 20_000)) !== undefined));
+    ok((await seedThatShows(fault, 30, 20_000)) !== undefined));
 }

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { runInNewContext } from 'node:vm';
 import { options } from './cli/server/options.js';
-import { fullPlan, memoryPlanOf } from './member/config/memory-plan.js';
+import { memoryPlanOf, unlimitedPlan } from './member/config/memory-plan.js';
 import { memberDefaults, requestTimeoutMsOf } from './member/config/options.js';
 import { http1Limits } from './net/http1/server.js';
 import { errors } from './wire/errors.js';
@@ -70,15 +70,15 @@ const limits: Readonly<Record<string, number>> = {
   'unread events': constant('src/http/v2/poll', 'unreadMax'),
   'size of the unread': constant('src/http/v2/poll', 'unreadBytesMax'),
   'committed entries': constant('src/member/proposals/admission', 'applyGapMax'),
-  'writes in flight': fullPlan.writeBytes,
+  'writes in flight': unlimitedPlan.writeBytes,
   'write backlog': requestTimeoutMsOf(memberDefaults.electionMs) / 2,
-  'uncommitted entries': fullPlan.uncommittedBytes,
-  'requests queued': fullPlan.waitingRequestBytes,
+  'uncommitted entries': unlimitedPlan.uncommittedBytes,
+  'requests queued': unlimitedPlan.waitingRequestBytes,
   'incomplete requests': grpcDefaults.heldBytesMax,
   'total of incomplete': grpcDefaults.heldTotalBytesMax,
-  'incomplete JSON': fullPlan.incompleteJsonBytes,
+  'incomplete JSON': unlimitedPlan.incompleteJsonBytes,
   'calls canceled': constant('src/wire/http2/flood-guard', 'resetsPerSecond'),
-  'HTTP/2 frames': constant('src/wire/http2/flood-guard', 'idleFramesPerSecond'),
+  'HTTP/2 frames': constant('src/wire/http2/flood-guard', 'overheadFramesPerSecond'),
   'request header timeout': http.headersTimeoutMs,
   'request body timeout': http.requestTimeoutMs,
   'HTTP/1 idle timeout': http.idleMs,
@@ -98,11 +98,18 @@ const [memorySection = ''] = /^## Memory\n.*?(?=^## )/ms.exec(page) ?? [];
 test('each row about memory has the size that the code gives it at 256 MiB', () => {
   const budget = memoryPlanOf({ memoryLimitBytes: 256 << 20 });
   const rows = [...memorySection.matchAll(/^\| (?!what +\||-).*?\|.*?\| (.*?) +\|/gm)];
-  const { stateBytes, watcherBytes, selectionBytes, responseBytes, grantedBytes, unappliedLogBytes } = budget;
+  const {
+    stateBytes,
+    watcherBytesMax: watcherBytes,
+    sortedRangeBytesMax: selectionBytes,
+    responseBytes,
+    permissionBytesMax: grantedBytes,
+    unappliedLogBytes,
+  } = budget;
   const sizes = [
     stateBytes,
     watcherBytes,
-    budget.ownConnectionBytes,
+    budget.reservedConnectionBytes,
     selectionBytes,
     responseBytes,
     responseBytes,

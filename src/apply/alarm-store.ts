@@ -6,7 +6,7 @@
  * an encoded `AlarmMember`.
  *
  * A NOSPACE alarm for low memory or disk space has an auto-disarm flag, in its request and in its record. etcd and
- * older versions ignore both. The flag never affects what is applied: it only lets members propose a disarm.
+ * older Quorate versions ignore it. The flag never affects what is applied: it only lets members propose a disarm.
  */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { WireType } from '@bufbuild/protobuf/wire';
@@ -28,24 +28,25 @@ export interface AlarmChange extends Alarm {
   readonly autoDisarm?: boolean;
 }
 
-const flag = { no: 1000, wireType: WireType.Varint, data: Uint8Array.of(1) };
+const disarmFlag = { no: 1000, wireType: WireType.Varint, data: Uint8Array.of(1) };
 
 export function encodeAlarmRequest({ action, memberId, alarm, autoDisarm }: AlarmChange): Bytes {
   const request = create(AlarmRequestSchema, { action, memberID: memberId, alarm });
-  if (autoDisarm === true) request.$unknown = [flag];
+  if (autoDisarm === true) request.$unknown = [disarmFlag];
   return toBinary(AlarmRequestSchema, request);
 }
 
-export const hasAutoDisarm = ({ $unknown = [] }: AlarmRequest): boolean => $unknown.some(({ no }) => no === flag.no);
+export const hasAutoDisarm = ({ $unknown = [] }: AlarmRequest): boolean =>
+  $unknown.some(({ no }) => no === disarmFlag.no);
 
 export class AlarmStore {
   readonly #values: ValueStore;
   #alarms: readonly Alarm[] = [];
-  /** Stored in addition to the list, because every write checks these. */
+  /** Whether an alarm of each type is active. Cached, because every write checks them. */
   noSpace = false;
   corrupt = false;
   /** The members whose NOSPACE alarm has the auto-disarm flag. */
-  readonly autoDisarmed = new Set<MemberId>();
+  readonly autoDisarmMembers = new Set<MemberId>();
 
   constructor(values: ValueStore) {
     this.#values = values;
@@ -55,11 +56,11 @@ export class AlarmStore {
   /** Reads all alarms from the value store's records. */
   restore(): void {
     const alarms: Alarm[] = [];
-    this.autoDisarmed.clear();
+    this.autoDisarmMembers.clear();
     this.#values.scanRecords(buckets.alarm, (key, value) => {
       const alarm = decodeAlarm(key);
       alarms.push(alarm);
-      if (value.length > 0) this.autoDisarmed.add(alarm.memberId);
+      if (value.length > 0) this.autoDisarmMembers.add(alarm.memberId);
     });
     this.#alarms = alarms;
     this.#updateFlags();
@@ -89,10 +90,10 @@ export class AlarmStore {
     const isNoSpace = type === AlarmType.NOSPACE;
     if (this.#indexOf(memberId, type) < 0) {
       this.#alarms = [...this.#alarms, raised];
-      if (isNoSpace && autoDisarm) this.autoDisarmed.add(memberId);
-      this.#values.setRecord(buckets.alarm, recordKey(raised), isNoSpace && autoDisarm ? flag.data : noBytes);
+      if (isNoSpace && autoDisarm) this.autoDisarmMembers.add(memberId);
+      this.#values.setRecord(buckets.alarm, recordKey(raised), isNoSpace && autoDisarm ? disarmFlag.data : noBytes);
       this.#updateFlags();
-    } else if (isNoSpace && !autoDisarm && this.autoDisarmed.delete(memberId)) {
+    } else if (isNoSpace && !autoDisarm && this.autoDisarmMembers.delete(memberId)) {
       // The alarm now has a second cause, so only the operator may disarm it.
       this.#values.setRecord(buckets.alarm, recordKey(raised), noBytes);
     }
@@ -105,7 +106,7 @@ export class AlarmStore {
     if (at < 0) return [];
     const disarmed = this.#alarms.filter((_, i) => i === at);
     this.#alarms = this.#alarms.filter((_, i) => i !== at);
-    if (type === AlarmType.NOSPACE) this.autoDisarmed.delete(memberId);
+    if (type === AlarmType.NOSPACE) this.autoDisarmMembers.delete(memberId);
     for (const alarm of disarmed) this.#values.deleteRecord(buckets.alarm, recordKey(alarm));
     this.#updateFlags();
     return disarmed;

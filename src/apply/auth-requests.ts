@@ -3,7 +3,7 @@
  * search for them.
  */
 import type { AuthError } from '../auth/guard.js';
-import { decodeLoggedHash, isAmbiguousHash } from '../auth/logged-hash.js';
+import { decodeEntryHash, isAmbiguousHash } from '../auth/logged-hash.js';
 import { type Bytes, noBytes, text } from '../base/bytes.js';
 import { Unservable } from '../base/storage/unservable.js';
 import { Permission_Type as PermissionType } from '../gen/authpb/auth_pb.js';
@@ -35,7 +35,7 @@ export function disableAuth(_: AuthDisableRequest, deps: ApplyDeps): Outcome {
   return toOutcome(deps, undefined, 'disabled authentication');
 }
 
-/** The member that received the login has checked the password. The entry does not contain it. */
+/** Issues a token. The member that proposed the login has checked the password, which is not in the entry. */
 export function authenticate(
   { name, simpleToken }: InternalAuthenticateRequest,
   { auth, tokens, store }: ApplyDeps,
@@ -53,7 +53,7 @@ export function authenticate(
 export function addUser(request: AuthUserAddRequest, deps: ApplyDeps): Outcome {
   const { name, options } = request;
   const fields = { 'user-name': name };
-  // As in etcd, a name is rejected before the password is read.
+  // As in etcd, an empty or duplicate name fails before the password is decoded.
   if (options?.noPassword === true || name === '' || deps.auth.user(name) !== undefined)
     return toOutcome(deps, deps.auth.addUser(name, undefined), 'added a user', fields);
   const password = hashOf(request, deps);
@@ -138,5 +138,5 @@ function hashOf(request: PasswordRequest, { log }: ApplyDeps): Bytes | undefined
       'what-to-do': 'if the cluster had etcd members at this entry, see docs/reference/known-limits.md',
     });
   }
-  return decodeLoggedHash(hashedPassword);
+  return decodeEntryHash(hashedPassword);
 }

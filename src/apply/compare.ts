@@ -16,10 +16,10 @@ export class Comparer {
   readonly #absent = new KeyState();
   readonly #kv = new KeyValue();
   #compare: Compare | undefined;
-  #hasMatch = false;
+  #hasVisitedKey = false;
   #holds = true;
   readonly #visit: KeyVisitor = (_key, state) => {
-    this.#hasMatch = true;
+    this.#hasVisitedKey = true;
     this.#holds = this.#holdsFor(state);
     return this.#holds;
   };
@@ -42,7 +42,7 @@ export class Comparer {
   /** The same for a compare on a range. */
   *evaluateRange(compare: Compare, revision: number): Work<boolean> {
     this.#reset(compare);
-    const end = openEnd(compare.rangeEnd);
+    const end = toIndexEnd(compare.rangeEnd);
     for (let next: Bytes | undefined = compare.key; next !== undefined; ) {
       next = this.#store.visitSome(next, end, revision, this.#visit, this.#budget);
       if (next !== undefined && this.#budget.left <= 0) yield;
@@ -52,12 +52,12 @@ export class Comparer {
 
   #reset(compare: Compare): void {
     this.#compare = compare;
-    this.#hasMatch = false;
+    this.#hasVisitedKey = false;
     this.#holds = true;
   }
 
   #result(compare: Compare): boolean {
-    if (this.#hasMatch) return this.#holds;
+    if (this.#hasVisitedKey) return this.#holds;
     // A missing value equals nothing, not even an empty value. All other targets are 0 if the key is missing.
     return compare.target !== compareTarget.value && this.#holdsFor(this.#absent);
   }
@@ -110,7 +110,7 @@ export class Comparer {
   }
 }
 
-/** Clients send one zero byte for "to the last key". The index expects `undefined` instead. */
-export function openEnd(rangeEnd: Bytes): Bytes | undefined {
+/** Converts a request's range end for the key index: "\0", which means "to the last key", becomes `undefined`. */
+export function toIndexEnd(rangeEnd: Bytes): Bytes | undefined {
   return rangeEnd.length === 1 && rangeEnd[0] === 0 ? undefined : rangeEnd;
 }

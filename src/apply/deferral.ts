@@ -7,11 +7,11 @@ import { type Bytes, compareBytes, concatBytes, noBytes } from '../base/bytes.js
 import { endOfKey } from '../base/keys/range-ends.js';
 import { type DeleteRangeRequest, type PutRequest, RangeRequest } from '../wire/messages/kv-requests.js';
 import type { RequestOp } from '../wire/messages/txn-request.js';
-import { openEnd } from './compare.js';
+import { toIndexEnd } from './compare.js';
 import type { DeferredRange } from './response-body.js';
 
 export interface ResponseLimits {
-  /** Beyond this, values are deferred. */
+  /** Values beyond this size are read while the response is sent, instead of being buffered. */
   readonly bufferedBytesMax: number;
   /** A response is dropped if the part that cannot be deferred exceeds this. */
   readonly responseBytes: number;
@@ -28,7 +28,7 @@ export type KeyedOp = Write | RangeRequest;
 const prevKvTags = { put: 0x12, deleteRange: 0x1a } as const;
 const rangeEndOf = (op: KeyedOp): Bytes => (op.kind === 'put' ? noBytes : op.rangeEnd);
 
-/** What `op` returns, as of `revision`. The result does not refer to the bytes of the request. */
+/** Builds a deferred read of the values that `op` returns at `revision`. Copies the keys out of the request. */
 export function deferOp(op: KeyedOp, revision: number, length: number): DeferredRange {
   const request = Object.assign(new RangeRequest(), op.kind === 'range' ? op : {});
   request.bytes = concatBytes([op.key, rangeEndOf(op)]);
@@ -48,6 +48,6 @@ const isWrite = (op: RequestOp | 'end'): op is Write =>
 
 function endsAfter(op: KeyedOp, key: Bytes): boolean {
   const rangeEnd = rangeEndOf(op);
-  const end = rangeEnd.length === 0 ? endOfKey(op.key) : openEnd(rangeEnd);
+  const end = rangeEnd.length === 0 ? endOfKey(op.key) : toIndexEnd(rangeEnd);
   return end === undefined || compareBytes(end, key) > 0;
 }

@@ -13,7 +13,7 @@ import type { WriteTxn } from '../mvcc/write-txn.js';
 import type { DeleteRangeRequest } from '../wire/messages/kv-requests.js';
 import { rangeKvSize } from '../wire/messages/kv-responses.js';
 import { writeDeletedKv } from '../wire/messages/txn-body.js';
-import { openEnd } from './compare.js';
+import { toIndexEnd } from './compare.js';
 import type { ResponseBody } from './response-body.js';
 
 export interface DeletionSize {
@@ -43,7 +43,7 @@ export class Deletion {
       return true;
     };
     for (let next: Bytes | undefined = key; next !== undefined; ) {
-      next = this.#store.visitSome(next, openEnd(rangeEnd), txn.revision, visit, this.#budget);
+      next = this.#store.visitSome(next, toIndexEnd(rangeEnd), txn.revision, visit, this.#budget);
       if (next !== undefined && this.#budget.left <= 0) yield;
     }
     return { keys, bytes };
@@ -64,7 +64,7 @@ export class Deletion {
     const onDeleted =
       body && ((state: KeyState) => this.#writePrevKv(body, this.#store.getStored(state.main, state.sub)));
     for (let next: Bytes | undefined = key; next !== undefined; ) {
-      next = txn.deleteSome(next, openEnd(rangeEnd), this.#budget, onDeleted);
+      next = txn.deleteSome(next, toIndexEnd(rangeEnd), this.#budget, onDeleted);
       if (next !== undefined && this.#budget.left <= 0) yield;
     }
     return txn.changes - changes;

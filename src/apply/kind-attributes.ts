@@ -33,7 +33,7 @@ export function leaseRevokeAttributes({ ID }: LeaseRevokeRequest): Attributes {
   return { id: ID };
 }
 
-const noLeaseNamed = -1;
+const noPutLease = -1;
 
 export function txnAttributes({ compare, success, failure }: TxnRequest): Attributes {
   const isRange = (op: RequestOp) => op.kind === 'range';
@@ -41,7 +41,7 @@ export function txnAttributes({ compare, success, failure }: TxnRequest): Attrib
     compare_first_key: text(compare.find(({ key }) => key.length > 0)?.key ?? noBytes),
     success_first_key: text(success.map(keyOf).find((key) => key.length > 0) ?? noBytes),
     success_first_type: typeNames[success.find((op) => op.kind !== 'empty')?.kind ?? 'empty'],
-    success_first_lease: success.find((op) => op.kind === 'put')?.lease ?? noLeaseNamed,
+    success_first_lease: success.find((op) => op.kind === 'put')?.lease ?? noPutLease,
     compare_len: compare.length,
     success_len: success.length,
     failure_len: failure.length,

@@ -11,7 +11,7 @@ import type { CompactionRequest, DeleteRangeRequest, PutRequest, RangeRequest } 
 import { type Compare, compareOperand, type RequestOp, type TxnRequest } from '../wire/messages/txn-request.js';
 
 /** Longer texts are truncated, to keep log messages short. etcd has no limit. */
-export const textMax = 2000;
+export const textLengthMax = 2000;
 const nestingMax = 8;
 
 const hexId = (id: bigint) => BigInt.asUintN(64, id).toString(16).padStart(16, '0');
@@ -113,10 +113,10 @@ function compareText(compare: Compare): string {
 
 const escapes: Readonly<Record<number, string>> = { 10: '\\n', 13: '\\r', 9: '\\t', 34: '\\"', 92: '\\\\' };
 
-/** Returns an empty text for an empty key. */
+/** Quotes and escapes a key. Returns '' for an empty key. */
 function quoted(bytes: Bytes): string {
   if (bytes.length === 0) return '';
-  const truncated = bytes.length > textMax ? bytes.subarray(0, textMax) : bytes;
+  const truncated = bytes.length > textLengthMax ? bytes.subarray(0, textLengthMax) : bytes;
   let text = '';
   for (const byte of truncated) {
     const short = escapes[byte];

@@ -18,12 +18,12 @@ import { deferOp, noResponseLimits } from './deferral.js';
 import { Deletion } from './deletion.js';
 import { type Outcome, rejected, responseBytesMax } from './outcome.js';
 import { executePut } from './put.js';
-import { fits, putCost, txnCost } from './quota.js';
+import { fitsQuota, putCost, txnCost } from './quota.js';
 import { ResponseBody } from './response-body.js';
 import { TxnApplier } from './txn.js';
 
 export class KvApplier {
-  /** The budget for the next slice of any work here. */
+  /** The work budget of the current slice, shared by all requests. */
   readonly budget: Budget;
   readonly #store: Store;
   readonly #quotaBytes: number;
@@ -42,12 +42,12 @@ export class KvApplier {
     this.budget = new Budget(sliceCost);
     this.#store = store;
     this.#quotaBytes = quotaBytes;
-    this.#txn = this.txnApplier();
+    this.#txn = this.createTxnApplier();
     this.#deletion = new Deletion(store, this.budget);
   }
 
-  /** Each applier handles one transaction at a time. */
-  txnApplier(): TxnApplier {
+  /** Creates a `TxnApplier`, which runs one transaction at a time. */
+  createTxnApplier(): TxnApplier {
     return new TxnApplier(this.#store, this.budget, this.bytesMax, this.limits);
   }
 
@@ -97,11 +97,11 @@ export class KvApplier {
     return { kind: 'compaction', revision: this.#store.revision, compacted: request.revision };
   }
 
-  /** Whether a request with this cost fits into the quota. What a compaction has dropped does not count. */
+  /** Whether a request with this cost fits into the quota. Compacted data does not count. */
   hasSpace(cost: number): boolean {
     if (this.#quotaBytes === Number.POSITIVE_INFINITY) return true;
     const { values } = this.#store;
-    // A write is more important than a snapshot that is still being read, because the snapshot can be requested again.
-    return fits(cost, values.sizeBytes(), this.#quotaBytes) || values.shrinkBelow(this.#quotaBytes - cost);
+    // If necessary, drop the views that snapshot downloads hold. Writes take priority, and a download can be retried.
+    return fitsQuota(cost, values.sizeBytes(), this.#quotaBytes) || values.shrinkBelow(this.#quotaBytes - cost);
   }
 }

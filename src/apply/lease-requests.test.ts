@@ -25,7 +25,7 @@ for (const [version, persistCheckpoints, afterRestart] of [
       checkpointLeases(create(LeaseCheckpointRequestSchema, { checkpoints: [{ ID, remainingTTL }] }), deps as never);
       const restarted = new LeaseStore(values, 1);
       restarted.load(Number.POSITIVE_INFINITY);
-      return restarted.initialSecondsOf(restarted.slotOf(ID));
+      return restarted.initialTtlSecondsOf(restarted.slotOf(ID));
     });
     deepEqual(seconds, [afterRestart, 60]);
   });

@@ -26,7 +26,7 @@ export function* revokeLease({ ID }: LeaseRevokeRequest, { kv, leases, store }: 
     txn.deleteKey(key);
     budget.left -= cost.change + key.length * cost.keyByte;
   };
-  yield* leases.eachKey(slot, remove, budget);
+  yield* leases.forEachKeyInOrder(slot, remove, budget);
   const revision = txn.end();
   leases.revoke(id);
   return { kind: 'leaseRevoke', revision };

@@ -14,45 +14,44 @@ import type { LeaseSlot, LeaseStore } from '../lease/store.js';
 import type { DeleteRangeRequest, PutRequest } from '../wire/messages/kv-requests.js';
 import type { RequestOp, TxnRequest } from '../wire/messages/txn-request.js';
 
-export interface PermissionQuery {
+export interface AuthContext {
   readonly guard: Guard;
   readonly caller: Identity;
   readonly leases: LeaseStore;
   readonly budget: Budget;
 }
 
-/** For a put without a lease. */
-export function authorizePlainPut(guard: Guard, caller: Identity, { key, prevKv }: PutRequest): AuthError {
-  return guard.write(caller, key, noBytes) ?? (prevKv ? guard.read(caller, key, noBytes) : undefined);
+export function authorizePutWithoutLease(guard: Guard, caller: Identity, { key, prevKv }: PutRequest): AuthError {
+  return guard.checkWrite(caller, key, noBytes) ?? (prevKv ? guard.checkRead(caller, key, noBytes) : undefined);
 }
 
-export function* authorizePut(query: PermissionQuery, put: PutRequest): Work<AuthError> {
+export function* authorizePut(query: AuthContext, put: PutRequest): Work<AuthError> {
   const { guard, caller, leases } = query;
   const slot = put.hasLease ? leases.slotOf(put.lease) : -1;
-  if (slot < 0) return authorizePlainPut(guard, caller, put);
-  const error = guard.write(caller, put.key, noBytes);
+  if (slot < 0) return authorizePutWithoutLease(guard, caller, put);
+  const error = guard.checkWrite(caller, put.key, noBytes);
   if (error !== undefined) return error;
   // A caller that may not revoke a lease must not attach more keys to it.
   const leaseError = yield* authorizeLease(query, slot, 'write');
-  return leaseError ?? (put.prevKv ? guard.read(caller, put.key, noBytes) : undefined);
+  return leaseError ?? (put.prevKv ? guard.checkRead(caller, put.key, noBytes) : undefined);
 }
 
-export function authorizeDelete({ guard, caller }: PermissionQuery, deletion: DeleteRangeRequest): AuthError {
+export function authorizeDelete({ guard, caller }: AuthContext, deletion: DeleteRangeRequest): AuthError {
   const { key, rangeEnd, prevKv } = deletion;
-  return guard.write(caller, key, rangeEnd) ?? (prevKv ? guard.read(caller, key, rangeEnd) : undefined);
+  return guard.checkWrite(caller, key, rangeEnd) ?? (prevKv ? guard.checkRead(caller, key, rangeEnd) : undefined);
 }
 
 /** Checks both branches, whichever will be chosen. */
-export function* authorizeTxn(query: PermissionQuery, { compare, success, failure }: TxnRequest): Work<AuthError> {
+export function* authorizeTxn(query: AuthContext, { compare, success, failure }: TxnRequest): Work<AuthError> {
   const { guard, caller } = query;
   for (const { key, rangeEnd } of compare) {
-    const error = guard.read(caller, key, rangeEnd);
+    const error = guard.checkRead(caller, key, rangeEnd);
     if (error !== undefined) return error;
   }
   return (yield* authorizeOps(query, success)) ?? (yield* authorizeOps(query, failure));
 }
 
-function* authorizeOps(query: PermissionQuery, ops: readonly RequestOp[]): Work<AuthError> {
+function* authorizeOps(query: AuthContext, ops: readonly RequestOp[]): Work<AuthError> {
   const { budget } = query;
   for (const op of ops) {
     const error = yield* authorizeOp(query, op);
@@ -63,11 +62,11 @@ function* authorizeOps(query: PermissionQuery, ops: readonly RequestOp[]): Work<
   return undefined;
 }
 
-function* authorizeOp(query: PermissionQuery, op: RequestOp): Work<AuthError> {
+function* authorizeOp(query: AuthContext, op: RequestOp): Work<AuthError> {
   const { guard, caller } = query;
   switch (op.kind) {
     case 'range':
-      return guard.read(caller, op.key, op.rangeEnd);
+      return guard.checkRead(caller, op.key, op.rangeEnd);
     case 'put':
       return yield* authorizePut(query, op);
     case 'deleteRange':
@@ -79,19 +78,19 @@ function* authorizeOp(query: PermissionQuery, op: RequestOp): Work<AuthError> {
   }
 }
 
-export function* authorizeRevoke(query: PermissionQuery, { ID }: LeaseRevokeRequest): Work<AuthError> {
+export function* authorizeRevoke(query: AuthContext, { ID }: LeaseRevokeRequest): Work<AuthError> {
   const slot = query.leases.slotOf(ID as LeaseId);
   return slot < 0 ? undefined : yield* authorizeLease(query, slot, 'write');
 }
 
 /** Returns an error unless the caller has `access` to all keys that are attached to the lease. */
-export function* authorizeLease(query: PermissionQuery, slot: LeaseSlot, access: 'read' | 'write'): Work<AuthError> {
+export function* authorizeLease(query: AuthContext, slot: LeaseSlot, access: 'read' | 'write'): Work<AuthError> {
   const { guard, caller, leases, budget } = query;
-  if (guard.root(caller) === undefined) return undefined;
+  if (guard.checkRoot(caller) === undefined) return undefined;
   const check = {
     name: `${access} ${caller.username}`,
     revision: guard.revision,
-    checkKey: (key: Bytes) => guard[access](caller, key, noBytes),
+    checkKey: (key: Bytes) => guard[access === 'read' ? 'checkRead' : 'checkWrite'](caller, key, noBytes),
   };
   return yield* leases.keyChecks.run(slot, check, budget);
 }

@@ -14,10 +14,10 @@ export const leaseGrantCost = 64;
 
 export const quotaBytesDefault = 2 * 1024 ** 3;
 
-/** On the peer port: whether the cluster was founded without a quota. */
+/** The peer endpoint that reports whether the cluster was bootstrapped without a quota. */
 export const noQuotaPath = '/members/no-quota';
 
-/** A field of `StatusRequest` that etcd ignores. A member without a quota then reports -1 instead of an estimate. */
+/** An extra `StatusRequest` field, which etcd ignores. If set, a member without a quota reports -1, not an estimate. */
 export const exactQuotaField = 1000;
 
 /** Interprets `--quota-backend-bytes`: 0 is the default of 2 GiB, and a negative number means no quota. */
@@ -34,7 +34,7 @@ export function quotaAdvice(sizeBytes: number): string {
 }
 
 /** Whether a request with this cost fits. A request that costs nothing always does. */
-export function fits(cost: number, sizeBytes: number, quotaBytes: number): boolean {
+export function fitsQuota(cost: number, sizeBytes: number, quotaBytes: number): boolean {
   return cost === 0 || sizeBytes + cost < quotaBytes;
 }
 
@@ -46,8 +46,8 @@ export function putCost(request: PutRequest): number {
 export const txnDepthMax = 1000;
 
 /**
- * The cost of the more expensive branch, whichever will be chosen. It is computed before validation, so the depth can
- * be anything.
+ * The cost of the more expensive branch, whichever will be chosen. It runs before validation, so it must limit the
+ * recursion depth itself.
  */
 export function txnCost(request: TxnRequest, depth = 1): number {
   if (depth > txnDepthMax) return 0;

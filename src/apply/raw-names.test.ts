@@ -6,7 +6,7 @@ import { Auth } from '../gen/etcdserverpb/rpc_pb.js';
 import { buckets } from '../mvcc/buckets.js';
 import { MemoryServers } from '../server/fixtures/memory-servers.js';
 import { InternalRaftRequest, RequestHeader, writeRaftRequest } from '../wire/messages/raft-request.js';
-import { rawText } from '../wire/proto/raw-text.js';
+import { decodeRawText } from '../wire/proto/raw-text.js';
 import { Writer } from '../wire/proto/writer.js';
 import { type RequestField, requestField } from './request-field.js';
 
@@ -40,7 +40,7 @@ test('they stay apart, are stored unchanged, and grant access after a restart', 
   servers.enableAuth();
   member.assembled.auth.restore();
   const { auth } = member.assembled;
-  const reads = (key: string) => auth.checkAccess(rawText(user), auth.revision, 'read', utf8(key), noBytes);
+  const reads = (key: string) => auth.checkAccess(decodeRawText(user), auth.revision, 'read', utf8(key), noBytes);
   deepEqual([reads('k'), reads('l')], [undefined, 'permissionDenied']);
   apply(requestField.roleDelete, office);
   deepEqual([member.isUp, auth.roles.length], [true, 2], 'without a user, the request is refused');
@@ -52,7 +52,10 @@ test('clients cannot send them, but manage them by the names that they are shown
   deepEqual(servers.request(1, Auth.method.roleList, {}).responses[0]?.roles, ['b\ufffdro']);
   match(servers.request(1, Auth.method.roleAdd, { name: 'b\ufffdro' }).error ?? '', /already exists/);
   equal(servers.request(1, Auth.method.roleDelete, { role: 'b\ufffdro' }).error, '');
-  deepEqual([stored(buckets.authRoles, office), member.assembled.auth.user(rawText(user))?.roles], [undefined, []]);
+  deepEqual(
+    [stored(buckets.authRoles, office), member.assembled.auth.user(decodeRawText(user))?.roles],
+    [undefined, []],
+  );
   equal(servers.request(1, Auth.method.userDelete, { name: 'j\ufffdrg' }).error, '');
   equal(stored(buckets.authUsers, user), undefined);
 });
@@ -82,10 +85,10 @@ test('beside etcd, such a user cannot log in', () => {
 
 test('the user of an entry keeps its bytes', () => {
   const [header, writer, request] = [new RequestHeader(), new Writer(), new InternalRaftRequest()];
-  header.setUser(rawText(user), 1);
+  header.setUser(decodeRawText(user), 1);
   deepEqual(header.username, user);
   writeRaftRequest(writer, requestField.put, { bytes: noBytes, start: 0, end: 0 }, header);
-  deepEqual([request.decode(writer.bytes, 0, writer.at), request.username], [0, rawText(user)]);
+  deepEqual([request.decode(writer.bytes, 0, writer.at), request.username], [0, decodeRawText(user)]);
 });
 
 test('a member can publish such a name', () => {

@@ -14,5 +14,5 @@ export function startSpanFor(call: Span, field: number, bytes: Bytes, start: num
   return request === undefined ? undefined : call.child(spanName(kind.name), kind.attributes(request));
 }
 
-/** In etcd, the log messages and the traces differ in one name. */
+/** Spans use the request's log name, except that etcd names the compaction span "compact". */
 const spanName = (name: string) => (name === requests.compaction.name ? 'compact' : name);

@@ -77,7 +77,7 @@ import {
 } from './kind-text.js';
 import { checkpointLeases, grantLease, revokeLease } from './lease-requests.js';
 import type { Outcome } from './outcome.js';
-import { authorizeDelete, authorizePut, authorizeRevoke, authorizeTxn, type PermissionQuery } from './permissions.js';
+import { type AuthContext, authorizeDelete, authorizePut, authorizeRevoke, authorizeTxn } from './permissions.js';
 import { leaseGrantCost, putCost, txnCost } from './quota.js';
 import { applyV2, v2Cost } from './v2-requests.js';
 
@@ -93,20 +93,20 @@ export interface RequestKind<Request = unknown> {
   /** Bytes that it may add to the store; 0 if left out. */
   cost?(request: Request): number;
   /** Returns an error if the caller lacks permission. Left out if the request is checked before it is proposed. */
-  authorize?(query: PermissionQuery, request: Request): AuthError | Work<AuthError>;
+  authorize?(query: AuthContext, request: Request): AuthError | Work<AuthError>;
   /** Whether it is applied regardless of alarms and permissions. */
   skipsChecks?(request: Request): boolean;
   /** The text of the request in log messages. If left out, they show only the name. */
   text?(request: Request): string;
   /** The attributes of the request's span. If left out, it has no span of its own. */
   attributes?(request: Request): Attributes;
-  /** Without a waiter on this member, an expensive response need not be built. `index` is the entry's index. */
+  /** Applies the request of the entry at `index`. May skip building the response if `hasWaiter` is false. */
   apply(request: Request, deps: ApplyDeps, hasWaiter: boolean, index: number): Outcome | Work<Outcome>;
 }
 
 export const requests = {
   // No member proposes this any more, because reads are not replicated.
-  range: kind({
+  range: defineKind({
     field: 3,
     name: 'range',
     failsWhenCorrupt: true,
@@ -115,7 +115,7 @@ export const requests = {
     attributes: rangeAttributes,
     apply: applyNoop,
   }),
-  put: kind({
+  put: defineKind({
     field: 4,
     name: 'put',
     failsWhenCorrupt: true,
@@ -126,7 +126,7 @@ export const requests = {
     attributes: putAttributes,
     apply: (request, { kv }) => kv.put(request),
   }),
-  deleteRange: kind({
+  deleteRange: defineKind({
     field: 5,
     name: 'delete_range',
     failsWhenCorrupt: true,
@@ -136,7 +136,7 @@ export const requests = {
     attributes: deleteRangeAttributes,
     apply: (request, { kv }, hasWaiter) => kv.deleteRange(request, hasWaiter),
   }),
-  txn: kind({
+  txn: defineKind({
     field: 6,
     name: 'txn',
     failsWhenCorrupt: true,
@@ -147,7 +147,7 @@ export const requests = {
     attributes: txnAttributes,
     apply: (request, { kv }, hasWaiter) => kv.txn(request, hasWaiter),
   }),
-  compaction: kind({
+  compaction: defineKind({
     field: 7,
     name: 'compaction',
     failsWhenCorrupt: true,
@@ -156,7 +156,7 @@ export const requests = {
     attributes: compactionAttributes,
     apply: (request, { kv }) => kv.compaction(request, 0),
   }),
-  leaseGrant: kind({
+  leaseGrant: defineKind({
     field: 8,
     name: 'lease_grant',
     failsWhenCorrupt: true,
@@ -166,7 +166,7 @@ export const requests = {
     attributes: leaseGrantAttributes,
     apply: grantLease,
   }),
-  leaseRevoke: kind({
+  leaseRevoke: defineKind({
     field: 9,
     name: 'lease_revoke',
     failsWhenCorrupt: true,
@@ -176,7 +176,7 @@ export const requests = {
     attributes: leaseRevokeAttributes,
     apply: revokeLease,
   }),
-  alarm: kind({
+  alarm: defineKind({
     field: 10,
     name: 'alarm',
     decode: generatedDecoder(AlarmRequestSchema),
@@ -185,7 +185,7 @@ export const requests = {
       return { kind: 'alarm', revision: store.revision, alarms: changed };
     },
   }),
-  leaseCheckpoint: kind({
+  leaseCheckpoint: defineKind({
     field: 11,
     name: 'lease_checkpoint',
     decode: generatedDecoder(LeaseCheckpointRequestSchema),
@@ -193,7 +193,7 @@ export const requests = {
   }),
   authEnable: authKind(1000, 'auth_enable', AuthEnableRequestSchema, enableAuth),
   authDisable: authKind(1011, 'auth_disable', AuthDisableRequestSchema, disableAuth),
-  authenticate: kind({
+  authenticate: defineKind({
     field: 1012,
     name: 'authenticate',
     decode: generatedDecoder(InternalAuthenticateRequestSchema),
@@ -218,30 +218,30 @@ export const requests = {
     AuthRoleRevokePermissionRequestSchema,
     revokePermission,
   ),
-  clusterVersionSet: kind({
+  clusterVersionSet: defineKind({
     field: 1300,
     name: 'cluster_version_set',
     decode: generatedDecoder(ClusterVersionSetRequestSchema),
     apply: setVersion,
   }),
-  clusterMemberAttrSet: kind({
+  clusterMemberAttrSet: defineKind({
     field: 1301,
     name: 'cluster_member_attr_set',
     decode: generatedDecoder(ClusterMemberAttrSetRequestSchema),
     apply: setAttributes,
   }),
-  v2: kind({
+  v2: defineKind({
     field: v2Field,
     name: 'v2',
     failsWhenCorrupt: true,
     decode: decodeV2Request,
     cost: v2Cost,
-    authorize: ({ guard, caller }) => guard.root(caller),
+    authorize: ({ guard, caller }) => guard.checkRoot(caller),
     // etcd 3.5 applies its own v2 requests without checks, and uses them to publish its members.
     skipsChecks: ({ isFromEtcd }) => isFromEtcd,
     apply: applyV2,
   }),
-  downgradeInfoSet: kind({
+  downgradeInfoSet: defineKind({
     field: 1302,
     name: 'downgrade_info_set',
     decode: generatedDecoder(DowngradeInfoSetRequestSchema),
@@ -250,7 +250,7 @@ export const requests = {
 };
 
 /** Keeps the field number as a literal type, and makes all functions of a row take the same request type. */
-function kind<const Field extends number, Request>(row: RequestKind<Request> & { readonly field: Field }) {
+function defineKind<const Field extends number, Request>(row: RequestKind<Request> & { readonly field: Field }) {
   return row;
 }
 
@@ -261,8 +261,8 @@ function authKind<const Field extends number, Schema extends DescMessage>(
   schema: Schema,
   apply: (request: MessageShape<Schema>, deps: ApplyDeps) => Outcome,
 ) {
-  const authorize = ({ guard, caller }: PermissionQuery) => guard.root(caller);
-  return kind({ field, name, decode: generatedDecoder(schema), authorize, apply });
+  const authorize = ({ guard, caller }: AuthContext) => guard.checkRoot(caller);
+  return defineKind({ field, name, decode: generatedDecoder(schema), authorize, apply });
 }
 
 function applyNoop(_request: unknown, { store }: ApplyDeps): Outcome {
@@ -294,7 +294,7 @@ for (const row of Object.values<RequestKind>(requests)) {
   else highKinds.set(row.field, row);
 }
 
-/** Undefined for a field that this version does not know. */
+/** Looks up a request kind by its field number. Returns undefined if this version does not know the field. */
 export function kindOf(field: number): RequestKind | undefined {
   return field < lowFields ? lowKinds[field] : highKinds.get(field);
 }

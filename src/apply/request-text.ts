@@ -1,6 +1,6 @@
 /** Replicated requests as text for log messages. The format is in `kind-text.ts`. */
 import type { Bytes } from '../base/bytes.js';
-import { textMax } from './kind-text.js';
+import { textLengthMax } from './kind-text.js';
 import { kindOf } from './request-table.js';
 
 /**
@@ -12,10 +12,10 @@ export function requestText(field: number, bytes: Bytes, start: number, end: num
   const request = kind?.text && kind.decode(bytes, start, end);
   if (request === undefined) return '';
   const text = kind?.text?.(request) ?? '';
-  return text.length > textMax ? `${text.slice(0, textMax)}...` : text;
+  return text.length > textLengthMax ? `${text.slice(0, textLengthMax)}...` : text;
 }
 
-/** The same with the name of its kind, for an entire log entry. */
+/** Like `requestText`, but prefixed with the name of the request's kind. */
 export function entryText(field: number, bytes: Bytes, start: number, end: number): string {
   const kind = kindOf(field);
   return kind?.text === undefined ? '' : `${kind.name}:<${requestText(field, bytes, start, end)}>`;

@@ -3,8 +3,8 @@
  *
  *     | piece | piece | ... | tail, where new fields are written
  *
- * Neither growth nor a length that is only known later moves earlier pieces. So a response of a gigabyte does not block
- * the member. A small response is one piece.
+ * Earlier pieces are never copied, even to insert a length prefix, so a gigabyte response does not block the member. A
+ * small response is one piece.
  */
 import { type Bytes, noBytes } from '../base/bytes.js';
 import { Slab } from '../base/collections/slab.js';
@@ -19,9 +19,9 @@ export interface DeferredRange {
   readonly request: RangeRequest;
   /** The revision of the transaction. */
   readonly revision: number;
-  /** How many bytes they take. */
+  /** The encoded size of the key-values. */
   readonly length: number;
-  /** Set if they are the previous values of a put or a deletion. */
+  /** The protobuf tag to use, if the key-values are the `prev_kv` of a put or delete. */
   readonly prevKvTag?: number;
 }
 
@@ -39,8 +39,8 @@ export class ResponseBody {
   #pieces: Piece[] = [];
   #piecesBytes = 0;
   readonly #slab = new Slab();
-  readonly #head = new Writer(32);
-  /** New fields are written here. The writer calls `flush` regularly. */
+  readonly #prefix = new Writer(32);
+  /** New fields are written here. Callers must call `flush` regularly. */
   tail = new Writer(1024);
 
   /** The length so far. */
@@ -68,7 +68,7 @@ export class ResponseBody {
     this.tail = new Writer(pieceBytes);
   }
 
-  /** A body with such ranges must be taken with `takePieces`. */
+  /** Appends a deferred range. The caller must then use `takePieces` instead of `take`. */
   defer(range: DeferredRange): void {
     this.#add(this.tail.copy());
     this.tail.reset();
@@ -84,9 +84,9 @@ export class ResponseBody {
     return { piece: this.#pieces.length, at: this.tail.at, bytes: this.bytes };
   }
 
-  /** Ends the nested message at `start`: inserts the head that `write` makes from its length. */
+  /** Ends the nested message at `start`: inserts its length prefix, which `write` encodes. */
   close(start: BodyPosition, write: (head: Writer, length: number) => void): void {
-    const head = this.#head;
+    const head = this.#prefix;
     head.reset();
     write(head, this.bytes - start.bytes);
     if (start.piece === this.#pieces.length) this.#insertInTail(start.at, head);

@@ -10,7 +10,7 @@ import { AlarmRequest_AlarmAction, AlarmRequestSchema, AlarmType } from '../gen/
 import { backgroundContext } from '../member/ports/member-api.js';
 import { buckets, clusterVersionKey } from '../mvcc/buckets.js';
 import { SoloMember } from '../server/fixtures/solo-member.js';
-import { plainV2Request, type V2Request, writeV2Request } from '../wire/messages/v2-request.js';
+import { defaultV2Request, type V2Request, writeV2Request } from '../wire/messages/v2-request.js';
 import { Writer } from '../wire/proto/writer.js';
 import { type RequestField, requestField } from './request-field.js';
 
@@ -39,12 +39,12 @@ test('a request that is cut off is a broken rule, also for a put', () => {
 
 for (const alarm of [AlarmType.NONE, AlarmType.NOSPACE, AlarmType.CORRUPT]) {
   test(`etcd 3.5 sets the version without a user, under the alarm ${AlarmType[alarm]}`, () => {
-    const member = new SoloMember(undefined, { ...allowAllGuard, allowsAll: false, root: () => 'userEmpty' });
+    const member = new SoloMember(undefined, { ...allowAllGuard, allowsAll: false, checkRoot: () => 'userEmpty' });
     const action = AlarmRequest_AlarmAction.ACTIVATE;
     const raise = toBinary(AlarmRequestSchema, create(AlarmRequestSchema, { action, memberID: 1n, alarm }));
     member.propose(requestField.alarm, raise, 0, raise.length, waiter);
     const writer = new Writer();
-    writeV2Request(writer, { ...plainV2Request, method: 'PUT', path: '/0/version', value: utf8('3.5.0') });
+    writeV2Request(writer, { ...defaultV2Request, method: 'PUT', path: '/0/version', value: utf8('3.5.0') });
     // Only etcd's requests have an id.
     const request = Uint8Array.of(0x08, 1, ...writer.copy());
     member.propose(requestField.v2, request, 0, request.length, waiter);
@@ -57,7 +57,7 @@ test('a v2 write that etcd 3.5 refuses for lack of the key does not end the memb
   const applyForeign = (fields: Partial<V2Request>) => {
     const member = new SoloMember();
     const writer = new Writer();
-    writeV2Request(writer, { ...plainV2Request, method: 'PUT', path: '/1/b?ro', ...fields });
+    writeV2Request(writer, { ...defaultV2Request, method: 'PUT', path: '/1/b?ro', ...fields });
     const request = Uint8Array.of(0x08, 1, ...writer.copy().map((byte) => (byte === 0x3f ? 0xfc : byte)));
     member.propose(requestField.v2, request, 0, request.length, waiter);
     member.settle();

@@ -19,12 +19,12 @@ import type { InternalRaftRequest } from '../wire/messages/raft-request.js';
 import { decodeFailure } from '../wire/proto/failure.js';
 import type { ApplyDeps } from './apply-deps.js';
 import { type Outcome, rejected } from './outcome.js';
-import { authorizePlainPut } from './permissions.js';
+import { authorizePutWithoutLease } from './permissions.js';
 import { kindOf, type RequestKind, requests } from './request-table.js';
 
 const putField = requests.put.field;
 /** `member/peers/incoming.ts` keeps undecodable requests out of the log. */
-const mustDecode = 'the request of a committed entry can be decoded';
+const decodeInvariant = 'the request of a committed entry can be decoded';
 
 export class StateMachine {
   readonly #deps: ApplyDeps;
@@ -37,14 +37,14 @@ export class StateMachine {
     this.#deps = deps;
   }
 
-  /** Increases while history is being compacted, because that changes the store between entries. */
+  /** The number of compaction slices run so far. Lets callers detect that the store changed between entries. */
   get compactionSlices(): number {
     return this.#deps.store.compactor.slices;
   }
 
   /** Writes the state that is only in memory to the value store. */
   record(): void {
-    this.#deps.v2.record();
+    this.#deps.v2.flush();
   }
 
   /** The budget for the next slice. */
@@ -57,23 +57,23 @@ export class StateMachine {
   }
 
   /**
-   * Returns undefined if the request needs more slices. Then the caller must call `resume` until it returns an outcome,
-   * and must not change the request's bytes before that. Without a waiter on this member, expensive responses are not
-   * built. `index` is the index of the request's entry.
+   * Applies a request. Returns undefined if it needs more slices: the caller must then call `resume` until it returns
+   * an outcome, and must not change the request's bytes before that. Without a waiter on this member, expensive
+   * responses are not built. `index` is the index of the request's entry.
    */
   apply(request: InternalRaftRequest, hasWaiter = true, index = 0): Outcome | undefined {
     const { field, bytes, start, end } = request;
     const { guard, kv } = this.#deps;
     if (field === putField) {
       const put = this.#put;
-      check(put.decode(bytes, start, end) === decodeFailure.none, mustDecode);
+      check(put.decode(bytes, start, end) === decodeFailure.none, decodeInvariant);
       if (guard.allowsAll) return this.#checkAlarms(requests.put, put) ?? kv.put(put);
       if (!put.hasLease) return this.#checkAlarms(requests.put, put) ?? this.#putWithAuth(request, put);
     }
     const kind = kindOf(field);
     if (kind === undefined) return this.#skip(request);
     const decoded = kind.decode(bytes, start, end) ?? decodeRaw(kind, request);
-    check(decoded !== undefined, mustDecode);
+    check(decoded !== undefined, decodeInvariant);
     const skipsChecks = kind.skipsChecks?.(decoded) === true;
     const rejection = skipsChecks ? undefined : this.#checkAlarms(kind, decoded);
     if (rejection !== undefined) return rejection;
@@ -86,11 +86,11 @@ export class StateMachine {
 
   #putWithAuth(caller: Identity, put: PutRequest): Outcome {
     const { guard, kv } = this.#deps;
-    const error = authorizePlainPut(guard, caller, put);
+    const error = authorizePutWithoutLease(guard, caller, put);
     return error === undefined ? kv.put(put) : rejected(error, this.revision);
   }
 
-  /** Applies a request if its caller, whose user is in the entry, has permission. */
+  /** Applies a request if the user recorded in its entry has permission. */
   *#applyWithAuth<Request>(
     caller: Identity,
     kind: RequestKind<Request>,
@@ -108,8 +108,8 @@ export class StateMachine {
   }
 
   /**
-   * Ignores requests of etcd that change nothing here. A request that this version does not know must not be ignored,
-   * because this member would then differ from the others.
+   * Skips etcd requests that have no effect here. Throws on an unknown request, because skipping it would make this
+   * member diverge.
    */
   #skip({ field, unknownField }: InternalRaftRequest): Outcome {
     if (field === 0) throw unknownRequest(unknownField);
@@ -142,7 +142,7 @@ export class StateMachine {
   }
 }
 
-/** An etcd before 3.7 logs names that are not UTF-8, even in requests that it then rejects. */
+/** Decodes without UTF-8 validation. etcd before 3.7 proposes names with invalid UTF-8, even in requests that fail. */
 function decodeRaw(kind: RequestKind, { bytes, start, end }: InternalRaftRequest): unknown {
   return withRawText(() => kind.decode(bytes, start, end));
 }
@@ -156,7 +156,7 @@ function unknownRequest(field: number): Unservable {
   );
 }
 
-/** Corruption is the more serious alarm. Without space, requests that need none are still applied. */
+/** Returns the error that the active alarms cause. CORRUPT comes first. NOSPACE rejects only requests with a cost. */
 function alarmError<Request>(
   alarms: { readonly noSpace: boolean; readonly corrupt: boolean },
   kind: RequestKind<Request>,

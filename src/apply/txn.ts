@@ -20,24 +20,24 @@ import type { ErrorName } from '../wire/errors.js';
 import type { DeleteRangeRequest, PutRequest, RangeRequest } from '../wire/messages/kv-requests.js';
 import { rangeKvSize } from '../wire/messages/kv-responses.js';
 import {
-  writeNestedHead,
   writeNestedHeader,
   writeOpDeleteRangeHead,
   writeOpEmpty,
   writeOpPut,
   writeOpPutHead,
   writeOpRangeHead,
+  writeOpTxnHead,
   writeSucceeded,
 } from '../wire/messages/txn-body.js';
 import type { RequestOp, TxnRequest } from '../wire/messages/txn-request.js';
-import { Comparer, openEnd } from './compare.js';
+import { Comparer, toIndexEnd } from './compare.js';
 import { changesKeysOf, deferOp, type KeyedOp, type ResponseLimits } from './deferral.js';
 import { Deletion } from './deletion.js';
 import type { Outcome } from './outcome.js';
 import { executePut } from './put.js';
 import { type BodyPosition, ResponseBody } from './response-body.js';
 
-/** The chosen operations, and for each transaction, in the order in which they begin, whether its compares hold. */
+/** The operations of the chosen branches, and the compare result of each (nested) transaction, in preorder. */
 interface TxnPath {
   readonly ops: (RequestOp | 'end')[];
   readonly succeeded: boolean[];
@@ -60,7 +60,7 @@ export class TxnApplier {
   /** The newest revision before the transaction, and the compacted revision at that time. */
   #revision = 0;
   #compactedRevision = 0;
-  /** Whether a response is built, and its length if it turned out too long. */
+  /** False if nobody waits for the response, or if it was dropped at the size `#tooLargeBytes`. */
   #needsBody = true;
   #tooLargeBytes = 0;
   #isReadOnly = false;
@@ -68,7 +68,7 @@ export class TxnApplier {
   #deferredBytes = 0;
   #ops: TxnPath['ops'] = [];
   readonly #limits: ResponseLimits;
-  /** The operations checked so far delete all keys from this one on. */
+  /** The lowest start key of the open-ended deletes checked so far. */
   #deletedFrom: Bytes | undefined;
   readonly #state = new KeyState();
 
@@ -83,7 +83,8 @@ export class TxnApplier {
   }
 
   /**
-   * The response is built only if `hasWaiter`. Without space, the transaction is still applied, but returns an error.
+   * Applies a transaction. Builds the response only if `hasWaiter`. If `hasSpace` is false, the transaction is still
+   * applied, but returns an error.
    */
   *write(request: TxnRequest, hasWaiter: boolean, hasSpace: boolean): Work<Outcome> {
     const path = this.#reset(hasWaiter);
@@ -101,7 +102,7 @@ export class TxnApplier {
 
   /**
    * Executes a read-only transaction at the newest revision. If it takes more than one turn, the caller must protect
-   * that revision from compaction, and keep the bytes of the request. A `largeRead` always takes more than one.
+   * that revision from compaction, and keep the bytes of the request. A `largeRead` always takes several turns.
    */
   *read(request: TxnRequest): Work<Outcome> {
     const path = this.#reset(true);
@@ -193,7 +194,7 @@ export class TxnApplier {
       case 'put':
         return this.#checkPut(op);
       case 'deleteRange':
-        this.#checkDelete(op);
+        this.#trackOpenDelete(op);
         return undefined;
       case 'txn':
       case 'empty':
@@ -201,7 +202,7 @@ export class TxnApplier {
     }
   }
 
-  /** Unlike a plain range, one in a transaction fails for any revision below the compacted one, even if negative. */
+  /** Checks a range's revision. Unlike in a standalone Range, a negative revision can fail as compacted. */
   #checkRange(revision: number): ErrorName | undefined {
     if (revision === 0) return undefined;
     if (revision > this.#revision) return 'futureRevision';
@@ -214,8 +215,8 @@ export class TxnApplier {
     return undefined;
   }
 
-  #checkDelete({ key, rangeEnd }: DeleteRangeRequest): void {
-    if (openEnd(rangeEnd) !== undefined) return;
+  #trackOpenDelete({ key, rangeEnd }: DeleteRangeRequest): void {
+    if (toIndexEnd(rangeEnd) !== undefined) return;
     if (this.#deletedFrom === undefined || compareBytes(key, this.#deletedFrom) < 0) this.#deletedFrom = key;
   }
 
@@ -238,7 +239,7 @@ export class TxnApplier {
     let txnCount = 1;
     for (const op of ops) {
       if (op === 'end') {
-        if (this.#needsBody) body.close(nested.pop() as BodyPosition, writeNestedHead);
+        if (this.#needsBody) body.close(nested.pop() as BodyPosition, writeOpTxnHead);
       } else if (op.kind === 'txn') {
         nested.push(body.position());
         writeNestedHeader(body.tail, succeeded[txnCount++] === true);
@@ -272,7 +273,7 @@ export class TxnApplier {
     );
   }
 
-  /** The revision at which the `bytes` that `op` returns are read later. Undefined if they are read now. */
+  /** Returns the revision for a deferred read of the result of `op`, or undefined if it must be read now. */
   #deferredAt(op: KeyedOp, bytes: number, revision: number): number | undefined {
     if (!this.#needsBody || !this.#exceedsBuffer(bytes)) return undefined;
     if (this.#isReadOnly || (op.kind === 'range' && op.revision > 0)) return revision;

@@ -1,9 +1,9 @@
-/** Applies requests of the v2 API. Which operation is meant depends on the method and on the conditions, as in etcd. */
+/** Applies requests of the v2 API. As in etcd, the method and the preconditions select the operation. */
 import { Unservable } from '../base/storage/unservable.js';
 import type { Work } from '../base/tasks/work.js';
 import { applyOldRequest, changesClientData } from '../cluster/old-store.js';
 import { checkWritable } from '../v2/marker-leases.js';
-import { isValidPath, permanent } from '../v2/node.js';
+import { isValidPath, noExpiry } from '../v2/node.js';
 import type { V2Result, V2Store } from '../v2/store.js';
 import type { V2Request } from '../wire/messages/v2-request.js';
 import type { ApplyDeps } from './apply-deps.js';
@@ -37,7 +37,7 @@ function applyValid(request: V2Request, { v2, kv, store }: ApplyDeps): Outcome |
 
 const outcomeOf = (revision: number, result?: V2Result): Outcome => ({ kind: 'v2', revision, result });
 
-/** An etcd 3.5 publishes its members and sets the cluster's version by such requests. */
+/** Applies a v2 request proposed by etcd 3.5, which uses them to publish members and set the cluster version. */
 function applyFromEtcd(request: V2Request, { members, store }: ApplyDeps): Outcome {
   if (changesClientData(request) && !needsExistingKey(request))
     throw new Unservable(
@@ -48,7 +48,7 @@ function applyFromEtcd(request: V2Request, { members, store }: ApplyDeps): Outco
   return outcomeOf(store.revision);
 }
 
-/** etcd rejects such a request while it has no v2 keys, and it cannot create the first one. */
+/** True if the request fails on an empty v2 store, so it cannot have created etcd's first v2 key. */
 function needsExistingKey({ method, prevExist, prevValue, prevIndex, isRefresh }: V2Request): boolean {
   const compares = prevExist !== false && (prevValue !== '' || prevIndex > 0n);
   return (
@@ -86,7 +86,7 @@ export function writeV2(store: V2Store, request: V2Request): V2Result {
     isDirectory: request.isDirectory,
     isRefresh: request.isRefresh,
     nowMs,
-    expiresMs: expiration === 0n ? permanent : millisecondsOf(expiration),
+    expiresMs: expiration === 0n ? noExpiry : millisecondsOf(expiration),
   };
   if (method === 'POST') return store.createInOrder(change);
   if (prevExist === false) return store.create(change);

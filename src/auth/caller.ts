@@ -11,7 +11,7 @@ export interface Identity {
   /** The revision of users, roles and permissions for which the user's token was issued. */
   readonly authRevision: number;
   /** The name was read from a certificate while auth was disabled. A log entry does not keep this. */
-  readonly isPresumed?: boolean;
+  readonly isFromCertWithoutAuth?: boolean;
 }
 
 /** What identifies a caller: the metadata of a gRPC call or an HTTP request. */
@@ -21,10 +21,10 @@ export interface Credentials {
   readonly commonName?: string | undefined;
   metadata(name: string): string | undefined;
   /** Caches the last caller, because most connections have only one. */
-  client: unknown;
+  cachedCaller: unknown;
 }
 
-/** Where a caller's name comes from. A certificate that was read while auth was disabled only suggests a user. */
+/** The source of a caller's name. `presumed` means a client certificate that was read while auth was disabled. */
 export type NameSource = 'token' | 'certificate' | 'presumed';
 
 export class Caller implements Identity {
@@ -39,7 +39,7 @@ export class Caller implements Identity {
     readonly source: NameSource = 'token',
   ) {}
 
-  get isPresumed(): boolean {
+  get isFromCertWithoutAuth(): boolean {
     return this.source === 'presumed';
   }
 }
@@ -49,18 +49,18 @@ export class Caller implements Identity {
  */
 export const thisMember = new Caller('this member');
 
-/** The caller of a connection. The same one is returned until the user or its permissions change. */
+/** Returns the connection's cached `Caller`, or a new one if the user or auth revision has changed. */
 export function callerOf(
   credentials: Credentials,
   username: string,
   authRevision: number,
   source: NameSource = 'token',
 ): Caller {
-  const { client } = credentials;
+  const { cachedCaller: client } = credentials;
   const isSame = client instanceof Caller && client.username === username && client.authRevision === authRevision;
   if (isSame && client.source === source) return client;
   const caller = new Caller(credentials.peer, username, authRevision, source);
-  credentials.client = caller;
+  credentials.cachedCaller = caller;
   return caller;
 }
 

@@ -69,7 +69,7 @@ export const methodDemands: Requirements = {
   '/etcdserverpb.Auth/RoleGrantPermission': 'root',
   '/etcdserverpb.Auth/RoleRevokePermission': 'root',
 
-  // Locks and elections are names. The permissions are for the keys below them.
+  // These permissions apply to the keys under the name of the lock or election.
   '/v3lockpb.Lock/Lock': 'readWrite',
   '/v3lockpb.Lock/Unlock': 'write',
   '/v3electionpb.Election/Campaign': 'readWrite',
@@ -103,7 +103,7 @@ const debugRoutes: Requirements = {
   '/debug/pprof/cpu.cpuprofile': 'nothing',
   '/debug/pprof/heap': 'nothing',
   '/debug/pprof/heap.heapprofile': 'nothing',
-  // It contains everything that is in memory as text.
+  // A heap snapshot exposes every string in memory.
   '/debug/pprof/heap.heapsnapshot': 'root',
 };
 
@@ -168,9 +168,9 @@ export const routeDemands = {
     '/leases/batch': 'nothing',
     // The database is sent only to the peer URL of a member.
     '/quorate/repair': 'nothing',
-    // Stored values for a damaged member. A raft stream on this port reveals as much.
+    // Serves stored values to a damaged member. The Raft streams on this port already expose the same data.
     '/quorate/revisions': 'nothing',
-    // It only makes the member compare its hash earlier, a few times in an interval at most.
+    // Only triggers an early hash check, and is rate-limited.
     '/quorate/check-hash': 'nothing',
     // Metrics like those of /metrics. It names no keys, users or paths.
     '/quorate/member': 'nothing',

@@ -33,16 +33,16 @@ export interface Guard {
    */
   refresh(caller: Caller): Caller | ErrorName;
   /** The caller for requests that this member makes by itself. */
-  readonly self: Caller;
+  readonly internalCaller: Caller;
   /** The caller must be a user. */
-  user(caller: Identity): AuthError;
+  checkUser(caller: Identity): AuthError;
   /** The caller must have the role root. */
-  root(caller: Identity): AuthError;
+  checkRoot(caller: Identity): AuthError;
   /** `rangeEnd` is as clients send it: empty for a single key, one zero byte for all keys from `key` on. */
-  read(caller: Identity, key: Bytes, rangeEnd: Bytes): AuthError;
-  write(caller: Identity, key: Bytes, rangeEnd: Bytes): AuthError;
+  checkRead(caller: Identity, key: Bytes, rangeEnd: Bytes): AuthError;
+  checkWrite(caller: Identity, key: Bytes, rangeEnd: Bytes): AuthError;
   /** The ranges that the caller may read, in byte order and without overlaps, or an error. */
-  readable(caller: Identity): readonly KeyRange[] | ErrorName;
+  readableRanges(caller: Identity): readonly KeyRange[] | ErrorName;
 }
 
 /** The guard for a cluster without users. */
@@ -52,10 +52,10 @@ export const allowAllGuard: Guard = {
   identify: (credentials) => callerOf(credentials, '', 0),
   loginIndex: () => 0,
   refresh: (caller) => caller,
-  self: thisMember,
-  user: () => undefined,
-  root: () => undefined,
-  read: () => undefined,
-  write: () => undefined,
-  readable: () => [allKeys],
+  internalCaller: thisMember,
+  checkUser: () => undefined,
+  checkRoot: () => undefined,
+  checkRead: () => undefined,
+  checkWrite: () => undefined,
+  readableRanges: () => [allKeys],
 };

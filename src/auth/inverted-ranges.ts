@@ -32,7 +32,7 @@ class Node {
   }
 }
 
-export class InvertedRanges {
+export class InvertedRangeChecker {
   #root: Node | undefined;
 
   constructor(granted: readonly KeyRange[]) {
@@ -40,7 +40,7 @@ export class InvertedRanges {
     if (this.#root !== undefined) setMaxEnd(this.#root);
   }
 
-  /** Whether etcd permits a range, given that it ends at its start or before. */
+  /** Whether etcd would permit `query`, which must be empty or inverted. */
   permits(query: KeyRange): boolean {
     let first: KeyRange | undefined;
     let end: KeyRange['end'];
@@ -121,7 +121,7 @@ function setMaxEnd(node: Node): KeyRange['end'] {
   return node.maxEnd;
 }
 
-/** Calls `take` for the ranges in order. Stops and returns false as soon as `take` does. */
+/** Calls `take` for each range that overlaps `query`, in order. Returns false as soon as `take` does. */
 function visit(node: Node | undefined, query: KeyRange, take: (range: KeyRange) => boolean): boolean {
   if (node === undefined) return true;
   const { range, children, maxEnd } = node;

@@ -2,39 +2,39 @@
  * A set of keys, stored as ranges. It holds the keys that a user may read, or may write.
  *
  *     granted    [a, c)  [b, e)  [e, f)  [k, open)          any order, may overlap
- *     merged     [a, f)          [k, open)                  byte order, no overlap, no contact
+ *     merged     [a, f)          [k, open)                  byte order, disjoint, not adjacent
  *
  * A range is in the set if a single merged range covers it, so one binary search decides every check.
  */
 
 import { type Bytes, compareBytes } from '../base/bytes.js';
 import { compareEnds } from '../base/keys/range-ends.js';
-import { InvertedRanges } from './inverted-ranges.js';
+import { InvertedRangeChecker } from './inverted-ranges.js';
 import type { KeyRange } from './key-range.js';
 
 export class KeyRanges {
   readonly #granted: readonly KeyRange[];
   readonly merged: readonly KeyRange[];
   /** Created when an inverted range is first checked. */
-  #inverted: InvertedRanges | undefined;
+  #inverted: InvertedRangeChecker | undefined;
 
   constructor(granted: readonly KeyRange[]) {
     this.#granted = granted;
     this.merged = mergeRanges(granted);
   }
 
-  /** Whether the set contains every key of `requested`. For an inverted range, see `InvertedRanges`. */
+  /** Whether the set contains every key of `requested`. For an inverted range, see `InvertedRangeChecker`. */
   covers(requested: KeyRange): boolean {
     const { start, end } = requested;
     if (end !== undefined && compareBytes(end, start) <= 0) {
-      this.#inverted ??= new InvertedRanges(this.#granted);
+      this.#inverted ??= new InvertedRangeChecker(this.#granted);
       return this.#inverted.permits(requested);
     }
     const range = this.#floorRange(start);
     return range !== undefined && compareEnds(end, range.end) <= 0;
   }
 
-  /** The same for a single key, without creating a range for it. */
+  /** Like `covers` for a single key, without allocating a range. */
   coversKey(key: Bytes): boolean {
     const range = this.#floorRange(key);
     return range !== undefined && (range.end === undefined || compareBytes(key, range.end) < 0);

@@ -5,25 +5,25 @@
  *     line breaks    skipped    rejected
  *     the digit _    rejected   accepted
  *
- * Released versions have logged and applied such entries, so `decodeLoggedHash` must never change. Instead, a member
+ * Released versions have logged and applied such entries, so `decodeEntryHash` must never change. Instead, a member
  * proposes only texts on which both agree.
  */
 import { base64Decode } from '@bufbuild/protobuf/wire';
 import type { Bytes } from '../base/bytes.js';
 
-const acceptedHash = /^(?:[\w+/]{4})*(?:[\w+/]{2}==|[\w+/]{3}=)?$/;
+const validHashPattern = /^(?:[\w+/]{4})*(?:[\w+/]{2}==|[\w+/]{3}=)?$/;
 
 /** Returns undefined if the text is not encoded correctly. */
-export function decodeLoggedHash(encoded: string): Bytes | undefined {
-  return acceptedHash.test(encoded) ? base64Decode(encoded) : undefined;
+export function decodeEntryHash(encoded: string): Bytes | undefined {
+  return validHashPattern.test(encoded) ? base64Decode(encoded) : undefined;
 }
 
-/** Returns a text that every member treats as etcd treats `encoded`. No decoder accepts `!` as a digit. */
-export function proposableHash(encoded: string): string {
+/** Rewrites `encoded` so that every member decodes it as etcd would. `_` becomes `!`, which all decoders reject. */
+export function normalizeHash(encoded: string): string {
   return encoded.replace(/[\r\n]/g, '').replaceAll('_', '!');
 }
 
 /** Whether only one of etcd and Quorate accepts this text in an entry. */
 export function isAmbiguousHash(encoded: string): boolean {
-  return acceptedHash.test(encoded) !== acceptedHash.test(proposableHash(encoded));
+  return validHashPattern.test(encoded) !== validHashPattern.test(normalizeHash(encoded));
 }

@@ -1,13 +1,13 @@
 /**
  * Users or roles by their names, which are [raw text](../wire/proto/raw-text.ts).
  *
- * Clients see a name that is not UTF-8 with U+FFFD for its invalid bytes, and can send it only in that form. So a
- * lookup by that form succeeds too, as it did in the entries that released versions have applied.
+ * Clients see a non-UTF-8 name with its invalid bytes replaced by U+FFFD, and can send only that display form. Lookups
+ * therefore also match the display form, as they did when released versions applied such entries.
  */
 import { text } from '../base/bytes.js';
-import { hasRawBytes, rawBytes } from '../wire/proto/raw-text.js';
+import { encodeRawText, hasRawBytes } from '../wire/proto/raw-text.js';
 
-export const displayName = (name: string): string => (hasRawBytes(name) ? text(rawBytes(name)) : name);
+export const displayName = (name: string): string => (hasRawBytes(name) ? text(encodeRawText(name)) : name);
 
 export class NameMap<Value> extends Map<string, Value> {
   override get(name: string): Value | undefined {
@@ -22,7 +22,7 @@ export class NameMap<Value> extends Map<string, Value> {
     return super.delete(this.keyOf(name));
   }
 
-  /** Of several names that look alike, the last one counts. */
+  /** Resolves `name` to a stored key. If several keys have this display form, the last in sort order wins. */
   keyOf(name: string): string {
     if (super.has(name) || !name.includes('\ufffd')) return name;
     const lookalikes = [...this.keys()].filter((key) => displayName(key) === name);

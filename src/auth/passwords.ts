@@ -17,14 +17,13 @@ export interface Passwords {
   /** Warms up, so that the first password takes no longer than the others. Only the first call does anything. */
   prepare?(): void;
   /**
-   * `done` gets the hash, or undefined if too many requests of this client are waiting. If `oldHash` is a hash of the
-   * same password, `isSamePassword` holds for the two.
+   * Hashes a password. `done` gets undefined if this client has too many requests queued. If `oldHash` is a hash of the
+   * same password, `isSamePassword(oldHash, hash)` will be true.
    */
   hash(call: PasswordCall, password: string, done: (hash: string | undefined) => void, oldHash?: string): void;
   /**
-   * `done` gets whether the password is correct, or undefined if too many requests of this client are waiting. Without
-   * a valid hash, the password is wrong, but the check takes as long as any other. Otherwise clients could find out
-   * which users exist.
+   * `done` gets whether the password is correct, or undefined if too many requests of this client are waiting. A
+   * missing or invalid hash fails the check but takes just as long, so that timing does not reveal which users exist.
    */
   check(
     call: PasswordCall,
@@ -53,8 +52,8 @@ export function nextSaltPrefix(hash: string): string | undefined {
 }
 
 /**
- * Whether the same password was set again. The hash still changes, so that even a member that sees only a snapshot
- * revokes the tokens.
+ * Whether hash `now` comes from setting the same password again. The hash changes even then, so that a member that
+ * catches up from a snapshot also revokes the tokens.
  */
 export const isSamePassword = (before = '', now = ''): boolean =>
   before === now || now.slice(7, 19) === nextSaltPrefix(before);

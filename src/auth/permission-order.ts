@@ -1,7 +1,7 @@
 /**
  * The order of a role's permissions. They are sorted by key.
  *
- * The order of permissions with the same key matters, because only the first of them can change its type. All members
+ * The order of permissions with the same key matters, because a new grant updates only the first of them. All members
  * must agree on it, and Go members leave it to Go's `sort.Sort`. That is a stable insertion, except for roles that have
  * 13 to 49 permissions after the new one was appended. Those are sorted with the steps of Go's quicksort.
  *
@@ -11,15 +11,15 @@ import { compareBytes } from '../base/bytes.js';
 import type { Permission } from '../gen/authpb/auth_pb.js';
 
 /** Fewer elements are sorted by insertion. */
-const quicksortMin = 13;
-/** In a list at least as long, Go moves a single element that is out of order to its place. */
-const shiftingMin = 50;
+const quicksortLengthMin = 13;
+/** From this length on, Go's partial insertion sort just shifts the one unsorted element into place. */
+const partialInsertionLengthMin = 50;
 
 const isLess = (a: Permission, b: Permission) => compareBytes(a.key, b.key) < 0;
 
 export function withPermission(sorted: readonly Permission[], added: Permission): Permission[] {
   const list = [...sorted, added];
-  if (list.length < shiftingMin) sort(list, 0, list.length);
+  if (list.length < partialInsertionLengthMin) sort(list, 0, list.length);
   else insert(list, 0, sorted.length);
   return list;
 }
@@ -27,7 +27,7 @@ export function withPermission(sorted: readonly Permission[], added: Permission)
 function sort(list: Permission[], from: number, to: number): void {
   let [start, end] = [from, to];
   let [wasBalanced, wasPartitioned] = [true, true];
-  while (end - start >= quicksortMin) {
+  while (end - start >= quicksortLengthMin) {
     const length = end - start;
     if (!wasBalanced) breakPatterns(list, start, length);
     const { pivot, isAscending } = choosePivot(list, start, Math.floor(length / 4));
@@ -35,7 +35,7 @@ function sort(list: Permission[], from: number, to: number): void {
     const value = at(list, pivot);
     swap(list, start, pivot);
     if (start > 0 && !isLess(at(list, start - 1), value)) {
-      // Nothing here is less than the pivot, so what equals it is in place.
+      // The pivot is the minimum of this range, so elements equal to it need no further sorting.
       start = partition(list, start + 1, end, (each) => !isLess(value, each)).boundary;
       continue;
     }
@@ -60,7 +60,7 @@ function insert(list: Permission[], start: number, i: number): void {
   for (let j = i; j > start && isLess(at(list, j), at(list, j - 1)); j--) swap(list, j, j - 1);
 }
 
-/** Moves the elements of the left side before the others, and returns where those begin. */
+/** Moves the elements that satisfy `isLeft` to the front. `boundary` is the index of the first other element. */
 function partition(
   list: Permission[],
   start: number,
@@ -91,7 +91,7 @@ function choosePivot(
   return { pivot: b, isAscending };
 }
 
-/** Swaps three elements in the middle with others, which are random but always the same for a length. */
+/** Swaps the three middle elements with pseudorandom others. The generator is seeded with `length`, as in Go. */
 function breakPatterns(list: Permission[], start: number, length: number): void {
   const mask = BigInt(2 ** (32 - Math.clz32(length)) - 1);
   const middle = start + 2 * Math.floor(length / 4);

@@ -1,6 +1,6 @@
 /**
- * etcd's simple tokens: `ktVpGBThySmUHBKu.29` is 16 random letters and the index of the entry before the login's. Go
- * members form the same token, so it is valid on members of both kinds.
+ * etcd's simple tokens: `ktVpGBThySmUHBKu.29` is 16 random letters, then the login entry's index minus one. etcd
+ * members derive the same token, so it works in a mixed cluster.
  *
  * A token expires when it has been idle for its lifetime. Each member tracks that separately. A restart loses all
  * tokens.
@@ -75,7 +75,7 @@ export class SimpleTokens implements Tokens {
     this.#sessions.clear();
   }
 
-  /** Checks only the sessions that were inserted a full lifetime ago. Those still in use move to the end. */
+  /** Evicts expired sessions. Visits only those inserted a full lifetime ago, and reinserts the ones still in use. */
   tick(nowMs: number): void {
     const { lifetimeMs } = this.#options;
     for (const [token, session] of this.#sessions) {

@@ -7,7 +7,7 @@ import { forSeeds } from '../base/fixtures/seeds.js';
 import type { Random } from '../base/random.js';
 import { PermissionSchema, Permission_Type as Type } from '../gen/authpb/auth_pb.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
-import { AuthStore, root } from './store.js';
+import { AuthStore, rootName } from './store.js';
 import { noTokens } from './tokens.js';
 
 const hash = utf8('$2a$10$not.a.real.hash');
@@ -32,16 +32,16 @@ const mayWrite = (user: string, key: string, end = '') =>
   store.checkAccess(user, store.revision, 'write', utf8(key), utf8(end));
 
 function enableWithRoot(): void {
-  equal(store.addUser(root, hash), undefined);
-  equal(store.grantRole(root, root), undefined);
+  equal(store.addUser(rootName, hash), undefined);
+  equal(store.grantRole(rootName, rootName), undefined);
   equal(store.enable(), undefined);
 }
 
 test('auth is enabled only where root can log in and manage', () => {
   equal(store.enable(), 'rootUserMissing');
-  store.addUser(root, hash);
+  store.addUser(rootName, hash);
   equal(store.enable(), 'rootRoleMissing');
-  equal(store.grantRole(root, root), undefined, 'the role root needs not be added');
+  equal(store.grantRole(rootName, rootName), undefined, 'the role root needs not be added');
   const { revision } = store;
   equal(store.enable(), undefined);
   equal(store.enable(), undefined);
@@ -54,14 +54,14 @@ test('auth is enabled only where root can log in and manage', () => {
 
 test('while auth is enabled, nothing takes away who can manage it', () => {
   enableWithRoot();
-  store.addRole(root);
-  equal(store.deleteUser(root), 'invalidAuthManagement');
-  equal(store.revokeRole(root, root), 'invalidAuthManagement');
-  equal(store.deleteRole(root), 'invalidAuthManagement');
+  store.addRole(rootName);
+  equal(store.deleteUser(rootName), 'invalidAuthManagement');
+  equal(store.revokeRole(rootName, rootName), 'invalidAuthManagement');
+  equal(store.deleteRole(rootName), 'invalidAuthManagement');
   store.disable();
-  equal(store.revokeRole(root, root), undefined);
-  equal(store.deleteRole(root), undefined);
-  equal(store.deleteUser(root), undefined);
+  equal(store.revokeRole(rootName, rootName), undefined);
+  equal(store.deleteRole(rootName), undefined);
+  equal(store.deleteUser(rootName), undefined);
 });
 
 test('a role opens its keys to those who have it, until it is taken away', () => {
@@ -91,14 +91,14 @@ test('who asks without a user, by an old token, or as nobody that is known', () 
   equal(store.checkAccess('', 0, 'read', utf8('a'), noBytes), undefined, 'auth is off');
   enableWithRoot();
   equal(store.checkAccess('', 0, 'read', utf8('a'), noBytes), 'userEmpty');
-  equal(store.checkAccess(root, store.revision - 1, 'read', utf8('a'), noBytes), 'authOldRevision');
+  equal(store.checkAccess(rootName, store.revision - 1, 'read', utf8('a'), noBytes), 'authOldRevision');
   equal(store.checkAccess('eve', store.revision, 'read', utf8('a'), noBytes), 'permissionDenied');
-  equal(store.checkAccess(root, store.revision, 'write', open, open), undefined);
+  equal(store.checkAccess(rootName, store.revision, 'write', open, open), undefined);
   equal(store.checkRoot(''), 'userEmpty');
   equal(store.checkRoot('eve'), 'userNotFound');
   store.addUser('ada', hash);
   equal(store.checkRoot('ada'), 'permissionDenied');
-  equal(store.checkRoot(root), undefined);
+  equal(store.checkRoot(rootName), undefined);
 });
 
 test('refusals name what is wrong, and change nothing', () => {
@@ -147,8 +147,8 @@ test('a user added without a password never gets one', () => {
 
 /** One random change, mostly of things that exist. */
 function change(random: Random): void {
-  const user = random.pick([root, 'ada', 'bob', 'eve']);
-  const role = random.pick([root, 'r1', 'r2']);
+  const user = random.pick([rootName, 'ada', 'bob', 'eve']);
+  const role = random.pick([rootName, 'r1', 'r2']);
   const key = random.pick(['a', 'b', 'c']);
   const end = random.pick(['', 'b', 'd', '\0']);
   random.pick([
@@ -177,7 +177,7 @@ test('after any changes its records hold all of it, and root can still manage', 
         store.revision > Number(before.split(',')[0]) ||
           before === [store.revision, ...store.users, ...store.roles].join(),
       );
-      ok(!store.isEnabled || store.user(root)?.roles.includes(root));
+      ok(!store.isEnabled || store.user(rootName)?.roles.includes(rootName));
     }
     const again = new AuthStore(values, noTokens);
     const shown = ({ isEnabled, revision, users, roles }: AuthStore) => ({ isEnabled, revision, users, roles });

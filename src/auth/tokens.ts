@@ -26,7 +26,7 @@ export interface Tokens {
   issue(login: Login): IssueResult;
   /** Returns the user of a token, or undefined if the token is invalid. `authRevision` is the current one. */
   identify(token: string, authRevision: number): Identity | undefined;
-  /** The index of the entry that created the token, if it has to be applied before the token is known here; or 0. */
+  /** Returns the index of the login entry that must be applied before this member knows the token, or 0 if none. */
   loginIndexOf(token: string): number;
   /** Invalidates the tokens of a user who was deleted or has a new password. */
   revoke(user: string): void;

@@ -8,7 +8,7 @@ import { PermissionSchema } from '../gen/authpb/auth_pb.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
 import { Caller, type Credentials, thisMember } from './caller.js';
 import { SimpleTokens } from './simple-tokens.js';
-import { AuthStore, root } from './store.js';
+import { AuthStore, rootName } from './store.js';
 import { noTokens } from './tokens.js';
 import { UserGuard } from './user-guard.js';
 
@@ -24,8 +24,8 @@ beforeEach(() => {
   values = new MemoryValues();
   store = new AuthStore(values, tokens);
   guard = new UserGuard({ store, tokens, usersByCertificate: true });
-  for (const user of [root, 'ada']) store.addUser(user, hash);
-  store.grantRole(root, root);
+  for (const user of [rootName, 'ada']) store.addUser(user, hash);
+  store.grantRole(rootName, rootName);
   store.addRole('reader');
   store.grantPermission('reader', create(PermissionSchema, { key: utf8('a') }));
   store.grantRole('ada', 'reader');
@@ -33,7 +33,7 @@ beforeEach(() => {
 });
 
 function credentials(metadata: Readonly<Record<string, string>>, commonName?: string): Credentials {
-  return { peer: '127.0.0.1:1', commonName, metadata: (name) => metadata[name], client: undefined };
+  return { peer: '127.0.0.1:1', commonName, metadata: (name) => metadata[name], cachedCaller: undefined };
 }
 
 function login(username: string): string {
@@ -62,11 +62,11 @@ test('a token in either of two headers names the user, with or without the word 
 
 test('without a token, a certificate names the user, except that of a gateway', () => {
   equal(whoIs({}, 'ada'), 'ada@0');
-  equal(whoIs({ token: login(root) }, 'ada'), 'root@0');
+  equal(whoIs({ token: login(rootName) }, 'ada'), 'root@0');
   equal(whoIs({ token: 'wrong' }, 'ada'), 'invalidAuthToken');
   equal(whoIs({ 'grpcgateway-accept': '*/*' }, 'ada'), nobody());
   equal(whoIs({ 'grpcgateway-accept': '' }, 'ada'), nobody());
-  equal(whoIs({ 'grpcgateway-accept': '*/*', authorization: login(root) }, 'ada'), 'root@0');
+  equal(whoIs({ 'grpcgateway-accept': '*/*', authorization: login(rootName) }, 'ada'), 'root@0');
   guard = new UserGuard({ store, tokens, usersByCertificate: false });
   equal(whoIs({}, 'ada'), nobody());
 });
@@ -80,10 +80,10 @@ test('while auth is disabled, everybody may do everything and no token is read',
   equal(guard.loginIndex(credentials({ token: 'abc.77' })), 0);
   const caller = new Caller('x');
   for (const error of [
-    guard.user(caller),
-    guard.root(caller),
-    guard.read(caller, utf8('a'), noBytes),
-    guard.write(caller, utf8('a'), noBytes),
+    guard.checkUser(caller),
+    guard.checkRoot(caller),
+    guard.checkRead(caller, utf8('a'), noBytes),
+    guard.checkWrite(caller, utf8('a'), noBytes),
   ])
     equal(error, undefined);
   store.enable();
@@ -93,13 +93,13 @@ test('while auth is disabled, everybody may do everything and no token is read',
 
 test('callers are refused what they lack', () => {
   const caller = (metadata: Readonly<Record<string, string>>) => guard.identify(credentials(metadata)) as Caller;
-  const [stranger, ada, chief] = [caller({}), caller({ token: login('ada') }), caller({ token: login(root) })];
+  const [stranger, ada, chief] = [caller({}), caller({ token: login('ada') }), caller({ token: login(rootName) })];
   const requested = (who: Caller) => [
-    guard.user(who),
-    guard.root(who),
-    guard.read(who, utf8('a'), noBytes),
-    guard.read(who, utf8('a'), utf8('b')),
-    guard.write(who, utf8('a'), noBytes),
+    guard.checkUser(who),
+    guard.checkRoot(who),
+    guard.checkRead(who, utf8('a'), noBytes),
+    guard.checkRead(who, utf8('a'), utf8('b')),
+    guard.checkWrite(who, utf8('a'), noBytes),
   ];
   deepEqual(requested(stranger), Array(5).fill('userEmpty'));
   deepEqual(requested(ada), [undefined, 'permissionDenied', undefined, 'permissionDenied', 'permissionDenied']);
@@ -112,7 +112,7 @@ test('a call that goes on keeps its user through other changes, and ends with th
   const newer = new Caller('x', 'ada', store.revision + 1);
   equal(guard.refresh(newer), newer, 'this member has yet to apply what another one has');
   store.addRole('another');
-  store.changePassword(root, hash);
+  store.changePassword(rootName, hash);
   deepEqual(guard.refresh(caller), new Caller(caller.address, 'ada', store.revision));
   store.changePassword('ada', hash);
   deepEqual(guard.refresh(caller), new Caller(caller.address, 'ada', store.revision));
@@ -131,7 +131,7 @@ test('a call that was identified by certificate outlasts the password, but not t
   const connection = credentials({}, 'ada');
   const byToken = guard.identify(Object.assign(connection, credentials({ token: login('ada') }, 'ada'))) as Caller;
   const caller = guard.identify(Object.assign(connection, { metadata: () => undefined })) as Caller;
-  const checkRead = () => guard.read(guard.refresh(caller) as Caller, utf8('a'), noBytes);
+  const checkRead = () => guard.checkRead(guard.refresh(caller) as Caller, utf8('a'), noBytes);
   store.changePassword('ada', utf8('another hash'));
   equal(guard.refresh(byToken), 'invalidAuthToken');
   equal(checkRead(), undefined);
@@ -147,7 +147,7 @@ test('a signed token ends with the password, and with a restart after any change
     return whoIs({ token: 'signed' });
   };
   equal(whoHas(before), 'ada@0');
-  store.changePassword(root, hash);
+  store.changePassword(rootName, hash);
   equal(whoHas(before), 'ada@-1', 'still ada, but without access to keys');
   store.changePassword('ada', hash);
   equal(whoHas(before), 'authOldRevision');
@@ -170,10 +170,10 @@ test('a signed token from before a change has ended for a user that came with a 
 });
 
 test('this member acts as root, because Go members demand a user', () => {
-  deepEqual([guard.self.username, guard.self.authRevision], [root, store.revision]);
-  equal(guard.self, guard.self);
+  deepEqual([guard.internalCaller.username, guard.internalCaller.authRevision], [rootName, store.revision]);
+  equal(guard.internalCaller, guard.internalCaller);
   store.addRole('another');
-  equal(guard.self.authRevision, store.revision);
+  equal(guard.internalCaller.authRevision, store.revision);
   store.disable();
-  equal(guard.self, thisMember);
+  equal(guard.internalCaller, thisMember);
 });

@@ -1,8 +1,8 @@
 /**
  * A member's `Guard`, backed by the store of users and roles.
  *
- * While auth is disabled, it allows everything. As in etcd, a certificate names its user even then, so that the user's
- * calls in progress continue when auth is enabled.
+ * While auth is disabled, it allows everything. As in etcd, client certificates still identify users, so that their
+ * in-flight calls survive when auth is enabled.
  */
 import type { Bytes } from '../base/bytes.js';
 import type { ErrorName } from '../wire/errors.js';
@@ -10,7 +10,7 @@ import { Caller, type Credentials, callerOf, type Identity, thisMember, tokenOf 
 import type { AuthError, Guard } from './guard.js';
 import type { KeyRange } from './key-range.js';
 import type { AuthStore } from './store.js';
-import { root } from './store.js';
+import { rootName } from './store.js';
 import type { Tokens } from './tokens.js';
 
 export interface UserGuardDeps {
@@ -22,7 +22,7 @@ export interface UserGuardDeps {
 
 export class UserGuard implements Guard {
   readonly #deps: UserGuardDeps;
-  #self = thisMember;
+  #internalCaller = thisMember;
 
   constructor(deps: UserGuardDeps) {
     this.#deps = deps;
@@ -38,22 +38,22 @@ export class UserGuard implements Guard {
 
   identify(credentials: Credentials): Caller | ErrorName {
     const token = this.allowsAll ? undefined : tokenOf(credentials);
-    if (token === undefined) return this.#withoutToken(credentials);
+    if (token === undefined) return this.#identifyByCertificate(credentials);
     const { store, tokens } = this.#deps;
     const identity = tokens.identify(token, this.revision);
     if (identity === undefined) return 'invalidAuthToken';
     const { username, authRevision } = identity;
-    // A signed token cannot be revoked. In etcd, it can still manage the cluster after its user has a new password.
+    // A JWT cannot be revoked, so check its revision. etcd still accepts it for admin calls after a password change.
     if (!store.isLoginValid(username, authRevision)) return 'authOldRevision';
     return callerOf(credentials, username, authRevision);
   }
 
-  #withoutToken(credentials: Credentials): Caller {
+  #identifyByCertificate(credentials: Credentials): Caller {
     const { commonName } = credentials;
     if (!this.#deps.usersByCertificate || commonName === undefined) return callerOf(credentials, '', 0);
-    // A JSON gateway outside of this server sends this header. Its certificate says nothing about the user.
+    // This header marks an external grpc-gateway, whose certificate does not identify the end user.
     if (credentials.metadata('grpcgateway-accept') !== undefined) return callerOf(credentials, '', 0);
-    // A browser presents its certificate for any page, and any page can send gRPC. `http/access.ts` covers the rest.
+    // Prevent CSRF: browsers send their certificate on cross-site gRPC calls too. `http/access.ts` covers HTTP.
     if (credentials.metadata('sec-fetch-site')?.endsWith('-site')) return callerOf(credentials, '', 0);
     return callerOf(credentials, commonName, this.revision, this.allowsAll ? 'presumed' : 'certificate');
   }
@@ -71,36 +71,40 @@ export class UserGuard implements Guard {
     return Object.assign(new Caller(from, username, this.revision, source), { usage: caller.usage });
   }
 
-  /** A Go member rejects the revocation of an expired lease, unless the entry names root as its user. */
-  get self(): Caller {
+  /** Runs as root while auth is enabled, because etcd members would otherwise reject revocations of expired leases. */
+  get internalCaller(): Caller {
     if (this.allowsAll) return thisMember;
-    if (this.#self.authRevision !== this.revision) this.#self = new Caller(thisMember.address, root, this.revision);
-    return this.#self;
+    if (this.#internalCaller.authRevision !== this.revision)
+      this.#internalCaller = new Caller(thisMember.address, rootName, this.revision);
+    return this.#internalCaller;
   }
 
-  user(caller: Identity): AuthError {
+  checkUser(caller: Identity): AuthError {
     return !this.allowsAll && isAnonymous(caller) ? 'userEmpty' : undefined;
   }
 
-  root(caller: Identity): AuthError {
-    return orNoUser(caller, this.#deps.store.checkRoot(caller.username));
+  checkRoot(caller: Identity): AuthError {
+    return orUserEmpty(caller, this.#deps.store.checkRoot(caller.username));
   }
 
-  read(caller: Identity, key: Bytes, rangeEnd: Bytes): AuthError {
-    return orNoUser(caller, this.#deps.store.checkAccess(caller.username, caller.authRevision, 'read', key, rangeEnd));
+  checkRead(caller: Identity, key: Bytes, rangeEnd: Bytes): AuthError {
+    return orUserEmpty(
+      caller,
+      this.#deps.store.checkAccess(caller.username, caller.authRevision, 'read', key, rangeEnd),
+    );
   }
 
-  write({ username, authRevision }: Identity, key: Bytes, rangeEnd: Bytes): AuthError {
+  checkWrite({ username, authRevision }: Identity, key: Bytes, rangeEnd: Bytes): AuthError {
     return this.#deps.store.checkAccess(username, authRevision, 'write', key, rangeEnd);
   }
 
-  readable({ username, authRevision }: Identity): readonly KeyRange[] | ErrorName {
-    return this.#deps.store.readable(username, authRevision);
+  readableRanges({ username, authRevision }: Identity): readonly KeyRange[] | ErrorName {
+    return this.#deps.store.readableRanges(username, authRevision);
   }
 }
 
 const isAnonymous = ({ username, authRevision }: Identity): boolean => username === '' && authRevision === 0;
 
-/** A presumed user's client may still log in by password. It resumes a stream after `userEmpty`, but not a denial. */
-const orNoUser = ({ isPresumed }: Identity, error: AuthError): AuthError =>
+/** Turns a presumed user's error into `userEmpty`, after which its client can log in and resume the stream. */
+const orUserEmpty = ({ isFromCertWithoutAuth: isPresumed }: Identity, error: AuthError): AuthError =>
   error !== undefined && isPresumed === true ? 'userEmpty' : error;

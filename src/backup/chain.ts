@@ -20,7 +20,7 @@ export interface Chain extends NamedChain {
   readonly tail: RestoreRun | undefined;
   /** The times that the chain can restore. Undefined in format 1, which does not record them. */
   readonly coverage: readonly Span[] | undefined;
-  /** None of the newest files could be read, so `coverage` is empty for now. */
+  /** True if `coverage` is empty only because none of the newest change files could be read. */
   readonly isCoverageUnread?: boolean;
   /** The error, if the chain's folders cannot be listed. */
   readonly unreadable?: string;
@@ -41,7 +41,7 @@ export class RestoreRun {
   /** Totals over all added files. */
   files = 0;
   sizeBytes = 0;
-  /** The added files that repeat entries of an earlier one. Two writers can disagree only there. */
+  /** The files whose entries overlap an earlier file. Only these can reveal a fork. */
   readonly overlaps: StoredChanges[] = [];
   #lastEntry = 0;
 
@@ -74,7 +74,7 @@ export class RestoreRun {
     return isNeeded;
   }
 
-  /** Whether the run ends before this file, so that no later file can continue it either. */
+  /** Whether `file` is so far past the run's gap that neither it nor any later file can close the gap. */
   endsBefore(file: StoredChanges): boolean {
     return this.gap !== undefined && file.index > this.end.index + fileEntriesMax;
   }
@@ -83,7 +83,7 @@ export class RestoreRun {
 /** An upper bound on the entries in a change file, implied by its size limit. */
 const fileEntriesMax = 50_000;
 /** How many recent files to keep. If the newest is damaged, an earlier one has nearly the same coverage. */
-const headsMax = 8;
+const newestFilesMax = 8;
 
 /** Reads all chains of a location, oldest first. */
 export async function readChains(repository: Repository, onForeign?: ForeignFileListener): Promise<Chain[]> {
@@ -98,12 +98,12 @@ export async function readChains(repository: Repository, onForeign?: ForeignFile
 
 export async function readChain(repository: Repository, name: string, onForeign?: ForeignFileListener): Promise<Chain> {
   const named = { name, info: await repository.info(name) };
-  const chain = await readEnd(repository, named, onForeign).catch(catchDamage);
+  const chain = await readSummary(repository, named, onForeign).catch(catchDamage);
   if (!(chain instanceof Damage)) return chain;
   return { ...named, snapshots: [], head: undefined, tail: undefined, coverage: [], unreadable: chain.message };
 }
 
-async function readEnd(repository: Repository, chain: NamedChain, onForeign?: ForeignFileListener): Promise<Chain> {
+async function readSummary(repository: Repository, chain: NamedChain, onForeign?: ForeignFileListener): Promise<Chain> {
   const snapshots = await repository.snapshots(chain.name, onForeign);
   const newest = snapshots.at(-1);
   const tail = newest && new RestoreRun(newest);
@@ -114,27 +114,29 @@ async function readEnd(repository: Repository, chain: NamedChain, onForeign?: Fo
   while (heads.length === 0 && back <= snapshots.length) heads = await fromEarlier();
   const end = { ...chain, snapshots, head: heads[0], tail };
   if (chain.info?.format === 1) return { ...end, coverage: undefined };
-  const found = await coverageIn(repository, heads);
+  const found = await readFirstCoverage(repository, heads);
   if (found === 'none' && chain.info === undefined && heads.every(({ sequence }) => sequence === 0))
     return { ...end, coverage: undefined };
   const coverage =
-    typeof found === 'string' && heads.length < headsMax ? await coverageIn(repository, await fromEarlier()) : found;
+    typeof found === 'string' && heads.length < newestFilesMax
+      ? await readFirstCoverage(repository, await fromEarlier())
+      : found;
   return typeof coverage === 'string' ? { ...end, coverage: [], isCoverageUnread: true } : { ...end, coverage };
 }
 
-/** The last few files, newest first. All are added to `run`. */
+/** Returns the last few files, newest first. Also adds every listed file to `run`. */
 export async function newestFiles(files: AsyncIterable<StoredChanges>, run?: RestoreRun): Promise<StoredChanges[]> {
   const heads: StoredChanges[] = [];
   for await (const file of files) {
     run?.add(file);
-    if (heads.push(file) > 100 * headsMax) heads.sort(newestFirst).splice(headsMax);
+    if (heads.push(file) > 100 * newestFilesMax) heads.sort(newestFirst).splice(newestFilesMax);
   }
-  return heads.sort(newestFirst).slice(0, headsMax);
+  return heads.sort(newestFirst).slice(0, newestFilesMax);
 }
 
 const newestFirst = (a: StoredChanges, b: StoredChanges): number => b.index - a.index || b.sequence - a.sequence;
 
-export async function coverageIn(repository: Repository, heads: readonly StoredChanges[]) {
+export async function readFirstCoverage(repository: Repository, heads: readonly StoredChanges[]) {
   let failure: 'none' | 'damaged' = 'none';
   for (const file of heads) {
     const coverage = await repository.readCoverage(file).catch(catchDamage);
@@ -147,23 +149,23 @@ export async function coverageIn(repository: Repository, heads: readonly StoredC
 export const newestRevisionOf = ({ snapshots, head }: Pick<Chain, 'snapshots' | 'head'>): number =>
   Math.max(snapshots.at(-1)?.revision ?? 0, head?.revision ?? 0);
 
-/** The phrase in a new chain's `reason` that marks the previous chain as having failed verification. */
-export const differsText = 'it differs from this member';
+/** Appears in a new chain's `reason` if the previous chain failed verification. */
+export const verifyFailedText = 'it differs from this member';
 
-/** The phrase in a new chain's `reason` that closes the previous chain: nobody continues it, and nothing follows it. */
+/** Appears in a new chain's `reason` if the previous chain forked. No member extends or links to a forked chain. */
 export const forkText = 'another copy of this cluster has written a different history to it';
 
-/** The phrase in a new chain's `reason` for a previous chain whose history this member does not share. */
+/** Appears in a new chain's `reason` if the previous chain's history is not this member's. */
 export const otherClusterText =
   'it belongs to another cluster with the same id, or predates a loss of data in this one';
 
-/** The phrase in a new chain's `reason` for a previous chain whose end a copy of the cluster may have written. */
+/** Appears in a new chain's `reason` if a copy of the cluster may have written the previous chain's last entries. */
 export const unprovenText = 'no running member has saved its newest entries, and the log is too short to check them';
 
-/** The phrase in the `reason` of every chain that a member has begun while it ran with this flag. */
+/** Appears in the `reason` of every chain created by a member that runs with `--force-new-cluster`. */
 export const forcedText = 'the member was started with --force-new-cluster';
 
-/** Whether a writer has left the chain `name` because it met a fork. */
+/** Whether an uploader abandoned the chain `name` because it detected a fork. */
 export const hasForked = (name: string, chains: readonly NamedChain[]): boolean =>
   chains.some(({ info }) => info?.reason.startsWith(`${name}: ${forkText}`));
 
@@ -198,6 +200,6 @@ export function historiesOf<Linked extends NamedChain>(chains: readonly Linked[]
 export const noInfoText = 'its chain.json is missing or damaged';
 export const unreadText = 'its newest files cannot be read';
 
-/** Whether a read outage could also cause this reason. It is then checked again before the chain is abandoned. */
+/** Whether a transient read failure could explain `reason`. If so, the chain is rechecked before it is abandoned. */
 export const mayBeOutage = (reason = ''): boolean =>
   reason === noInfoText || reason === unreadText || /\/ cannot be read: |cannot be listed$/.test(reason);

@@ -1,9 +1,9 @@
 /**
- * Coverage: the times for which a chain knows the cluster's state.
+ * Coverage: the times to which a chain can restore the cluster.
  *
- * The evidence is a timed mark, which says that the state at one log entry was current during a period. Change files
- * store the marks. Each file also ends with a summary of the entire chain, as a list of spans. The summary locates the
- * mark, but a restore always needs the mark itself.
+ * It consists of timed marks. Each says that the state at one log entry was current during a period. Change files store
+ * the marks. Each file also ends with a summary of the entire chain, as a list of spans. The summary is only an index:
+ * a restore must still read the mark.
  */
 import type { HistoryMark } from './format/names.js';
 
@@ -41,7 +41,7 @@ export const untimed = ({ index, revision, timeMs }: HistoryMark): TimedMark => 
 });
 export const covers = ({ from, to }: Span, timeMs: number): boolean => from.timeMs <= timeMs && timeMs <= to.timeMs;
 
-/** Adds one member's marks to a summary. Also returns the marks that added something, which must be stored with it. */
+/** Adds one member's marks to a summary. Also returns the marks that extended it, which the file must store. */
 export function extendCoverage(before: readonly Span[], marks: readonly TimedMark[]) {
   const spans = [...before];
   const added = new Set<TimedMark>();

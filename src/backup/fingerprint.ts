@@ -1,4 +1,4 @@
-/** What a verification compares between a running member and the state that was restored from the backup. */
+/** A summary of the state. Verification compares the running member's with that of the restored backup. */
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { withBudget } from '../base/tasks/work.js';
@@ -19,7 +19,7 @@ export interface Fingerprint {
   readonly v2Index: number;
 }
 
-/** About a millisecond of work. */
+/** The bytes hashed per slice: about a millisecond of work. */
 const sliceBytes = 1 << 20;
 
 /**

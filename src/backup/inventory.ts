@@ -8,7 +8,7 @@ import { checkFork } from './restore/file-set.js';
 import type { MatchingPairs } from './restore/forks.js';
 
 export interface RestorableRange extends Pick<RestoreRun, 'snapshot' | 'end' | 'gap'> {
-  /** Why a restore rejects the points after `end`, if two copies of the cluster have written them. */
+  /** The fork error, if the range ends because two copies of the cluster wrote conflicting entries after `end`. */
   readonly fork?: string;
 }
 
@@ -47,7 +47,7 @@ export async function inventoryOf(
   return { ...listed, ranges };
 }
 
-/** Omits the points that a restore rejects. A later snapshot makes the chain restorable again. */
+/** Splits a range at its forks. The points from a fork up to the next snapshot are not restorable, and are omitted. */
 async function splitAtForks(
   repository: Repository,
   chain: Chain,
@@ -56,13 +56,13 @@ async function splitAtForks(
 ): Promise<RestorableRange[]> {
   const bases = chain.snapshots.filter(({ index }) => snapshot.index <= index && index <= end.index);
   const ranges: RestorableRange[] = [];
-  const agreed: MatchingPairs = new Set();
+  const matchingPairs: MatchingPairs = new Set();
   let start: RestorableRange['snapshot'] | undefined;
   for (const [at, base] of bases.entries()) {
     start ??= base;
     const lastIndex = Math.max(base.index, (bases[at + 1]?.index ?? end.index + 1) - 1);
     if (!overlaps.some(({ first, index }) => first <= lastIndex && index >= base.index)) continue;
-    const forkError = await checkFork(repository, chain, lastIndex, agreed);
+    const forkError = await checkFork(repository, chain, lastIndex, matchingPairs);
     if (forkError === undefined) continue;
     const { before = base } = forkError.fork;
     ranges.push({
@@ -74,7 +74,7 @@ async function splitAtForks(
     start = undefined;
   }
   if (start !== undefined) ranges.push({ snapshot: start, end, gap });
-  // A restore to a later snapshot's own revision starts from an earlier snapshot, and so meets the fork.
+  // Start later ranges one revision after their snapshot, because restoring that revision replays across the fork.
   return ranges.flatMap((range, at) => {
     const revision = range.snapshot.revision + 1;
     if (at === 0) return range;
@@ -82,7 +82,7 @@ async function splitAtForks(
   });
 }
 
-/** Adds the chain's files to `runs`, which has one for each snapshot. */
+/** Lists the chain's change files and adds them to `runs`, which holds one run per snapshot. */
 async function listRuns(
   repository: Repository,
   chain: Chain,
@@ -95,20 +95,20 @@ async function listRuns(
   if (chain.unreadable !== undefined) return { ranges: [], files, sizeBytes };
   for await (const file of repository.changes(chain, snapshots[0]?.index, onForeign)) {
     if (files >= filesMax && tail !== undefined && file.index < tail.snapshot.index)
-      return skipToTail({ ranges: distinct(runs.slice(0, next)), files, sizeBytes }, file, runs[next] ?? tail, tail);
+      return skipToTail({ ranges: dedupeRuns(runs.slice(0, next)), files, sizeBytes }, file, runs[next] ?? tail, tail);
     for (let run = runs[next]; run !== undefined && run.snapshot.index <= file.index; run = runs[++next])
       open.push(run);
     for (const run of open) run.add(file);
-    open = distinct(open).filter((run) => !run.endsBefore(file));
+    open = dedupeRuns(open).filter((run) => !run.endsBefore(file));
     files++;
     sizeBytes += file.sizeBytes;
     await visit?.(file);
   }
-  return { ranges: distinct(runs), files, sizeBytes };
+  return { ranges: dedupeRuns(runs), files, sizeBytes };
 }
 
 /** Omits runs that an earlier run already covers. */
-function distinct(runs: readonly RestoreRun[]): RestoreRun[] {
+function dedupeRuns(runs: readonly RestoreRun[]): RestoreRun[] {
   const kept: RestoreRun[] = [];
   for (const run of runs) if (run.snapshot.index > (kept.at(-1)?.end.index ?? -1)) kept.push(run);
   return kept;

@@ -19,7 +19,7 @@ import {
   type HistoryMark,
   infoPath,
   isCompressed,
-  padded,
+  paddedIndex,
   parseChangesName,
   parseSnapshotName,
   readCheckPath,
@@ -49,7 +49,7 @@ export interface RepositoryConfig {
 
 export const backupFormat = 2;
 
-/** The content of `chain.json`. */
+/** The content of `chain.readJson`. */
 export interface ChainInfo {
   readonly format: number;
   /** Empty if the chain is not encrypted. */
@@ -62,7 +62,7 @@ export interface ChainInfo {
 
 export interface NamedChain {
   readonly name: string;
-  /** Undefined if `chain.json` is missing or damaged. */
+  /** Undefined if `chain.readJson` is missing or damaged. */
   readonly info: ChainInfo | undefined;
 }
 
@@ -87,7 +87,7 @@ export class Repository {
     readonly store: ObjectStore,
     readonly key: EncryptionKey | undefined,
     /** Larger snapshots are compressed. */
-    readonly plainBytesMax = defaultCompressAboveBytes,
+    readonly compressAboveBytes = defaultCompressAboveBytes,
   ) {}
 
   /** Oldest first. */
@@ -110,8 +110,8 @@ export class Repository {
     return info;
   }
 
-  /** Throws unless the store serves a new file. Only then does an unreadable file indicate a damaged chain. */
-  async requireReads(): Promise<void> {
+  /** Writes a test file and reads it back, or throws. This tells a damaged chain from a store that denies all reads. */
+  async checkReadAccess(): Promise<void> {
     const read = () => wholeOf(this.store.get(readCheckPath));
     // A store may forbid overwriting the file of an earlier check.
     await this.#putText(readCheckPath, '\n').catch((cause: unknown) => read().catch(() => Promise.reject(cause)));
@@ -122,14 +122,14 @@ export class Repository {
     return this.#putText(infoPath(chain), `${JSON.stringify(info, null, 2)}\n`);
   }
 
-  /** Undefined if the file is missing or damaged. */
+  /** Reads `chain.readJson`. Returns undefined if it is missing or damaged. */
   async info(chain: string): Promise<ChainInfo | undefined> {
-    const { format, keyId = '', follows = '', reason = '' } = await this.#json(infoPath(chain));
+    const { format, keyId = '', follows = '', reason = '' } = await this.#readJson(infoPath(chain));
     if (typeof format !== 'number' || typeof keyId !== 'string') return undefined;
     return typeof follows === 'string' && typeof reason === 'string' ? { format, keyId, follows, reason } : undefined;
   }
 
-  /** Throws if the file exists but this member is not allowed to read it. */
+  /** Whether `chain.readJson` exists and is not empty. Throws if this member is not allowed to read it. */
   async hasInfo(chain: string): Promise<boolean> {
     try {
       return (await wholeOf(this.store.get(infoPath(chain)))).length > 0;
@@ -141,7 +141,7 @@ export class Repository {
 
   /** When the cluster last verified a chain; 0 if it never did. */
   async verifiedMs(chain: string): Promise<number> {
-    return Date.parse(String((await this.#json(verifiedPath(chain))).time)) || 0;
+    return Date.parse(String((await this.#readJson(verifiedPath(chain))).time)) || 0;
   }
 
   putVerified(chain: string, { revision, timeMs }: HistoryMark): Promise<void> {
@@ -215,7 +215,7 @@ export class Repository {
 
   /** Stores a database as `etcdctl snapshot save` would: followed by its SHA-256. Returns the path. */
   async putSnapshot(chain: string, mark: HistoryMark, database: Pieces, sizeBytes: number): Promise<string> {
-    const compresses = sizeBytes > this.plainBytesMax;
+    const compresses = sizeBytes > this.compressAboveBytes;
     const sum = createHash('sha256');
     async function* withDigest() {
       for await (const piece of database) {
@@ -241,7 +241,7 @@ export class Repository {
     for await (const _ of this.store.get(path, true)) return;
   }
 
-  /** Streams a plain snapshot file. The data is valid only if the iteration ends without an error. */
+  /** Streams a snapshot, decrypted and decompressed. The data is valid only if the iteration ends without an error. */
   async *readSnapshot(file: StoredFile): AsyncIterable<Uint8Array> {
     const { path } = file;
     const digestBytes = 32;
@@ -257,7 +257,7 @@ export class Repository {
       yield piece;
     }
     if (!sum.copy().digest().equals(tail)) throw new Damage(path, 'is damaged: checksum mismatch');
-    const recorded = this.key === undefined ? await this.#text(checksumPath(path)) : undefined;
+    const recorded = this.key === undefined ? await this.#readText(checksumPath(path)) : undefined;
     if (recorded !== undefined && !recorded.startsWith(sum.update(tail).digest('hex')))
       throw new Damage(path, `is the wrong file: its checksum does not match ${basename(checksumPath(path))}`);
   }
@@ -282,8 +282,8 @@ export class Repository {
     return this.store.put(path, [Buffer.from(text)], text.length);
   }
 
-  /** Undefined if the file is missing or unreadable. Only the beginning of a large file is read. */
-  async #text(path: string): Promise<string | undefined> {
+  /** Reads a small text file, or the start of a large one. Returns undefined if it is missing or unreadable. */
+  async #readText(path: string): Promise<string | undefined> {
     let text = '';
     try {
       for await (const piece of this.store.get(path)) {
@@ -298,8 +298,8 @@ export class Repository {
   }
 
   /** Reads a JSON object. Returns an empty object if the file is missing or invalid. */
-  async #json(path: string): Promise<Readonly<Record<string, unknown>>> {
-    const text = await this.#text(path);
+  async #readJson(path: string): Promise<Readonly<Record<string, unknown>>> {
+    const text = await this.#readText(path);
     try {
       return { ...JSON.parse(text?.trim() ?? '{}') };
     } catch {
@@ -311,8 +311,8 @@ export class Repository {
 /** A path that sorts before all change files that end at `index` or later. */
 function listingStart(info: ChainInfo | undefined, index: number): string {
   if (index === 0) return '';
-  if (info?.format === 1) return padded(index);
-  const path = subfolderOf(index) + padded(index);
+  if (info?.format === 1) return paddedIndex(index);
+  const path = subfolderOf(index) + paddedIndex(index);
   // If the format is unknown, use only the first path segment, which sorts early enough for both.
   return info === undefined ? path.replace(/\/.*/, '') : path;
 }

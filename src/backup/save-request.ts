@@ -12,10 +12,10 @@ import { Unreadable } from './errors.js';
 import { saveRequestPath } from './format/names.js';
 import { type ObjectStore, wholeOf } from './store/object-store.js';
 
-/** How often an uploader polls for a request, while its backup is at least this old. */
+/** The uploader's poll interval for save requests. It polls only while the backup lags by at least this much. */
 export const saveRequestPollMs = 2000;
 
-/** Undeletable requests are listed once in this many polls, because a lifecycle rule may free their names. */
+/** While undeletable requests exist, relist them every this many polls, because a lifecycle rule may delete them. */
 const pollsPerListing = 150;
 
 async function requestsIn(store: ObjectStore, chain: string): Promise<string[]> {
@@ -27,14 +27,14 @@ async function requestsIn(store: ObjectStore, chain: string): Promise<string[]> 
 export const isSaveRequest = (chain: string, path: string): boolean =>
   path.replace(/-\d+$/, '') === saveRequestPath(chain);
 
-/** The path of the request that follows those in `taken`. */
+/** Returns the first request path that is not in `taken`. */
 function nextPath(chain: string, taken: ReadonlySet<string>): string {
   let path = saveRequestPath(chain);
   for (let number = 2; taken.has(path); number++) path = `${saveRequestPath(chain)}-${number}`;
   return path;
 }
 
-/** Returns the path of the request, or undefined if the location is not writable. */
+/** Writes a save request. Returns its path, or undefined if the location is not writable. */
 export async function requestSave(store: ObjectStore, chain: string): Promise<string | undefined> {
   try {
     const path = nextPath(chain, new Set(await requestsIn(store, chain)));
@@ -45,7 +45,7 @@ export async function requestSave(store: ObjectStore, chain: string): Promise<st
   }
 }
 
-/** The uploader's side. */
+/** Polls for save requests on behalf of the uploader. */
 export class SaveRequests {
   readonly #store: ObjectStore;
   /** Requests that were handled, but could not be removed. */
@@ -56,17 +56,17 @@ export class SaveRequests {
     this.#store = store;
   }
 
-  /** Removes the requests, and returns whether one was new. An unavailable store has none. */
+  /** Removes the requests, and returns whether one was new. Returns false if the store is unavailable. */
   async take(chain: string): Promise<boolean> {
     const store = this.#store;
     try {
       // Reads cost less than a listing. A restore may have removed the first request, whose name is then free again.
       const hasNext = await this.#exists(nextPath(chain, this.#handled));
-      const isFreed =
+      const mayBeDeleted =
         this.#handled.size > 0 &&
         !hasNext &&
         (++this.#polls % pollsPerListing === 0 || !(await this.#exists(saveRequestPath(chain))));
-      if (!hasNext && !isFreed) return false;
+      if (!hasNext && !mayBeDeleted) return false;
       const paths = await requestsIn(store, chain);
       const fresh = paths.filter((path) => !this.#handled.has(path));
       const handled = new Set(paths);

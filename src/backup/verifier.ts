@@ -1,7 +1,7 @@
 /**
  * The process that restores a backup to verify it. It gets one request from the member, responds, and exits.
  *
- * It must give up before memory runs out, because Kubernetes and systemd then end the member together with it. So the restore
+ * It must abort before memory runs out, because Kubernetes and systemd would OOM-kill the member too. So the restore
  * runs in a thread, and the main thread only watches the memory, even while the restore is busy loading an index.
  */
 import { constants, setPriority } from 'node:os';
@@ -9,7 +9,7 @@ import { setFlagsFromString } from 'node:v8';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
 import { errorText } from '../base/error-text.js';
 import { verifierUrl } from './entry-points.js';
-import { lackOfMemory, type ToVerifier, type VerifyRequest, type VerifyResult } from './upload/verification.js';
+import { outOfMemory, type ToVerifier, type VerifyRequest, type VerifyResult } from './upload/verification.js';
 
 const checkEveryMs = 10;
 let memoryBytesMax = 0;
@@ -17,7 +17,7 @@ let memoryBytesMax = 0;
 if (isMainThread) {
   // Without a listener, this signal would start Node's debugger.
   process.on('SIGUSR1', () => {});
-  // The member decides whether a hangup ends both.
+  // Ignore SIGHUP. If the member exits on it, `disconnect` ends this process too.
   process.on('SIGHUP', () => {});
   process.on('disconnect', exit);
   process.on('message', (message: ToVerifier) => {
@@ -43,7 +43,7 @@ function begin(request: VerifyRequest): void {
   new Worker(verifierUrl(), { workerData: request, execArgv: [] })
     .on('message', respond)
     .on('error', (cause) => respond({ kind: 'failed', why: errorText(cause) }));
-  setInterval(() => process.memoryUsage.rss() > memoryBytesMax && respond(lackOfMemory(memoryBytesMax)), checkEveryMs);
+  setInterval(() => process.memoryUsage.rss() > memoryBytesMax && respond(outOfMemory(memoryBytesMax)), checkEveryMs);
 }
 
 /** Kills the process, because `process.exit` would wait for the thread. */

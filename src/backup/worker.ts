@@ -25,12 +25,12 @@ const settings: WorkerSettings = workerData;
 const send = (message: FromWorker) => parentPort?.postMessage(message);
 
 /** The maximum delay that throttling may add to the backup. */
-const pacedMsMax = 1500;
+const throttleMsMax = 1500;
 
 const calls = new Map<number, { resolve(value: never): void; reject(error: Error): void }>();
 let lastId = 0;
 
-function remote(method: SourceMethod) {
+function mainThreadCall(method: SourceMethod) {
   return (...args: readonly unknown[]) =>
     new Promise<never>((resolve, reject) => {
       calls.set(++lastId, { resolve, reject });
@@ -39,13 +39,13 @@ function remote(method: SourceMethod) {
 }
 
 const member: MemberSource = {
-  position: remote('position'),
-  survey: remote('survey'),
-  openSnapshot: remote('openSnapshot'),
-  readSnapshot: remote('readSnapshot'),
-  closeSnapshot: remote('closeSnapshot'),
-  fingerprint: remote('fingerprint'),
-  maintenanceInputs: remote('maintenanceInputs'),
+  position: mainThreadCall('position'),
+  survey: mainThreadCall('survey'),
+  openSnapshot: mainThreadCall('openSnapshot'),
+  readSnapshot: mainThreadCall('readSnapshot'),
+  closeSnapshot: mainThreadCall('closeSnapshot'),
+  fingerprint: mainThreadCall('fingerprint'),
+  maintenanceInputs: mainThreadCall('maintenanceInputs'),
 };
 
 try {
@@ -67,7 +67,7 @@ const operations = new Operations({
   repository,
   readLog: (afterIndex) => new LogReader(settings.logFolder, afterIndex),
   pause: pacer.pause,
-  hasTime: pacer.hasTime,
+  canThrottle: pacer.canThrottle,
   chainSuffix: () => randomBytes(2).toString('hex'),
   verify(chain, index) {
     const { access, scratch, memoryLimitBytes } = settings;
@@ -82,8 +82,10 @@ function step(event: UploaderEvent): void {
     if (action.kind === 'upload' || action.kind === 'maintain') void operations.run(action).then(step);
     else if (action.kind === 'setTimer') {
       clearTimeout(timer);
-      // The less time is left in this round, the less the next round may be throttled.
-      pacer.allow(action.afterMs + Math.min(2 * action.afterMs, 0.75 * settings.schedule.intervalMs, pacedMsMax));
+      // Set the next upload's throttling deadline. It shrinks with the timer delay, so a late uploader catches up.
+      pacer.throttleFor(
+        action.afterMs + Math.min(2 * action.afterMs, 0.75 * settings.schedule.intervalMs, throttleMsMax),
+      );
       timer = setTimeout(step, action.afterMs, { kind: 'wake' });
     } else send(action);
     if (action.kind === 'report') report = action.report;
@@ -101,7 +103,7 @@ async function pollSaveRequests(): Promise<void> {
 parentPort?.on('message', (message: ToWorker) => {
   if (message.kind === 'finish') stopping.abort();
   if (!('id' in message)) {
-    pacer.allow(0);
+    pacer.throttleFor(0);
     return step(message);
   }
   const call = calls.get(message.id);

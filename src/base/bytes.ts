@@ -88,7 +88,7 @@ export function readUint32(bytes: Bytes, at: number): number {
   );
 }
 
-/** Big-endian. A `DataView` of a new, short array costs far more, because V8 must first move it off the heap. */
+/** Writes big-endian. Avoids `DataView`, for which V8 must first move a new, short array off the heap. */
 export function writeUint32(into: Bytes, at: number, value: number): void {
   into[at] = value >>> 24;
   into[at + 1] = value >>> 16;
@@ -97,8 +97,8 @@ export function writeUint32(into: Bytes, at: number, value: number): void {
 }
 
 /**
- * Joins two 32-bit halves. V8 treats the product as a float even if it is 0, and then stores every offset and revision
- * that is computed from it as a float too.
+ * Joins two 32-bit halves. Skips the multiplication if `high` is 0, because V8 would make the result a float, along
+ * with every offset and revision derived from it.
  */
 export const joinHalves = (low: number, high: number): number => (high === 0 ? low : high * 0x1_0000_0000 + low);
 

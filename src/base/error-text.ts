@@ -19,7 +19,7 @@ const errnoTexts: Readonly<Record<string, string>> = {
   EROFS: 'read-only file system',
 };
 
-/** Go opens a directory before it reads it. */
+/** Translates Node's `scandir` to the call that fails in Go, which opens a directory and then reads it. */
 const goSyscallName = (syscall: string, code: string | undefined): string =>
   syscall === 'scandir' ? (code === 'ENOTDIR' ? 'readdirent' : 'open') : syscall;
 

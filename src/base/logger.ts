@@ -58,7 +58,7 @@ class SilentLog implements Logger {
 
 export const silentLogger: Logger = new SilentLog();
 
-/** Changes the level and logs that. `by` names who requested it. */
+/** Sets the log level and logs the change. `by` names the requester. */
 export function changeLevel(log: Logger, level: Level, by: string): void {
   const from = log.level;
   log.level = level;

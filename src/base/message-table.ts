@@ -1,4 +1,4 @@
-/** How a table describes a protobuf message. `gen/api.ts` has one for each message that clients use. */
+/** Types of the tables (descriptors) of protobuf messages. `gen/api.ts` has a table for each client message. */
 
 /**
  * `int` (signed) and `count` (unsigned) are numbers: revisions, sizes, enums. `id` (signed) and `uid` (unsigned) are random

@@ -1,15 +1,15 @@
 /** Validates options at run time, because JavaScript callers have no compiler to catch typos. */
 
 interface Rules {
-  /** Options whose misspelling must be caught, each with its names in other libraries. */
+  /** Maps each option that is checked for typos to its names in other libraries. */
   readonly names: Readonly<Record<string, readonly string[]>>;
-  /** Options that do not exist here, keyed by the advice to give. */
+  /** Maps a piece of advice to the unsupported options that trigger it. */
   readonly absent?: Readonly<Record<string, readonly string[]>>;
 }
 
-const cachedMax = 256;
+const adviceCacheSizeMax = 256;
 
-/** Returns a function that throws a `TypeError`. `callName` appears in its message. */
+/** Returns a validator that throws a `TypeError`, naming `callName`, for a misspelled or unsupported option. */
 export function optionsChecker(callName: string, rules: Rules): (options: object) => void {
   const adviceCache = new Map<string, string>();
   return (options) => {
@@ -19,12 +19,12 @@ export function optionsChecker(callName: string, rules: Rules): (options: object
     for (const name in options) {
       const advice = adviceCache.get(name) ?? adviceFor(name, rules);
       if (advice !== '') throw new TypeError(`${callName} has no option '${name}': ${advice}`);
-      if (adviceCache.size < cachedMax) adviceCache.set(name, advice);
+      if (adviceCache.size < adviceCacheSizeMax) adviceCache.set(name, advice);
     }
   };
 }
 
-/** Empty if the name is harmless. */
+/** Returns the advice for a misspelled or unsupported option, or '' for any other name. */
 function adviceFor(name: string, { names, absent = {} }: Rules): string {
   if (Object.hasOwn(names, name)) return '';
   const normalized = normalize(name);
@@ -37,7 +37,7 @@ function adviceFor(name: string, { names, absent = {} }: Rules): string {
 
 const normalize = (name: string) => name.toLowerCase().replaceAll(/[-_]/g, '');
 
-/** One letter is missing, added or wrong, or two are swapped. Short names would match too many unrelated ones. */
+/** True if one letter is missing, added or wrong, or two are swapped. Skips short names, to avoid false matches. */
 function isTypoOf(typed: string, expected: string): boolean {
   if (expected.length < 5) return false;
   let at = 0;
@@ -55,7 +55,7 @@ export function checkOneOf(name: string, value: string, allowed: readonly string
     throw new TypeError(`${name} must be one of ${allowed.map(formatValue).join(', ')}, not ${formatValue(value)}`);
 }
 
-/** Rejects NaN, which an unset variable becomes, because a timer would fire at once. */
+/** Rejects NaN (for example, from an unset variable), because a timer would fire at once. */
 export function checkMilliseconds(name: string, value: number): void {
   if (Number.isNaN(Number(value)))
     throw new TypeError(`${name} must be a number of milliseconds, not ${formatValue(value)}`);

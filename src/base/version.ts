@@ -4,6 +4,6 @@
 export const apiVersion = '3.7.5';
 /** The lowest cluster version that members of this version claim to support, as those of etcd do. */
 export const minClusterVersion = '3.0.0';
-/** The lowest cluster version that we join. Older members stop permanently on the log entries of newer ones. */
+/** The lowest cluster version that we join. Older members fail permanently on newer members' log entries. */
 export const joinableVersionMin = '3.5.0';
 export const productVersion = '0.7.0';

@@ -13,7 +13,7 @@ import { choosePoint, NotSavedYet, type RestoreChoice, type RestorePoint } from 
 import type { RestoredState } from '../backup/restore/restored-state.js';
 import { requestSave, saveRequestPollMs } from '../backup/save-request.js';
 import { errorText } from '../base/error-text.js';
-import { writeFailure } from '../disk/offline/tool-failure.js';
+import { diskWriteErrorOf } from '../disk/offline/tool-failure.js';
 import { outlivesHangup } from '../host/process/signals.js';
 import type { BackupSource } from './backup-flags.js';
 import type { Output } from './command-tree.js';
@@ -33,7 +33,7 @@ export async function withRepository<T>(source: BackupSource, use: (repository: 
 /** Runs `use` with a temporary directory. It holds decrypted data, so it is removed even if the command is interrupted. */
 export async function withTempDirectory<T>(parent: string, use: (folder: string) => Promise<T>): Promise<T> {
   removeAbandonedFolders(parent);
-  const { path: folder, remove } = makeScratch(parent);
+  const { path: folder, remove } = createTempDirectory(parent);
   const onSignal = (signal: NodeJS.Signals) => {
     remove();
     process.exit(128 + constants.signals[signal]);
@@ -44,7 +44,7 @@ export async function withTempDirectory<T>(parent: string, use: (folder: string)
   try {
     return await use(folder);
   } catch (cause) {
-    throw writeFailure(parent, cause) ?? cause;
+    throw diskWriteErrorOf(parent, cause) ?? cause;
   } finally {
     for (const signal of signals) process.off(signal, onSignal);
     process.off('exit', remove);
@@ -52,7 +52,7 @@ export async function withTempDirectory<T>(parent: string, use: (folder: string)
   }
 }
 
-function makeScratch(parent: string): ScratchFolder {
+function createTempDirectory(parent: string): ScratchFolder {
   try {
     return makeScratchFolder(parent);
   } catch (cause) {
@@ -77,12 +77,12 @@ export async function findPoint(
       const chains = await requireChains(repository);
       try {
         const point = await choosePoint(repository, chains, choice);
-        // Keep numbered requests: an uploader that may not delete them remembers the numbers that it has served.
+        // Keep numbered request files. An uploader without delete permission tracks them by number instead.
         for (const path of requestPaths) if (/-\d+$/.test(path)) requestPaths.delete(path);
         return { chains, point };
       } catch (cause) {
         if (!(cause instanceof NotSavedYet) || performance.now() >= deadlineMs) throw cause;
-        // The request is repeated, because the uploader's clock may not have reached the time yet.
+        // Repeat the save request periodically, because the uploader's clock may still be behind the target time.
         if (performance.now() - requestedMs < saveRequestPollMs) continue;
         requestedMs = performance.now();
         for (const chain of cause.chains) {
@@ -124,13 +124,13 @@ export function withPoint<T>(
   const { chain, warning } = point;
   if (chain.info === undefined) warn(`${chain.name}/chain.json is missing or damaged`);
   if (warning !== undefined) warn(warning);
-  const line = new ProgressLine('reading the backup');
-  const avoided = ({ message }: Error) => {
-    line.end();
+  const progressLine = new ProgressLine('reading the backup');
+  const onFallback = ({ message }: Error) => {
+    progressLine.end();
     warn(`${message}; trying another snapshot`);
   };
-  const restored = (state: RestoredState, inexact: string | undefined) => {
-    line.end();
+  const onRestored = (state: RestoredState, inexact: string | undefined) => {
+    progressLine.end();
     if (inexact !== undefined) warn(inexact);
     return use(state);
   };
@@ -138,10 +138,10 @@ export function withPoint<T>(
     withRestored(
       repository,
       point,
-      { scratch: join(folder, 'state'), progress: line.report, onFallback: avoided },
-      restored,
+      { scratch: join(folder, 'state'), progress: progressLine.report, onFallback },
+      onRestored,
     ),
-  ).finally(() => line.end());
+  ).finally(() => progressLine.end());
 }
 
 /** Restores the chosen point of a backup and passes it to `use`. `quoratectl` loads this entry point lazily. */

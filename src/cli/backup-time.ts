@@ -1,11 +1,11 @@
 /** Parses the value of `--time`. Ambiguous times are rejected. */
 import { type Parsed, parsed, parseFailure, quote } from '../base/text/go-text.js';
 
-const calendar = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d(?:[.,]\d+)?)?)? ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?$/i;
+const dateTimePattern = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d(?:[.,]\d+)?)?)? ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?$/i;
 /** The timestamp format used in backup file names. */
-const compact = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(?=\d\d)/i;
+const compactPattern = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(?=\d\d)/i;
 /** Ten-digit Unix times cover 2001 to 2286. A shorter number is more likely a revision or a date. */
-const unixSeconds = /^@?(\d{10}(?:\.\d+)?)$/;
+const unixSecondsPattern = /^@?(\d{10}(?:\.\d+)?)$/;
 const hourMs = 3_600_000;
 const units: readonly (readonly [RegExp, number])[] = [
   [/^ms$/, 1],
@@ -22,7 +22,7 @@ export const isRelativeTime = (value: string): boolean => /^-| ago$|^now$/i.test
 
 /** Returns a note that a time without a zone was read as local time, or an empty string if that makes no difference. */
 export function localTimeNote(value = ''): string {
-  const [local, utc] = [calendarMs(value.trim()), calendarMs(`${value.trim()}Z`)];
+  const [local, utc] = [parseDateTimeMs(value.trim()), parseDateTimeMs(`${value.trim()}Z`)];
   if (!local.ok || !utc.ok || !(Math.abs(local.value - utc.value) > 0)) return '';
   return `${quote(value)} is read as local time, which is ${new Date(local.value).toISOString()}\n`;
 }
@@ -30,12 +30,12 @@ export function localTimeNote(value = ''): string {
 export function parseTimeMs(value: string, nowMs: number): Parsed<number> {
   if (/^\d{13}$/.test(value))
     return parseFailure(`${value} looks like milliseconds: in Unix seconds, it is ${Number(value) / 1000}`);
-  const [, seconds] = unixSeconds.exec(value) ?? [];
+  const [, seconds] = unixSecondsPattern.exec(value) ?? [];
   const time = isRelativeTime(value)
-    ? parsed(nowMs - agoMs(value))
+    ? parsed(nowMs - parseAgoMs(value))
     : seconds
       ? parsed(1000 * Number(seconds))
-      : calendarMs(value);
+      : parseDateTimeMs(value);
   if (!time.ok) return time;
   if (!(time.value >= 0))
     return parseFailure(
@@ -46,7 +46,7 @@ export function parseTimeMs(value: string, nowMs: number): Parsed<number> {
 }
 
 /** Parses a relative time such as `10m ago`. Returns NaN if it is invalid. */
-function agoMs(value: string): number {
+function parseAgoMs(value: string): number {
   if (/^now$/i.test(value)) return 0;
   const parts = value.replace(/^-| ago$/i, '').split(/(?<=[a-z]) *(?=\d)/i);
   return parts.reduce((ms, part) => {
@@ -56,8 +56,9 @@ function agoMs(value: string): number {
 }
 
 /** Parses a date with an optional time and zone. The value is NaN if it is invalid. */
-function calendarMs(value: string): Parsed<number> {
-  const [, day = '', minute, seconds = '', zone = ''] = calendar.exec(value.replace(compact, '$1-$2-$3T$4:$5:')) ?? [];
+function parseDateTimeMs(value: string): Parsed<number> {
+  const [, day = '', minute, seconds = '', zone = ''] =
+    dateTimePattern.exec(value.replace(compactPattern, '$1-$2-$3T$4:$5:')) ?? [];
   const isOffset = /^[+-]/.test(zone);
   const offset = isOffset ? `${zone.slice(0, 3)}:${zone.slice(3).replace(':', '') || '00'}` : zone && 'Z';
   const dateTime = `${day}T${minute ?? '00:00'}${seconds.replace(',', '.')}`;

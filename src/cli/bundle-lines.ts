@@ -1,5 +1,5 @@
 /**
- * Makes stack traces, and the `caller` of log lines, name the original sources although the code runs from a bundle.
+ * Maps bundle locations in stack traces, and in the `caller` field of log lines, back to the source files.
  *
  * The build writes a line table next to each bundle. It maps each line of the bundle to a source file and a line there,
  * and it is quicker to read than a source map.
@@ -25,12 +25,12 @@ const tables = new Map<string, LineTable>();
 /** Rewrites all future stack traces of this process to refer to the source files. */
 export function mapStackTraces(folder: string): void {
   Error.prepareStackTrace = (error, frames) =>
-    [headerOf(error), ...frames.map((frame) => `    at ${sourceOf(`${frame}`, folder)}`)].join('\n');
+    [headerOf(error), ...frames.map((frame) => `    at ${mapFrame(`${frame}`, folder)}`)].join('\n');
 }
 
 /** Maps a line of a bundle in `folder` to its source file and line. Other locations are returned unchanged. */
 export function sourceLine(url: string, line: number, folder: string): { readonly url: string; readonly line: number } {
-  const source = sourceOf(`${url}:${line}`, folder);
+  const source = mapFrame(`${url}:${line}`, folder);
   const colon = source.lastIndexOf(':');
   return { url: source.slice(0, colon), line: Number(source.slice(colon + 1)) };
 }
@@ -44,7 +44,7 @@ function headerOf(error: Error): string {
 }
 
 /** `run (quorate-bundle/server.cjs:120:7)` -> `run (src/host/host.ts:12:7)`. The column is still the bundle's. */
-function sourceOf(frame: string, folder: string): string {
+function mapFrame(frame: string, folder: string): string {
   const start = frame.indexOf(prefix);
   if (start < 0) return frame;
   const [location = '', name = '', line = ''] = /^([\w-]+)\.cjs:(\d+)/.exec(frame.slice(start + prefix.length)) ?? [];

@@ -12,7 +12,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { Script } from 'node:vm';
 import { mapStackTraces, scriptName } from './bundle-lines.js';
 
-const builtFolder = fileURLToPath(new URL('../bundle/', import.meta.url));
+const bundleFolder = fileURLToPath(new URL('../bundle/', import.meta.url));
 
 /** The wrapper that Node puts around a CommonJS module. `moduleUrl` replaces `import.meta.url`. */
 const wrapper = ['(function (module, require, moduleUrl) {', '\n})'] as const;
@@ -24,14 +24,14 @@ export interface Bundle {
 }
 
 /** Returns undefined if there is no current bundle. The caller then loads the modules. */
-export function openBundle(name: string, folder = builtFolder): Bundle | undefined {
+export function openBundle(name: string, folder = bundleFolder): Bundle | undefined {
   const path = join(folder, `${name}.cjs`);
   const bundle = statSync(path, { throwIfNoEntry: false });
   const modules = statSync(join(folder, '..', '.tsbuildinfo'), { throwIfNoEntry: false });
   if (bundle === undefined || (modules !== undefined && modules.mtimeMs > bundle.mtimeMs)) return undefined;
-  const cachedData = compiledCode(compiledCodePath(name, folder));
+  const cachedData = readCodeCache(compiledCodePath(name, folder));
   const script = new Script(wrapper.join(readFileSync(path, 'latin1')), {
-    // V8's compiled code keeps the name it was built under, wherever the package is installed.
+    // Use a fixed name instead of the install path, because V8's code cache keeps the name it was built with.
     filename: scriptName(name),
     ...(cachedData !== undefined && { cachedData }),
   });
@@ -46,10 +46,10 @@ export function openBundle(name: string, folder = builtFolder): Bundle | undefin
   };
 }
 
-export const compiledCodePath = (name: string, folder = builtFolder): string =>
+export const compiledCodePath = (name: string, folder = bundleFolder): string =>
   join(folder, `${name}-${process.version}-${process.arch}.code`);
 
-function compiledCode(path: string): Buffer | undefined {
+function readCodeCache(path: string): Buffer | undefined {
   try {
     return readFileSync(path);
   } catch {

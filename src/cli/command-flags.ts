@@ -11,18 +11,18 @@ export interface ParsedFlags {
   readonly given: ReadonlySet<string>;
 }
 
-const integers = {
+const integerTypes = {
   int: { parser: 'ParseInt', min: -(2n ** 63n), max: 2n ** 63n - 1n },
   uint: { parser: 'ParseUint', min: 0n, max: 2n ** 64n - 1n },
   uint32: { parser: 'ParseUint', min: 0n, max: 2n ** 32n - 1n },
 } as const;
-type IntegerType = keyof typeof integers;
+type IntegerType = keyof typeof integerTypes;
 
-/** Parses flags and arguments. For an invalid flag, returns cobra's message, and may pass advice to `hint`. */
+/** Parses flags and arguments. For an invalid flag, returns cobra's message, and may pass advice to `onHint`. */
 export function readFlags(
   words: readonly string[],
   flags: readonly CommandFlag[],
-  hint = (_text: string) => {},
+  onHint = (_text: string) => {},
 ): ParsedFlags | string {
   const values = new Map(flags.map(({ name, fallback }) => [name, fallback]));
   const given = new Set<string>();
@@ -74,20 +74,20 @@ export function readFlags(
     const names = flags.map((flag) => flag.name);
     const [prefixMatch, ...others] = names.filter((each) => name.length > 2 && each.startsWith(name));
     const suggestion = closestName(name, names) ?? (others.length === 0 ? prefixMatch : undefined);
-    if (suggestion !== undefined) hint(`did you mean --${suggestion}?`);
+    if (suggestion !== undefined) onHint(`did you mean --${suggestion}?`);
   }
 
   function set(flag: CommandFlag, value: string): string | undefined {
     const reason = valueError(flag, value);
     const label = flag.short === undefined ? `--${flag.name}` : `-${flag.short}, --${flag.name}`;
     if (reason !== undefined) {
-      hint(
+      onHint(
         `${valueHint(flag.type === 'bool' ? 'boolean' : flag.type === 'duration' ? 'duration' : 'integer', flag.name, value)}.`,
       );
       return `invalid argument ${quote(value)} for ${quote(label)} flag: ${reason}`;
     }
-    const before = flag.type === 'strings' && given.has(flag.name) ? `${values.get(flag.name)},` : '';
-    values.set(flag.name, before + normalizeValue(flag, value));
+    const previousValues = flag.type === 'strings' && given.has(flag.name) ? `${values.get(flag.name)},` : '';
+    values.set(flag.name, previousValues + normalizeValue(flag, value));
     given.add(flag.name);
     return undefined;
   }
@@ -96,7 +96,7 @@ export function readFlags(
 /** Normalizes a flag value: integers become decimal, and booleans `true` or `false`. */
 export function normalizeValue({ type }: CommandFlag, value: string): string {
   if (type === 'bool') return String(parseBoolean(value));
-  const number = Object.hasOwn(integers, type) ? parseInteger(value, integers[type as IntegerType]) : undefined;
+  const number = Object.hasOwn(integerTypes, type) ? parseInteger(value, integerTypes[type as IntegerType]) : undefined;
   return number?.ok ? String(number.value) : value;
 }
 
@@ -113,10 +113,10 @@ export function valueError({ type }: CommandFlag, value: string): string | undef
     case 'int':
     case 'uint':
     case 'uint32': {
-      const number = parseInteger(value, integers[type]);
+      const number = parseInteger(value, integerTypes[type]);
       if (number.ok) return undefined;
       const reason = number.why === 'parse error' ? 'invalid syntax' : number.why;
-      return `strconv.${integers[type].parser}: parsing ${quote(value)}: ${reason}`;
+      return `strconv.${integerTypes[type].parser}: parsing ${quote(value)}: ${reason}`;
     }
     case 'duration':
       return parseDurationMs(value) === undefined ? durationErrorText(value) : undefined;

@@ -32,11 +32,11 @@ export function usage(path: readonly Command[]): string {
   ];
   if (example !== undefined) lines.push('', 'Examples:', example);
   if (commands.length > 0) lines.push(...commandLines(commands, path[0]?.helpLayout?.groups));
-  const own = [
+  const localFlags = [
     ...flags,
     ...(path.length === 1 && path[0]?.helpLayout !== undefined ? [] : [helpFlag(nameOf(command))]),
   ];
-  lines.push(...flagLines('Flags:', own));
+  lines.push(...flagLines('Flags:', localFlags));
   lines.push(
     ...flagLines(
       'Global Flags:',
@@ -66,12 +66,12 @@ function flagLines(heading: string, flags: readonly CommandFlag[]): string[] {
 
 export function flagTable(flags: readonly CommandFlag[]): string[] {
   const sorted = [...flags].sort((a, b) => (a.name < b.name ? -1 : 1));
-  const heads = sorted.map(({ name, short, type }) => {
+  const labels = sorted.map(({ name, short, type }) => {
     const label = short === undefined ? `      --${name}` : `  -${short}, --${name}`;
     return type === 'bool' ? label : `${label} ${type}`;
   });
-  const width = Math.max(...heads.map((head) => head.length)) + 3;
-  return sorted.map((flag, i) => `${(heads[i] as string).padEnd(width)}${flag.help}${defaultOf(flag)}`);
+  const width = Math.max(...labels.map((head) => head.length)) + 3;
+  return sorted.map((flag, i) => `${(labels[i] as string).padEnd(width)}${flag.help}${defaultOf(flag)}`);
 }
 
 /** Formats a flag's default for the help text. Zero values are omitted. */

@@ -74,7 +74,7 @@ export interface CommandLine {
 export interface Output {
   out(text: string | Uint8Array): void;
   err(text: string): void;
-  /** From now on, treats the output as a log: the command continues if a disk is full or a terminal is closed. */
+  /** Switches to log mode, in which write errors such as a full disk or a closed terminal do not end the command. */
   becomeLog?(): void;
 }
 
@@ -87,8 +87,8 @@ export async function runCommand(root: Command, argv: readonly string[], output:
       ? unknownCommand(root, firstArg, output)
       : typeof flags === 'string'
         ? reportUsageError(path, flags, output)
-        : await start(path, flags, argv, output);
-  // A hint follows cobra's text, which scripts may read.
+        : await execute(path, flags, argv, output);
+  // Print the hint last, so that cobra's text stays unchanged for scripts that parse it.
   if (hints.length > 0) output.err(`Hint: ${hints[0]}\n`);
   return code;
 }
@@ -105,7 +105,7 @@ function commandHints(path: readonly Command[], word: string): string[] {
   return [`did you mean "${[...path.map(nameOf), suggestion].join(' ')}"?`];
 }
 
-async function start(path: readonly Command[], flags: ParsedFlags, argv: readonly string[], output: Output) {
+async function execute(path: readonly Command[], flags: ParsedFlags, argv: readonly string[], output: Output) {
   const command = path.at(-1) as Command;
   const { args, values, given } = flags;
   if (values.get('help') === 'true' || command.run === undefined) {
@@ -128,33 +128,33 @@ export function findCommand(root: Command, argv: readonly string[]): CommandMatc
   const path = [root];
   const words = [...argv];
   for (;;) {
-    const at = firstArgument(words, flagsOf(path));
+    const at = firstArgIndex(words, flagsOf(path));
     const firstArg = at === undefined ? undefined : words[at];
-    const child = firstArg === undefined ? undefined : find(path.at(-1)?.commands ?? [], firstArg, root);
+    const child = firstArg === undefined ? undefined : findSubcommand(path.at(-1)?.commands ?? [], firstArg, root);
     if (at === undefined || child === undefined) return { path, words, firstArg };
     words.splice(at, 1);
     path.push(child);
   }
 }
 
-function firstArgument(words: readonly string[], flags: readonly CommandFlag[]): number | undefined {
+function firstArgIndex(words: readonly string[], flags: readonly CommandFlag[]): number | undefined {
   for (let at = 0; at < words.length; at++) {
     const word = words[at] as string;
     if (word === '--') return undefined;
     if (word !== '' && !word.startsWith('-')) return at;
-    if (takesNext(word, flags)) at++;
+    if (consumesNextWord(word, flags)) at++;
   }
   return undefined;
 }
 
 /** Whether a flag consumes the next word as its value. Unknown flags are assumed to. */
-function takesNext(word: string, flags: readonly CommandFlag[]): boolean {
+function consumesNextWord(word: string, flags: readonly CommandFlag[]): boolean {
   const isLong = word.startsWith('--');
   if (word.includes('=') || (!isLong && word.length !== 2)) return false;
   return flags.find(({ name, short }) => word === (isLong ? `--${name}` : `-${short}`))?.type !== 'bool';
 }
 
-function find(commands: readonly Command[], word: string, { mimicsServer }: Command): Command | undefined {
+function findSubcommand(commands: readonly Command[], word: string, { mimicsServer }: Command): Command | undefined {
   const exact = commands.find((command) => nameOf(command) === word);
   if (mimicsServer) return exact;
   const prefixMatches = commands.filter((command) => command.isExtension !== true && nameOf(command).startsWith(word));
@@ -178,8 +178,8 @@ function unknownCommand(root: Command, word: string, output: Output): number {
 function suggestions({ commands = [] }: Command, word: string): string {
   const typed = word.toLowerCase();
   const names = commands.filter(({ isExtension }) => isExtension !== true).map(nameOf);
-  const near = names.filter((name) => name.startsWith(typed) || editDistance(typed, name) <= editDistanceMax);
-  return near.length === 0 ? '' : `\n\nDid you mean this?\n${near.map((name) => `\t${name}\n`).join('')}`;
+  const matches = names.filter((name) => name.startsWith(typed) || editDistance(typed, name) <= editDistanceMax);
+  return matches.length === 0 ? '' : `\n\nDid you mean this?\n${matches.map((name) => `\t${name}\n`).join('')}`;
 }
 
 /** Prints a usage error and returns the exit code. */

@@ -25,7 +25,7 @@ export function handleCompletion(root: Command, argv: readonly string[], output:
   return 0;
 }
 
-/** The last word is the one to complete. */
+/** Returns the completions for the last word. */
 function completionsOf(root: Command, words: readonly string[]): Completions {
   const typed = words.at(-1) as string;
   const { path, words: before, firstArg } = findCommand(root, words.slice(0, -1));
@@ -34,10 +34,10 @@ function completionsOf(root: Command, words: readonly string[]): Completions {
   const flags = flagsOf(path);
   const pending = pendingFlag(flags, before.at(-1) ?? '', typed);
   if (pending !== undefined) return { candidates: pending.choices ?? [], allowsFiles: true };
-  const read = readFlags(before, flags);
-  if (typeof read === 'string') return { candidates: [], allowsFiles: true };
-  if (typed.startsWith('-')) return { candidates: flagNames(flags, read.given, typed), allowsFiles: false };
-  if (read.args.length > 0) return { candidates: [], allowsFiles: true };
+  const parsedFlags = readFlags(before, flags);
+  if (typeof parsedFlags === 'string') return { candidates: [], allowsFiles: true };
+  if (typed.startsWith('-')) return { candidates: flagNames(flags, parsedFlags.given, typed), allowsFiles: false };
+  if (parsedFlags.args.length > 0) return { candidates: [], allowsFiles: true };
   const listed = (command.commands ?? []).filter(({ isHidden }) => isHidden !== true);
   const subcommands = listed.map((each) => [nameOf(each), each.short].join('\t')).sort();
   const candidates = [...subcommands, ...(command.choices ?? [])].filter((line) => line.startsWith(typed));

@@ -1,10 +1,10 @@
 /** Constructors for flag definitions. */
 import type { CommandFlag } from './command-tree.js';
 
-type Flag = (name: string, help: string, fallback?: string) => CommandFlag;
+type FlagFactory = (name: string, help: string, fallback?: string) => CommandFlag;
 
 const flagOf =
-  (type: CommandFlag['type'], zero: string): Flag =>
+  (type: CommandFlag['type'], zero: string): FlagFactory =>
   (name, help, fallback = zero) => ({ name, type, fallback, help });
 
 export const bool = flagOf('bool', 'false');

@@ -3,7 +3,7 @@
  * argument, a boolean never takes the next argument, and the flags end at `--` or at the first other argument.
  *
  * JavaScript libraries reject `-name value`, read `--pre-vote false` as a pair, and have their own error texts. Scripts
- * written for etcd rely on all three. `command-flags.ts` has cobra's syntax, which differs.
+ * written for etcd rely on Go's behavior in all three cases. `command-flags.ts` has cobra's syntax, which differs.
  */
 import { quote } from '../base/text/go-text.js';
 import { redactArguments, redactValue } from '../base/text/redact.js';
@@ -12,7 +12,7 @@ export type ScannedFlag =
   | { readonly ok: true; readonly name: string; readonly value: string }
   | { readonly ok: false; readonly why: string; readonly unknownName?: string };
 
-/** `isBoolean` returns undefined for an unknown flag. Unlike Go, the scan continues after an error. */
+/** Splits flags from arguments. Unlike Go, continues after errors. `isBoolean` returns undefined for unknown flags. */
 export function scanFlags(words: readonly string[], isBoolean: (name: string) => boolean | undefined) {
   const flags: ScannedFlag[] = [];
   const args = [...words];

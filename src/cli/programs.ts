@@ -1,8 +1,8 @@
 /**
- * The installed programs. Each part is loaded when it is needed, from its bundle if there is one.
+ * Entry points of the installed programs. Each loads its code lazily, from its bundle if there is one.
  *
- * The build also turns this module into `bundle/open-bundle.cjs`, which starts without the loader of ECMAScript modules.
- * The paths below lead to the modules from both places.
+ * The build also turns this module into `bundle/open-bundle.cjs`, which starts without the ESM loader. The import paths
+ * below resolve from both locations.
  */
 import { openBundle } from './bundle.js';
 import type { ImageDefaults } from './server/sources/image-defaults.js';
@@ -27,11 +27,11 @@ export async function quoratectl(argv: readonly string[]): Promise<void> {
   if (process.env.ETCDCTL_API === '2') return quoratectlV2(argv);
   const { main, forUtility } =
     (openBundle('quoratectl')?.run() as Ctl | undefined) ?? (await import('../cli/ctl/quoratectl.js'));
-  const offline = forUtility(argv);
-  if (offline === undefined) return main(argv);
-  const use = offline[0] === 'defrag' ? 'defrag' : `snapshot ${offline[1]}`;
+  const offlineArgs = forUtility(argv);
+  if (offlineArgs === undefined) return main(argv);
+  const use = offlineArgs[0] === 'defrag' ? 'defrag' : `snapshot ${offlineArgs[1]}`;
   console.error(`Deprecated: Use \`quorateutl ${use}\` instead.\n`);
-  await quorateutl(offline);
+  await quorateutl(offlineArgs);
 }
 
 async function quoratectlV2(argv: readonly string[]): Promise<void> {

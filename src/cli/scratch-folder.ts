@@ -1,8 +1,8 @@
 /**
- * The hidden folders in which a backup is unpacked. They hold decrypted data, which a killed command leaves behind, so the
- * next command removes it.
+ * The hidden folders in which a backup is unpacked. They hold decrypted data, so each command removes any that a killed
+ * command left behind.
  *
- * Invariant: a folder's `lock` file appears already locked, and stays locked while its command runs.
+ * Invariant: a folder's `lock` file is locked before it is renamed into place, and until its command ends.
  */
 import { closeSync, lstatSync, mkdtempSync, openSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ export interface ScratchFolder {
 }
 
 export interface FolderState {
-  /** A real directory of this user, and not a link. */
+  /** True for a directory that this user owns. False for a symlink. */
   readonly isOwn: boolean;
   /** `unknown` if there is no lock file, or if it cannot be tested. */
   readonly lock: 'held' | 'free' | 'unknown';
@@ -39,14 +39,14 @@ export function makeScratchFolder(parent: string): ScratchFolder {
   };
 }
 
-/** Returns undefined where files cannot be locked. The folder then has no lock file, so no other command removes it. */
+/** Creates and locks the lock file. If locking is unsupported there is none, so no other command removes the folder. */
 function takeLock(folder: string): number | undefined {
   if (checkLockSupport() !== undefined) return undefined;
-  const unlocked = join(folder, `${lockName}.new`);
+  const tempPath = join(folder, `${lockName}.new`);
   let file: number | undefined;
   try {
-    file = openSync(unlocked, 'wx', 0o600);
-    if (tryLock(file, 'exclusive')) renameNow(unlocked, join(folder, lockName));
+    file = openSync(tempPath, 'wx', 0o600);
+    if (tryLock(file, 'exclusive')) renameNow(tempPath, join(folder, lockName));
   } catch {
     // The file system has no locks.
   }

@@ -7,7 +7,7 @@ import { reopenOutputPipes } from '../host/process/output-pipes.js';
 import type { Output } from './command-tree.js';
 
 /** The exit code of a process killed by SIGPIPE. Node ignores that signal, so we emulate it. */
-const brokenPipe = 141;
+const brokenPipeExitCode = 141;
 let isLog = false;
 
 export function standardOutput(): Output {
@@ -26,7 +26,7 @@ export function standardOutput(): Output {
   };
 }
 
-/** Node's own stream ignores a short write, so the file would end early without an error when its disk fills up. */
+/** Bypasses `process.stdout`, which ignores short writes and would silently truncate the file on a full disk. */
 function writeToFile(text: string | Uint8Array): void {
   try {
     writeFileSync(1, text);
@@ -36,7 +36,7 @@ function writeToFile(text: string | Uint8Array): void {
 }
 
 function onWriteError({ code }: NodeJS.ErrnoException): void {
-  if (code === 'EPIPE') process.exit(brokenPipe);
+  if (code === 'EPIPE') process.exit(brokenPipeExitCode);
   if (isLog) return;
   process.stderr.write(`Error: write stdout: ${code}\n`);
   process.exit(1);

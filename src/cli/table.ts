@@ -25,12 +25,12 @@ function centred(text: string, width: number): string {
   return text.padStart(text.length + Math.floor((width - text.length) / 2)).padEnd(width);
 }
 
-/** One long cell overflows its column, instead of widening it for all rows. */
+/** The maximum column width. A longer cell overflows instead of widening every row. */
 const columnWidthMax = 60;
 
-/** Lines up columns without borders. Those from `firstNumber` on are aligned to the right. */
-export function columns(headers: readonly string[], rows: Rows, firstNumber = headers.length): string {
+/** Formats columns without borders. Columns from index `firstNumericColumn` on are right-aligned. */
+export function columns(headers: readonly string[], rows: Rows, firstNumericColumn = headers.length): string {
   const widths = widthsOf(headers, rows).map((width) => Math.min(width, columnWidthMax));
-  const padded = (cell: string, i: number) => (i < firstNumber ? alignLeft : alignRight)(cell, widths[i] ?? 0);
+  const padded = (cell: string, i: number) => (i < firstNumericColumn ? alignLeft : alignRight)(cell, widths[i] ?? 0);
   return [headers, ...rows].map((row) => `${row.map(padded).join('  ').trimEnd()}\n`).join('');
 }

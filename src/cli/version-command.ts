@@ -5,7 +5,7 @@ import type { Command } from './command-tree.js';
 /** Scripts look for `etcdctl version:`, so a program that is invoked under etcd's name prints that name. */
 export function invokedName(name: string): string {
   const etcdName = name.replace('quorate', 'etcd');
-  // The dashboard's console has no process.
+  // `process` is undefined in the dashboard's console, which runs in a browser.
   const file = globalThis.process?.argv?.[1]?.replace(/.*[/\\]/, '');
   return file?.startsWith(etcdName) ? etcdName : name;
 }

@@ -9,7 +9,7 @@ import type { RequestOp } from '../gen/api.js';
 import type { Caller, CallOptions, Stream, StreamEvents } from './caller.js';
 import { EtcdError } from './errors.js';
 
-export class CallSites implements Caller {
+export class CallSiteCaller implements Caller {
   readonly #inner: Caller;
 
   constructor(inner: Caller) {
@@ -37,7 +37,7 @@ export class CallSites implements Caller {
   }
 }
 
-/** The key that a request is about, or the first one of a transaction. */
+/** Returns a request's key. For a transaction, it is the key of the first success operation. */
 export function keyOf(request: object): Uint8Array | undefined {
   if ('key' in request) return request.key as Uint8Array;
   if (!('success' in request)) return undefined;

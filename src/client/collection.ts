@@ -30,7 +30,7 @@ import type { Space } from './kv/space.js';
 import { Txn } from './kv/txn.js';
 import { Mirror, type MirrorOptions } from './mirror.js';
 import type { ClientParts } from './parts.js';
-import { type Limits, sharedLimit } from './time-limit.js';
+import { type Limits, sharedDeadline } from './time-limit.js';
 import { follow, type Step } from './watch/follow.js';
 import { Watch, type WatchOptions } from './watch/watch.js';
 
@@ -133,7 +133,7 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
     options: CallOptions = {},
   ): Promise<PutResult<Read> | undefined> {
     const ref = this.at(key);
-    const remaining = sharedLimit(options);
+    const remaining = sharedDeadline(options);
     let old = await this.get(key, remaining());
     for (;;) {
       const value = await change(old);

@@ -34,16 +34,16 @@ export interface Target {
   /** The timeout for connecting. The default allows for very slow servers. */
   readonly dialTimeoutMs?: number;
   readonly limits?: Partial<ClientLimits>;
-  /** The connection does not keep the process alive. */
+  /** If true, the connection does not keep the process alive. */
   readonly isBackground?: boolean;
   /** Called when the connection is lost, or the server accepts no more calls on it. */
   readonly onGone?: (reason: string) => void;
 }
 
 const tickMs = 25;
-const timeoutMs = 180_000;
-const readBytes = 65_536;
-/** Resetting a connection is tested only on Node. */
+const defaultTimeoutMs = 180_000;
+const readBufferBytes = 65_536;
+/** Gates the use of TCP resets, which are untested on Bun and Deno. */
 const isNode = !('bun' in process.versions || 'deno' in process.versions);
 
 const timeoutText = 'context deadline exceeded';
@@ -56,8 +56,8 @@ export class Dialer {
   readonly turn: Turn;
   readonly #pool = new ChunkPool();
   /** All sockets read into this buffer, one at a time. It is not a `Buffer`, because `slice` must return a copy. */
-  readonly #inbound = new Uint8Array(readBytes);
-  readonly #machines = new Set<Http2Socket<ClientCall>>();
+  readonly #readBuffer = new Uint8Array(readBufferBytes);
+  readonly #h2Sockets = new Set<Http2Socket<ClientCall>>();
   readonly #sockets = new Set<Socket>();
   /** Connection attempts in progress. */
   readonly #dials = new Set<AbortController>();
@@ -75,12 +75,12 @@ export class Dialer {
   /** Connects, and resolves once the server has responded. Rejects with the reason if the connection fails. */
   async dial(target: Target): Promise<ClientConnection> {
     const controller = new AbortController();
-    const timer = setTimeout(() => controller.abort(new Error(timeoutText)), target.dialTimeoutMs ?? timeoutMs);
+    const timer = setTimeout(() => controller.abort(new Error(timeoutText)), target.dialTimeoutMs ?? defaultTimeoutMs);
     if (target.isBackground) timer.unref();
     this.#dials.add(controller);
     try {
       let machine: Http2Socket<ClientCall> | undefined;
-      const { socket, tcp } = await this.#connect(target, controller.signal, (chunk) => machine?.received(chunk));
+      const { socket, tcp } = await this.#connect(target, controller.signal, (chunk) => machine?.receive(chunk));
       return await new Promise((resolve, reject) => {
         let isReady = false;
         const ready = () => {
@@ -88,13 +88,13 @@ export class Dialer {
           resolve(connection);
         };
         machine = new Http2Socket<ClientCall>(socket, this.turn, this.nowMs, (closed) => {
-          this.#machines.delete(closed);
+          this.#h2Sockets.delete(closed);
           this.#sockets.delete(socket);
           if (isReady) target.onGone?.(connection.http2.failure);
           else reject(new Error(`${closedEarlyText}${target.tls === undefined ? tlsHint : certificateHint}`));
         });
-        machine.resettable = tcp;
-        const connection = this.#clientOn(machine, target, ready);
+        machine.socketToReset = tcp;
+        const connection = this.#newConnection(machine, target, ready);
         socket.once('error', reject);
         this.#attach(machine, connection);
         const abort = () => socket.destroy(controller.signal.reason);
@@ -107,7 +107,7 @@ export class Dialer {
     }
   }
 
-  #clientOn(machine: Http2Socket<ClientCall>, { onGone, limits }: Target, ready: () => void): ClientConnection {
+  #newConnection(machine: Http2Socket<ClientCall>, { onGone, limits }: Target, ready: () => void): ClientConnection {
     const wake = () => this.turn.markDirty(machine);
     const host = { pool: this.#pool, nowMs: this.nowMs(), wake, ready, ...(onGone && { goAwayReceived: onGone }) };
     return new ClientConnection(host, limits);
@@ -115,7 +115,7 @@ export class Dialer {
 
   /** Attaches the HTTP/2 connection to its connected socket. */
   #attach(machine: Http2Socket<ClientCall>, connection: ClientConnection): void {
-    this.#machines.add(machine);
+    this.#h2Sockets.add(machine);
     this.#sockets.add(machine.socket);
     machine.attach(connection);
     // Flush the HTTP/2 preface, which was queued before the socket existed.
@@ -130,9 +130,9 @@ export class Dialer {
   ): Promise<{ socket: Socket; tcp: Socket | undefined }> {
     const { host = '127.0.0.1', port = 2379, path, isBackground = false } = target;
     const onread: OnReadOpts = {
-      buffer: this.#inbound,
+      buffer: this.#readBuffer,
       callback: (length) => {
-        onData(this.#inbound.subarray(0, length));
+        onData(this.#readBuffer.subarray(0, length));
         return true;
       },
     };
@@ -150,12 +150,12 @@ export class Dialer {
 
   /** Checks all timeouts. Must be called a few times a second while there are calls. */
   tick(nowMs: number): void {
-    for (const machine of this.#machines) machine.tick(nowMs);
+    for (const machine of this.#h2Sockets) machine.tick(nowMs);
   }
 
   /** Restarts the connections' clocks after an idle period without ticks. */
   resume(nowMs: number): void {
-    for (const { machine } of this.#machines) machine?.http2.resumeClock(nowMs);
+    for (const { machine } of this.#h2Sockets) machine?.http2.resumeClock(nowMs);
   }
 
   /** The sockets of all connections, for callers that need access to them. */

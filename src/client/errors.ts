@@ -12,7 +12,7 @@ const detailedErrors = ['quotaExceeded', 'rateExceeded'] as const;
 const nameOf = (text: string): ErrorName | undefined =>
   names.get(text) ?? detailedErrors.find((name) => text.startsWith(`${errors[name].text}: `));
 
-/** What the client was doing. It becomes part of the message. */
+/** Details of the failed call, which are added to the error message. */
 export interface ErrorContext extends ErrorOptions {
   /** The operation that made the call, such as `semaphore 'crawlers'`. */
   readonly purpose?: string | undefined;
@@ -24,7 +24,7 @@ export interface ErrorContext extends ErrorOptions {
   readonly attempts?: number | undefined;
   /** The key of the request. */
   readonly key?: Uint8Array | undefined;
-  /** The call may have been applied. */
+  /** True if the call may have been applied. */
   readonly isOutcomeUnknown?: boolean | undefined;
 }
 

@@ -3,7 +3,7 @@ import { kvService } from '../gen/api.js';
 import { Auth } from './admin/auth.js';
 import { Cluster } from './admin/cluster.js';
 import { Maintenance } from './admin/maintenance.js';
-import { CallSites } from './call-sites.js';
+import { CallSiteCaller } from './call-sites.js';
 import type { Caller, CallOptions } from './caller.js';
 import { Monitor } from './channel/monitor.js';
 import { InterceptingCaller, type Interceptor } from './interceptors.js';
@@ -46,7 +46,7 @@ export class Etcd extends Namespace implements AsyncDisposable {
 
   constructor(channel: ClosableCaller, { namespace = '', ordered = false, interceptors }: EtcdOptions = {}) {
     const intercepted = new InterceptingCaller(channel, interceptors);
-    const caller = new CallSites(ordered ? new OrderedReads(intercepted) : intercepted);
+    const caller = new CallSiteCaller(ordered ? new OrderedReads(intercepted) : intercepted);
     const { monitor = new Monitor() } = channel;
     const parts = { caller, monitor, watches: new WatchHub(caller, monitor), keeper: new LeaseKeeper(caller, monitor) };
     monitor.on('historyReset', (error) => {
@@ -99,7 +99,7 @@ export class Etcd extends Namespace implements AsyncDisposable {
     // Wait only for the removals already in progress, not for those that ending the leases will trigger.
     const removed = keeper.removals.finished();
     keeper.close();
-    // A lease may be granted meanwhile, and its timer would keep the process alive.
+    // Close the keeper again afterwards, because the timer of a lease granted meanwhile would keep the process alive.
     if (removed !== undefined) await removed.finally(() => keeper.close());
     this.#channel.close();
   }

@@ -41,7 +41,7 @@ export class Feed<Item extends object> {
     else reader.resolve(item);
   }
 
-  /** Resolves to undefined after the end. */
+  /** Waits for the next item. Resolves to undefined once the feed has ended and is drained. */
   async next(): Promise<Item | undefined> {
     const item = this.#items[this.#readIndex];
     if (item !== undefined) {
@@ -52,7 +52,7 @@ export class Feed<Item extends object> {
       return item;
     }
     if (!this.#hasEnded) return new Promise((resolve, reject) => this.#readers.push({ resolve, reject }));
-    // An error is reported once.
+    // Throw the feed's error only once.
     const cause = this.#cause;
     this.#cause = undefined;
     if (cause !== undefined) throw cause;

@@ -88,7 +88,7 @@ export class InterceptingCaller implements Caller {
     if (!Array.isArray(interceptors) || interceptors.some((each) => typeof each !== 'function'))
       throw new TypeError('interceptors must be an array of functions');
     this.#inner = inner;
-    // Build the chain only once. As in Connect, an interceptor may keep state in its outer function.
+    // Build the chain only once. As in Connect RPC, an interceptor may keep state in its outer function.
     if (interceptors.length > 0) this.#intercept = interceptors.reduceRight<Send>(wrap, sendTraced);
   }
 
@@ -136,16 +136,16 @@ export class InterceptingCaller implements Caller {
 }
 
 /** The property that holds a request's send function. It survives copying the request with spread syntax. */
-const sender = Symbol('send');
+const sendKey = Symbol('send');
 
-type OwnRequest = CallRequest & { readonly [sender]?: Send };
+type SendableRequest = CallRequest & { readonly [sendKey]?: Send };
 
 function requestOf(
   path: string,
   message: object | undefined,
   options: CallOptions | undefined,
   send: Send,
-): OwnRequest {
+): SendableRequest {
   const [, service = '', method = ''] = path.split('/');
   const key = message && keyOf(message);
   return {
@@ -156,12 +156,12 @@ function requestOf(
     message,
     headers: { ...(options?.headers as Record<string, string>) },
     signal: options?.signal,
-    [sender]: send,
+    [sendKey]: send,
   };
 }
 
-async function sendTraced(request: OwnRequest): Promise<CallResponse> {
-  const send = request?.[sender];
+async function sendTraced(request: SendableRequest): Promise<CallResponse> {
+  const send = request?.[sendKey];
   if (send === undefined) throw new TypeError('an interceptor must pass its request to next(), or a copy of it');
   if (!isTraced()) return send(request);
   const trace: CallTrace = { ...request, headers: { ...request.headers } };

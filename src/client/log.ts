@@ -12,9 +12,9 @@ export interface ClientLogger {
 
 const levels = ['debug', 'info', 'warn', 'error'] as const;
 
-/** While a failure lasts, it is logged this often. */
+/** The minimum interval between identical warnings. */
 const repeatIntervalMs = 10_000;
-const failuresMax = 100;
+const dedupKeysMax = 100;
 
 export function loggerOf(log: ClientLogger | undefined): Logger {
   if (log === undefined) return silentLogger;
@@ -39,16 +39,16 @@ export function loggerOf(log: ClientLogger | undefined): Logger {
 }
 
 export function logEvents(monitor: Monitor, log: Logger): void {
-  const loggedMs = new Map<string, number>();
+  const lastLoggedMs = new Map<string, number>();
   const warn = (message: string, fields: Fields, dedupKey: string) => {
     const nowMs = performance.now();
-    if (nowMs - (loggedMs.get(message + dedupKey) ?? Number.NEGATIVE_INFINITY) < repeatIntervalMs) return;
-    if (loggedMs.size >= failuresMax) loggedMs.clear();
-    loggedMs.set(message + dedupKey, nowMs);
+    if (nowMs - (lastLoggedMs.get(message + dedupKey) ?? Number.NEGATIVE_INFINITY) < repeatIntervalMs) return;
+    if (lastLoggedMs.size >= dedupKeysMax) lastLoggedMs.clear();
+    lastLoggedMs.set(message + dedupKey, nowMs);
     log.warn(message, fields);
   };
   monitor.on('connect', ({ endpoint }) => {
-    loggedMs.clear();
+    lastLoggedMs.clear();
     log.info('connected to etcd', { endpoint });
   });
   monitor.on('disconnect', ({ endpoint, reason }) => log.warn('lost the connection to etcd', { endpoint, reason }));

@@ -1,7 +1,7 @@
 /** Lets a wrapper of a `Caller` see or change a stream's messages, without losing its other events. */
 import type { StreamEvents } from './caller.js';
 
-/** The result is `Required`, so that an event that is added later cannot be forgotten. */
+/** Applies `map` to each message. The `Required` result makes the compiler flag any event that is not forwarded. */
 export function mappedEvents<Response>(
   events: StreamEvents<Response>,
   map: (response: Response) => Response,

@@ -70,7 +70,7 @@ export class Mirror<Value = Uint8Array>
   #watch: Watch<Value> | undefined;
   readonly #waiters = new RevisionWaiters();
   /** The last revision for which a missing progress notification forced a reload. */
-  #reloadedFor = 0;
+  #reloadRevision = 0;
   /** True if `close` was called on the mirror itself, as opposed to the client. */
   #isClosed = false;
 
@@ -127,13 +127,13 @@ export class Mirror<Value = Uint8Array>
     }
     this.#pairs = listed;
     this.#incoming = [];
-    if (this.#watch?.wasReset === true) this.#reloadedFor = 0;
+    if (this.#watch?.wasReset === true) this.#reloadRevision = 0;
     this.#watch = undefined;
     this.#advanceTo(revision);
     const isLast = true;
     for (const [key, pair] of listed) {
       const previous = old.get(key);
-      if (previous !== undefined && isSame(previous, pair)) continue;
+      if (previous !== undefined && isSamePair(previous, pair)) continue;
       const { keyBytes, modRevision } = pair;
       this.#notify({ type: 'put', key, keyBytes, revision: modRevision, isLast, pair, previous });
     }
@@ -160,7 +160,7 @@ export class Mirror<Value = Uint8Array>
 
   #advanceTo(revision: number): void {
     this.#revision = revision;
-    if (this.#watch?.wasReset !== true) this.#waiters.reached(revision);
+    if (this.#watch?.wasReset !== true) this.#waiters.notifyReached(revision);
   }
 
   #notify(change: Change<Value>): void {
@@ -271,15 +271,15 @@ export class Mirror<Value = Uint8Array>
   #requestProgress(revision: number): void {
     const watch = this.#watch;
     if (watch === undefined) return;
-    const wasReloaded = revision <= this.#reloadedFor;
+    const wasReloaded = revision <= this.#reloadRevision;
     watch.reached(revision, wasReloaded ? {} : { timeoutMs: progressTimeoutMs }).then(
-      () => this.#waiters.reached(this.revision),
+      () => this.#waiters.notifyReached(this.revision),
       (cause: unknown) => {
         // If the watch has ended, its replacement requests progress again.
         const isTimeout = cause instanceof EtcdError && cause.is('contextDeadlineExceeded');
         if (!isTimeout || !this.#waiters.hasWaiters) return;
         // Force a reload of all keys, which also yields the current revision.
-        this.#reloadedFor = revision;
+        this.#reloadRevision = revision;
         watch.fail(new WatchCompactedError(0));
       },
     );
@@ -312,5 +312,5 @@ function emitSafely(emit: () => void): void {
 }
 
 /** Compares contents as well as revisions, because after a restore the same revision may hold a different write. */
-const isSame = (a: Pair<unknown>, b: Pair<unknown>): boolean =>
+const isSamePair = (a: Pair<unknown>, b: Pair<unknown>): boolean =>
   a.modRevision === b.modRevision && a.lease === b.lease && equalBytes(a.valueBytes as Bytes, b.valueBytes as Bytes);

@@ -1,8 +1,8 @@
 /**
  * Rejects options that would do harm if they were ignored, such as `ttl` for a put or `limit` for a deletion.
  *
- * JavaScript has no compiler to find them. Other unknown properties are accepted, because programs pass one object of
- * options to several calls.
+ * Plain JavaScript callers have no type checker to catch these mistakes. Other unknown properties are accepted, because
+ * programs pass one object of options to several calls.
  */
 import { optionsChecker } from '../base/option-checks.js';
 

@@ -25,17 +25,17 @@ export class OrderedReads implements Caller {
     options?: CallOptions,
   ): Promise<Response> {
     const seenRevision = this.#revision;
-    const strict = linearizable(request as object) as Init<Request> | undefined;
+    const linearizableRequest = linearizable(request as object) as Init<Request> | undefined;
     try {
       const response = await this.#inner.call(method, request, options);
       const revision = this.#observe(response as object);
       // Only serializable reads can be stale. Other responses may just have arrived out of order.
-      if (strict === undefined || revision >= seenRevision) return response;
+      if (linearizableRequest === undefined || revision >= seenRevision) return response;
     } catch (cause) {
-      const isBehind = strict !== undefined && cause instanceof EtcdError && cause.is('futureRevision');
+      const isBehind = linearizableRequest !== undefined && cause instanceof EtcdError && cause.is('futureRevision');
       if (!isBehind) throw cause;
     }
-    const response = await this.#inner.call(method, strict, options);
+    const response = await this.#inner.call(method, linearizableRequest, options);
     const revision = this.#observe(response as object);
     // A linearizable read returns a lower revision only after a restore.
     if (revision < seenRevision) this.#revision = revision;

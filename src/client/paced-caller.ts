@@ -1,4 +1,4 @@
-/** Makes a long series of requests slow down at a rate limit, instead of failing half-way. */
+/** Retries rate-limited calls, so that a long series of requests slows down instead of failing partway. */
 import type { Caller } from './caller.js';
 import { EtcdError } from './errors.js';
 import { Backoff } from './retry.js';

@@ -41,7 +41,7 @@ export async function* responsesTo<Request, Response extends object>(
       if (unread.size === 0) stream.resume();
     }
   } catch (cause) {
-    // The next attempt should go to another member.
+    // Report the member as unresponsive, so that the next attempt goes to another one.
     if (!hasResponded && isTimeout(cause)) stream.cancel('unanswered');
     throw cause;
   } finally {

@@ -30,7 +30,7 @@ export class Backoff {
 const { unavailable, deadlineExceeded, resourceExhausted, aborted, unknown, internal } = grpcCode;
 const transientCodes = new Set<number>([unavailable, deadlineExceeded, resourceExhausted, aborted, unknown, internal]);
 
-/** Errors that are permanent, although others with their status code are not. */
+/** Errors that are permanent despite having a transient status code. */
 const permanentErrors = ['noPasswordUser', 'passwordTooLong', 'quotaExceeded'] as const;
 
 /** Whether the same call may succeed later. */
@@ -45,7 +45,7 @@ export function isTransient(cause: unknown): boolean {
  * with the signal's reason on abort. After `timeoutMs`, it rejects with `contextDeadlineExceeded`, whose message and
  * `cause` describe the last failure. Your function `call` receives a signal. Pass that signal on to the client's
  * methods, so that an abort or a timeout also cancels an attempt in progress. If an attempt may have been applied, a
- * later rejection is an `outcomeUnknown` too.
+ * later rejection is also marked `outcomeUnknown`.
  *
  *     const pair = await retry((signal) => etcd.get('config/colour', { signal }), { timeoutMs: 60_000 });
  */
@@ -79,7 +79,7 @@ export async function retry<Result>(
   }
 }
 
-/** Marks an error as `outcomeUnknown`. Subclasses that `here` cannot copy are not rejections, and stay unchanged. */
+/** Marks an error as `outcomeUnknown`. Subclasses that `here` cannot copy are returned unchanged. */
 function withUnknownOutcome(error: EtcdError): EtcdError {
   const copy = error.here({ isOutcomeUnknown: true });
   return copy.constructor === error.constructor ? copy : error;

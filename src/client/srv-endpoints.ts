@@ -15,13 +15,13 @@ export interface SrvEndpoint {
  * so the certificates of the servers must be valid for the domain.
  */
 export async function srvEndpoints(domain: string, suffix = '', dns?: SrvResolver): Promise<readonly SrvEndpoint[]> {
-  const { endpoints, failures } = await lookUpBoth('etcd-client', domain, suffix, dns);
+  const { endpoints, failures } = await lookUpBothSchemes('etcd-client', domain, suffix, dns);
   if (endpoints.length === 0) throw new Error(`dns lookup errors: ${failures}`);
   return endpoints;
 }
 
 /** Looks up the TLS and plaintext variants of a service. `failures` describes any failed lookups. */
-export async function lookUpBoth(
+export async function lookUpBothSchemes(
   kind: Parameters<typeof srvService>[0],
   domain: string,
   suffix: string,

@@ -32,8 +32,8 @@ export function signalOf({ signal, timeoutMs = 0 }: Limits): AbortSignal | undef
   return anySignal(timeout.signal, signal);
 }
 
-/** Returns a function that gives the options for each of several calls, which share one `timeoutMs`. */
-export function sharedLimit<Options extends Limits>(options: Options): () => Options {
+/** Shares one timeout among several calls. The returned function yields `options` with the remaining `timeoutMs`. */
+export function sharedDeadline<Options extends Limits>(options: Options): () => Options {
   const { timeoutMs = 0 } = options;
   if (timeoutMs === 0 || timeoutMs > timerMsMax) return () => options;
   const deadlineMs = performance.now() + timeoutMs;

@@ -1,11 +1,11 @@
 /**
- * Sends spans to a collector of OpenTelemetry traces, over gRPC without TLS.
+ * Sends spans to an OpenTelemetry collector over plaintext gRPC.
  *
  *     const exporter = new TraceExporter({ address: 'localhost:4317', batch, log });
  *     exporter.add(span);
  *     await exporter.close();
  *
- * Nothing waits for the collector. While it is unresponsive, a limited number of spans are buffered and the rest are
+ * Callers never block. While the collector is unresponsive, a limited number of spans are buffered and the rest are
  * dropped. A warning is logged at most once a minute.
  */
 import { fromBinary } from '@bufbuild/protobuf';
@@ -16,7 +16,7 @@ import type { Logger } from '../base/logger.js';
 import { ExportTraceServiceResponseSchema } from '../gen/otlp/trace_pb.js';
 import { type GrpcCode, grpcCode } from '../wire/grpc/service.js';
 import type { Span } from '../wire/traces/span.js';
-import { flushSpans, type SpanBatch } from '../wire/traces/span-batch.js';
+import { flushThreshold, type SpanBatch } from '../wire/traces/span-batch.js';
 import { CallFailed, UnaryClient } from './unary.js';
 
 export interface TraceExporterOptions {
@@ -55,7 +55,7 @@ export class TraceExporter {
   #request: SpanRequest | undefined;
   #sending: Promise<void> | undefined;
   /** A request is sent at once if the batch has this many spans. */
-  #flushThreshold = flushSpans;
+  #flushThreshold = flushThreshold;
   #reportedMs = Number.NEGATIVE_INFINITY;
 
   constructor({ address, batch, log, sendIntervalMs = defaultSendIntervalMs }: TraceExporterOptions) {

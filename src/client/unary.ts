@@ -1,6 +1,6 @@
 /**
- * Unary calls over one connection. Each is made once, and its bytes are sent as they are, to any server that speaks
- * gRPC. `channel/` is for clusters: it encodes requests, finds a member that works, logs in, and retries calls.
+ * A minimal client for any gRPC server: unary calls with raw bytes, over one connection, without retries. For clusters,
+ * use `channel/`, which encodes requests, fails over, logs in and retries.
  */
 import type { ConnectionOptions } from 'node:tls';
 import type { Bytes } from '../base/bytes.js';
@@ -9,7 +9,7 @@ import { CallHead, type ClientCall, type ClientConnection, type ClientEvents } f
 import { type GrpcCode, grpcCode } from '../wire/grpc/service.js';
 import { Dialer, type Target } from './connection.js';
 
-/** A call that ended with a status other than OK, and the server's text. */
+/** Thrown when a call ends with a non-OK status. The message is the server's status text. */
 export class CallFailed extends Error {
   override readonly name = 'CallFailed';
 

@@ -56,7 +56,7 @@ export const clusterIsFull = 'discovery: cluster is full';
 
 /** Decides what a member does after it has read the keys. `hasRegistered` means that it has written its own. */
 export function nextStep(own: Registrant, hasRegistered: boolean, registry: Registry): Step {
-  const size = sizeOf(registry.size);
+  const size = parseClusterSize(registry.size);
   if (!size.ok) return reject(size.why);
   const registrants = registry.registrants.filter(isValid);
   const index = registrants.findIndex(({ id }) => id === own.id);
@@ -74,17 +74,17 @@ export function nextStep(own: Registrant, hasRegistered: boolean, registry: Regi
 
 /**
  * Whether this member has already founded a cluster of one. etcd's v2 discovery rejects every member that returns
- * without data. We reject only this one, because any other learns from its peers whether the cluster exists.
+ * without data. We reject only a sole founder, as the others learn from its peers whether the cluster exists.
  */
 export function hasFoundedAlone(own: Registrant, { size, registrants }: Registry): boolean {
   return Number(size) === 1 && registrants.find(isValid)?.id === own.id;
 }
 
-/** Other values are ignored, as in etcd. */
+/** True if the value has the form `name=url`. Other registrations are ignored, as in etcd. */
 export const isValid = ({ urls }: Registrant): boolean => urls.includes('=');
 
 /** Reads the value of the size key. */
-export function sizeOf(text: string | undefined): Parsed<number> {
+export function parseClusterSize(text: string | undefined): Parsed<number> {
   if (text === undefined) return parseFailure('size key not found');
   const size = /^\+?\d+$/.test(text) ? Number(text) : 0;
   return size > 0 && Number.isSafeInteger(size) ? parsed(size) : parseFailure('size key is bad');

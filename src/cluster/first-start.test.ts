@@ -2,7 +2,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClusterId, MemberId } from '../base/ids.js';
-import { checkFirstStart, clusterIdFrom, lostMajority, type PeerState } from './first-start.js';
+import { clusterIdFrom, decideFirstStart, findLostMajority, type PeerState } from './first-start.js';
 import { joiningMembers } from './initial.js';
 import type { Member } from './member.js';
 
@@ -31,7 +31,9 @@ function decisions(states: Record<string, PeerState>, named = three, mayCreate =
     if (state !== undefined) responses.set(member, state);
   }
   return [false, true].map(
-    (replaces) => checkFirstStart({ ...named, mayCreate, hasOwnToken, replaces }, responses).kind,
+    (replaces) =>
+      decideFirstStart({ ...named, mayCreate, hasCustomToken: hasOwnToken, replacesLostMember: replaces }, responses)
+        .kind,
   );
 }
 
@@ -93,7 +95,7 @@ test('a new token founds a cluster only beside one that still consists of its fo
 test('lost data is hopeless only if the rest is no quorum', () => {
   const lostOf = (names: string, lost: string) => {
     const members = namedAs(names).members.map(started);
-    return lostMajority(
+    return findLostMajority(
       members,
       members.filter(({ name }) => lost.includes(name)),
     )?.length;

@@ -4,7 +4,7 @@
  * so the cluster could elect two leaders or lose a write.
  *
  * Every member publishes its client URLs through the log when it first runs. So it has run before if any peer's member
- * list has those URLs. It is new if a list that a quorum has confirmed lacks them, or if the lists of all peers do.
+ * list has those URLs. It is new if the URLs are missing from a quorum-confirmed list, or from every peer's list.
  * `docs/internals/decisions/first-start.md` has the argument.
  *
  * Invariant: nothing is inferred from a peer that does not respond.
@@ -30,9 +30,9 @@ export interface FirstStart extends InitialCluster {
    * in etcd. The absent members may hold the only copy of an existing cluster. The flag is for members that are
    * restarted with no operator present, so with it, a member creates a cluster only after every peer has responded.
    */
-  readonly replaces: boolean;
+  readonly replacesLostMember: boolean;
   /** `--initial-cluster-token` is not the default. */
-  readonly hasOwnToken: boolean;
+  readonly hasCustomToken: boolean;
 }
 
 export type Decision =
@@ -42,7 +42,7 @@ export type Decision =
   | { readonly kind: 'join'; readonly cluster: RunningCluster; readonly own: Member }
   /** This member has run before, as `own`. */
   | { readonly kind: 'lost'; readonly cluster: RunningCluster; readonly own: Member }
-  /** The cluster runs, and this member is not among its voters. Only with `replaces`. */
+  /** The cluster runs, and this member is not among its voters. Only with `replacesLostMember`. */
   | { readonly kind: 'outside'; readonly cluster: RunningCluster }
   /** The responses prove nothing yet. `pending` lists the peers whose response could decide. */
   | { readonly kind: 'wait'; readonly pending: readonly Member[] };
@@ -68,23 +68,26 @@ export const hasOtherIds = ({ members }: InitialCluster, cluster: RunningCluster
   !cluster.members.some(({ id }) => members.some((initial) => initial.id === id));
 
 /**
- * True if the flags ask for a new cluster beside this one. Members that were added or restored have other IDs too, so
- * the cluster must still consist of its founders. Only then does its own ID follow from theirs.
+ * True if the flags describe a different, new cluster with another token. Added or restored members also have other
+ * IDs, so this requires that `cluster` still consists of its founders, i.e. that its ID derives from their IDs.
  */
 export function hasOtherToken(start: FirstStart, cluster: RunningCluster): boolean {
-  if (!start.mayCreate || !start.hasOwnToken || start.replaces) return false;
+  if (!start.mayCreate || !start.hasCustomToken || start.replacesLostMember) return false;
   return hasOtherIds(start, cluster) && cluster.id === clusterIdOf(cluster.members.map(({ id }) => id));
 }
 
-/** `states` holds the latest response of each other member since this process started. */
-export function checkFirstStart(start: FirstStart, states: ReadonlyMap<Member, PeerState>): Decision {
+/** Decides how to start. `states` holds each peer's latest response since this process started. */
+export function decideFirstStart(start: FirstStart, states: ReadonlyMap<Member, PeerState>): Decision {
   const running = [...states.values()].filter((state) => state.kind === 'running');
-  const views = running.map((state) => ({ ...state, own: findOwn(start.own, state.cluster.members, start.replaces) }));
+  const views = running.map((state) => ({
+    ...state,
+    own: findOwn(start.own, state.cluster.members, start.replacesLostMember),
+  }));
   for (const { cluster, own } of views)
     if (own !== undefined && hasRun(own) && !hasOtherToken(start, cluster)) return { kind: 'lost', cluster, own };
   const others = start.members.filter((member) => member !== start.own);
   const pending = others.filter((member) => !states.has(member));
-  return start.replaces ? checkUnattended(start, states, views) : checkAsEtcd(start, views, pending);
+  return start.replacesLostMember ? decideUnattended(start, states, views) : decideAsEtcd(start, views, pending);
 }
 
 interface PeerView {
@@ -93,8 +96,8 @@ interface PeerView {
   readonly own: Member | undefined;
 }
 
-/** As in etcd, a majority may create the cluster while the rest is absent. Unlike in etcd, none of them may have seen it run. */
-function checkAsEtcd(start: FirstStart, views: readonly PeerView[], pending: readonly Member[]): Decision {
+/** As in etcd, a majority may create the cluster on its own, but only if no peer reports that it has already run. */
+function decideAsEtcd(start: FirstStart, views: readonly PeerView[], pending: readonly Member[]): Decision {
   const sameCluster = views.filter(({ cluster }) => cluster.id === clusterIdFrom(start));
   const { length } = start.members;
   const isUnused = !sameCluster.some(({ cluster }) => cluster.members.some(hasRun));
@@ -105,8 +108,8 @@ function checkAsEtcd(start: FirstStart, views: readonly PeerView[], pending: rea
   return isNew ? { kind: 'create' } : { kind: 'wait', pending };
 }
 
-/** With `--replace-lost-member`. It acts only on a confirmed member list, or on the responses of all voters. */
-function checkUnattended(
+/** Decides under `--replace-lost-member`. Requires a quorum-confirmed member list, or responses from all voters. */
+function decideUnattended(
   start: FirstStart,
   states: ReadonlyMap<Member, PeerState>,
   views: readonly PeerView[],
@@ -133,7 +136,7 @@ function checkUnattended(
  * Returns the voters that have lost their data, if the others cannot form a quorum. Waiting is useless then. `empty`
  * are the members that are known to have no data.
  */
-export function lostMajority(members: readonly Member[], empty: readonly Member[]): readonly Member[] | undefined {
+export function findLostMajority(members: readonly Member[], empty: readonly Member[]): readonly Member[] | undefined {
   const voters = members.filter(({ isLearner }) => !isLearner);
   const lost = voters.filter((voter) => hasRun(voter) && empty.some((member) => sharesUrl(member, voter)));
   return voters.length - lost.length < quorumOf(voters.length) ? lost : undefined;

@@ -12,19 +12,19 @@ const idBytes = 8;
  */
 export function memberIdOf(peerUrls: readonly string[], token: string, addedAtSeconds: number | undefined): MemberId {
   const time = addedAtSeconds === undefined ? '' : String(addedAtSeconds);
-  return firstBytes(sha1(utf8([...peerUrls].sort().join('') + token + time))) as MemberId;
+  return firstUint64(sha1(utf8([...peerUrls].sort().join('') + token + time))) as MemberId;
 }
 
-/** `origin` identifies the backup that the cluster is restored from, if any. */
+/** Derives a cluster ID from its member IDs and, for a restored cluster, the backup's identity `origin`. */
 export function clusterIdOf(members: readonly MemberId[], origin: Bytes = noBytes): ClusterId {
   const sorted = [...members].sort((a, b) => (a < b ? -1 : 1));
   const bytes = new Uint8Array(sorted.length * idBytes + origin.length);
   const view = new DataView(bytes.buffer);
   for (const [i, id] of sorted.entries()) view.setBigUint64(i * idBytes, id);
   bytes.set(origin, sorted.length * idBytes);
-  return firstBytes(sha1(bytes)) as ClusterId;
+  return firstUint64(sha1(bytes)) as ClusterId;
 }
 
-function firstBytes(digest: Bytes): bigint {
+function firstUint64(digest: Bytes): bigint {
   return new DataView(digest.buffer, digest.byteOffset).getBigUint64(0);
 }

@@ -71,11 +71,11 @@ function parseFlags({
 function checkDuplicates(initial: InitialCluster): Parsed<InitialCluster> {
   const urls = initial.members.flatMap((member) => member.peerUrls);
   if (new Set(urls).size === urls.length) return parsed(initial);
-  return parseFailure(`initial cluster ${printMembers(initial.members)} has duplicate url`);
+  return parseFailure(`initial cluster ${formatMembers(initial.members)} has duplicate url`);
 }
 
 /** The members as `--initial-cluster` names them, sorted. */
-export function printMembers(members: readonly Member[]): string {
+export function formatMembers(members: readonly Member[]): string {
   const pairs = members.flatMap((member) => member.peerUrls.map((url) => `${member.name}=${url}`));
   return pairs.sort().join(',');
 }

@@ -14,29 +14,29 @@ export interface RunningCluster {
   readonly members: readonly Member[];
 }
 
-/** Returns the member of the running cluster that this server is. */
+/** Finds this server in the running cluster's member list. */
 export function findSelf({ own, members }: InitialCluster, existing: RunningCluster, resolve: Resolve): Parsed<Member> {
-  const fail = (reason: string) => parseFailure(`error validating peerURLs ${printCluster(existing)}: ${reason}`);
+  const fail = (reason: string) => parseFailure(`error validating peerURLs ${formatCluster(existing)}: ${reason}`);
   if (existing.members.length !== members.length) return fail('member count is unequal');
-  const ids = new Map<Member, Member>();
+  const runningByInitial = new Map<Member, Member>();
   for (const member of [...existing.members].sort((a, b) => (a.id < b.id ? -1 : 1))) {
     let reason: string | undefined = '';
     for (const initial of members) {
       reason = urlDifference(member.peerUrls, initial.peerUrls, resolve);
       if (reason !== undefined) continue;
-      ids.set(initial, member);
+      runningByInitial.set(initial, member);
       break;
     }
     if (reason === undefined) continue;
     const text = `(${idToHex(member.id)}, [${member.peerUrls.join(' ')}])`;
     return fail(`PeerURLs: no match found for existing member ${text}, last resolver error (${reason})`);
   }
-  const found = ids.get(own);
+  const found = runningByInitial.get(own);
   return found === undefined ? fail(`${own.name} is none of the members`) : parsed(found);
 }
 
 /** Formats the cluster as Go does, because error texts contain it. */
-function printCluster({ id, members }: RunningCluster): string {
+function formatCluster({ id, members }: RunningCluster): string {
   const text = members.map(({ id, peerUrls, isLearner, name, clientUrls }) => {
     const raft = `RaftAttributes:{PeerURLs:[${peerUrls.join(' ')}] IsLearner:${isLearner}}`;
     return `&{ID:${idToHex(id)} ${raft} Attributes:{Name:${name} ClientURLs:[${clientUrls.join(' ')}]}}`;
@@ -51,10 +51,7 @@ export interface PeerVersion {
   readonly serverVersion: string | undefined;
 }
 
-/**
- * Returns why a server of this version cannot join a cluster with such members, with the details to log. Returns
- * undefined if it can.
- */
+/** Checks that this server's version is compatible with the peers'. Returns the details to log if not. */
 export function checkVersions(peers: readonly PeerVersion[], downgrading: boolean): Incompatibility | undefined {
   const own = minorOf(parseVersion(apiVersion) as Version);
   // A cluster that is being downgraded accepts only servers of the target version.
@@ -62,8 +59,8 @@ export function checkVersions(peers: readonly PeerVersion[], downgrading: boolea
   const highest = downgrading ? lowest : own;
   let compatible = false;
   for (const { id, clusterVersion, serverVersion } of peers) {
-    // A cluster keeps the lowest version until all founders have started, and a new member reports it while it replays
-    // the log. Then only the server's own version shows whether it would survive this member's entries.
+    // The cluster version is the minimum until all founders have started, and on a member that is replaying the log. In
+    // that case, use the peer's server version to decide whether it can apply this member's entries.
     const isUndecided = clusterVersion === minClusterVersion;
     const version = parseVersion((isUndecided ? serverVersion : clusterVersion) ?? '');
     if (version === undefined || (isUndecided && downgrading)) continue;

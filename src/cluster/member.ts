@@ -20,7 +20,7 @@ export type Member = {
 /** The details of a membership change; `isPromote` turns a learner into a voter. */
 export type ChangeContext = { readonly member: Member; readonly isPromote: boolean };
 
-/** Keys are in etcd's order, and empty values are omitted. */
+/** Returns the member's JSON form. Keys are in etcd's order, and empty values are omitted. */
 export function memberJson(member: Member): { readonly [key: string]: JsonOut } {
   return {
     id: member.id,
@@ -82,8 +82,8 @@ export function decodeMember(bytes: Bytes): Member {
 }
 
 /**
- * Whether the cluster knows the member by none of its advertised peer URLs. The flag matters only at the first start,
- * so its default value may just mean that the flag was removed afterwards.
+ * True if none of the advertised peer URLs is registered for the member. Ignores the default URL, because the flag
+ * matters only at the first start and may have been removed since.
  */
 export function hasStalePeerUrls({ peerUrls }: Member, advertised: readonly string[]): boolean {
   const explicit = advertised.filter((url) => url !== 'http://localhost:2380' && !url.endsWith(':0'));

@@ -28,7 +28,7 @@ export interface OldStore {
   readonly hasClientData: boolean;
   /** The directories of those keys and users. */
   readonly clientNodes: readonly OldNode[];
-  /** Counts all changes, also those of members. */
+  /** The v2 store's index. It counts membership changes too. */
   readonly index: number;
 }
 
@@ -43,7 +43,11 @@ export function readOldStore(data: Bytes): OldStore | undefined {
   for (const [hex, node] of Object.entries(childrenOf(cluster.members))) {
     check(/^[0-9a-f]{1,16}$/.test(hex), `a member of the v2 store is stored under its id: ${hex}`);
     const { raftAttributes, attributes } = childrenOf(node);
-    const fields = { ...tableIn(raftAttributes?.Value), ...tableIn(attributes?.Value), id: String(BigInt(`0x${hex}`)) };
+    const fields = {
+      ...parseObject(raftAttributes?.Value),
+      ...parseObject(attributes?.Value),
+      id: String(BigInt(`0x${hex}`)),
+    };
     members.load(buckets.members, hex, encodeMember(decodeMember(utf8(JSON.stringify(fields)))));
   }
   for (const hex of Object.keys(childrenOf(cluster.removed_members)))
@@ -71,7 +75,7 @@ const childrenOf = (node: OldNode | undefined): Readonly<Record<string, OldNode>
 const hasFile = (node: OldNode | undefined): boolean =>
   Object.values(childrenOf(node)).some((child) => !child.Children || hasFile(child));
 
-function tableIn(json = ''): Readonly<Record<string, unknown>> {
+function parseObject(json = ''): Readonly<Record<string, unknown>> {
   const value = parseJson(json);
   return typeof value === 'object' && value !== null ? { ...value } : {};
 }
@@ -90,6 +94,6 @@ export function applyOldRequest(
   const hex = /^\/0\/members\/([0-9a-f]{1,16})\/attributes$/.exec(path)?.[1];
   const id = hex === undefined ? undefined : (BigInt(`0x${hex}`) as MemberId);
   if (id === undefined || members.member(id) === undefined) return [];
-  const { name, clientURLs } = tableIn(text(value));
+  const { name, clientURLs } = parseObject(text(value));
   return members.setAttributes(id, typeof name === 'string' ? name : '', stringsOfJson(clientURLs));
 }

@@ -42,14 +42,14 @@ export function checkPeer(headers: PeerHeaders): Incompatibility | undefined {
 
 function checkVersion(from: string, server: string, minimum: string): string | undefined {
   const detail = `remote[${from}]=${server}, local=${apiVersion}`;
-  const [remote, required] = [minorOf(server), minorOf(minimum)];
+  const [remote, required] = [majorMinorKey(server), majorMinorKey(minimum)];
   if (remote === undefined || required === undefined) return `remote version is no version: ${detail}`;
-  if (remote < (minorOf(minClusterVersion) ?? 0)) return `remote version is too low: ${detail}`;
-  return required > (minorOf(apiVersion) ?? 0) ? `local version is too low: ${detail}` : undefined;
+  if (remote < (majorMinorKey(minClusterVersion) ?? 0)) return `remote version is too low: ${detail}`;
+  return required > (majorMinorKey(apiVersion) ?? 0) ? `local version is too low: ${detail}` : undefined;
 }
 
 /** Returns major and minor version as one number that sorts in the same order. */
-function minorOf(version: string): number | undefined {
+function majorMinorKey(version: string): number | undefined {
   const parts = /^(\d{1,6})\.(\d{1,6})\.\d+(?:[-+].*)?$/.exec(version);
   return parts === null ? undefined : Number(parts[1]) * 1_000_000 + Number(parts[2]);
 }

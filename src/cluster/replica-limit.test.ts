@@ -1,7 +1,7 @@
 // Proves: a replica is added only if every member that has run is known to allow it and one more learner.
 import { equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkLearnerLimit, checkReplicaLimit, limitForNewMember, withUnknownLimit } from './replica-limit.js';
+import { checkLearnerLimit, checkReplicaLimit, limitForNewMember, unknownLimitNames } from './replica-limit.js';
 
 const member = (name: string, learnersMax: number | undefined, isLearner = false) => ({
   ...{ name, learnersMax, isLearner },
@@ -28,7 +28,7 @@ test('a learner is refused only for a limit that is known to be too low', () => 
   match(checkLearnerLimit(beside(1)) ?? '', /--max-learners=2 or more on every member, but b has 1$/);
   equal(checkLearnerLimit(beside(2)), undefined);
   equal(checkLearnerLimit(beside(undefined)), undefined);
-  equal(withUnknownLimit([...beside(undefined), member('', undefined)]).join(), 'b');
+  equal(unknownLimitNames([...beside(undefined), member('', undefined)]).join(), 'b');
 });
 
 test('a cluster with the default limit everywhere is left to refuse by itself', () => {

@@ -2,7 +2,7 @@
  * Whether a cluster can accept another learner or read replica, and which limit a new member needs.
  *
  * Each member checks `--max-learners` when it applies an addition, so members with different limits can end up with
- * different memberships. Every member needs the number of replicas plus one, so that a voter can still be replaced.
+ * different memberships. The limit must exceed the number of replicas, so that a voter can still be replaced.
  */
 import type { Member } from './member.js';
 
@@ -18,8 +18,8 @@ type Limits = readonly MemberLimit[];
 
 const learnerCount = (members: Limits): number => members.filter(({ isLearner }) => isLearner).length;
 const nameOf = ({ name, peerUrls }: MemberLimit): string => name || peerUrls.join(', ');
-/** A member that has never run does not count, because it refuses to start above its limit. */
-const isUnknown = ({ learnersMax, clientUrls }: MemberLimit): boolean =>
+/** True if a started member's limit is unknown. An unstarted member checks its own limit at startup. */
+const hasUnknownLimit = ({ learnersMax, clientUrls }: MemberLimit): boolean =>
   learnersMax === undefined && clientUrls.length > 0;
 const shortfall = (member: MemberLimit, needed: number): string[] =>
   (member.learnersMax ?? needed) < needed ? [`${nameOf(member)} has ${member.learnersMax}`] : [];
@@ -28,22 +28,22 @@ const limitError = (kind: string, needed: number, problems: readonly string[]): 
     ? undefined
     : `another ${kind} needs --max-learners=${needed} or more on every member, but ${problems.join(', ')}`;
 
-/** Explains why no replica may be added beside these members, or returns undefined. Every learner counts as one. */
+/** Returns an error text if another replica cannot be added. Every existing learner counts as a replica. */
 export function checkReplicaLimit(members: Limits): string | undefined {
   const learners = learnerCount(members);
   if (learners >= replicasMax)
     return `the cluster has ${learners} learners, and at most ${replicasMax} replicas are supported`;
   const needed = learners + 2;
   const problems = members.flatMap((member) =>
-    isUnknown(member) ? `${nameOf(member)} could not be asked` : shortfall(member, needed),
+    hasUnknownLimit(member) ? `${nameOf(member)} could not be asked` : shortfall(member, needed),
   );
   return limitError('replica', needed, problems);
 }
 
-/** The same for a plain learner. An unknown limit is no obstacle, so that a dead voter can be replaced. */
+/** Like `checkReplicaLimit`, for an ordinary learner. Allows unknown limits, so that a dead voter can be replaced. */
 export function checkLearnerLimit(members: Limits): string | undefined {
   // With etcd's default everywhere, all members agree, and reject a second learner with etcd's error.
-  if (members.every((member) => !isUnknown(member) && (member.learnersMax ?? 1) === 1)) return undefined;
+  if (members.every((member) => !hasUnknownLimit(member) && (member.learnersMax ?? 1) === 1)) return undefined;
   const needed = learnerCount(members) + 1;
   return limitError(
     'learner',
@@ -53,7 +53,7 @@ export function checkLearnerLimit(members: Limits): string | undefined {
 }
 
 /** Names the members whose limit an operator has to check. */
-export const withUnknownLimit = (members: Limits): readonly string[] => members.filter(isUnknown).map(nameOf);
+export const unknownLimitNames = (members: Limits): readonly string[] => members.filter(hasUnknownLimit).map(nameOf);
 
 /** The highest reported limit, because a new member replays additions that any of the others may have accepted. */
 export function limitForNewMember(members: readonly Partial<Pick<MemberLimit, 'learnersMax'>>[]): number | undefined {

@@ -9,7 +9,7 @@ import { type Parsed, quote } from '../base/text/go-text.js';
 /** Replaces the host names in URLs with addresses, or returns why a name cannot be resolved. */
 export type Resolve = (urls: readonly string[]) => Parsed<readonly string[]>;
 
-/** For URLs that contain only addresses. */
+/** A no-op resolver, for URLs that contain only IP addresses. */
 export const noResolve: Resolve = (urls) => ({ ok: true, value: urls });
 
 /** Returns undefined if both lists are the same, or else the difference in etcd's words. */

@@ -2,7 +2,7 @@
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { text, utf8 } from '../base/bytes.js';
-import { snapshotImage } from './snapshot-image.js';
+import { encodeSnapshotImage } from './snapshot-image.js';
 import { MembershipStore } from './store.js';
 
 /** Recorded from a `.snap` file. NULLS stands for the 996 empty entries of the history. */
@@ -25,5 +25,5 @@ test('one member and a learner', () => {
   );
   store.setVersion('3.7.0');
   const nulls = Array.from({ length: 996 }, () => 'null').join(',');
-  equal(text(snapshotImage(store)), recorded.replace('NULLS', nulls));
+  equal(text(encodeSnapshotImage(store)), recorded.replace('NULLS', nulls));
 });

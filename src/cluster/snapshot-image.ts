@@ -20,7 +20,7 @@ type Node = {
 };
 type V2Write = { readonly action: 'create' | 'set'; readonly path: string; readonly value: string };
 
-export function snapshotImage(store: MembershipStore): Bytes {
+export function encodeSnapshotImage(store: MembershipStore): Bytes {
   const writes = writesOf(store);
   const root = directory('/', 0);
   root.children?.set('0', directory('/0', 0));
@@ -37,7 +37,7 @@ export function snapshotImage(store: MembershipStore): Bytes {
   );
 }
 
-/** The writes that build the image. Each one increments the index. */
+/** The writes that would build this v2 store. Each one increments the index. */
 function writesOf(store: MembershipStore): readonly V2Write[] {
   const writes: V2Write[] = [];
   for (const member of store.list()) {

@@ -4,7 +4,7 @@
  * This is replicated state, so it changes only when entries are applied. Each change returns records for the buckets
  * `members`, `members_removed` and `cluster`. The caller commits them together with the index of the entry.
  *
- * Invariant: a removed id never returns.
+ * Invariant: a removed ID is never reused.
  */
 import { type Bytes, text, utf8 } from '../base/bytes.js';
 import { check } from '../base/check.js';

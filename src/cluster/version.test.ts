@@ -2,7 +2,7 @@
 // do not respond.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { decideClusterVersion, downgradeDone, parseVersion } from './version.js';
+import { decideClusterVersion, isDowngradeComplete, parseVersion } from './version.js';
 
 const none = { enabled: false, targetVersion: '' };
 const down = (targetVersion: string) => ({ enabled: true, targetVersion });
@@ -36,9 +36,9 @@ for (const [cluster, servers, downgrade, decision] of cases) {
 }
 
 test('a downgrade is complete when all servers run its target version', () => {
-  equal(downgradeDone(['3.6.1', '3.6.9'], '3.6.0'), true);
-  equal(downgradeDone(['3.6.1', '3.7.1'], '3.6.0'), false);
-  equal(downgradeDone(['3.6.1', undefined], '3.6.0'), false);
+  equal(isDowngradeComplete(['3.6.1', '3.6.9'], '3.6.0'), true);
+  equal(isDowngradeComplete(['3.6.1', '3.7.1'], '3.6.0'), false);
+  equal(isDowngradeComplete(['3.6.1', undefined], '3.6.0'), false);
 });
 
 test('versions are parsed and refused as semver does', () => {

@@ -3,7 +3,7 @@
  *
  *     nothing decided, some unknown -> 3.0.0
  *     all respond                   -> the lowest major.minor among them, but never lower than before
- *     an older version is decided   -> it stays until an operator finalizes the move, so that members can go back
+ *     an older version is decided   -> it stays until an operator finalizes the migration, to allow a rollback
  *     a downgrade is enabled        -> its target, exactly one minor version lower
  *     a downgrade is canceled       -> the version before the downgrade, if all servers support it
  */
@@ -43,11 +43,11 @@ export interface VersionState {
   /** The version that each server reports, or undefined for a server that did not respond. */
   readonly servers: readonly (string | undefined)[];
   readonly downgrade: Downgrade;
-  /** An operator has asked to leave the older version. etcd would upgrade automatically. */
+  /** True if an operator has finalized the migration, which allows the upgrade. etcd would upgrade automatically. */
   readonly isFinal?: boolean;
 }
 
-/** Our own action of the RPC `Downgrade`, which finalizes the move. etcd rejects it as an unknown method. */
+/** A Quorate-only action of the `Downgrade` RPC that finalizes a migration. etcd rejects it as an unknown method. */
 export const finalizeAction: number = 100;
 
 export type Decision =
@@ -71,17 +71,17 @@ export function decideClusterVersion({ cluster, servers, downgrade, isFinal = fa
   const canUpgrade = current.major === lowest.major && current.minor < lowest.minor;
   if (!canUpgrade) return { kind: 'keep' };
   if (isFinal || cluster === minClusterVersion) return { kind: 'set', version: versionText(minorOf(lowest)) };
-  // No member can go back to 3.4, and no new one would join it.
+  // Raise versions below 3.5 at once: rollback to 3.4 is unsupported, and new members could not join.
   return current.minor < 5 ? { kind: 'set', version: joinableVersionMin } : { kind: 'keep' };
 }
 
 function decideDowngrade(current: Version, lowest: Version, targetText: string): Decision {
   const target = parseVersion(targetText);
-  const is = (version: Version) => target !== undefined && compareVersions(version, target) === 0;
-  if (is(current)) return { kind: 'keep' };
-  if (!is(downgradeTarget(current)))
+  const isTarget = (version: Version) => target !== undefined && compareVersions(version, target) === 0;
+  if (isTarget(current)) return { kind: 'keep' };
+  if (!isTarget(downgradeTarget(current)))
     return { kind: 'impossible', from: 'cluster-version', version: versionText(current) };
-  if (is(downgradeTarget(lowest))) return { kind: 'set', version: targetText };
+  if (isTarget(downgradeTarget(lowest))) return { kind: 'set', version: targetText };
   return { kind: 'impossible', from: 'minimal-server-version', version: versionText(lowest) };
 }
 
@@ -92,8 +92,8 @@ export function canDowngrade(servers: VersionState['servers'], target: Version):
 }
 
 /**
- * Undoes a canceled downgrade to `targetText`. The version returns to what it was, which is one minor version higher,
- * and no further, because only an operator finalizes a move. It stays if a server is unresponsive or already older.
+ * Restores the cluster version after a downgrade to `targetText` was canceled. Raises it by exactly one minor version,
+ * because only an operator may finalize a migration. Keeps it if a server is unresponsive or already downgraded.
  */
 export function afterCanceledDowngrade({ cluster, servers, downgrade }: VersionState, targetText: string): Decision {
   const [lowest, target] = [lowestOf(servers), parseVersion(targetText)];
@@ -103,8 +103,8 @@ export function afterCanceledDowngrade({ cluster, servers, downgrade }: VersionS
   return compareVersions(before, lowest) <= 0 ? { kind: 'set', version: versionText(before) } : { kind: 'keep' };
 }
 
-/** The version of an older etcd that the cluster keeps until the move is finalized, such as `3.5`. */
-export function keptVersion(
+/** The version of an older etcd that the cluster keeps until the migration is finalized, such as `3.5`. */
+export function unfinalizedVersion(
   cluster: string | undefined,
   downgrade: Pick<Downgrade, 'enabled'> | undefined,
 ): string | undefined {
@@ -125,7 +125,7 @@ function lowestOf(servers: readonly (string | undefined)[]): Version | undefined
 }
 
 /** Whether all servers run the target version of a downgrade, which completes it. */
-export function downgradeDone(servers: readonly (string | undefined)[], target: string): boolean {
+export function isDowngradeComplete(servers: readonly (string | undefined)[], target: string): boolean {
   const targetVersion = parseVersion(target);
   if (targetVersion === undefined) return false;
   return servers.every((text) => {

@@ -10,7 +10,7 @@ export interface Advice<Text extends string = string> {
   readonly title: Text;
   /** The impact on clients. */
   readonly text?: Text;
-  /** A step with `needs` is left out if the value of that name is 0. */
+  /** What to do. `needs` names one of the finding's values, and the step is omitted if that value is 0. */
   readonly steps: readonly { readonly text?: Text; readonly command?: string; readonly needs?: string }[];
 }
 

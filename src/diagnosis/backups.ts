@@ -9,7 +9,7 @@ export interface BackupAges {
   readonly verifiedSeconds: number | undefined;
   /** The uptime of the oldest process that has backups enabled. */
   readonly enabledSeconds: number;
-  /** `Infinity` if verification is turned off. */
+  /** The age at which the last verification is overdue. `Infinity` if verification is off. */
   readonly verifiedSecondsMax: number;
 }
 
@@ -31,23 +31,23 @@ export function backupAgesOf({ members, now }: Pick<ClusterState, 'members' | 'n
 export function backupFindings(cluster: ClusterState): Finding[] {
   const ages = backupAgesOf(cluster);
   if (ages === undefined) return [];
-  const withFlag = (name: 'backupFailing' | 'backupSettingsDiffer' | 'backupClockDiffers') =>
+  const namesWithFlag = (name: 'backupFailing' | 'backupSettingsDiffer' | 'backupClockDiffers') =>
     namesOf(cluster.members.filter(({ vitals }) => vitals?.[name] === 1));
   const agoSeconds = ages.backupSeconds ?? ages.enabledSeconds;
-  const wrongClocks = withFlag('backupClockDiffers');
+  const wrongClocks = namesWithFlag('backupClockDiffers');
   return [
-    ...progressFindings(ages, withFlag('backupFailing')),
-    ...(withFlag('backupSettingsDiffer') === '' ? [] : [broken('backupSettingsDiffer', { agoSeconds })]),
+    ...progressFindings(ages, namesWithFlag('backupFailing')),
+    ...(namesWithFlag('backupSettingsDiffer') === '' ? [] : [broken('backupSettingsDiffer', { agoSeconds })]),
     ...(wrongClocks === '' ? [] : [risky('backupClockDiffers', { name: wrongClocks, agoSeconds })]),
   ];
 }
 
-function progressFindings(ages: BackupAges, failing: string): Finding[] {
+function progressFindings(ages: BackupAges, failingNames: string): Finding[] {
   const { enabledSeconds, backupSeconds = enabledSeconds, verifiedSeconds = enabledSeconds } = ages;
   const hasWorked = ages.backupSeconds !== undefined;
-  const values = { name: failing, agoSeconds: backupSeconds };
-  if (!hasWorked && failing !== '') return [broken('backupNeverWorked', values)];
+  const values = { name: failingNames, agoSeconds: backupSeconds };
+  if (!hasWorked && failingNames !== '') return [broken('backupNeverWorked', values)];
   if (backupSeconds > thresholds.backupSeconds) return [(hasWorked ? risky : broken)('backupLate', values)];
   if (verifiedSeconds > ages.verifiedSecondsMax) return [risky('backupUnverified', { agoSeconds: verifiedSeconds })];
-  return failing === '' ? [] : [risky('backupFailing', values)];
+  return failingNames === '' ? [] : [risky('backupFailing', values)];
 }

@@ -6,14 +6,14 @@ import { thresholds } from './thresholds.js';
 export function clockFindings(members: Members): Finding[] {
   const disagreements = disagreementsOf(members);
   const most = Math.max(0, ...disagreements.values());
-  // A wrong clock disagrees with the most others. Skip members that the backup rules already report.
+  // Blame the clocks that disagree with the most others. Skip members that the backup rules already report.
   const wrong = members.filter(
     (member) => most > 0 && disagreements.get(member) === most && member.vitals?.backupClockDiffers !== 1,
   );
   return wrong.length === 0 ? [] : [risky('clockDiffers', { name: namesOf(wrong) })];
 }
 
-/** Counts, for each member, the clocks that differ from its own. It uses the member with the most measurements. */
+/** Counts, for each member, the clocks that differ from its own. Uses the member with the most clock offsets. */
 function disagreementsOf(members: Members): Map<MemberState, number> {
   const [offsets = []] = members.map((observer) => offsetsFrom(observer, members)).sort((a, b) => b.length - a.length);
   const differingFrom = (seconds: number) =>

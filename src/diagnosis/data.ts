@@ -15,7 +15,7 @@ export function dataFindings({ members, data, alarms }: ClusterState): Finding[]
       return { ...member, isCopy: member.vitals?.isCopy === 1, hash: group < 0 ? undefined : group };
     }),
   );
-  // An alarm with ID 0 means that the members found no majority. They know of copies even if we lack their metrics.
+  // An alarm with ID 0 means that the members found no majority. Only they may know whose data is a copy.
   const isUndecided = alarms.some(({ alarm, member }) => alarm === 'CORRUPT' && /^0+$/.test(member));
   const right = result.kind === 'majority' && !isUndecided ? groups[result.hash] : undefined;
   const findings: Finding[] = [];

@@ -29,7 +29,7 @@ const freeSpaceSteps = [
     text: 'If that is not enough, delete keys that you no longer need and repeat these steps, or raise --quota-backend-bytes on all members.',
   },
 ] as const;
-const catchingUp = [
+const catchingUpSteps = [
   { text: 'Check its disk, network and log.' },
   { needs: 'isVoter', text: 'Do not stop another member until it has caught up.' },
 ] as const;
@@ -158,7 +158,7 @@ export const detailedAdvice = {
     text: 'The database of {name} is using {sizeBytes} of {quotaBytes}. The estimate is based on the last 30 s. Once the quota is reached, all writes are rejected.',
     steps: freeSpaceSteps,
   },
-  lagging: { title: '{name} is far behind.', text: 'It has {n} entries left to apply.', steps: catchingUp },
+  lagging: { title: '{name} is far behind.', text: 'It has {n} entries left to apply.', steps: catchingUpSteps },
   slowAnswer: { title: '{name} took {n} ms to respond.', steps: [] },
   slowDisk: { title: 'The disk of {name} is slow.', text: 'A WAL sync takes {n} ms.', steps: [fasterDiskStep] },
   stuckDisk: {

@@ -38,7 +38,7 @@ export function diagnose(cluster: ClusterState): readonly Finding[] {
       ...absent.flatMap((member) => absenceFindings(member, false)),
     ];
   }
-  // Members of different clusters never work together, so the state of the others says nothing about this one.
+  // Exclude members of other clusters, because their state says nothing about the majority's cluster.
   const others = clusters.slice(1).flat();
   const own = { ...cluster, members: members.filter((member) => !others.includes(member)) };
   const quorum = quorumAmong(members, own.members);

@@ -23,12 +23,12 @@ export interface Details {
   slowLogin: OfMember;
   silent: OfMember & { readonly hasQuorum: boolean };
   noLeader: { readonly members: Members };
-  /** A majority has the data of `right`. */
+  /** The members in `wrong` have different data from the majority, `right`. */
   otherData: { readonly right: Members; readonly wrong: Members };
-  /** No majority agrees. */
+  /** The members' data differs, and no group is a majority. */
   splitData: { readonly groups: readonly Members[] };
   notCompared: { readonly members: Members; readonly fault: string };
-  /** The member of an alarm may have been removed. */
+  /** A CORRUPT alarm. `member` is undefined if the member with this ID has been removed. */
   corrupt: { readonly id: string; readonly member: MemberState | undefined };
   /**
    * `isLiveData`: live data fills the quota, so defragmenting alone does not help. `hasRoom`: the history is compacted

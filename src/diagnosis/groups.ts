@@ -18,12 +18,12 @@ export function groupedBy<Member>(
 const votersIn = (group: readonly { readonly isLearner: boolean }[]) =>
   group.filter(({ isLearner }) => !isLearner).length;
 
-/** The cluster with the most voters comes first. After a restore, the old replicas can outnumber it. */
+/** Groups members by cluster ID, most voters first. After a restore, old replicas can outnumber the voters. */
 export const clustersOf = <Member extends { readonly clusterId?: unknown; readonly isLearner: boolean }>(
   members: readonly Member[],
 ) => groupedBy(members, ({ clusterId }) => clusterId).toSorted((a, b) => votersIn(b) - votersIn(a));
 
-/** Returns the group with a majority of the voters. Without one, no data can be called wrong and deleted. */
+/** Returns the group with a majority of the voters. Without one, it is unsafe to call any data wrong and delete it. */
 export function majorityOf<Member extends { readonly isLearner: boolean }>(
   groups: Groups<Member>,
   members: readonly Member[],

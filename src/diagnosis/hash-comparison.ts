@@ -8,7 +8,7 @@ import { groupedBy, majorityOf } from './groups.js';
 export interface MemberHash<Id = MemberId> {
   readonly id: Id;
   readonly isLearner: boolean;
-  /** Its data came from a peer, and has not been confirmed since. */
+  /** True if the member's data was copied from a peer, and has not been confirmed since. */
   readonly isCopy?: boolean;
   /** Undefined if the member gave no hash that can be compared. */
   readonly hash: number | undefined;
@@ -27,7 +27,7 @@ export type HashComparison<Id = MemberId> =
   /** Too few voters have responded. */
   | { readonly kind: 'unknown' };
 
-/** `members` are all members of the cluster. */
+/** Finds the majority hash. Pass all members of the cluster, including those without a hash. */
 export function compareHashes<Id>(members: readonly MemberHash<Id>[]): HashComparison<Id> {
   const voters = members.filter(({ isLearner }) => !isLearner);
   const groups = groupedBy(voters, ({ hash }) => hash);

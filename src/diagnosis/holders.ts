@@ -7,8 +7,8 @@ export interface ServiceInstance {
   readonly metadata: unknown;
 }
 
-/** Reads an instance as `quorate/recipes` and Go's `naming/endpoints` store it. Returns undefined for any other pair. */
-export function instanceOf(key: string, value: string): ServiceInstance | undefined {
+/** Parses a service registration of `quorate/recipes` or Go's `naming/endpoints`. Undefined for other key-values. */
+export function parseInstance(key: string, value: string): ServiceInstance | undefined {
   if (!value.startsWith('{') || !value.includes('"Addr"')) return undefined;
   const { Op, Addr: address, Metadata: metadata = null } = Object(parseJson(value));
   if (Op !== 0 || typeof address !== 'string' || address === '') return undefined;

@@ -5,8 +5,8 @@
  *     NAME/read/ID, NAME/write/ID        a read-write lock; the ID is a UUID, or in Go a time in nanoseconds
  *     NAME/UUID                          a semaphore, if the value is a permit
  *
- * Go's locks wait for every older key that begins with `NAME/`, and ours only for those of the same lock. A plain lock's
- * key does not tell which client made it. Where the two rules disagree, its state is unknown.
+ * Go's locks wait for every older key under `NAME/`, while ours wait only for keys of the same lock. A mutex key does
+ * not show which client created it, so its state is unknown where the two rules disagree.
  */
 import { type Bytes, text } from '../base/bytes.js';
 import {
@@ -42,14 +42,14 @@ export interface LockState<Pair> {
   readonly behind?: Bytes;
 }
 
-/** One character for each byte, so that keys which are not UTF-8 stay distinct. */
+/** Decodes a key as Latin-1, so that keys that are not valid UTF-8 stay distinct. */
 export const keyChars = (key: Bytes): string => key.reduce((chars, byte) => chars + String.fromCharCode(byte), '');
 
 const uuid = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 const lastPartBytesMax = 36;
 const slash = 0x2f;
 
-/** Recognizes the key of a holder or a waiter. `readValue` is called only if the key alone does not tell. */
+/** Parses the key of a lock holder or waiter. Calls `readValue` only if the key alone is ambiguous. */
 export function lockKeyOf(key: Bytes, lease: bigint, readValue: () => Bytes): LockKey | undefined {
   const end = key.lastIndexOf(slash);
   if (lease === 0n || end < 0 || key.length - end - 1 > lastPartBytesMax) return undefined;
@@ -66,7 +66,8 @@ export function lockKeyOf(key: Bytes, lease: bigint, readValue: () => Bytes): Lo
 
 const permitOf = (value: Bytes) => (value.length > 32 ? undefined : parsePermit(text(value)));
 
-export const lockKeyIn = ({ key, lease, value }: LeasedPair): LockKey | undefined => lockKeyOf(key, lease, () => value);
+export const lockKeyOfPair = ({ key, lease, value }: LeasedPair): LockKey | undefined =>
+  lockKeyOf(key, lease, () => value);
 
 /**
  * Returns the holders and waiters of one lock, oldest first. `pairs` are keys that begin with `NAME/`, in any order. They
@@ -75,7 +76,7 @@ export const lockKeyIn = ({ key, lease, value }: LeasedPair): LockKey | undefine
 export function lockStatesOf<Pair extends LeasedPair>(name: Bytes, pairs: readonly Pair[]): LockState<Pair>[] {
   const chars = keyChars(name);
   const all = pairs
-    .map((pair) => ({ pair, key: keyChars(pair.key), lock: lockKeyIn(pair) }))
+    .map((pair) => ({ pair, key: keyChars(pair.key), lock: lockKeyOfPair(pair) }))
     .map((each) => ({ ...each, lock: each.lock && keyChars(each.lock.name) === chars ? each.lock : undefined }))
     .sort((a, b) => a.pair.createRevision - b.pair.createRevision);
   const oldest = (test: KeyFilter, needsLease: boolean) =>

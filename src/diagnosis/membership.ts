@@ -11,7 +11,7 @@ type Quorum = Details['noQuorum'];
 export const failsHandshake = ({ error = '' }: Pick<MemberState, 'error'>): boolean => /\b(tls|x509): /.test(error);
 
 /**
- * Whether a quorum can count on a member. One under repair responds to its peers, but may be unable to vote. Membership
+ * Whether a member counts toward the quorum. A member under repair responds, but may be unable to vote. Membership
  * changes and repairs use the same rule, and `/readyz` fails for the same members.
  */
 export const isHealthy = ({ responds, repair }: Pick<MemberState, 'responds' | 'repair'>): boolean =>
@@ -25,7 +25,7 @@ export function canCommit(members: Members): boolean {
   return up >= needed;
 }
 
-/** `own` are the members that do not belong to another cluster. */
+/** Counts the voters in `members`, and how many are up. Only those in `own` can count as up. */
 export function quorumAmong(members: Members, own: Members): Quorum {
   const voters = members.filter(({ isLearner }) => !isLearner).length;
   const isUp = (member: MemberState) =>
@@ -37,22 +37,22 @@ export function quorumAmong(members: Members, own: Members): Quorum {
 export function quorumFindings(quorum: Quorum, members: Members): Finding[] {
   const { up, voters, needed } = quorum;
   if (up < needed) return [{ kind: 'noQuorum', level: 'broken', ...quorum }];
-  // A conflict blocks writes already.
+  // Skip the warnings below if a history conflict already blocks writes.
   if (members.some(({ repair, isLearner }) => repair?.conflict && !isLearner)) return [];
-  // So does a stalled disk that the quorum needs.
+  // Skip them too if the quorum depends on a voter with a stalled disk.
   if (up === needed && members.some(({ stuckWrites = 0, isLearner }) => stuckWrites > 0 && !isLearner)) return [];
   if (up === needed && up < voters) return [{ kind: 'noSpare', level: 'risky', ...quorum }];
   return voters === 2 && members.filter((member) => !isReplica(member)).length === 2 ? [risky('twoMembers')] : [];
 }
 
-/** A voter is replaced through a learner, so every member must allow one more than there are replicas. */
+/** Reports members whose `--max-learners` leaves no slot beyond the replicas. Replacing a voter needs one. */
 export function learnerLimitFindings(members: Members): Finding[] {
   const replicas = members.filter(isReplica).length;
   const low = members.filter(({ vitals }) => replicas > 0 && (vitals?.learnersMax ?? Infinity) <= replicas);
   return low.length === 0 ? [] : [risky('learnerLimit', { name: namesOf(low), n: replicas + 1 })];
 }
 
-/** A restore makes a voter of every member that it lists. The flag may also be left over from a promotion. */
+/** Reports voters that run with `--replica`, as after a promotion, or a restore, which makes every member a voter. */
 export function votingReplicaFindings(members: Members): Finding[] {
   const voters = members.filter(({ isLearner }) => !isLearner);
   return voters
@@ -69,21 +69,21 @@ export function votingReplicaFindings(members: Members): Finding[] {
 
 const isLocalUrl = (url: string): boolean => /^unix|\/\/(localhost:|127\.|0\.0\.0\.0:|\[::1?\])/.test(url);
 
-/** A URL is not a member's own if another member advertises it too, or if it is local while the peers are remote. */
+/** Reports members whose client URLs are all shared with another member, or local while their peer URLs are not. */
 export function clientUrlFindings(members: Members): Finding[] {
-  const lacksOwn = (member: MemberState) => {
+  const lacksOwnUrl = (member: MemberState) => {
     const { clientUrls = [], peerUrls } = member;
     const isShared = (url: string) => members.some((other) => other !== member && other.clientUrls?.includes(url));
     const isUnreachable = (url: string) => isLocalUrl(url) && !peerUrls.every(isLocalUrl);
     return clientUrls.length > 0 && clientUrls.every((url) => isShared(url) || isUnreachable(url));
   };
-  const found = members.length > 1 ? members.filter(lacksOwn) : [];
+  const found = members.length > 1 ? members.filter(lacksOwnUrl) : [];
   const urls = [...new Set(found.flatMap(({ clientUrls = [] }) => clientUrls))].join(', ');
   return found.length === 0 ? [] : [risky('noOwnClientUrl', { name: namesOf(found), urls })];
 }
 
 export function absenceFindings(member: MemberState, hasQuorum: boolean): Finding[] {
-  // A repair and a wait for disk space are reported as such.
+  // Members that are under repair or waiting for disk space have their own findings.
   if (member.responds || member.repair !== undefined || member.vitals?.waitsForSpace === 1) return [];
   if (!member.isStarted) return [{ kind: 'neverStarted', level: 'risky', member }];
   if (member.isLoginSlow) return [{ kind: 'slowLogin', level: 'risky', member }];
@@ -92,7 +92,7 @@ export function absenceFindings(member: MemberState, hasQuorum: boolean): Findin
   return [{ kind: 'silent', level: 'broken', member, hasQuorum }];
 }
 
-/** A rejected certificate also explains why its member, or the one that rejects it, waits for a leader. */
+/** Reports why a member is cut off from its peers. A rejected certificate hides other findings for both sides. */
 export function peeringFindings(member: MemberState, members: Members, hasQuorum: boolean): Finding[] {
   const rejects = (verifier: MemberState, holder: MemberState) =>
     verifier.vitals?.rejectedCertificates?.[holder.id] === 'peer' ||

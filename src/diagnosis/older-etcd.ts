@@ -18,7 +18,7 @@ const firstPatches = {
 export type EtcdChange = keyof typeof firstPatches;
 
 /** Returns the release to upgrade to if a server of this version lacks the change. */
-export function releaseWith(change: EtcdChange, version = ''): string | undefined {
+export function requiredUpgradeFor(change: EtcdChange, version = ''): string | undefined {
   const [, minor, patch] = (/^3\.(\d+)\.(\d+)/.exec(version) ?? []).map(Number);
   if (minor === undefined || patch === undefined) return undefined;
   const patches: Readonly<Record<number, number>> = firstPatches[change];
@@ -35,8 +35,8 @@ export function membersWithout(
   change: EtcdChange,
   members: readonly Versioned[],
 ): { name: string; version: string } | undefined {
-  const older = members.filter(({ version }) => releaseWith(change, version) !== undefined);
-  const releases = new Set(older.map(({ version }) => releaseWith(change, version)));
+  const older = members.filter(({ version }) => requiredUpgradeFor(change, version) !== undefined);
+  const releases = new Set(older.map(({ version }) => requiredUpgradeFor(change, version)));
   return older.length === 0 ? undefined : { name: namesOf(older), version: [...releases].sort().join(' / ') };
 }
 

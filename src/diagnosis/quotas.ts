@@ -1,4 +1,4 @@
-/** What members report about `--quotas-file`, and the rules that find trouble with it. */
+/** What members report about `--quotas-file`, and the rules that diagnose it. */
 import { printBytes } from '../base/text/go-text.js';
 import { type Finding, risky } from './finding.js';
 import { groupedBy } from './groups.js';
@@ -14,9 +14,9 @@ export const isUserLimit = (limit: LimitName): boolean =>
 
 /** What one tenant uses of one limit. A rate includes the requests that were rejected. */
 export type QuotaRow = {
-  /** The rule's place in the file, from 1. */
+  /** The rule's 1-based position in the file. */
   readonly rule: number;
-  /** A prefix, or a user if the limit is one for users. */
+  /** A key prefix, or a user name for a per-user limit. */
   readonly tenant: string;
   readonly limit: LimitName;
   readonly used: number;
@@ -53,7 +53,7 @@ export function quotaFindings(members: Members): Finding[] {
   const unloaded = unusable.filter(({ vitals }) => vitals?.quotasChecksum === undefined);
   const userless = members.filter(({ vitals }) => vitals?.quotasLackUsers === 1);
   const withRules = serving.filter(({ vitals }) => vitals?.quotasChecksum !== undefined);
-  const without =
+  const withoutRules =
     withRules.length === 0 ? [] : serving.filter((member) => !withRules.includes(member) && !unloaded.includes(member));
   const groups = groupedBy(withRules, ({ vitals }) => String(vitals?.quotasChecksum));
   const share = Math.max(0, ...withRules.map(({ vitals }) => vitals?.tenantShare ?? 0));
@@ -62,7 +62,7 @@ export function quotaFindings(members: Members): Finding[] {
     ...(unusable.length > 0
       ? [risky('quotasUnusable', { name: namesOf(unusable), unlimited: namesOf(unloaded) || 0 })]
       : []),
-    ...(without.length > 0 ? [risky('quotasMissing', { name: namesOf(without) })] : []),
+    ...(withoutRules.length > 0 ? [risky('quotasMissing', { name: namesOf(withoutRules) })] : []),
     ...(groups.length > 1 ? [risky('quotasDiffer', { groups: groups.map(namesOf).join(' | ') })] : []),
     ...(share >= thresholds.tenantShare ? [risky('tenantNearLimit', { n: 100 * share })] : []),
     ...(userless.length > 0 ? [risky('quotasLackUsers', { name: namesOf(userless) })] : []),
@@ -71,16 +71,16 @@ export function quotaFindings(members: Members): Finding[] {
   ];
 }
 
-/** Whether one tenant's history can fill the member with the least capacity, if it writes through `n` members. */
-function historyFindings(members: Members, n: number): Finding[] {
+/** Reports if one tenant, writing through all `memberCount` members, can fill the smallest one with history. */
+function historyFindings(members: Members, memberCount: number): Finding[] {
   const [smallest] = members.toSorted((a, b) => capacityBytesOf(a) - capacityBytesOf(b));
   if (smallest === undefined) return [];
-  // Vitals leave out a value that is infinite.
+  // A missing `historySeconds` means unbounded history, because vitals omit infinite values.
   const unbounded = members.filter(({ vitals }) => vitals?.tenantBytesPerSecond && vitals.historySeconds === undefined);
   if (unbounded.length > 0) return [risky('tenantRevisions', { name: namesOf(unbounded) })];
   const rateBytes = Math.max(...members.map(({ vitals }) => vitals?.tenantBytesPerSecond ?? 0));
   const keptSeconds = Math.max(...members.map(({ vitals }) => vitals?.historySeconds ?? 0));
-  const [historyBytes, roomBytes] = [rateBytes * n * keptSeconds, capacityBytesOf(smallest)];
+  const [historyBytes, roomBytes] = [rateBytes * memberCount * keptSeconds, capacityBytesOf(smallest)];
   const values = { name: smallest.name, rateBytes, keptSeconds, historyBytes, roomBytes };
   const kind = roomBytes === memoryBytesOf(smallest) ? 'tenantHistoryMemory' : 'tenantHistory';
   return historyBytes > roomBytes ? [risky(kind, values)] : [];

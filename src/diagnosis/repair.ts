@@ -29,15 +29,15 @@ export function parseRepair(response: unknown): RepairProgress | undefined {
   return {
     phase,
     detail: typeof detail === 'string' ? detail : '',
-    receivedBytes: sizeOf(received),
+    receivedBytes: positiveOrZero(received),
     ...(fieldOf(fieldOf(response, 'repair'), 'isDiverged') === true && {
-      conflict: { revision: sizeOf(fieldOf(response, 'revision')) },
+      conflict: { revision: positiveOrZero(fieldOf(response, 'revision')) },
     }),
-    ...(failure === 'no space left on device' && { shortage: { freeBytes: sizeOf(free) } }),
+    ...(failure === 'no space left on device' && { shortage: { freeBytes: positiveOrZero(free) } }),
   };
 }
 
-const sizeOf = (bytes: unknown): number => (typeof bytes === 'number' && bytes > 0 ? bytes : 0);
+const positiveOrZero = (bytes: unknown): number => (typeof bytes === 'number' && bytes > 0 ? bytes : 0);
 
 const isPhase = (phase: unknown): phase is RepairProgress['phase'] =>
   typeof phase === 'string' && Object.hasOwn(repairAdvice, phase);

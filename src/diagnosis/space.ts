@@ -11,7 +11,8 @@ export function spaceFindings(cluster: ClusterState): Finding[] {
   const { members, alarms } = cluster;
   const revision = revisionOf(members);
   const full = alarms.filter(({ alarm }) => alarm === 'NOSPACE').map(({ member }) => member);
-  const quota = full.length > 0 ? full.map((id) => alarmFinding(id, members, revision)) : growth(members, revision);
+  const quota =
+    full.length > 0 ? full.map((id) => alarmFinding(id, members, revision)) : growthFindings(members, revision);
   const hasDiskAlarm = (member: MemberState) => full.includes(member.id) && isDiskCause(member);
   // Rejection of new keys is worth reporting only while other writes succeed.
   const acceptsUpdates = full.length === 0 && canCommit(members);
@@ -27,10 +28,10 @@ export function spaceFindings(cluster: ClusterState): Finding[] {
       }),
     ...members
       .filter((each) => !(full.includes(each.id) && isMemoryCause(each)))
-      .flatMap((each) => stateFindings(each, acceptsUpdates)),
+      .flatMap((each) => memoryFindings(each, acceptsUpdates)),
     ...leaseFindings(members),
-    ...members.flatMap(unusedSpace),
-    ...missingCompaction(cluster, revision),
+    ...members.flatMap(unusedSpaceFindings),
+    ...compactionFindings(cluster, revision),
   ];
 }
 
@@ -53,24 +54,24 @@ const rejectsGrowth = ({ vitals = {} }: MemberState, resource: 'memoryPressure' 
 
 const isMemoryCause = ({ vitals }: MemberState): boolean => vitals?.memoryPressure === pressure.full;
 
-function stateFindings(member: MemberState, acceptsUpdates: boolean): Finding[] {
+function memoryFindings(member: MemberState, acceptsUpdates: boolean): Finding[] {
   const { memoryPressure = 0 } = member.vitals ?? {};
-  if (acceptsUpdates && rejectsGrowth(member, 'memoryPressure')) return [broken('stateRefuses', stateValues(member))];
-  return memoryPressure >= pressure.warning ? [risky('stateHigh', stateValues(member))] : [];
+  if (acceptsUpdates && rejectsGrowth(member, 'memoryPressure')) return [broken('stateRefuses', memoryValues(member))];
+  return memoryPressure >= pressure.warning ? [risky('stateHigh', memoryValues(member))] : [];
 }
 
-/** All members have the same leases, so only one is named. */
+/** Reports leases that fill memory. It names one member, because all have the same leases. */
 function leaseFindings(members: Members): Finding[] {
   const member = members.find(
     ({ vitals: { memoryPressure = 0, leaseBytes = 0, stateBytes = 0 } = {} }) =>
-      memoryPressure >= pressure.warning && reaches(leaseBytes, stateBytes, thresholds.leaseShare),
+      memoryPressure >= pressure.warning && reachesShare(leaseBytes, stateBytes, thresholds.leaseShare),
   );
   return member
-    ? [risky('leasesFillMemory', { ...stateValues(member), usedBytes: member.vitals?.leaseBytes ?? 0 })]
+    ? [risky('leasesFillMemory', { ...memoryValues(member), usedBytes: member.vitals?.leaseBytes ?? 0 })]
     : [];
 }
 
-const stateValues = ({ name, vitals = {}, revision = 0 }: MemberState) => ({
+const memoryValues = ({ name, vitals = {}, revision = 0 }: MemberState) => ({
   name,
   revision: String(revision),
   usedBytes: vitals.stateBytes ?? 0,
@@ -79,7 +80,7 @@ const stateValues = ({ name, vitals = {}, revision = 0 }: MemberState) => ({
 
 function alarmFinding(id: string, members: Members, revision: number): Finding {
   const member = members.find((each) => each.id === id);
-  if (member !== undefined && isMemoryCause(member)) return broken('stateFull', stateValues(member));
+  if (member !== undefined && isMemoryCause(member)) return broken('stateFull', memoryValues(member));
   if (member !== undefined && isDiskCause(member)) return broken('diskFull', diskValues(member, revision));
   // An unresponsive member has no metrics, but the other members' databases have about the same size.
   const shares = members.flatMap((each) => (each.database ? quotaShareOf(quotaUsageOf(each)) : []));
@@ -98,8 +99,8 @@ function alarmFinding(id: string, members: Members, revision: number): Finding {
   return hasRoom ? { ...found, hasRoom } : found;
 }
 
-/** All members have about the same amount of data, so only the worst is named. */
-function growth(members: Members, revision: number): Finding[] {
+/** Reports a database that is near its quota, or soon will be. It names only the worst member, as all are similar. */
+function growthFindings(members: Members, revision: number): Finding[] {
   const known = members.flatMap((member) =>
     member.database === undefined ? [] : { member, ...member.database, ...quotaUsageOf(member) },
   );
@@ -127,7 +128,7 @@ export function secondsUntilFull(sizes: readonly (number | null)[], quotaBytes: 
   return bytesPerSecond > 0 ? Math.max(0, quotaBytes - now) / bytesPerSecond : Infinity;
 }
 
-/** Receiving a snapshot needs space for a second copy of the database. */
+/** Whether free disk space is below the threshold, or too small to receive a snapshot of the database. */
 export function isDiskLow({ vitals = {}, database }: Pick<MemberState, 'vitals' | 'database'>): boolean {
   const { diskAvailableBytes: freeBytes, diskSizeBytes = 0 } = vitals;
   if (freeBytes === undefined || diskSizeBytes <= 0) return false;
@@ -136,14 +137,14 @@ export function isDiskLow({ vitals = {}, database }: Pick<MemberState, 'vitals' 
   return freeBytes < Math.max(freeBytesMin, bytesOnDiskOf({ vitals, database }));
 }
 
-/** The size of the database counts uncompressed bytes. */
+/** Prefers the compressed size, because `sizeBytes` counts uncompressed bytes. */
 const bytesOnDiskOf = ({ vitals, database }: Pick<MemberState, 'vitals' | 'database'>): number =>
   vitals?.compressedBytes ?? database?.sizeBytes ?? 0;
 
 function diskValues({ name, vitals = {}, database, repair }: MemberState, revision: number) {
   const { diskAvailableBytes: freeBytes = 0, diskSizeBytes: diskBytes = 0 } = vitals;
   const ifLarge = (bytes = 0) => (bytes >= thresholds.diskUserShare * diskBytes ? bytes : 0);
-  // Until a repair is done, its quarantined files may be the last copy.
+  // Do not suggest moving quarantined files during a repair, because they may be the last copy.
   const setAsideBytes = repair === undefined ? ifLarge(vitals.setAsideBytes) : 0;
   return {
     name,
@@ -155,7 +156,7 @@ function diskValues({ name, vitals = {}, database, repair }: MemberState, revisi
   };
 }
 
-function unusedSpace({ name, endpoint, database }: MemberState): Finding[] {
+function unusedSpaceFindings({ name, endpoint, database }: MemberState): Finding[] {
   const { sizeBytes = 0, inUseBytes = 0 } = database ?? {};
   const unusedBytes = sizeBytes - inUseBytes;
   if (sizeBytes <= thresholds.unusedFileBytes || unusedBytes <= sizeBytes * thresholds.unusedShare) return [];
@@ -174,7 +175,7 @@ export function oldRevisionsOf({
   return Math.max(0, revision - Math.max(1, compactRevision) - keys);
 }
 
-function missingCompaction({ members, now }: ClusterState, revision: number): Finding[] {
+function compactionFindings({ members, now }: ClusterState, revision: number): Finding[] {
   const n = Math.max(0, ...members.map((member) => oldRevisionsOf(member) ?? 0));
   if (n <= thresholds.oldRevisions) return [];
   const all = members.flatMap(({ vitals }) => (vitals?.compactRevision === undefined ? [] : vitals));
@@ -193,19 +194,19 @@ export function resourceFindings({ name, vitals = {} }: MemberState): Finding[] 
   const { residentBytes = 0, memoryLimitBytes = 0, heapUsedBytes = 0, heapLimitBytes = 0 } = vitals;
   const { openFds = 0, maxFds = 0, watchBytes = 0, watchBudgetBytes = 0 } = vitals;
   const findings: Finding[] = [];
-  if (reaches(residentBytes, memoryLimitBytes, thresholds.memoryShare))
+  if (reachesShare(residentBytes, memoryLimitBytes, thresholds.memoryShare))
     findings.push(risky('memoryHigh', { name, usedBytes: residentBytes, limitBytes: memoryLimitBytes }));
-  if (reaches(heapUsedBytes, heapLimitBytes, thresholds.heapShare))
+  if (reachesShare(heapUsedBytes, heapLimitBytes, thresholds.heapShare))
     findings.push(risky('heapHigh', { name, usedBytes: heapUsedBytes, limitBytes: heapLimitBytes }));
   if (isFullOfWatches(vitals))
     findings.push(risky('watchesFillMemory', { name, usedBytes: watchBytes, limitBytes: watchBudgetBytes }));
-  if (reaches(openFds, maxFds, thresholds.descriptorShare))
+  if (reachesShare(openFds, maxFds, thresholds.descriptorShare))
     findings.push(risky('descriptorsHigh', { name, n: openFds, limit: maxFds }));
   return findings;
 }
 
 export const isFullOfWatches = ({ watchBytes = 0, watchBudgetBytes = 0 }: Vitals = {}): boolean =>
-  reaches(watchBytes, watchBudgetBytes, thresholds.watchShare);
+  reachesShare(watchBytes, watchBudgetBytes, thresholds.watchShare);
 
-/** A limit of 0 means unlimited. */
-const reaches = (used: number, limit: number, share: number): boolean => limit > 0 && used >= share * limit;
+/** Whether `used` is at least `share` of `limit`. A limit of 0 means unlimited. */
+const reachesShare = (used: number, limit: number, share: number): boolean => limit > 0 && used >= share * limit;

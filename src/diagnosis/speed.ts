@@ -31,7 +31,7 @@ function memberFindings(member: MemberState): Finding[] {
   if (followerAckMs > thresholds.followerAckMs && !isReplica(member))
     findings.push(risky('slowFollower', { name, n: followerAckMs }));
   findings.push(...saturationFindings(member));
-  // Without a leader, writes wait whatever the disk does.
+  // Blame the disk only if there is a leader, because writes also stall without one.
   if ((member.stuckWrites ?? 0) > 0 && member.hasLeader !== false)
     findings.push({ kind: 'stuckDisk', level: 'broken', member });
   return findings;
@@ -40,7 +40,7 @@ function memberFindings(member: MemberState): Finding[] {
 function saturationFindings({ name, vitals }: MemberState): Finding[] {
   const { share = 0, classes: [largest] = [] } = threadUseOf(vitals) ?? {};
   if (share < thresholds.threadShare || largest === undefined) return [];
-  // Each class has its own step of advice.
+  // Enable only the advice step for the busiest work class.
   const steps = Object.fromEntries(workClasses.map((each) => [each, Number(each === largest.name)]));
   return [risky('threadSaturated', { name, class: largest.name, n: Math.round(100 * largest.share), ...steps })];
 }

@@ -9,7 +9,7 @@ export interface MemberState {
   readonly id: string;
   /** Its name, or its id if it has none yet. */
   readonly name: string;
-  /** Set if `name` is shortened for display. Commands need this one. */
+  /** The name to use in commands. Set only if `name` is shortened for display. */
   readonly fullName?: string;
   readonly isLearner: boolean;
   readonly isStarted: boolean;
@@ -28,7 +28,7 @@ export interface MemberState {
   readonly hasLeader?: boolean | undefined;
   readonly revision?: number | undefined;
   readonly database?: Database | undefined;
-  /** The size of the database in each of the last seconds, oldest first. */
+  /** Recent database sizes, sampled once a second, oldest first. */
   readonly recentSizes?: readonly (number | null)[];
   readonly behindEntries?: number | undefined;
   readonly receivesSnapshot?: boolean;
@@ -64,14 +64,14 @@ export interface ClusterState {
   /** Whether authentication is enabled. Undefined if it was not checked. */
   readonly hasAuth?: boolean | undefined;
   readonly downgradeTo?: string | undefined;
-  /** The version of an older etcd, while members can still go back to it. */
+  /** The etcd version that members can still roll back to. Set until the migration is finalized. */
   readonly keptVersion?: string | undefined;
   /** The expiry times of this program's own certificates, by flag. */
   readonly ownCertificates?: Readonly<Record<string, number>>;
 }
 
 export interface ComparedData {
-  /** The ids of members with the same data are in one group. The largest comes first. */
+  /** Member IDs, grouped by identical data. The largest group comes first. */
   readonly groups: readonly (readonly string[])[];
   readonly unknown: readonly { readonly member: string; readonly fault: string }[];
 }

@@ -6,7 +6,7 @@ const hour = 3600;
 const day = 24 * hour;
 
 export const thresholds = {
-  /** A leader keeps about this many entries for a follower. One that lacks more needs a snapshot. */
+  /** Follower lag. The leader retains about this many entries, so a follower further behind needs a snapshot. */
   lagEntries: 5000,
   /** The size of the database, as a share of its quota. */
   quotaShare: 0.8,
@@ -27,7 +27,7 @@ export const thresholds = {
   responseMs: 500,
   /** The latency of a follower's acknowledgment to the leader, which includes the network and its disk. */
   followerAckMs: 250,
-  /** The share of the last seconds in which a member's thread was busy. */
+  /** The utilization of a member's thread over the last few seconds. */
   threadShare: 0.9,
   /** The window in which leader changes and failed writes are counted. */
   recentSeconds: 600,
@@ -44,18 +44,18 @@ export const thresholds = {
   watchShare: 0.8,
   heapShare: 0.85,
   descriptorShare: 0.7,
-  /** Less than the 30 days at which certificates of 90 days are commonly renewed. */
+  /** Time left until a certificate expires. Under 30 days, which is when 90-day certificates are usually renewed. */
   certificateSeconds: 28 * day,
-  /** As for etcd's warning about clock drift. */
+  /** Clock skew between members. It matches etcd's clock drift warning. */
   clockSeconds: 1,
   backupSeconds: 600,
-  /** As a multiple of `--backup-verify-interval`, so that one verification may fail. */
+  /** The age of the last verification, in multiples of `--backup-verify-interval`. It tolerates one failure. */
   verifyIntervals: 2,
 } as const;
 
 /** Thresholds that only the alerts use. */
 export const alertThresholds = {
-  /** The network alone, unlike `followerAckMs`. */
+  /** Network round trip only. `followerAckMs` also includes the disk. */
   peerRoundTripMs: 100,
   loopDelayMs: 100,
   /** The share of its memory budget at which a member reports memory pressure. */
@@ -64,5 +64,5 @@ export const alertThresholds = {
   scrubSeconds: day,
 } as const;
 
-/** The share of the memory budget that comes before the reserve. */
+/** The share of the memory budget that is usable without touching the reserve. */
 export const unreservedShare = 0.9;

@@ -16,7 +16,7 @@ export type UsageReport = { readonly clients: readonly UsageRow[]; readonly pref
 export type Rates = UsageCounts & { readonly name: string; watchers: number };
 
 export interface ClusterUsage {
-  /** Per second, the busiest first. Idle ones are left out. */
+  /** Per-second rates, busiest client first. Idle clients are omitted. */
   readonly clients: readonly Rates[];
   readonly prefixes: readonly Rates[];
   /** The members that did not respond, or that run etcd or an older release. */

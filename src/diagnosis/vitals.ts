@@ -1,7 +1,7 @@
 /**
- * The values that the rules need from a member's metrics. `quoratectl` takes them from the page `/metrics`, and a member
- * takes its own from the same metrics for the dashboard. A value is missing if the member has no such metric, as etcd has
- * none of `quorate_*`.
+ * The values that the rules need from a member's metrics. `quoratectl` takes them from the page `/metrics`, and a
+ * member takes its own from the same metrics for the dashboard. A value is missing if the member has no such metric, as
+ * with `quorate_*` on etcd.
  */
 import { type WorkClass, workClasses } from '../base/tasks/thread-time.js';
 
@@ -91,9 +91,9 @@ export type Vitals = { readonly [Name in keyof typeof vitalMetrics]?: number } &
   readonly certificates?: Expirations;
   /** The largest share that any tenant uses of a limit. */
   readonly tenantShare?: number;
-  /** The share of the last seconds that the member's thread has spent on each class of work. */
+  /** The share of the member's thread time spent on each work class, over the last few seconds. */
   readonly threadShares?: { readonly [Name in WorkClass]?: number };
-  /** The peer URLs in its flags, if the member list has others. */
+  /** The member's configured peer URLs. Set only if they differ from the member list. */
   readonly unlistedPeerUrls?: string;
   /** For each peer ID, whose certificate was rejected, `peer` or `own`. */
   readonly rejectedCertificates?: Readonly<Record<string, string>>;

@@ -29,7 +29,7 @@ export interface Wording {
 export function wordingOf(finding: Finding, style: Style): Wording {
   const template: Advice<Template> = isSimple(finding) ? advice[finding.kind] : templateOf(finding);
   const values = isSimple(finding) ? finding.values : valuesOf(finding);
-  // Each member with wrong data is replaced in turn.
+  // For `otherData`, repeat the steps for each member with wrong data.
   const subjects = finding.kind === 'otherData' ? finding.wrong.map(memberValues) : [values];
   const format = (text: Template | undefined, args: Values) =>
     text === undefined ? '' : style.say(text, formatValues(args, style)).trimEnd();
@@ -73,7 +73,7 @@ function memberValues(member: MemberState): Values {
   };
 }
 
-/** Revisions and counts of entries are strings, so that they get no separators. */
+/** Returns a template's values. Revisions and entry counts are strings, to avoid thousands separators. */
 function valuesOf(finding: DetailedFinding): Values {
   switch (finding.kind) {
     case 'splitClusters':
@@ -91,7 +91,7 @@ function valuesOf(finding: DetailedFinding): Values {
       return memberValues(finding.member);
     case 'silent': {
       const { name, endpoint, error } = finding.member;
-      // Only a program that has called the endpoint itself has an `error`.
+      // `error` is set only if this program has called the endpoint directly.
       const names = error === undefined ? name : `${name}${endpoint && ` at ${endpoint}`}${error && `: ${error}`}`;
       const conditions = { isDown: error ? 1 : 0, isMute: error ? 0 : 1, hasQuorum: Number(finding.hasQuorum) };
       return { ...memberValues(finding.member), names, ...conditions };

@@ -21,7 +21,7 @@ import { snapDbName } from '../wire/wal/snap-file.js';
 import { checksum } from './checksum.js';
 import { DamagedFile } from './damage.js';
 import { dataFormat, recordFormat } from './data-dir/data-format.js';
-import { hasGoDatabase, renewPlaceholder, requireEmptyPlaceholder } from './data-dir/go-data-dir.js';
+import { hasGoDatabase, requireEmptyPlaceholder, upgradePlaceholder } from './data-dir/go-data-dir.js';
 import { logFolderOf, valuesFolderOf } from './data-dir/layout.js';
 import { markNoQuota } from './data-dir/no-quota.js';
 import type { Io } from './io.js';
@@ -45,7 +45,7 @@ import { catalogIn, lmdbCatalogIn } from './values/catalog-entries.js';
 import { defragment, defragmentAtStart } from './values/defragmentation.js';
 import { MemberValues } from './values/member-values.js';
 import { folderInUse } from './values/replacement.js';
-import { IndexSaver, savedIndexIn } from './values/saved-index.js';
+import { IndexSaver, savedIndexPath } from './values/saved-index.js';
 import { checkCatalog } from './values/stopped-catalog.js';
 import type { StoredValues } from './values/stored-values.js';
 import { MemberLog } from './wal/member-log.js';
@@ -108,7 +108,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
   failures.isLost = options.isLost ?? failures.isLost;
   // Defer the report, because the log may be in the middle of an append.
   const missing = (cause: Error) =>
-    io.soon(() => failures.failed({ message: 'the disk failed; stopping', path: directory, cause }));
+    io.soon(() => failures.handleFailure({ message: 'the disk failed; stopping', path: directory, cause }));
   const logOptions = { io, directory, metadata, from, applied, log, unsafeNoFsync, walsMax, counters, space, missing };
   const memberLog = new MemberLog({
     ...logOptions,
@@ -117,15 +117,15 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
   });
   let values: MemberValues | undefined;
   try {
-    requireNoGap(io, folders, applied, memberLog.startIndex);
+    requireValuesReachLog(io, folders, applied, memberLog.startIndex);
     requireMigrationSpace(io, folders.values, space.data.spareBytes());
     if (recordFormat(dir, io) && applied > 0) log.info('raised the data format', { 'data-format': dataFormat });
-    renewPlaceholder(dir, io);
+    upgradePlaceholder(dir, io);
     snaps.clean();
     const startedMs = io.nowMs();
     const onFatal = (cause: unknown) => {
       const message = 'the value store cannot be written; stopping';
-      failures.failed({ message, path: folders.values, cause, canClose: values?.canClose === true });
+      failures.handleFailure({ message, path: folders.values, cause, canClose: values?.canClose === true });
     };
     const onCollectFailed = (error: string) => log.warn('failed to reclaim space; trying again later', { error });
     const sizes = {
@@ -189,7 +189,7 @@ const missingLogError = (directory: string): Unservable =>
   );
 
 /** The values must reach the snapshot at which the log starts, unless its database has yet to be installed. */
-function requireNoGap(io: Io, folders: DataDirectory, applied: number, start: number): void {
+function requireValuesReachLog(io: Io, folders: DataDirectory, applied: number, start: number): void {
   if (applied >= start || io.exists(join(folders.snap, snapDbName(start)))) return;
   throw new DamagedFile(
     catalogIn(folders.values, io),
@@ -244,14 +244,14 @@ class DiskStorage implements Storage {
       folder,
       space,
       log: options.log,
-      diskFailed: this.#snapFolderFailed,
+      diskFailed: this.#onSnapFolderError,
     });
   }
 
-  /** Does nothing after `close`, when a late snapshot check may find that the embedder has deleted the folder. */
-  readonly #snapFolderFailed = (cause: unknown): void => {
+  /** Reports a disk error in the snap folder. Ignored after `close`, when the embedder may have deleted the folder. */
+  readonly #onSnapFolderError = (cause: unknown): void => {
     const { failures, snapFolder: path } = this.#deps;
-    if (!this.#isClosed) failures.failed({ message: 'the disk failed; stopping', path, cause });
+    if (!this.#isClosed) failures.handleFailure({ message: 'the disk failed; stopping', path, cause });
   };
 
   get openFiles(): number {
@@ -292,7 +292,7 @@ class DiskStorage implements Storage {
       counters.snapSaveSeconds.observe(seconds);
       if (failure !== undefined) {
         if (failed === undefined)
-          return failures.failed({ message: 'a snapshot cannot be written; stopping', path, cause: failure });
+          return failures.handleFailure({ message: 'a snapshot cannot be written; stopping', path, cause: failure });
         if (failures.tryRepair(path, failure)) return;
         log.warn('failed to save snapshot; the log is kept until the next one', { error: failure.message });
         return failed();
@@ -312,7 +312,7 @@ class DiskStorage implements Storage {
   }
 
   exportFiles(failed: (cause: unknown) => void): ExportedFiles | undefined {
-    return ExportedFiles.of(this.values, savedIndexIn(this.#deps.values.path), failed);
+    return ExportedFiles.of(this.values, savedIndexPath(this.#deps.values.path), failed);
   }
 
   receiveFiles(): FileReceiver {
@@ -323,13 +323,13 @@ class DiskStorage implements Storage {
     const { snapFolder, failures, space } = this.#deps;
     const { io } = this.values;
     if (!io.exists(snapFolder)) failures.tryRepair(snapFolder, new DamagedFile(snapFolder, 'the folder is missing'));
-    const stored = space.snapshotStored.bind(space);
+    const stored = space.onSnapshotStored.bind(space);
     const deps = {
       io,
       counters: this.#options.counters,
       reserve: space.data,
       onStored: stored,
-      diskFailed: this.#snapFolderFailed,
+      diskFailed: this.#onSnapFolderError,
     };
     return new ReceivedDatabase(snapFolder, index, deps, transfer);
   }
@@ -346,7 +346,7 @@ class DiskStorage implements Storage {
     const { values, failures, snapFolder: path } = this.#deps;
     // A failed restore may leave the old value store half closed, so it cannot be closed again.
     const failed = (cause: unknown) =>
-      failures.failed({ message: 'failed to open snapshot backend', path, cause, canClose: false });
+      failures.handleFailure({ message: 'failed to open snapshot backend', path, cause, canClose: false });
     values.restore(index, this.#indexSaver.invalidate()).then(done, failed);
   }
 

@@ -13,7 +13,7 @@ import type { Piece, RecodeTask } from './values/recode.js';
 export type OpenMode =
   /** An existing file, for reading. */
   | 'read'
-  /** Like `read`, but past the page cache. Fails with `EINVAL` where that is not possible. */
+  /** Like `read`, but bypasses the page cache. Fails with `EINVAL` where that is not possible. */
   | 'direct'
   /** An existing file, for reading and writing. */
   | 'update'
@@ -29,11 +29,11 @@ export interface OpenFile {
   /** Reads into `into[at, at + length)`. Returns the number of bytes read. */
   readNow(into: Bytes, at: number, length: number, offset: number): number;
   read(into: Bytes, offset: number): Promise<number>;
-  /** Brings bytes into the page cache, with one thread and little memory. It may do only a part. */
+  /** Loads bytes into the page cache, best effort, using one thread and little memory. */
   prefetch(offset: number, length: number): Promise<void>;
   /** Writes all bytes. After a failure, some of them may have been written. */
   writeNow(bytes: Bytes, offset: number): void;
-  /** Like `writeNow`. It takes a callback, because every write to the log goes through it. */
+  /** Asynchronous `writeNow`. Takes a callback instead of returning a promise, because it is on the WAL's hot path. */
   write(bytes: Bytes, offset: number, done: (failure: Error | null) => void): void;
   truncateNow(sizeBytes: number): void;
   truncate(sizeBytes: number): Promise<void>;
@@ -42,7 +42,7 @@ export interface OpenFile {
   /** Locks the file until it is closed. Returns false if another process has locked it. */
   tryLock(): boolean;
   closeNow(): void;
-  /** Closing a file that has no name left frees its blocks, which takes long if it is large. */
+  /** Closes without blocking. Closing an unlinked file frees its blocks, which is slow if the file is large. */
   close(): Promise<void>;
 }
 
@@ -61,7 +61,7 @@ export type VolumeStats = Record<'type' | 'bsize' | 'blocks' | 'bavail' | 'files
 
 /** A thread that runs `recode`. */
 export interface RecodeWorker {
-  /** Resolves to the first piece of `task`, or without a task to the next piece of the last one. */
+  /** Starts `task` and resolves to its first piece. Without `task`, resolves to the current task's next piece. */
   next(task?: RecodeTask): Promise<Piece | undefined>;
   end(): Promise<void>;
 }
@@ -78,7 +78,7 @@ export interface Io {
   trySymlink(target: string, path: string): boolean;
   listNow(folder: string): string[];
   list(folder: string): Promise<string[]>;
-  /** The parent must exist, and the folder must not. */
+  /** Creates a folder. The parent must exist, and the folder must not. */
   makeFolderNow(path: string): void;
   /** Removes a file, or a folder with its contents. Does nothing if the path does not exist. */
   removeNow(path: string): void;
@@ -91,7 +91,7 @@ export interface Io {
   copy(from: string, to: string): Promise<void>;
   syncFolderNow(path: string): void;
   syncFolder(path: string): Promise<void>;
-  /** Keeps copies of a file from sharing its blocks, where that is possible. Its content may be lost. */
+  /** Prevents reflink copies of the file, where the file system allows it. May discard the file's content. */
   preventReflinks(path: string): void;
   volumeNow(path: string): VolumeStats;
   /** Updates a path's times. It never fails, and settles only when the disk responds. */
@@ -102,7 +102,7 @@ export interface Io {
   wallMs(): number;
   /** How long the thread has waited for events so far. */
   idleMs(): number;
-  /** Sets a timer that does not keep the process alive. The result cancels it. */
+  /** Sets a timer that does not keep the process alive. Returns a function that cancels it. */
   after(ms: number, call: () => void): () => void;
   sleep(ms: number): Promise<void>;
   nextTurn(): Promise<void>;
@@ -111,13 +111,13 @@ export interface Io {
 
   /** A random integer in [0, below). */
   random(below: number): number;
-  /** A worker that is not urgent yields the CPU to requests. */
+  /** Starts a recode worker. Unless `isUrgent`, it yields the CPU to requests. */
   startWorker(isUrgent: boolean): RecodeWorker;
   /** Ends the process at once. */
   exit(code: number): void;
   /**
-   * The value to use for a size or threshold that no file format depends on. It is `bytes` itself, except in the
-   * simulator, where tiny sizes let a short run reach every path.
+   * Returns `bytes`, except in the simulator, which shrinks it so that a short run reaches every code path. Use it only
+   * for sizes and thresholds that no file format depends on.
    */
   scaled(bytes: number): number;
 }
@@ -170,7 +170,7 @@ export const fileBytesOf = (io: Io, path: string): number => withFileNow(io, pat
 export const readFileSize = (io: Io, path: string): Promise<number> =>
   withFile(io, path, 'read', async (file) => file.sizeNow());
 
-/** Calls `call` repeatedly, with a pause of `ms`, until the result is called. */
+/** Calls `call` every `ms` milliseconds. Returns a function that stops the timer. */
 export function every(io: Io, ms: number, call: () => void): () => void {
   const run = () => {
     cancel = io.after(ms, run);

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { utf8 } from '../base/bytes.js';
 import { BoltPlan, BoltWriter } from '../wire/bolt/bolt-writer.js';
-import { metaRecord, rewriteDatabase } from './offline/rewritten-database.js';
+import { readBoltRecord, rewriteDatabase } from './offline/rewritten-database.js';
 import { NodeDisk } from './os/node-disk.js';
 import { checkLockSupport, renameNow, syncFolder, syncFolderNow, tryLock } from './platform.js';
 import { replaceValues } from './values/replacement.js';
@@ -132,7 +132,7 @@ test("on Windows, etcd's database can be rewritten in place", (t) => {
   writer.end();
   for (let piece = writer.take(); piece !== undefined; piece = writer.take()) fs.appendFileSync(path, piece);
   rewriteDatabase(path, () => {}, { key: utf8('key'), value: utf8('value') });
-  deepEqual(metaRecord(path, utf8('key')), utf8('value'));
+  deepEqual(readBoltRecord(path, utf8('key')), utf8('value'));
 });
 
 test("on Windows, a lock keeps other locks out, but leaves the file's content readable", { skip: !isLinux }, (t) => {

@@ -18,7 +18,7 @@ import * as fs from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { withDescriptor } from './os/spare-descriptors.js';
+import { withSpareDescriptor } from './os/spare-descriptors.js';
 
 export const codeOf = (cause: unknown): string =>
   cause instanceof Error && 'code' in cause ? String(cause.code) : 'UNKNOWN';
@@ -40,8 +40,8 @@ export function syncFile(descriptor: number): Promise<void> {
 }
 
 /**
- * A folder may be writable but not readable, and some network and virtual file systems cannot sync one. In those cases
- * we rely on the file system's journal.
+ * Folder sync errors to ignore, relying on the file system's journal instead. A folder may be writable but not
+ * readable, and some network and virtual file systems cannot sync folders.
  */
 const unsyncableCodes = ['EACCES', 'EINVAL', 'ENOTSUP'];
 
@@ -50,7 +50,7 @@ export function syncFolderNow(path: string): void {
   if (process.platform === 'win32') return;
   let descriptor: number | undefined;
   try {
-    descriptor = withDescriptor(() => fs.openSync(path, 'r'));
+    descriptor = withSpareDescriptor(() => fs.openSync(path, 'r'));
     fs.fsyncSync(descriptor);
   } catch (cause) {
     if (!unsyncableCodes.includes(codeOf(cause))) throw cause;
@@ -63,7 +63,7 @@ export async function syncFolder(path: string): Promise<void> {
   if (process.platform === 'win32') return;
   let descriptor: number | undefined;
   try {
-    const opened = withDescriptor(() => fs.openSync(path, 'r'));
+    const opened = withSpareDescriptor(() => fs.openSync(path, 'r'));
     descriptor = opened;
     await new Promise<void>((resolve, reject) => fs.fsync(opened, (error) => (error ? reject(error) : resolve())));
   } catch (cause) {
@@ -149,14 +149,14 @@ interface LockLibrary {
 /** The offset to lock on Windows. It lies beyond the end of any file that we lock. */
 const lockedByteOnWindows = 2 ** 31 - 1;
 
-/** The library, or why it cannot be loaded. */
+/** The loaded library, or the error message if loading failed. */
 let lockLibrary: LockLibrary | string | undefined;
 
 function loadLockLibrary(): LockLibrary | string {
   // The library calls libuv functions that Deno lacks, so the first call would crash the process.
   if ('deno' in process.versions) return 'the package fs-native-extensions does not work in Deno';
   try {
-    // The package's own search for this file takes 12 ms. Its version is pinned, so the file and its interface are known.
+    // Load the addon directly, because the package's loader takes 12 ms. The pinned version fixes its path and API.
     const name = 'fs-native-extensions';
     const system = `${process.platform}-${process.arch}${fs.existsSync('/etc/alpine-release') ? '-musl' : ''}`;
     return createRequire(import.meta.url)(`${name}/prebuilds/${system}/${name}.node`) as LockLibrary;
@@ -199,9 +199,9 @@ export const blockBytesOf = (stats: { readonly bsize: number; readonly frsize?: 
 const xfsType = 0x5846_5342;
 
 /**
- * Keeps copies of a file from sharing its blocks, at the cost of its content. On XFS, `cp` shares all blocks that have
- * been written, and truncating the original then frees nothing. Node cannot allocate blocks without writing them, so
- * this needs the `fallocate` program, and does nothing without it.
+ * Zeroes a file so that copies of it cannot share its blocks. On XFS, `cp` shares all blocks that have been written,
+ * and truncating the original then frees nothing. Node cannot allocate blocks without writing them, so this needs the
+ * `fallocate` program, and does nothing without it.
  */
 export function preventReflinks(path: string): void {
   try {

@@ -19,6 +19,6 @@ if (!workerData.isUrgent && process.platform === 'linux') {
 let pieces: Iterator<Piece, undefined> | undefined;
 parentPort?.on('message', (task: RecodeTask | undefined) => {
   if (task !== undefined) pieces = recode(nodeIo, task);
-  // The piece is copied. After the first transfer of a buffer, V8 checks every access to any array, which slows the codec.
+  // Copy, do not transfer: once any buffer is detached, V8 checks every array access, which slows the codec.
   parentPort?.postMessage(pieces?.next().value);
 });

@@ -42,7 +42,7 @@ function outcome(t: TestContext, cause: Error, { canClose = true, canRepair = tr
     abandonsWrites: () => false,
     advice: () => 'advice',
   };
-  failures.failed({ message: 'stopping', path: '/wal', cause, canClose });
+  failures.handleFailure({ message: 'stopping', path: '/wal', cause, canClose });
   return seen;
 }
 

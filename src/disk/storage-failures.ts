@@ -16,14 +16,14 @@ import { diskFailedExitCode } from './wal/wal.js';
 /** The same exit code as for damage found at startup. */
 const damagedExitCode = 1;
 export const damagedMessage = 'a file in the data directory is damaged; stopping';
-const failedAdvice = 'check the disk, then start this member again; see docs/how-to/recovery.md';
+const diskFailureAdvice = 'check the disk, then start this member again; see docs/how-to/recovery.md';
 const deletedAdvice =
   'the data directory was deleted or moved; put it back, or replace this member: see docs/how-to/recovery.md';
 
 export interface DamageHandler {
   /** Begins a repair, which closes the storage. Returns false if no repair is possible. */
   tryRepair(damage: DamagedFile): boolean;
-  /** Called when a write stops waiting for space. Returns true if the server has halted and does not need it. */
+  /** Returns true if the server has halted, so that a write that failed on a full disk can be ignored. */
   abandonsWrites(): boolean;
   /** Advice for the operator, in case the process has to exit. */
   advice(): string;
@@ -59,18 +59,18 @@ export class StorageFailures {
     return damage !== undefined && !this.isLost() && !this.#isDeleted && this.handler?.tryRepair(damage) === true;
   }
 
-  /** Whether to ignore a failed write. A halt fails writes that wait for space; the next start replays the log. */
+  /** Whether to ignore a failed write. Halting aborts writes that wait for space; the next start replays the log. */
   isAbandoned(cause: unknown): boolean {
     return this.isLost() || (isDiskFull(cause) && this.handler?.abandonsWrites() === true);
   }
 
   /** Handles an error in essential work. Begins a repair, or ends the process. */
-  failed({ message, path, cause, canClose = true }: StorageFailure): void {
+  handleFailure({ message, path, cause, canClose = true }: StorageFailure): void {
     if (canClose && (this.isAbandoned(cause) || this.tryRepair(path, cause))) return;
     const damage = this.#damageOf(path, cause);
     if (damage === undefined) {
       const error = cause instanceof Error ? cause.message : String(cause);
-      const advice = cause instanceof Unservable ? cause.whatToDo : failedAdvice;
+      const advice = cause instanceof Unservable ? cause.whatToDo : diskFailureAdvice;
       this.#log.error(message, { path, error, 'what-to-do': advice });
       return this.#io.exit(diskFailedExitCode);
     }

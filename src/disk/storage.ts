@@ -23,10 +23,10 @@ export interface Identity {
   readonly clusterId: ClusterId;
 }
 
-/** Stores a database that is received with a snapshot, piece by piece. Errors are reported in one line. */
+/** Stores a database that is received with a snapshot, piece by piece. Errors are one-line messages. */
 export interface DatabaseReceiver {
-  /** Calls `written` when ready for the next piece. On error, everything received is discarded. */
-  write(piece: Bytes, written: (error: string | undefined) => void): void;
+  /** Calls `done` when ready for the next piece. On error, everything received is discarded. */
+  write(piece: Bytes, done: (error: string | undefined) => void): void;
   /** Finalizes the database. Calls `done` when it is durable under its final name, `<index>.snap.db`. */
   finish(done: (error: string | undefined) => void): void;
   /** Discards an incomplete database. Must not be called while a callback is pending. */
@@ -46,7 +46,7 @@ export interface Storage {
   takeRecovered(): RecoveredLog;
   /** Loads the key index that was last saved, if it still matches the values. */
   loadIndex(): SavedIndex | undefined;
-  /** Saves the key index for the next start. The values are committed, and the store must not change any more. */
+  /** Saves the key index for the next start. The values must be committed, and the store must no longer change. */
   saveIndex(store: Store): Promise<void>;
   /** Saves the index in the background, whenever `usableStore` returns a store and that would speed up startup. */
   keepSavingIndex?(usableStore: () => Store | undefined): void;
@@ -62,8 +62,8 @@ export interface Storage {
   receiveFiles?(): FileReceiver;
   /** Exports the current value files, if they are large enough to send as files. Damage is reported to `failed`. */
   exportFiles?(failed: (cause: unknown) => void): ExportedFiles | undefined;
-  /** Records that the cluster was founded without a quota, if `isWanted`. Returns whether that is recorded. */
-  markNoQuota?(isWanted: boolean): boolean;
+  /** Records that the cluster was founded without a quota, if `shouldRecord`. Returns whether the record exists. */
+  markNoQuota?(shouldRecord: boolean): boolean;
   /** Removes the quota that the storage was opened with. */
   liftQuota?(): void;
   /** See `World.sampleReceived`. */
@@ -72,9 +72,9 @@ export interface Storage {
   readonly snapshotSpace?: SnapshotSpace;
   /** Replaces all values by the database received for the snapshot at `index`. See `World.restore`. */
   restore(index: number, done: () => void): void;
-  /** Segments of the log that end at or before `index` are no longer needed. */
+  /** Allows the log segments that end at or before `index` to be deleted. */
   release(index: number): void;
-  /** Rewrites the value files without dropped data, while reads continue. `failed` is a one-line error message. */
+  /** Rewrites the value files without dropped data, while reads continue. `error` is a one-line message. */
   defragment(done: (error: string | undefined) => void): void;
   /** Lets `hold` briefly delay the early removal of segments, which happens on low space or damage. */
   holdLog?(hold: LogHold): void;
@@ -82,7 +82,7 @@ export interface Storage {
   onDamage?(handler: DamageHandler): void;
   /** Checks the files in the background, until `close`. */
   scrub?(settings: ScrubSettings): void;
-  /** `hardState` holds a commit index that was not worth a separate write. */
+  /** Closes the storage. `hardState` carries the latest commit index, if that has not been written yet. */
   close(hardState: HardState | undefined): Promise<void>;
 }
 
@@ -94,11 +94,11 @@ class AutoCommitValues extends MemoryValues {
   }
 }
 
-/** In-memory members cannot receive a database. One that is too far behind to catch up from the log stays behind. */
+/** Returns a receiver that always fails. An in-memory member can only catch up from the log. */
 function memoryReceiver(): DatabaseReceiver {
   const error = 'an in-memory member cannot receive a snapshot';
   return {
-    write: (_piece, written) => setImmediate(written, error),
+    write: (_piece, done) => setImmediate(done, error),
     finish: (done) => setImmediate(done, error),
     abort() {},
   };

@@ -25,7 +25,7 @@ interface BackupHostOptions {
 export async function loadBackups(options: BackupHostOptions): Promise<CreateBackups | undefined> {
   const { backup, forceNewCluster = false } = options;
   const { dataDir } = options.urls;
-  const forcedId = forcedIdOf(dataDir, forceNewCluster && backup !== undefined);
+  const forcedId = loadOrCreateForcedId(dataDir, forceNewCluster && backup !== undefined);
   if (backup === undefined) return undefined;
   const error = checkOutsideOwnFolders(backup.to, { ...backup, dataDir });
   if (error !== undefined) throw new BackupError(`the backup location is invalid: ${error}`);
@@ -38,8 +38,8 @@ export async function loadBackups(options: BackupHostOptions): Promise<CreateBac
  * Returns an ID that is stable across consecutive starts with `--force-new-cluster`, or '' without the flag. If the
  * ID's file is lost or cannot be written, the only effect is that the next forced start begins a new chain.
  */
-function forcedIdOf(dataDir: string, isForced: boolean): string {
-  // The file is hidden, because 0.4.0's rollback does not know it and rejects unknown files that are visible.
+function loadOrCreateForcedId(dataDir: string, isForced: boolean): string {
+  // Use a dotfile, because 0.4.0's rollback rejects any other file that it does not know.
   const path = join(dataDir, 'member', '.forced-start');
   const newId = randomBytes(6).toString('hex');
   try {

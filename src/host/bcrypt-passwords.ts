@@ -2,7 +2,7 @@
  * Runs bcrypt in worker threads. Client hosts are served round-robin, so a host that floods the member with wrong
  * passwords delays the others by about one check.
  *
- * Instances of a program usually start together with the same password. One successful check admits them all.
+ * Replicas of a client often log in together with one password, so a successful check resolves all identical ones.
  */
 
 import { createHash } from 'node:crypto';
@@ -11,16 +11,16 @@ import { Worker } from 'node:worker_threads';
 import type { PasswordCall, Passwords } from '../auth/passwords.js';
 import { hostOfPeer } from '../base/metrics/usage.js';
 import { checkNativePackage } from '../disk/os/native-packages.js';
-import { fullPlan } from '../member/config/memory-plan.js';
+import { unlimitedPlan } from '../member/config/memory-plan.js';
 import { bcryptCosts, canonicalHash } from './bcrypt-hash.js';
 import type { PasswordTask } from './password-worker.js';
 import { canReserveFreely } from './process/process-stats.js';
 
-/** The queue limit across all hosts. A request counts as one, plus one per KiB. */
+/** The limit on the total weight queued by all hosts. A request weighs 1, plus 1 per KiB. */
 const queueWeightMax = 5000;
 /** A host with fewer queued requests than this is never rejected. */
-const shareMin = 20;
-/** The number of queued passwords per additional thread. */
+const hostShareMin = 20;
+/** Another thread starts for every this many queued passwords. */
 const queuedPerThread = 4;
 
 interface QueuedTask {
@@ -54,7 +54,7 @@ export class BcryptPasswords implements Passwords {
   readonly #dummyHash: string;
 
   /** Throws if bcrypt cannot be loaded. Otherwise the worker would crash the member at the first password. */
-  constructor(cost: number, onResult: () => void, threadsMax = fullPlan.passwordThreads) {
+  constructor(cost: number, onResult: () => void, threadsMax = unlimitedPlan.passwordThreads) {
     const error = checkNativePackage('@node-rs/bcrypt');
     if (error !== undefined) throw new Error(error);
     this.#cost = cost;
@@ -64,7 +64,7 @@ export class BcryptPasswords implements Passwords {
   }
 
   /** The number of passwords that are queued, or are being hashed or checked. */
-  get waiting(): number {
+  get pendingCount(): number {
     return [...this.#hosts.values()].reduce((count, { queue, running }) => count + queue.length + running, 0);
   }
 
@@ -111,7 +111,7 @@ export class BcryptPasswords implements Passwords {
     const name = hostOfPeer(call.peer);
     const host = this.#hosts.get(name) ?? { name, queue: [], weight: 0, running: 0 };
     const weight = 1 + Math.floor((call.requestBytes ?? task.password.length) / 1024);
-    const share = Math.max(shareMin, queueWeightMax / (2 * Math.max(1, this.#hosts.size)));
+    const share = Math.max(hostShareMin, queueWeightMax / (2 * Math.max(1, this.#hosts.size)));
     if (this.#weight >= queueWeightMax && host.weight + weight > share) return false;
     const digest =
       task.kind === 'check'
@@ -141,7 +141,7 @@ export class BcryptPasswords implements Passwords {
       host.running++;
       this.#hosts.delete(host.name);
       this.#hosts.set(host.name, host);
-      // A prepared thread's failure must not be ignored once a password waits for it.
+      // Remove the listener from `prepare` that ignores errors, because a request now depends on this thread.
       const thread = this.#idle?.removeAllListeners('error') ?? this.#startThread();
       this.#idle = undefined;
       thread.once('message', (result) => this.#onTaskDone(thread, host, next, result)).postMessage(next.task);
@@ -161,8 +161,8 @@ export class BcryptPasswords implements Passwords {
   }
 
   /**
-   * Dequeues canceled calls, and those with the `verified` password. Only a host's first guess per hash counts, or
-   * another client's login would test thousands of an attacker's guesses.
+   * Dequeues canceled calls, and calls with the `verified` password if it is their host's first queued guess for that
+   * hash. Otherwise one valid login would test thousands of an attacker's queued guesses for free.
    */
   #dequeueResolved(verified: QueuedTask | undefined): QueuedTask[] {
     const hashOf = ({ task }: QueuedTask) => (task.kind === 'check' ? task.hash : undefined);

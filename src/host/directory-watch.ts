@@ -11,38 +11,38 @@ import { damagedMessage } from '../disk/storage-failures.js';
 
 const checkEveryMs = 100;
 /** Acknowledged writes depend only on the WAL, so the other folders are checked only every tenth time. */
-const checksPerRound = 10;
+const fullCheckEvery = 10;
 const lostExitCode = 1;
 const lostMessage = 'the data directory was moved, replaced or deleted; stopping';
 
 export interface WatchedMember {
   /** Halts the member, and stops it with this error. */
-  failed(cause: DirectoryLost): void;
+  onLost(cause: DirectoryLost): void;
   /** Called at each check while a part of the data is missing. Returns advice if no repair can bring it back. */
-  missing(damage: DamagedFile): string | undefined;
+  onMissing(damage: DamagedFile): string | undefined;
 }
 
 export class DirectoryWatch {
   readonly guard: DirectoryGuard;
   member: WatchedMember | undefined;
   readonly #stopChecking: () => void;
-  /** The missing file or folder that stops the member. It is logged as damage, as if a write had found it. */
+  /** Set if a missing file or folder stops the member. It is logged as damage, as it would be on a failed write. */
   #damage: DamagedFile | undefined;
 
   constructor(folders: MemberFolders, { log, isEmbedded }: { readonly log: Logger; readonly isEmbedded: boolean }) {
     this.guard = new DirectoryGuard(folders, (cause) => {
       const fields = { path: cause.path, error: this.#damage?.what ?? cause.message, 'what-to-do': cause.whatToDo };
       log.error(this.#damage === undefined ? lostMessage : damagedMessage, fields);
-      if (this.member !== undefined) this.member.failed(cause);
+      if (this.member !== undefined) this.member.onLost(cause);
       else if (!isEmbedded) this.guard.io.exit(lostExitCode);
     });
     let checks = 0;
     this.#stopChecking = every(this.guard.io, checkEveryMs, () => {
-      if (++checks % checksPerRound !== 0 && this.guard.isLogInPlace) return;
+      if (++checks % fullCheckEvery !== 0 && this.guard.isLogInPlace) return;
       const found = this.guard.check();
       if (found.state !== 'incomplete') return;
       const damage = new DamagedFile(found.path, 'it is missing');
-      const advice = this.member?.missing(damage);
+      const advice = this.member?.onMissing(damage);
       if (advice === undefined) return;
       this.#damage = damage;
       this.guard.markLost(found.path, advice);

@@ -92,8 +92,8 @@ const checks: Readonly<Record<keyof EmbedOptions, Validator>> = {
   member: checkObject,
 };
 
-/** `false` turns these off, as in `tls: isSecure && { ... }`. */
-const switchable: readonly string[] = ['tls', 'peerTls', 'discovery', 'backup'];
+/** Options that accept `false` for "off", as in `tls: isSecure && { ... }`. */
+const falseMeansOff: readonly string[] = ['tls', 'peerTls', 'discovery', 'backup'];
 
 /**
  * Returns the options that are set, and throws if one is invalid. `null` counts as not set. Unknown properties are
@@ -101,7 +101,7 @@ const switchable: readonly string[] = ['tls', 'peerTls', 'discovery', 'backup'];
  */
 export function readOptions(input: EmbedOptions): EmbedOptions & { readonly log: Logger } {
   if (checkObject(input) !== undefined) fail(`cannot use its options: ${checkObject(input)}`);
-  const options = pickSet(input, Object.keys(checks), (name, value) => value === false && switchable.includes(name));
+  const options = pickSet(input, Object.keys(checks), (name, value) => value === false && falseMeansOff.includes(name));
   for (const [name, value] of Object.entries(options)) {
     const error = checks[name as keyof EmbedOptions](value);
     if (error !== undefined) fail(`cannot use ${name}: ${error}`);

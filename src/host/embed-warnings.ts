@@ -1,7 +1,7 @@
 /**
  * Warns of options of `startMember` that are probably mistakes, but that released versions accepted.
  *
- * An unknown property is logged. If it looks like an option, the process gets a warning too, because a member has no
+ * An unknown property is logged. If it resembles an option, a process warning is emitted too, because a member has no
  * log by default, and a mistyped `dir` or `tls` would go unnoticed.
  */
 
@@ -12,7 +12,7 @@ import { memberDefaults } from '../member/config/options.js';
 import type { EmbedOptions } from './embed-options.js';
 
 /** These are part of `MemberOptions`, but the member sets them itself. */
-const derived = ['memberId', 'clusterId', 'name', 'clientUrls'];
+const derivedOptions = ['memberId', 'clusterId', 'name', 'clientUrls'];
 
 /** Alternative names for our options, from etcd's flags and other libraries. */
 const synonyms: readonly (readonly [RegExp, keyof EmbedOptions])[] = [
@@ -23,7 +23,7 @@ const synonyms: readonly (readonly [RegExp, keyof EmbedOptions])[] = [
 
 export function warnOfMistakes(options: EmbedOptions, optionNames: readonly string[], log: Logger): void {
   const memberNames = Object.keys(memberDefaults);
-  const known = [...optionNames, ...[...memberNames, ...derived].map(inMember)];
+  const known = [...optionNames, ...[...memberNames, ...derivedOptions].map(inMember)];
   const passed = [...Object.keys(options), ...Object.keys(options.member ?? {}).map(inMember)];
   for (const path of passed.filter((each) => !known.includes(each))) {
     log.warn('ignored unknown option', { option: path });
@@ -42,7 +42,7 @@ export function warnOfMistakes(options: EmbedOptions, optionNames: readonly stri
 
 const inMember = (name: string): string => `member.${name}`;
 
-/** A member with several peer URLs appears once for each. */
+/** Counts distinct names, because a member appears once for each of its peer URLs. */
 function memberCount(initialCluster: string): number {
   const entries = initialCluster.split(',').filter((entry) => entry !== '');
   return new Set(entries.map((entry) => entry.split('=')[0])).size;

@@ -9,7 +9,7 @@ import { queryObjects } from 'node:v8';
 import { base64, call, putKeys } from '../cli/fixtures/filled-directory.js';
 import { processClock } from '../client/fixtures/process-clock.js';
 import { valuesFolderOf } from '../disk/data-dir/layout.js';
-import { savedIndexIn } from '../disk/values/saved-index.js';
+import { savedIndexPath } from '../disk/values/saved-index.js';
 import { PagedKeyIndex } from '../mvcc/index/paged-key-index.js';
 import { freePorts } from '../net/fixtures/free-ports.js';
 import { RecordingLogger } from '../server/fixtures/recording-logger.js';
@@ -48,7 +48,7 @@ test('a restarted member has one key index after an installation, and after a re
   await putKeys(url, 11_000);
   await untilServed();
   await members.pop()?.close();
-  ok(existsSync(savedIndexIn(valuesFolderOf(join(home, 'c')))));
+  ok(existsSync(savedIndexPath(valuesFolderOf(join(home, 'c')))));
   for (let round = 0; round < 8; round++) {
     await putKeys(url, 2500, round);
     await sleep(1000);

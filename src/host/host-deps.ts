@@ -34,9 +34,9 @@ export class HostDeps {
   readonly ports: Ports;
   readonly passwords: BcryptPasswords;
   readonly processWatch: ProcessWatch;
-  /** The storage that is open now. Its files count against the limit of descriptors. */
+  /** The currently open storage. Its files count against the file descriptor limit. */
   storage: Storage | undefined;
-  /** Set once the data directory is locked. It outlasts `close`, because the storage is closed after that. */
+  /** Set once the data directory is locked. `close` leaves it running, because the storage closes later. */
   directoryWatch: DirectoryWatch | undefined;
   readonly #options: HostOptions;
   readonly #memoryTimer: NodeJS.Timeout;
@@ -50,7 +50,7 @@ export class HostDeps {
     this.counters = counters;
     this.createBackups = createBackups;
     this.replacement = replacement;
-    const { enforceMemoryLimit, ...shares } = createLimiters({
+    const { enforceMemoryLimit, ...limiters } = createLimiters({
       limit: fdLimit(),
       files: () => this.storage?.openFiles ?? 0,
       memoryBytes: () => this.#connectionBytes(),
@@ -63,11 +63,11 @@ export class HostDeps {
     this.#memoryTimer = setInterval(enforceMemoryLimit, memoryPollMs).unref();
     this.dialing = new SecureDialing(options.tls.peer ?? {}, log, options.localAddress);
     const limits = http1Limits(member.maxRequestBytes);
-    this.ports = new Ports({ log, turn, limits, reusePort, isBackground, ...shares });
+    this.ports = new Ports({ log, turn, limits, reusePort, isBackground, ...limiters });
     this.passwords = new BcryptPasswords(options.bcryptCost, () => turn.begin(), memoryPlanOf(member).passwordThreads);
     this.processWatch = new ProcessWatch({
-      clientConnections: () => shares.clients.count,
-      waitingPasswords: () => this.passwords.waiting,
+      clientConnections: () => limiters.clients.count,
+      waitingPasswords: () => this.passwords.pendingCount,
     });
   }
 

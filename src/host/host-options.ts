@@ -1,4 +1,4 @@
-/** The options of a host, as the program `quorate` and `startMember` give them. */
+/** The options of `startHost`, which come from the `quorate` command line or from `startMember`. */
 import type { Tokens } from '../auth/tokens.js';
 import type { DiskStorageOptions } from '../disk/disk-storage.js';
 import type { MemberOptions } from '../member/config/options.js';
@@ -27,7 +27,7 @@ export interface HostOptions extends Omit<ServerOptions, 'member' | 'hasHttpPort
   readonly localAddress?: string | undefined;
   readonly peerTimeouts?: StreamTimeouts;
   readonly snapshotBytesPerSecond?: number | undefined;
-  /** No quota was configured. `member.quotaBytes` holds the default, which a cluster founded without a quota ignores. */
+  /** True if no quota was set. `member.quotaBytes` is then the default, unused in a cluster created without a quota. */
   readonly isQuotaDefault?: boolean;
   /** Called with the effective quota each time the server starts. */
   onQuota?(bytes: number): void;
@@ -35,7 +35,7 @@ export interface HostOptions extends Omit<ServerOptions, 'member' | 'hasHttpPort
   readonly reusePort?: boolean;
   /** If true, the member does not keep the process alive. */
   readonly isBackground?: boolean;
-  /** The process belongs to another program. */
+  /** True if the member runs inside another program's process. */
   readonly isEmbedded?: boolean;
   /** Feature gate InitialCorruptCheck: a restarted member compares its data with the other members before it serves. */
   readonly initialCorruptCheck?: boolean;
@@ -46,11 +46,11 @@ export interface HostOptions extends Omit<ServerOptions, 'member' | 'hasHttpPort
   readonly backup?: HostBackup | undefined;
   /** `--replace-lost-member`. With `rejoins`, a member also rejoins if it finds at startup that it was removed. */
   readonly replacement?: { readonly credentials: Credentials; readonly rejoins: boolean } | undefined;
-  /** Called only if the log contains no membership, or was just restored. */
+  /** Returns the initial cluster settings. Called only if the log has no membership, or was just restored. */
   cluster(): Pick<BootstrapOptions, 'initialCluster' | 'token' | 'discovery' | 'state'>;
-  /** The files in `urls.dataDir`. Undefined for a member in memory. */
+  /** Storage options for `urls.dataDir`. Undefined for an in-memory member. */
   readonly disk: Omit<DiskStorageOptions, 'dir' | 'servesV2' | 'forceNewCluster' | 'log' | 'counters'> | undefined;
-  /** Called once, after the ports are bound, unless the caller has locked the data directory already. */
+  /** Locks the data directory, once the ports are bound. Omit it if the caller already holds the lock. */
   lockDataDir?(): Promise<void>;
   /** Called before the files are opened, both at startup and after each repair. */
   beforeOpen?(): void;

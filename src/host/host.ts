@@ -5,8 +5,8 @@
  * its log, created and locked the data directory, set its signal handlers, and read its certificates and its memory
  * limit. When `Host.ready` resolves, it tells systemd. An embedded member begins here.
  *
- * A repair or a replacement repeats steps 4 to 9, while the process and its ports stay up. `RunningServer.stop` has the
- * steps of a stop.
+ * A repair or a replacement repeats steps 4 to 9, while the process and its ports stay up. For shutdown, see
+ * `RunningServer.stop`.
  */
 
 import type { Logger } from '../base/logger.js';
@@ -45,7 +45,7 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
   const isEnabled = member.autoRepair && !forceNewCluster;
   const openDirectory = () => disk && repairDirectory({ ...disk, io: deps.io, dir: urls.dataDir, isEnabled, log });
   try {
-    // 1. Bind the ports, so that a busy one stops the start before any data is written. Connections wait until their
+    // 1. Bind the ports, so that a port in use fails startup before any data is written. Connections wait until their
     //    port is served, but a restarted member of a cluster disconnects clients while another voter serves.
     await deps.ports.bind(urls, options.tls);
 
@@ -79,12 +79,12 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
 async function openServer(options: HostOptions, deps: HostDeps, link: LifecycleLink): Promise<RunningServer> {
   const { member, urls, forceNewCluster = false } = options;
   const { log, dialing, ports } = deps;
-  const firstStart = new FirstStart(options, deps);
+  const lazyBootstrap = new LazyBootstrap(options, deps);
 
-  // 4. Open the log and the values. A member that has none asks its peers whether the cluster exists already, because a
+  // 4. Open the log and the values. A member without data asks its peers whether the cluster exists already, because a
   //    new log needs the IDs of the member and the cluster. It serves peers and probes meanwhile.
   deps.storage = undefined;
-  const storage = await openStorage(options, deps, async () => (await firstStart.bootstrap(undefined)).identity);
+  const storage = await openStorage(options, deps, async () => (await lazyBootstrap.bootstrap(undefined)).identity);
   deps.storage = storage;
   let running: RunningServer | undefined;
   try {
@@ -98,13 +98,13 @@ async function openServer(options: HostOptions, deps: HostDeps, link: LifecycleL
       directory: link.directory,
       isReplacing: deps.replacement !== undefined,
       initialCluster: () => options.cluster().initialCluster,
-      bootstrap: () => firstStart.bootstrap(storage.identity),
+      bootstrap: () => lazyBootstrap.bootstrap(storage.identity),
     });
     const { advertisePeerUrls } = urls;
     warnIfCopied(storage, { name: member.name, advertisePeerUrls, isForced: forceNewCluster }, log);
 
     // 6. Build the server, which loads the key index, the leases and the users, and connect to the peers.
-    running = new RunningServer(withQuota(options, storage, firstStart.result, startState), deps, {
+    running = new RunningServer(withQuota(options, storage, lazyBootstrap.result, startState), deps, {
       storage,
       startState,
       link,
@@ -133,7 +133,7 @@ async function openServer(options: HostOptions, deps: HostDeps, link: LifecycleL
   return running;
 }
 
-/** Loads the code only if it is needed, because it includes the client. */
+/** Imports the replacement code on demand, because it pulls in the client library. */
 async function loadReplacement({ replacement }: HostOptions, log: Logger, { server: counters }: Counters) {
   if (replacement === undefined) return undefined;
   const { Replacement } = await import('./bootstrap/replacement/replacement.js');
@@ -158,7 +158,7 @@ async function openStorage(options: HostOptions, deps: HostDeps, identity: () =>
 }
 
 /** Determines this member's identity and its peers, at most once, and only if the log does not contain them. */
-class FirstStart {
+class LazyBootstrap {
   result: Bootstrap | undefined;
 
   constructor(
@@ -205,7 +205,7 @@ function withQuota(
   return { ...options, member: { ...member, quotaBytes }, endpoints: { ...endpoints, hasNoQuota } };
 }
 
-/** Rejects if this member must not serve. The loop is not running yet, so this drives the hashing. */
+/** Runs the initial corruption check, and rejects if it fails. Calls `server.work` itself, as no loop runs yet. */
 async function compareWithPeers(server: Server): Promise<void> {
   let next: NodeJS.Timeout | undefined;
   const error = await new Promise<string | undefined>((resolve, reject) => {

@@ -2,7 +2,7 @@
  * Thrown if the TLS settings or files for clients cannot be used.
  *
  * etcd reads them only when it starts to serve clients, and then logs "listener failed" instead of "discovery failed".
- * Here they stop the start before anything is written, with the same log line.
+ * Quorate logs the same line, but fails before anything is written.
  */
 import { isBug } from '../base/check.js';
 import { errorText } from '../base/error-text.js';

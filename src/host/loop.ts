@@ -4,7 +4,7 @@
  *     sockets, disk -> server -> [end of turn] server.endTurn -> one write per connection -> [if there is any] server.work
  *
  * Socket and disk events are handled between two calls of `work`. So a request waits at most for the call during which
- * it arrives. A slice that has produced output ends like a turn.
+ * it arrives. Output from a slice is flushed as at the end of a turn.
  */
 
 import { timerDelayMs } from '../base/timers/timer-limit.js';
@@ -22,7 +22,7 @@ export class Loop {
   readonly #ticker: Ticker;
   #sleepTimer: NodeJS.Timeout | undefined;
   /** The next call of `work`, if it is due immediately. */
-  #slice: NodeJS.Immediate | undefined;
+  #nextSlice: NodeJS.Immediate | undefined;
   #stopped = false;
 
   constructor(turn: Turn, server: DrivenServer, clock: ThreadClock, heartbeatMs: number) {
@@ -40,28 +40,29 @@ export class Loop {
 
   readonly #endTurn = () => {
     if (this.#stopped) return;
-    if (this.#server.endTurn()) this.#slice ??= setImmediate(this.#work);
+    if (this.#server.endTurn()) this.#nextSlice ??= setImmediate(this.#work);
     else this.#wakeAfter(this.#server.dueInMs);
   };
 
   readonly #work = () => {
-    this.#slice = undefined;
+    this.#nextSlice = undefined;
     if (this.#stopped) return;
     this.#turn.endNow();
-    const restMs = this.#clock.work(() => this.#server.work(this.#endSlice));
-    this.#wakeAfter(restMs);
+    const sleepMs = this.#clock.work(() => this.#server.work(this.#endSlice));
+    this.#wakeAfter(sleepMs);
     // This runs after the event loop has polled the sockets again.
-    if (restMs === 0) this.#slice ??= setImmediate(this.#work);
+    if (sleepMs === 0) this.#nextSlice ??= setImmediate(this.#work);
   };
 
   readonly #endSlice = () => this.#turn.endNow();
 
-  #wakeAfter(restMs: number): void {
+  #wakeAfter(sleepMs: number): void {
     clearTimeout(this.#sleepTimer);
     this.#sleepTimer = undefined;
-    if (restMs === 0) this.#turn.begin();
+    if (sleepMs === 0) this.#turn.begin();
     // Rounded up, because Node drops the fraction and would wake the loop too early.
-    else if (restMs < Number.POSITIVE_INFINITY) this.#sleepTimer = setTimeout(this.#wake, timerDelayMs(restMs)).unref();
+    else if (sleepMs < Number.POSITIVE_INFINITY)
+      this.#sleepTimer = setTimeout(this.#wake, timerDelayMs(sleepMs)).unref();
   }
 
   readonly #wake = () => this.#turn.begin();
@@ -76,6 +77,6 @@ export class Loop {
     this.#turn.offEnd(this.#endTurn);
     this.#ticker.stop();
     clearTimeout(this.#sleepTimer);
-    clearImmediate(this.#slice);
+    clearImmediate(this.#nextSlice);
   }
 }

@@ -8,23 +8,23 @@ import type { Page, PageFile } from '../http/ui-api/page.js';
 
 const builtFolder = fileURLToPath(new URL('../ui/', import.meta.url));
 
-const types: Readonly<Record<string, string>> = {
+const contentTypes: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
   '.js': 'text/javascript; charset=utf-8',
   '.css': 'text/css; charset=utf-8',
   '.svg': 'image/svg+xml',
 };
 
-/** A request cannot reach outside the folder, because a name has no slash and only one dot. */
-const fileName = /^[\w-]+\.[a-z]+$/;
+/** Allows no slash and only one dot, to prevent path traversal. */
+const fileNamePattern = /^[\w-]+\.[a-z]+$/;
 
 export function loadDashboard(canChange: boolean, folder = builtFolder): Page {
   const cache = new Map<string, PageFile>();
   return {
     canChange,
     file(name) {
-      const type = types[extname(name)];
-      if (type === undefined || !fileName.test(name)) return undefined;
+      const type = contentTypes[extname(name)];
+      if (type === undefined || !fileNamePattern.test(name)) return undefined;
       const file = cache.get(name) ?? readFile(join(folder, `${name}.gz`), type);
       if (file !== undefined) cache.set(name, file);
       return file;

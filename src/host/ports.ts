@@ -59,7 +59,7 @@ export class Ports {
     this.#turn = turn;
     const common = { turn, warnings: tlsWarnings(log, 'client'), reusePort, isBackground };
     this.#peer = new Listener({
-      // After a pause, the peers' new streams queue behind all their abandoned requests.
+      // Accept in large batches: after this process stalls, new peer streams queue behind abandoned requests.
       acceptsAtOnce: 128,
       turn,
       connections: others,
@@ -130,18 +130,18 @@ export class Ports {
     for (const listener of [this.#client, this.#clientHttp]) listener.serve({ http1: this.#http1(serve) });
   }
 
-  /** Sets whether clients wait for `serveClients` or `standBy`, or are disconnected. */
+  /** If `holds` is true, client connections wait for `serveClients` or `standBy`. Otherwise they are closed. */
   holdClients(holds: boolean): void {
     for (const listener of [this.#client, this.#clientHttp]) listener.hold(holds);
   }
 
   /** Serves calls in flight for up to `graceMs`, then closes all client connections. */
-  async closeToClients(graceMs: number): Promise<void> {
+  async closeClientPorts(graceMs: number): Promise<void> {
     await Promise.all([this.#client.close(graceMs), this.#clientHttp.close(graceMs)]);
   }
 
   async close(): Promise<void> {
-    await Promise.all([this.closeToClients(0), this.#peer.close(0), this.#metrics.close(0)]);
+    await Promise.all([this.closeClientPorts(0), this.#peer.close(0), this.#metrics.close(0)]);
   }
 
   #http1(serve: Serve): Http1Server {

@@ -1,7 +1,7 @@
 /**
  * Reads `--quotas-file`, and reads it again every second. Polling also notices a replaced file or link, as in a ConfigMap.
  *
- * New content counts only once two reads in a row agree, because half of a file can be valid and lack most rules.
+ * A change applies only after two consecutive reads match, because a half-written file can parse but lack most rules.
  */
 import { readFile, stat } from 'node:fs/promises';
 import { createRequire } from 'node:module';
@@ -12,7 +12,7 @@ import type { Logger } from '../base/logger.js';
 import type { Work } from '../base/tasks/work.js';
 import { type Parsed, parseFailure } from '../base/text/go-text.js';
 import { decodeTextFile, lineAt } from '../base/text/text-file.js';
-import { checksumOf, type Rule, type RulesSource, rulesOf } from '../quotas/rules.js';
+import { checksumOf, type Rule, type RulesSource, rulesFromYaml } from '../quotas/rules.js';
 
 const pollMs = 1000;
 const fileBytesMax = 256 << 10;
@@ -42,7 +42,7 @@ export function* parseRules(content: string): Work<Parsed<readonly Rule[]>> {
     const values = documents
       .map((document) => document.toJS({ maxAliasCount: 10_000 }))
       .filter((value) => value !== null);
-    return values.length > 1 ? parseFailure('more than one YAML document') : rulesOf(values[0]);
+    return values.length > 1 ? parseFailure('more than one YAML document') : rulesFromYaml(values[0]);
   } catch (cause) {
     return parseFailure(errorText(cause));
   }
@@ -63,13 +63,13 @@ export class QuotasFile implements RulesSource {
   }
 
   /** Reads the file now, and then for as long as the process runs. It never rejects. */
-  async follow(): Promise<void> {
+  async startPolling(): Promise<void> {
     await this.poll();
-    setTimeout(() => void this.follow(), pollMs).unref();
+    setTimeout(() => void this.startPolling(), pollMs).unref();
   }
 
-  /** Logs the warnings about the current rules, and about all later ones. */
-  warnWith(warningsOf: (rules: readonly Rule[]) => readonly string[]): void {
+  /** Sets the function that finds warnings in the rules. They are logged now, and after each reload. */
+  setWarningCheck(warningsOf: (rules: readonly Rule[]) => readonly string[]): void {
     this.#warningsOf = warningsOf;
     this.#warn();
   }
@@ -90,7 +90,7 @@ export class QuotasFile implements RulesSource {
 
   async #read(): Promise<Parsed<string>> {
     try {
-      // Opening a pipe would block a thread that the log needs.
+      // Stat first, because opening a FIFO would block a thread-pool thread that the WAL needs.
       const found = await stat(this.#path);
       if (!found.isFile()) return parseFailure('not a regular file');
       // UTF-16 takes two bytes for each character.
@@ -109,7 +109,7 @@ export class QuotasFile implements RulesSource {
         error: parsed.why,
         'rules-in-force': this.rules.length,
       });
-    // A new comment must not reset the rejection counters.
+    // Keep the old array if the rules are equal, so that editing a comment does not reset the rejection counters.
     if (JSON.stringify(parsed.value) !== JSON.stringify(this.rules)) this.rules = parsed.value;
     this.#log.info('loaded the quotas file', { path, rules: this.rules.length, checksum: checksumOf(this.rules) });
     this.#warn();

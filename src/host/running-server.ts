@@ -1,4 +1,4 @@
-/** One server on this machine, from its creation until it stops or halts. `host.ts` has the order of a start. */
+/** One server on this machine, from its creation until it stops or halts. See `host.ts` for the startup sequence. */
 
 import { randomInt } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
@@ -19,7 +19,7 @@ import type { HostDeps } from './host-deps.js';
 import type { HostOptions } from './host-options.js';
 import { LifecycleLog } from './logging/lifecycle-log.js';
 import { Loop } from './loop.js';
-import { closeStorage, snapshotStoreOf, watchStorage } from './server-storage.js';
+import { closeStorage, snapshotStoreOf, startStorageTasks } from './server-storage.js';
 import { ThreadClock } from './thread-clock.js';
 
 /** The grace period for in-flight calls at shutdown. */
@@ -29,7 +29,7 @@ const errorGraceMs = 200;
 /** The time allowed for the last messages of a halted server, which are written at the end of the turn. */
 const flushDelayMs = 5;
 
-interface Opened {
+interface OpenedStorage {
   readonly storage: Storage;
   readonly startState: StartState;
   readonly link: LifecycleLink;
@@ -40,19 +40,19 @@ export class RunningServer {
   readonly #clock = new ThreadClock();
   readonly #options: HostOptions;
   readonly #deps: HostDeps;
-  readonly #opened: Opened;
-  readonly #lifecycle: LifecycleLog;
+  readonly #opened: OpenedStorage;
+  readonly #lifecycleLog: LifecycleLog;
   readonly #peers: PeerTransport;
   #loop: Loop | undefined;
   #backups: BackupService | undefined;
 
-  constructor(options: HostOptions, deps: HostDeps, opened: Opened) {
+  constructor(options: HostOptions, deps: HostDeps, opened: OpenedStorage) {
     const { storage, startState } = opened;
     this.#options = options;
     this.#deps = deps;
     this.#opened = opened;
-    this.#lifecycle = new LifecycleLog(deps.log, options.member.name, options.urls);
-    this.#lifecycle.opened(storage.identity, startState.recovered, options.forceNewCluster === true);
+    this.#lifecycleLog = new LifecycleLog(deps.log, options.member.name, options.urls);
+    this.#lifecycleLog.opened(storage.identity, startState.recovered, options.forceNewCluster === true);
     this.#peers = deps.connect(storage.identity, this.#peerEvents());
     try {
       this.server = this.#createServer();
@@ -76,39 +76,39 @@ export class RunningServer {
     this.#backups = createBackups?.(server.assembled, turn);
     if (this.#backups !== undefined) storage.holdLog?.(this.#backups.holdsLog);
     const { store, members } = server.assembled;
-    this.#lifecycle.restored(storage.identity, store.revision, members.version);
+    this.#lifecycleLog.restored(storage.identity, store.revision, members.version);
     ports.servePeers((exchange) => this.#peers.serve(exchange) ?? server.http.peer(exchange));
-    this.#lifecycle.servingPeers(ports.peerAddresses);
-    watchStorage(storage, server, link, { io: this.#deps.io, isEmbedded: this.#options.isEmbedded === true });
+    this.#lifecycleLog.servingPeers(ports.peerAddresses);
+    startStorageTasks(storage, server, link, { io: this.#deps.io, isEmbedded: this.#options.isEmbedded === true });
   }
 
   serveClients(): void {
     const { ports } = this.#deps;
-    this.#lifecycle.ready();
+    this.#lifecycleLog.ready();
     this.#backups?.start();
     ports.serveMetrics(this.server.http.metrics);
     ports.serveClients(this.server);
     const hasHttpPort = ports.clientHttpAddresses.length > 0;
-    this.#lifecycle.servingClients(ports.clientAddresses, hasHttpPort ? 'grpc' : 'grpc+http');
-    this.#lifecycle.servingClients(ports.clientHttpAddresses, 'http');
+    this.#lifecycleLog.servingClients(ports.clientAddresses, hasHttpPort ? 'grpc' : 'grpc+http');
+    this.#lifecycleLog.servingClients(ports.clientHttpAddresses, 'http');
   }
 
   /** Shuts down gracefully, and closes the ports. */
   async stop(transfersLeader: boolean): Promise<void> {
     const { server } = this;
     const { ports } = this.#deps;
-    this.#lifecycle.closing();
+    this.#lifecycleLog.closing();
     // Without a leader, most calls in flight would never complete.
     const leaderLost = new Promise<void>((resolve) => server.drain(resolve));
-    await Promise.race([ports.closeToClients(closeGraceMs), leaderLost]);
+    await Promise.race([ports.closeClientPorts(closeGraceMs), leaderLost]);
     if (transfersLeader) await new Promise<void>((resolve) => server.transferLeadership(resolve));
     server.stop();
-    await Promise.all([ports.closeToClients(errorGraceMs), this.#backups?.stop()]);
+    await Promise.all([ports.closeClientPorts(errorGraceMs), this.#backups?.stop()]);
     this.#loop?.stop();
     this.disconnect();
     await this.#deps.close();
     await closeStorage(this.#opened.storage, server);
-    this.#lifecycle.closed();
+    this.#lifecycleLog.closed();
   }
 
   /** Closes a halted server's files and peer connections. The ports stay open. */
@@ -188,16 +188,16 @@ export class RunningServer {
     };
   }
 
-  /** No event arrives before the server exists. */
+  /** Returns the transport's callbacks. They can use `this.server`, because none fires before it is set. */
   #peerEvents(): PeerEvents {
     const { storage, link } = this.#opened;
     const { directory } = link;
     return {
       received: (message) => this.server.received(message),
       unreachable: (id) => this.server.assembled.loop.unreachable(id),
-      removedByPeer: (peer) => this.server.assembled.permanentStop.removedByPeer(peer),
+      removedByPeer: (peer) => this.server.assembled.permanentStop.onRemovalReported(peer),
       ...snapshotStoreOf(storage, () => this.server, directory, this.#deps.io),
-      exportFiles: () => storage.exportFiles?.((cause) => this.server.assembled.boundary.caught(cause)),
+      exportFiles: () => storage.exportFiles?.((cause) => this.server.assembled.boundary.handleError(cause)),
       isRemoved: (id) => this.server.assembled.members.isRemoved(id),
     };
   }

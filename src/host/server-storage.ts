@@ -13,7 +13,7 @@ import { adviceFor } from './repair/damage-advice.js';
 import { reportingFileReceiver, reportingReceiver } from './repair/repair-receiver.js';
 
 /** Starts the scrub and the saving of the key index, which run until the storage is closed, and reports damage. */
-export function watchStorage(
+export function startStorageTasks(
   storage: Storage,
   server: Server,
   link: LifecycleLink | undefined,
@@ -34,11 +34,11 @@ export function watchStorage(
     });
   storage.keepSavingIndex?.(() => server.usableStore);
   if (directory === undefined) return;
-  // Background writes have no caller to throw to.
+  // Background writes have no caller to throw to, so they report damage through these callbacks.
   storage.onDamage?.({
     tryRepair(found) {
       // A shutdown in progress would wait forever for the failed writes.
-      if (directory.canRepair && link?.lifecycle.state !== 'stopping') boundary.caught(found);
+      if (directory.canRepair && link?.lifecycle.state !== 'stopping') boundary.handleError(found);
       return mode.current === 'halted';
     },
     abandonsWrites() {
@@ -50,7 +50,7 @@ export function watchStorage(
   });
 }
 
-/** `server` returns undefined until there is one, because the transport is created first. */
+/** Returns the transport's snapshot store. `server` returns undefined at first, because the transport predates it. */
 export function snapshotStoreOf(
   storage: Storage,
   server: () => Server | undefined,
@@ -71,8 +71,8 @@ export function snapshotStoreOf(
         term,
         lastIndex: log.lastIndex(),
         committed: log.committed,
-        durable: committer.durable,
-        held: inbox.historyGuard?.heldIndex,
+        durableIndex: committer.durable,
+        heldIndex: inbox.historyGuard?.heldIndex,
         missedBytes: log.unstable.snapshot && inbox.missedBytes,
       };
     },

@@ -6,7 +6,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { check } from '../base/check.js';
 import type { DamagedFile } from '../disk/damage.js';
-import { damageIn } from '../disk/data-dir/repair-directory.js';
+import { damageFromError } from '../disk/data-dir/repair-directory.js';
 import { stoppedFiles } from '../disk/scrub/stopped-files.js';
 import { bodiless, type Serve } from '../http/exchange.js';
 import { scrapeHandler } from '../http/metrics/scrape.js';
@@ -27,7 +27,7 @@ import { damageAdvice } from '../wire/wal/open.js';
 import { holdOrDisconnect, isAnyVoterServing } from './bootstrap/waiting-clients.js';
 import type { HostDeps } from './host-deps.js';
 import type { HostOptions } from './host-options.js';
-import { adviceFor, failureOf } from './repair/damage-advice.js';
+import { adviceFor, exitErrorOf } from './repair/damage-advice.js';
 import { haltedSnapshotStore } from './repair/repair-receiver.js';
 import type { RunningServer } from './running-server.js';
 
@@ -51,7 +51,7 @@ export interface Host {
 
 export interface StartSteps {
   open(link: LifecycleLink): Promise<RunningServer>;
-  /** Moves the member's data to `path`, and reads the directory that is left. */
+  /** Moves the member's data to `path`, and reopens the emptied data directory. */
   quarantine(): { readonly path: string; readonly directory: RepairDirectory | undefined };
 }
 
@@ -70,13 +70,13 @@ export class SupervisedHost implements Host, SupervisedMachine {
   readonly #deps: HostDeps;
   readonly #steps: StartSteps;
   readonly #ticker: Ticker;
-  readonly #peerPort: Serve;
+  readonly #stoppedPeerHandler: Serve;
   readonly #stopping = new AbortController();
   #active: RunningServer | undefined;
   #peers: PeerTransport | undefined;
   /** True from a quarantine until the next server runs. */
   #isRejoining = false;
-  #clients: 'unserved' | 'served' | 'rejected' = 'unserved';
+  #clientState: 'unserved' | 'served' | 'rejected' = 'unserved';
 
   constructor(options: HostOptions, deps: HostDeps, directory: RepairDirectory | undefined, steps: StartSteps) {
     const { heartbeatMs, electionMs, autoRepair, readReplica } = options.member;
@@ -85,7 +85,7 @@ export class SupervisedHost implements Host, SupervisedMachine {
     this.#deps = deps;
     this.#steps = steps;
     const replaces = options.replacement && (options.replacement.rejoins ? 'lostOrRemoved' : 'lost');
-    const stored = this.#storedIn(directory);
+    const stored = this.#memberStorageOf(directory);
     this.#supervisor = new Supervisor({
       machine: this,
       storage: stored,
@@ -94,22 +94,22 @@ export class SupervisedHost implements Host, SupervisedMachine {
       replaces,
       readReplica,
     });
-    this.#peerPort = stoppedPeerPort(this.#supervisor);
+    this.#stoppedPeerHandler = stoppedPeerPort(this.#supervisor);
     this.#ticker = new Ticker(heartbeatMs, () => this.#guard(() => this.#supervisor.tick()));
     if (options.isBackground === true) this.#ticker.unref();
     if (directory?.knowsPeers === true && options.forceNewCluster !== true) this.#holdClients(directory, electionMs);
     const missing = (damage: DamagedFile) => this.#onMissing(damage);
-    if (deps.directoryWatch !== undefined) deps.directoryWatch.member = { failed: this.#fail, missing };
+    if (deps.directoryWatch !== undefined) deps.directoryWatch.member = { onLost: this.#fail, onMissing: missing };
     this.#supervisor.start(options.forceNewCluster === true);
   }
 
-  /** Handles a missing file, unless no server runs: then the files are being opened, repaired or closed. */
+  /** Starts a repair for a missing file, or returns advice. No-op while files are opened, repaired or closed. */
   #onMissing(damage: DamagedFile): string | undefined {
     const { member } = this;
     if (member === undefined || member.mode.current === 'halted' || this.#stopping.signal.aborted) return undefined;
     const { directory } = this.#supervisor;
     if (directory?.canRepair !== true) return directory ? adviceFor(directory, this.#autoRepair) : damageAdvice;
-    member.boundary.caught(damage);
+    member.boundary.handleError(damage);
     return undefined;
   }
 
@@ -118,7 +118,7 @@ export class SupervisedHost implements Host, SupervisedMachine {
     const { dialing, ports } = this.#deps;
     const { signal } = this.#stopping;
     holdOrDisconnect({
-      isStarting: () => this.#clients === 'unserved' && !signal.aborted,
+      isStarting: () => this.#clientState === 'unserved' && !signal.aborted,
       isServedElsewhere: () =>
         isAnyVoterServing(identity, { dialing, signal, timeoutMs: requestTimeoutMsOf(electionMs) }),
       pause: () => sleep(electionMs, undefined, { ref: false }),
@@ -126,13 +126,13 @@ export class SupervisedHost implements Host, SupervisedMachine {
     }).catch(this.#fail);
   }
 
-  #storedIn(directory: RepairDirectory | undefined): MemberStorage | undefined {
+  #memberStorageOf(directory: RepairDirectory | undefined): MemberStorage | undefined {
     return directory && { directory, files: stoppedFiles(this.#deps.io, directory.options, this.#fail) };
   }
 
   stop(): Promise<void> {
     this.#supervisor.report({ kind: 'end', reason: { kind: 'requested' } });
-    // The member may wait for its cluster for ever. As at a first start, the program can exit at any moment.
+    // Do not wait for a rejoin, which may block forever. As during a first start, it is safe to exit at any time.
     return this.#isRejoining ? Promise.resolve() : this.#stopped.promise;
   }
 
@@ -151,7 +151,7 @@ export class SupervisedHost implements Host, SupervisedMachine {
 
   damageOf(cause: unknown): Damage | undefined {
     const { directory } = this.#supervisor;
-    return directory && damageIn(cause, directory);
+    return directory && damageFromError(cause, directory);
   }
 
   open(done: (failure?: { readonly cause: unknown }) => void): void {
@@ -161,7 +161,7 @@ export class SupervisedHost implements Host, SupervisedMachine {
       this.#isRejoining = false;
       // Resume a repair that a crash interrupted.
       if (this.#supervisor.directory?.progress.isActive === true) this.standBy();
-      if (this.#clients === 'unserved') ports.serveMetrics(running.server.http.metrics);
+      if (this.#clientState === 'unserved') ports.serveMetrics(running.server.http.metrics);
       running.server.start();
       this.#started.resolve();
       done();
@@ -173,7 +173,7 @@ export class SupervisedHost implements Host, SupervisedMachine {
   }
 
   serveClients(): void {
-    this.#clients = 'served';
+    this.#clientState = 'served';
     this.#active?.serveClients();
     this.#ready.resolve();
   }
@@ -192,15 +192,15 @@ export class SupervisedHost implements Host, SupervisedMachine {
       const text = 'this member was removed from its cluster; its data is quarantined, and it is rejoining';
       if (wasRemoved) this.#deps.log.warn(text, { path });
       this.#isRejoining = true;
-      this.#clients = 'unserved';
-      done(this.#storedIn(directory));
+      this.#clientState = 'unserved';
+      done(this.#memberStorageOf(directory));
     });
   }
 
   standBy(): void {
     const { ports } = this.#deps;
-    if (this.#clients === 'rejected') return;
-    this.#clients = 'rejected';
+    if (this.#clientState === 'rejected') return;
+    this.#clientState = 'rejected';
     const describe = () => this.#supervisor.describe();
     const families = () =>
       repairFamilies({ counts: this.#supervisor.directory?.progress.counts, status: describe().repair });
@@ -229,7 +229,7 @@ export class SupervisedHost implements Host, SupervisedMachine {
       isRemoved: () => false,
     });
     this.#peers = transport;
-    ports.servePeers((exchange) => transport.serve(exchange) ?? this.#peerPort(exchange));
+    ports.servePeers((exchange) => transport.serve(exchange) ?? this.#stoppedPeerHandler(exchange));
     return {
       add: (id, urls) => transport.add(id, urls),
       update: (id, urls) => transport.update(id, urls),
@@ -241,7 +241,7 @@ export class SupervisedHost implements Host, SupervisedMachine {
   close(done: () => void): void {
     const [running, peers] = [this.#active, this.#peers];
     this.#active = this.#peers = undefined;
-    this.#deps.ports.servePeers(this.#peerPort);
+    this.#deps.ports.servePeers(this.#stoppedPeerHandler);
     // Defer this, because the call may have come from inside `peers` or `running`.
     Promise.resolve()
       .then(() => peers?.stop())
@@ -250,10 +250,10 @@ export class SupervisedHost implements Host, SupervisedMachine {
       .catch(this.#fail);
   }
 
-  end(ending: StopReason): void {
+  end(stopReason: StopReason): void {
     const { directory } = this.#supervisor;
     const { ports } = this.#deps;
-    const failure = failureOf(ending, {
+    const failure = exitErrorOf(stopReason, {
       directory,
       autoRepair: this.#autoRepair,
       hasServer: this.#active !== undefined,
@@ -264,14 +264,14 @@ export class SupervisedHost implements Host, SupervisedMachine {
     if (failure !== undefined) void ports.close();
     const settle = () => {
       // `left` does not settle when the caller stops the member.
-      for (const each of ending.kind === 'requested' ? [] : [this.#started, this.#ready, this.#left]) {
+      for (const each of stopReason.kind === 'requested' ? [] : [this.#started, this.#ready, this.#left]) {
         if (failure === undefined) each.resolve();
         else each.reject(failure);
       }
     };
     Promise.resolve()
       .then(() => this.#peers?.stop())
-      .then(() => this.#active?.stop(ending.kind === 'requested') ?? this.#deps.close())
+      .then(() => this.#active?.stop(stopReason.kind === 'requested') ?? this.#deps.close())
       .finally(() => this.#deps.directoryWatch?.close())
       .finally(settle)
       .then(this.#stopped.resolve, this.#stopped.reject);

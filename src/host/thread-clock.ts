@@ -1,14 +1,14 @@
 /**
  * The clock behind `World.busyMs`. It stands still while the event loop is idle, and while another member of this
- * process runs queued work. Otherwise each member would count the others' slices as inline work and match them, until
- * every member ran slices of the maximum length.
+ * process runs queued work. A member sizes its slices to match its inline work, so counting other members' slices would
+ * drive every slice to the maximum length.
  */
 import { performance } from 'node:perf_hooks';
 
 const { nodeTiming } = performance;
 const loopBusyMs = (): number => performance.now() - (nodeTiming?.idleTime ?? 0);
 
-/** The time of all members' queued work on this thread. */
+/** The total time that all members on this thread have spent on queued work. */
 let allWorkMs = 0;
 
 export class ThreadClock {

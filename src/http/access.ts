@@ -29,12 +29,13 @@ export function withAccess(rules: AccessRules, log: Logger, inner: Serve): Serve
     const host = secure || anyHost ? undefined : hostName(exchange.head.host);
     if (host !== undefined && !hosts.has(host)) {
       log.warn('rejecting HTTP request to prevent DNS rebinding attacks', { host });
-      return bodiless((_, respond) => respond(errorResponse(421, unknownHost(host))))(exchange);
+      return bodiless((_, respond) => respond(errorResponse(421, unknownHostText(host))))(exchange);
     }
     const { origin = '' } = headers;
     const corsHeaders = anyOrigin ? anyOriginHeaders : corsByOrigin.get(origin);
     if (corsHeaders !== undefined) exchange.addHeaders(corsHeaders);
-    // A browser sends its certificate for any page. Only the dashboard's header rules out prefetches and history.
+    // Guard against CSRF: a browser sends its certificate for any page, and even for prefetches and history navigation.
+    // Only the dashboard's header rules those out.
     const mayBeCrossSite =
       headers['sec-fetch-site'] === undefined ? isCrossSite(exchange.head) : !isFromDashboard(exchange.head);
     if (exchange.head.commonName !== undefined && mayBeCrossSite && !corsByOrigin.has(origin))
@@ -66,7 +67,7 @@ const corsHeadersOf = (origin: string) => ({
 
 const anyOriginHeaders = corsHeadersOf('*');
 
-const unknownHost = (host: string): string => `
+const unknownHostText = (host: string): string => `
 etcd received your request, but the Host header was unrecognized.
 
 To fix this, choose one of the following options:

@@ -1,7 +1,7 @@
 /** Identifies the clients of HTTP requests outside the JSON gateway, and writes their audit log lines. */
 import { utf8 } from '../base/bytes.js';
 import type { Usage } from '../base/metrics/usage.js';
-import { textMember } from '../rpc/clients/audit-log.js';
+import { jsonTextField } from '../rpc/clients/audit-log.js';
 import type { Meter } from '../rpc/clients/meter.js';
 import type { Exchange, Serve } from './exchange.js';
 import { credentialsOf } from './root-access.js';
@@ -10,10 +10,10 @@ const v2Keys = '/v2/keys';
 const auditedPaths = /^\/(v2|config|quorate)\//;
 const writingMethods = ['PUT', 'POST', 'DELETE', 'PATCH'];
 
-export const clientOf = (meter: Meter, { head, login }: Exchange): Usage =>
+export const clientUsageOf = (meter: Meter, { head, login }: Exchange): Usage =>
   login?.isValid === true ? meter.ofUser(login.user) : meter.identify(credentialsOf(head));
 
-/** A v2 request may have a value in its query, so only the path is recorded. */
+/** Audits writes and failed logins. Logs the path without the query, which may hold a v2 value. */
 export function withAudit(meter: Meter, serve: Serve): Serve {
   const { audit } = meter;
   if (audit === undefined) return serve;
@@ -22,18 +22,18 @@ export function withAudit(meter: Meter, serve: Serve): Serve {
     if (!auditedPaths.test(path)) return serve(exchange);
     exchange.onStatus = (status, index) => {
       const { login } = exchange;
-      const { name } = clientOf(meter, exchange);
+      const { name } = clientUsageOf(meter, exchange);
       const result = `,"result":"${status === 0 ? 'canceled' : status < 300 ? 'ok' : `status ${status}`}"`;
       if (login?.isValid === false)
-        audit.write(name, peer, 'Authenticate', textMember('user', utf8(login.user)) + result);
+        audit.write(name, peer, 'Authenticate', jsonTextField('user', utf8(login.user)) + result);
       if (!writingMethods.includes(method)) return;
-      const key = textMember('key', utf8(path.slice(v2Keys.length)));
+      const key = jsonTextField('key', utf8(path.slice(v2Keys.length)));
       const keys = path.startsWith(v2Keys) ? `,"keys":[{"op":"${method === 'DELETE' ? 'delete' : 'put'}"${key}}]` : '';
       audit.write(
         name,
         peer,
         method,
-        `${textMember('path', utf8(path))}${keys}${result}${index ? `,"index":${index}` : ''}`,
+        `${jsonTextField('path', utf8(path))}${keys}${result}${index ? `,"index":${index}` : ''}`,
       );
     };
     return serve(exchange);

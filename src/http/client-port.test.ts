@@ -32,7 +32,7 @@ class Probe implements HealthProbe {
     return this.learner;
   }
 
-  reachLeader(done: (error: string | undefined) => void): void {
+  probeLeader(done: (error: string | undefined) => void): void {
     done(undefined);
   }
 

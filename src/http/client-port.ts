@@ -15,7 +15,7 @@ import { type Gzip, scrapeHandler } from './metrics/scrape.js';
 import { bodilessRoutes, bufferedRoutes, onlyGet, portRouter, type Routes } from './router.js';
 import { pagePath, withRootRedirect } from './ui-api/page.js';
 
-/** What the endpoints need from the member and the process. It is read again for each request. */
+/** What the endpoints need from the member and the process. Nothing is cached between requests. */
 export interface ClientPort {
   readonly probe: HealthProbe;
   readonly health: HealthCounters;

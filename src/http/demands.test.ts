@@ -9,7 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { type Port, routeDemands } from '../auth/demands.js';
 import { noBytes, text } from '../base/bytes.js';
 import { TaskQueue } from '../base/tasks/task-queue.js';
-import { filePaths } from '../net/peers/snapshot-files.js';
+import { fileEndpoints } from '../net/peers/snapshot-files.js';
 import { endpointsOf } from '../server/endpoints.js';
 import { MemoryCluster } from '../server/fixtures/memory-cluster.js';
 import { noProcess } from '../server/fixtures/no-process.js';
@@ -28,7 +28,10 @@ const ports: readonly Port[] = ['client', 'metrics', 'peer'];
 
 /** The transport handles raft's own routes before any router. */
 const source = join(dirname(dirname(dirname(fileURLToPath(import.meta.url)))), 'src/net/peers/raft-endpoints.ts');
-const raftPaths = [...Object.values(filePaths), ...new Set(readFileSync(source, 'utf8').match(/(?<=')\/raft[a-z/]*/g))];
+const raftPaths = [
+  ...Object.values(fileEndpoints),
+  ...new Set(readFileSync(source, 'utf8').match(/(?<=')\/raft[a-z/]*/g)),
+];
 
 test('every row has a route', () => {
   const { assembled } = new MemoryCluster(1, { servesV2: true }).untilLeader();

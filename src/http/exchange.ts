@@ -26,10 +26,10 @@ export interface Receiver {
    * The body is truncated or malformed, but the client may still read. Without this method, the exchange is aborted.
    */
   bodyFailed?(reason: string): void;
-  /** The client has half-closed after its request. It may still read, but may have left, so long waits should end. */
+  /** The client has half-closed after its request. It may have disconnected, so end long waits. */
   halfClosed?(): void;
   /** The server is shutting down. An endpoint that is only waiting for client input should end the exchange. */
-  stopping?(): void;
+  onShutdown?(): void;
   /** `exchange.writable` has become true again. */
   drained?(): void;
   /** The client left, or the server timed out or closed the connection, before the response was complete. */
@@ -40,30 +40,31 @@ export type ResponseHeaders = Readonly<Record<string, string>>;
 const noHeaders: ResponseHeaders = {};
 export const always = (): boolean => true;
 
-/** What many responses have in common. It is encoded once for all that pass the same `headers` object. */
+/** A status and headers that many responses share. Their encoding is cached per `headers` object. */
 export interface ReplyKind {
   readonly status: number;
   readonly headers: ResponseHeaders;
   /** The name of an extra numeric header, whose value changes with each response. */
-  readonly counter?: string;
+  readonly countHeader?: string;
 }
 
 export type Serve = (exchange: Exchange) => Receiver;
 
 /** Nearly all exchanges merge the same headers, so the last result is cached. */
-let last = { common: noHeaders, headers: noHeaders, result: noHeaders };
+let lastMerge = { common: noHeaders, headers: noHeaders, result: noHeaders };
 
-function merged(common: ResponseHeaders, headers: ResponseHeaders): ResponseHeaders {
-  if (last.common !== common || last.headers !== headers) last = { common, headers, result: { ...common, ...headers } };
-  return last.result;
+function mergeHeaders(common: ResponseHeaders, headers: ResponseHeaders): ResponseHeaders {
+  if (lastMerge.common !== common || lastMerge.headers !== headers)
+    lastMerge = { common, headers, result: { ...common, ...headers } };
+  return lastMerge.result;
 }
 
 export abstract class Exchange implements RequestContext {
   /** Headers that are added to the response of any endpoint. */
-  protected common: ResponseHeaders = noHeaders;
-  /** Called once, with the status of the response and the number in its counter header. */
+  protected commonHeaders: ResponseHeaders = noHeaders;
+  /** Called once, with the status of the response and the value of its `countHeader`. */
   onStatus: ((status: number, count: number) => void) | undefined = undefined;
-  /** The size of a body that was buffered from pieces, which may have no `Content-Length`. */
+  /** The size of a body that was buffered from pieces. Such a request may lack `Content-Length`. */
   bufferedBytes = 0;
   /** The v2 user whose password was sent, and whether it was correct. */
   login: { readonly user: string; readonly isValid: boolean } | undefined = undefined;
@@ -117,21 +118,21 @@ export abstract class Exchange implements RequestContext {
   protected abstract writeHead(status: number, headers: ResponseHeaders, common: ResponseHeaders): void;
 
   addHeaders(headers: ResponseHeaders): void {
-    this.common = this.common === noHeaders ? headers : merged(this.common, headers);
+    this.commonHeaders = this.commonHeaders === noHeaders ? headers : mergeHeaders(this.commonHeaders, headers);
   }
 
   /**
-   * Caches an endpoint that depends only on the head. If the client repeats the head on its connection, `serve` is
-   * called directly, with the same `head` and common headers as this one.
+   * Caches the routing result for this head. If the client repeats the head on its connection, `serve` is called
+   * directly, with this exchange's `head` and common headers.
    */
   cacheRoute(_serve: Serve): void {}
 
   begin(status: number, headers: ResponseHeaders): void {
     this.reportStatus(status);
-    this.writeHead(status, headers, this.common);
+    this.writeHead(status, headers, this.commonHeaders);
   }
 
-  /** `status` is 0 if the client has left without a response. */
+  /** Calls `onStatus`, at most once. `status` is 0 if the client disconnected before the response. */
   reportStatus(status: number, count = 0): void {
     const { onStatus } = this;
     this.onStatus = undefined;
@@ -140,11 +141,11 @@ export abstract class Exchange implements RequestContext {
 
   /**
    * Sends a complete response, and copies its body before it returns. `count` is the value of the header that
-   * `kind.counter` names.
+   * `countHeader` names.
    */
-  reply({ status, headers, counter }: ReplyKind, body: Bytes, count = 0): void {
+  reply({ status, headers, countHeader }: ReplyKind, body: Bytes, count = 0): void {
     this.reportStatus(status, count);
-    const counterHeader = counter !== undefined && { [counter]: String(count) };
+    const counterHeader = countHeader !== undefined && { [countHeader]: String(count) };
     this.begin(status, { ...headers, ...counterHeader, 'Content-Length': String(body.length) });
     this.end(body.slice());
   }
@@ -167,7 +168,7 @@ export function bodiless(handler: Handler): Serve {
   return (exchange) => new BufferedRequest(exchange, handler, false);
 }
 
-/** The receiver of an exchange until `Serve` returns the real one. */
+/** A placeholder receiver, used until `Serve` returns the real one. */
 export const pendingReceiver: Receiver = {};
 
 const bodyTooLarge: HttpResponse = {

@@ -42,8 +42,8 @@ export function hashKvHandler({ clusterId, hashing, log }: HashKvPeerDeps): Hand
   });
 }
 
-/** The route on the peer port by which a member tells another one that its data differs from that of a majority. */
-export function checkYourselfRoute(check: Pick<HashCheck, 'requestCheck'>): readonly [string, Handler] {
+/** The peer route that asks this member to check its hash, because the sender saw it differ from the majority's. */
+export function checkHashRoute(check: Pick<HashCheck, 'requestCheck'>): readonly [string, Handler] {
   const handler: Handler = ({ method }, respond) => {
     if (method !== 'POST') respond(errorResponse(405, 'Method Not Allowed', { Allow: 'POST' }));
     else respond(check.requestCheck() ? okEmpty : errorResponse(409, 'this member does not repair itself'));

@@ -14,7 +14,7 @@ export interface HealthProbe {
   /** Whether this member rejects clients because it has no vote. */
   isLearner(): boolean;
   /** Probes the route that lease renewals take to the leader. Calls `done` once, with the error if there is one. */
-  reachLeader(done: (error: string | undefined) => void): void;
+  probeLeader(done: (error: string | undefined) => void): void;
   /** Reads one key like a client, within the request timeout. Calls `done` once, with the error if there is one. */
   read(consistency: 'serializable' | 'linearizable', done: (error: string | undefined) => void): void;
 }

@@ -21,9 +21,9 @@ import type { Family, Sample } from './metrics/metrics-text.js';
 type Check = (probe: HealthProbe, done: (error: string | undefined) => void) => void;
 
 const serializableRead: Check = (probe, done) => probe.read('serializable', done);
-/** Includes every check that needs the leader, so that a probe that excludes it stays local to the member. */
+/** Everything that needs the leader is in this check, so `?exclude=linearizable_read` makes /readyz local. */
 const linearizableRead: Check = (probe, done) =>
-  probe.read('linearizable', (error) => (error === undefined ? probe.reachLeader(done) : done(error)));
+  probe.read('linearizable', (error) => (error === undefined ? probe.probeLeader(done) : done(error)));
 const dataCorruption: Check = (probe, done) => {
   const corrupt = probe.alarms().some((alarm) => alarmName(alarm) === 'CORRUPT');
   done(corrupt ? 'alarm activated: CORRUPT' : undefined);
@@ -31,7 +31,7 @@ const dataCorruption: Check = (probe, done) => {
 const nonLearner: Check = (probe, done) => done(probe.isLearner() ? 'not supported for learner' : undefined);
 
 type CheckList = readonly (readonly [name: string, check: Check])[];
-const lists = {
+const checksByEndpoint = {
   livez: [['serializable_read', serializableRead]],
   readyz: [
     ['data_corruption', dataCorruption],
@@ -62,7 +62,7 @@ export type HealthDeps = { readonly probe: HealthProbe; readonly counters: Healt
 
 export function healthRoutes(deps: HealthDeps): readonly (readonly [path: string, handler: Handler])[] {
   const routes: (readonly [string, Handler])[] = [['/health', healthHandler(deps)]];
-  for (const [kind, list] of Object.entries<CheckList>(lists)) {
+  for (const [kind, list] of Object.entries<CheckList>(checksByEndpoint)) {
     routes.push([`/${kind}`, checksHandler(deps, kind, list, true)]);
     for (const each of list) routes.push([`/${kind}/${each[0]}`, checksHandler(deps, kind, [each], false)]);
   }
@@ -100,8 +100,8 @@ function healthHandler({ probe, counters, log }: HealthDeps): Handler {
 
 const alarmLabel = (name: string): string => (name === 'NOSPACE' || name === 'CORRUPT' ? name : 'UNKNOWN');
 
-/** `root` is true for the path that runs all checks. Only that path lets clients exclude some. */
-function checksHandler(deps: HealthDeps, kind: string, list: CheckList, root: boolean): Handler {
+/** `isRootPath` is true for the path that runs all checks. Only that path lets clients exclude some. */
+function checksHandler(deps: HealthDeps, kind: string, list: CheckList, isRootPath: boolean): Handler {
   const { probe, counters, log } = deps;
   return (request, respond) => {
     if (request.method !== 'GET') {
@@ -109,7 +109,7 @@ function checksHandler(deps: HealthDeps, kind: string, list: CheckList, root: bo
       return respond(methodNotAllowed);
     }
     const query = new URLSearchParams(request.query);
-    const selected = root ? withoutExcluded(list, query, log) : list;
+    const selected = isRootPath ? withoutExcluded(list, query, log) : list;
     const errors: (string | undefined)[] = selected.map(() => undefined);
     let waiting = selected.length;
     const finish = () => respond(checksResponse(request, query.has('verbose'), reportOf(selected, errors), log));

@@ -1,26 +1,26 @@
-/** HTTP/2 requests that are not gRPC, as exchanges. */
+/** Adapts non-gRPC HTTP/2 requests to `Exchange`. */
 import type { Bytes } from '../base/bytes.js';
-import type { PlainExchange, PlainHandler } from '../wire/grpc/plain.js';
+import type { NonGrpcExchange, NonGrpcHandler } from '../wire/grpc/plain.js';
 import { Exchange, pendingReceiver, type Receiver, type ResponseHeaders, type Serve } from './exchange.js';
-import { badRequest, type HttpHead, readTarget } from './message.js';
+import { badRequest, type HttpHead, parseTarget } from './message.js';
 
 /** Endpoints that buffer the body reject one that is longer than `bodyBytesMax`. */
-export function plainHandler(serve: Serve, { bodyBytesMax }: { readonly bodyBytesMax: number }): PlainHandler {
-  const receiverOf = ({ state }: PlainExchange): Receiver => (state instanceof Http2Exchange ? state.receiver : {});
+export function nonGrpcHandler(serve: Serve, { bodyBytesMax }: { readonly bodyBytesMax: number }): NonGrpcHandler {
+  const receiverOf = ({ state }: NonGrpcExchange): Receiver => (state instanceof Http2Exchange ? state.receiver : {});
   return {
-    request(plain) {
-      const exchange = new Http2Exchange(plain, bodyBytesMax);
-      plain.state = exchange;
+    request(stream) {
+      const exchange = new Http2Exchange(stream, bodyBytesMax);
+      stream.state = exchange;
       if (exchange.hasValidTarget) exchange.receiver = serve(exchange);
       else exchange.respond(badRequest);
     },
-    data: (plain, bytes, start, end) => receiverOf(plain).data?.(bytes, start, end),
-    requestEnded: (plain) => receiverOf(plain).received?.(),
-    aborted(plain, byServer) {
-      if (plain.state instanceof Http2Exchange) plain.state.reportStatus(0);
-      receiverOf(plain).canceled?.(byServer);
+    data: (stream, bytes, start, end) => receiverOf(stream).data?.(bytes, start, end),
+    requestEnded: (stream) => receiverOf(stream).received?.(),
+    aborted(stream, byServer) {
+      if (stream.state instanceof Http2Exchange) stream.state.reportStatus(0);
+      receiverOf(stream).canceled?.(byServer);
     },
-    drained: (plain) => receiverOf(plain).drained?.(),
+    drained: (stream) => receiverOf(stream).drained?.(),
   };
 }
 
@@ -28,16 +28,16 @@ export function plainHandler(serve: Serve, { bodyBytesMax }: { readonly bodyByte
 const hopByHopHeaders = new Set(['connection', 'keep-alive', 'transfer-encoding']);
 
 class Http2Exchange extends Exchange {
-  readonly #plain: PlainExchange;
+  readonly #stream: NonGrpcExchange;
   readonly hasValidTarget: boolean;
   receiver = pendingReceiver;
 
-  constructor(plain: PlainExchange, bodyBytesMax: number) {
-    const target = readTarget(plain.path);
-    const headers = headersOf(plain);
+  constructor(stream: NonGrpcExchange, bodyBytesMax: number) {
+    const target = parseTarget(stream.path);
+    const headers = headersOf(stream);
     const { host = '' } = headers;
-    super({ method: plain.method, path: '', query: '', ...target, host, headers, ...plain.info }, bodyBytesMax);
-    this.#plain = plain;
+    super({ method: stream.method, path: '', query: '', ...target, host, headers, ...stream.info }, bodyBytesMax);
+    this.#stream = stream;
     this.hasValidTarget = target !== undefined;
   }
 
@@ -46,46 +46,46 @@ class Http2Exchange extends Exchange {
   }
 
   get ended(): boolean {
-    return this.#plain.ended;
+    return this.#stream.ended;
   }
 
   get writable(): boolean {
-    return this.#plain.writable;
+    return this.#stream.writable;
   }
 
   protected writeHead(status: number, headers: ResponseHeaders, common: ResponseHeaders): void {
-    this.#plain.writeHead(
+    this.#stream.writeHead(
       status,
       Object.entries({ ...common, ...headers }).filter(([name]) => !hopByHopHeaders.has(name.toLowerCase())),
     );
   }
 
   write(bytes: Bytes): void {
-    if (this.head.method !== 'HEAD') this.#plain.write(bytes);
+    if (this.head.method !== 'HEAD') this.#stream.write(bytes);
   }
 
   abort(): void {
-    this.#plain.abort();
+    this.#stream.abort();
   }
 
   pause(): void {
-    this.#plain.pause();
+    this.#stream.pause();
   }
 
   resume(): void {
-    this.#plain.resume();
+    this.#stream.resume();
   }
 
   end(last?: Bytes): void {
     if (last !== undefined && last.length > 0) this.write(last);
-    this.#plain.end();
+    this.#stream.end();
   }
 }
 
 /** Headers by lower-case name. Repeated headers are joined into one list. */
-function headersOf(plain: PlainExchange): HttpHead['headers'] {
+function headersOf(stream: NonGrpcExchange): HttpHead['headers'] {
   const headers: Record<string, string | undefined> = {};
-  for (const [name, value] of plain.headers()) {
+  for (const [name, value] of stream.headers()) {
     const before = headers[name];
     headers[name] = before === undefined ? value : `${before}${name === 'cookie' ? ';' : ','} ${value}`;
   }

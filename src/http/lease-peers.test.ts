@@ -99,7 +99,11 @@ test('a renewal of an expired lease is answered when the lease is revoked, or wh
   const request = { method: 'POST', path: '/leases', body, query: '', host: '', headers: {}, secure: false };
   const routes = new Map(
     leasePeerRoutes({
-      lessor: { renewAllHere() {}, renewHere: (_id, waiter) => waiter.failed('notPrimaryLessor'), timeToLiveHere() {} },
+      lessor: {
+        renewBatchAsLeader() {},
+        renewAsLeader: (_id, waiter) => waiter.failed('notPrimaryLessor'),
+        timeToLiveAsLeader() {},
+      },
     }),
   );
   routes.get('/leases')?.(request, (response) => {

@@ -29,8 +29,8 @@ const noSuchLease = errorResponse(404, leaseNotFound);
 const notAppliedInTime = errorResponse(408, 'waiting for node to catch up its applied index has timed out');
 
 export interface LeasePeerDeps {
-  readonly lessor: Pick<Lessor, 'renewHere' | 'renewAllHere' | 'timeToLiveHere'>;
-  /** Hides the internal leases, because a Go member forwards its clients' requests for any lease. */
+  readonly lessor: Pick<Lessor, 'renewAsLeader' | 'renewBatchAsLeader' | 'timeToLiveAsLeader'>;
+  /** Hides the internal leases, because a Go member forwards client requests without filtering them. */
   readonly internal?: InternalLeases;
 }
 
@@ -54,7 +54,7 @@ function renew({ lessor, internal = noInternalLeases }: LeasePeerDeps, body: Uin
   const decoded = decodeGenerated(LeaseKeepAliveRequestSchema, body, 0, body.length);
   if (!decoded.ok) return respond(malformed);
   const id = decoded.message.ID as LeaseId;
-  lessor.renewHere(internal.visible(id), {
+  lessor.renewAsLeader(internal.maskInternal(id), {
     renewed(ttlSeconds) {
       if (ttlSeconds === 0) return respond(noSuchLease);
       const renewed = create(LeaseKeepAliveResponseSchema, { ID: id, TTL: BigInt(ttlSeconds) });
@@ -65,9 +65,9 @@ function renew({ lessor, internal = noInternalLeases }: LeasePeerDeps, body: Uin
 }
 
 function renewAll({ lessor, internal = noInternalLeases }: LeasePeerDeps, body: Uint8Array, respond: Respond): void {
-  const ids = decodeLeaseBatch(body)?.map((id) => internal.visible(id as LeaseId));
+  const ids = decodeLeaseBatch(body)?.map((id) => internal.maskInternal(id as LeaseId));
   if (ids === undefined) return respond(malformed);
-  lessor.renewAllHere(ids, {
+  lessor.renewBatchAsLeader(ids, {
     renewed: (seconds) => respond(okResponse(encodeLeaseBatch(seconds.map((each) => BigInt(each ?? renewAlone))))),
     failed: (error) => respond(failureResponse(error, 400)),
   });
@@ -78,7 +78,7 @@ function timeToLive({ lessor, internal = noInternalLeases }: LeasePeerDeps, body
   // etcd's handler panics if the inner request is missing.
   const request = decoded.ok ? decoded.message.LeaseTimeToLiveRequest : undefined;
   if (request === undefined) return respond(malformed);
-  lessor.timeToLiveHere(internal.visible(request.ID as LeaseId), request.keys, {
+  lessor.timeToLiveAsLeader(internal.maskInternal(request.ID as LeaseId), request.keys, {
     resolved(found) {
       if (found.grantedSeconds === 0) return respond(noSuchLease);
       const writer = new Writer(found.keys.length + 64);

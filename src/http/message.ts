@@ -39,8 +39,8 @@ export type HttpResponse = {
 export type Respond = (response: HttpResponse) => void;
 export type Handler = (request: HttpRequest, respond: Respond) => void;
 
-const unescaped = /[\x80-\xff]/;
-const unescapedBytes = /[\x80-\xff]/g;
+const nonAsciiByte = /[\x80-\xff]/;
+const nonAsciiBytes = /[\x80-\xff]/g;
 const escapeByte = (char: string): string => `%${char.charCodeAt(0).toString(16)}`;
 const onlyPath = /^\/[^%?\x80-\xff]*$/;
 const escapedSlashOrDot = /%2[ef]/i;
@@ -49,10 +49,10 @@ const escapedSlashOrDot = /%2[ef]/i;
  * Splits the target of a request line: `/a%20b?c=d` has the path `/a b` and the query `c=d`. Undefined if the path
  * cannot be decoded.
  */
-export function readTarget(target: string): Pick<HttpHead, 'path' | 'escapedPath' | 'query'> | undefined {
+export function parseTarget(target: string): Pick<HttpHead, 'path' | 'escapedPath' | 'query'> | undefined {
   if (onlyPath.test(target)) return { path: target, query: '' };
-  // Some clients escape nothing. Each character stands for a byte.
-  const escaped = unescaped.test(target) ? target.replace(unescapedBytes, escapeByte) : target;
+  // Percent-encode the raw non-ASCII bytes that some clients send. Each character of `target` is one byte.
+  const escaped = nonAsciiByte.test(target) ? target.replace(nonAsciiBytes, escapeByte) : target;
   // Clients of a proxy send the whole URL. Only its path matters here.
   const local = escaped.startsWith('/') ? escaped : escaped.replace(/^[a-z]+:\/\/[^/?]*/i, '');
   const question = local.indexOf('?');

@@ -79,11 +79,11 @@ function promoteHandler(port: PeerPort): Handler {
       const body = jsonText({ message: 'Internal Server Error' });
       respond({ ...jsonResponse(body), status: 500, headers: { ...headers, 'Content-Type': 'application/json' } });
     };
-    // Another member forwards this on behalf of a user, with the user's token. Its certificate names no user.
+    // A peer forwards this request with the user's token. Ignore the peer's certificate, which names no user.
     const context = { ...backgroundContext, authorize: () => checkRootAccess(port.guard, { headers: received, peer }) };
     const changed = (members: readonly Member[]) => respond(memberList(port, members));
     const promote = () => port.promote(id as MemberId, received.authorization, { context, changed, failed });
-    // This member may not have applied the user's login yet.
+    // With auth enabled, do a ReadIndex first, because this member may not have applied the user's login yet.
     if (port.guard.allowsAll) promote();
     else port.readIndex({ context, confirmed: promote, failed });
   };

@@ -32,7 +32,7 @@ export const repairStatsOf = (directory: RepairDirectory | undefined): RepairSta
   hasDifferingFiles: directory?.hasDifferingFiles === true,
 });
 
-/** The replacement of a lost disk counts as a repair too. */
+/** Returns the repair metrics. Replacing a member that lost its disk counts as a repair too. */
 export function repairFamilies(progress: RepairStats | undefined, server?: ServerCounters): readonly Family[] {
   const status = progress?.status?.phase === 'done' ? undefined : progress?.status;
   const phases = repairPhases.filter((phase) => phase !== 'done');
@@ -104,7 +104,7 @@ export function revisionsRoute(repair: Pick<Repair, 'describe' | 'revisions'>): 
 }
 
 /** Wraps routes that may read values, so that they respond with 503 if the member halts. */
-export function withinBoundary(
+export function withErrorBoundary(
   { mode, boundary }: { readonly mode: Mode; readonly boundary: ErrorBoundary },
   routes: Iterable<Route>,
 ): Route[] {
@@ -131,7 +131,7 @@ export const requireStore = (mode: Mode, routes: readonly Route[]): Route[] =>
     (request, respond) => (mode.current !== 'running' ? respond(unavailable) : handler(request, respond)),
   ]);
 
-/** The peer port while raft does not run. */
+/** Serves the peer port while raft is stopped. */
 export function stoppedPeerPort(repair: Pick<Repair, 'describe' | 'revisions'>): Serve {
   const revisions = buffered(revisionsRoute(repair)[1]);
   const others = bodiless(({ method, path }, respond) =>
@@ -142,14 +142,14 @@ export function stoppedPeerPort(repair: Pick<Repair, 'describe' | 'revisions'>):
   return (exchange) => (exchange.head.path === revisionsPath ? revisions : others)(exchange);
 }
 
-/** Clients ask for `/version` before they choose an API. */
+/** Matches client API paths. Includes `/version`, which clients request before they choose an API. */
 const apiPath = /^\/(v[23]|version$)/;
 
-/** The client and metrics ports during a repair. The member is alive, and a restart would only delay it, but it is not ready. */
-export function repairingPort(report: () => RepairReport, metrics: Serve, rejected = () => {}): Serve {
+/** Serves the client and metrics ports during a repair. Reports not ready but alive, so that nothing restarts it. */
+export function repairingPort(report: () => RepairReport, metrics: Serve, onReject = () => {}): Serve {
   // Many clients try another member only if the connection fails, as it does when etcd has stopped.
   const disconnect: Serve = (exchange) => {
-    rejected();
+    onReject();
     exchange.abort();
     return pendingReceiver;
   };
@@ -159,15 +159,15 @@ export function repairingPort(report: () => RepairReport, metrics: Serve, reject
 }
 
 function repairingResponse({ path, query }: HttpHead, report: () => RepairReport): HttpResponse {
-  const plain = (status: number, body: string) => ({ status, headers: { 'Content-Type': textType }, body });
+  const textResponse = (status: number, body: string) => ({ status, headers: { 'Content-Type': textType }, body });
   const isDiverged = report().repair?.isDiverged === true;
-  if (path === '/livez' || path.startsWith('/livez/')) return plain(200, 'ok\n');
+  if (path === '/livez' || path.startsWith('/livez/')) return textResponse(200, 'ok\n');
   if (path === '/readyz' || path.startsWith('/readyz/'))
-    return plain(503, `[-]repair failed: ${isDiverged ? conflictText : 'in progress'}\n`);
+    return textResponse(503, `[-]repair failed: ${isDiverged ? conflictText : 'in progress'}\n`);
   if (path === '/health') {
     // Older liveness probes use this query.
     const isAlive = query.split('&').includes('serializable=true');
-    return plain(
+    return textResponse(
       isAlive ? 200 : 503,
       jsonText({
         health: String(isAlive),

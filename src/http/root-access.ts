@@ -17,10 +17,10 @@ export function rootCaller(guard: Guard, sender: Sender, trustsProxy = false): C
   const caller = guard.identify(
     credentialsOf(trustsProxy || !isProxied(sender) ? sender : { ...sender, commonName: undefined }),
   );
-  return typeof caller === 'string' ? caller : (guard.root(caller) ?? caller);
+  return typeof caller === 'string' ? caller : (guard.checkRoot(caller) ?? caller);
 }
 
 export function credentialsOf({ headers, peer = '', commonName }: Sender): Credentials {
   const metadata = (name: string) => (name === 'authorization' ? headers.authorization : undefined);
-  return { peer, commonName, metadata, client: undefined };
+  return { peer, commonName, metadata, cachedCaller: undefined };
 }

@@ -4,7 +4,7 @@ import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, noBytes, text } from '../base/bytes.js';
 import { ask } from './fixtures/value-exchange.js';
-import { type Handler, readTarget } from './message.js';
+import { type Handler, parseTarget } from './message.js';
 import { bufferedRoutes, router } from './router.js';
 
 function responseTo(path: string, routes: readonly string[], method = 'GET'): string {
@@ -13,7 +13,7 @@ function responseTo(path: string, routes: readonly string[], method = 'GET'): st
   };
   let output = '';
   const serve = router(bufferedRoutes(routes.map((route) => [route, named(route)] as const)));
-  const place = readTarget(path) ?? { path, query: '' };
+  const place = parseTarget(path) ?? { path, query: '' };
   ask(serve, { method, ...place, host: '', headers: {}, body: noBytes, secure: false }, (response) => {
     output =
       response.status === 200 ? text(response.body as Bytes) : `${response.status} ${response.headers.Location ?? ''}`;

@@ -9,12 +9,12 @@ import { type Handler, type HttpHead, type HttpResponse, methodNotAllowed, notFo
 /** Exact paths. A path that ends with a slash also matches everything below it, unless a longer one does. */
 export type Routes = ReadonlyMap<string, Serve>;
 
-const oldApi = /^\/v2\//;
-/** May also match a clean path. */
-const unclean = /^(?!\/)|\/[/.]/;
+const v2PathPattern = /^\/v2\//;
+/** A quick test for paths that need cleaning. It has false positives. */
+const maybeUnclean = /^(?!\/)|\/[/.]/;
 const slashCode = 0x2f;
-const moved = { status: 301, text: 'Moved Permanently' };
-const temporarily = { status: 307, text: 'Temporary Redirect' };
+const permanentRedirect = { status: 301, text: 'Moved Permanently' };
+const temporaryRedirect = { status: 307, text: 'Temporary Redirect' };
 const unmatched = bodiless((_, respond) => respond(notFound));
 
 export function router(routes: Routes): Serve {
@@ -23,18 +23,18 @@ export function router(routes: Routes): Serve {
   const serveOf = (path: string) => routes.get(path) ?? subtrees.find((subtree) => isBelow(path, subtree[0]))?.[1];
   return (exchange) => {
     const { method } = exchange.head;
-    const isOld = oldApi.test(exchange.head.path);
+    const isV2 = v2PathPattern.test(exchange.head.path);
     // In etcd 3.4's version of Go, escaped slashes and dots were treated like unescaped ones.
-    const path = isOld ? exchange.head.path : (exchange.head.escapedPath ?? exchange.head.path);
+    const path = isV2 ? exchange.head.path : (exchange.head.escapedPath ?? exchange.head.path);
     const cleaned = method === 'CONNECT' ? path : cleanUrlPath(path);
     const canonical = lackingSlash.has(cleaned) ? `${cleaned}/` : cleaned;
     if (canonical === path) return (serveOf(path) ?? unmatched)(exchange);
-    const { status, text } = isOld ? moved : temporarily;
+    const { status, text } = isV2 ? permanentRedirect : temporaryRedirect;
     return bodiless((request, respond) => respond(redirect(request, canonical, status, text)))(exchange);
   };
 }
 
-/** Checks the position of the slash first, because that rules out most subtrees. */
+/** Whether `path` is in `subtree`. Tests the trailing slash first, because that rules out most subtrees. */
 const isBelow = (path: string, subtree: string): boolean =>
   path.length >= subtree.length && path.charCodeAt(subtree.length - 1) === slashCode && path.startsWith(subtree);
 
@@ -46,13 +46,13 @@ export function portRouter(port: Port, routes: Routes): Serve {
   return router(routes);
 }
 
-type ValueRoutes = Iterable<readonly [path: string, handler: Handler]>;
+type HandlerRoutes = Iterable<readonly [path: string, handler: Handler]>;
 
-export function bufferedRoutes(routes: ValueRoutes): Routes {
+export function bufferedRoutes(routes: HandlerRoutes): Routes {
   return new Map([...routes].map(([path, handler]) => [path, buffered(handler)]));
 }
 
-export function bodilessRoutes(routes: ValueRoutes): Routes {
+export function bodilessRoutes(routes: HandlerRoutes): Routes {
   return new Map([...routes].map(([path, handler]) => [path, bodiless(handler)]));
 }
 
@@ -63,7 +63,7 @@ export function onlyGet(handler: Handler): Handler {
 
 /** Removes `.`, `..` and repeated slashes, but keeps a slash at the end. */
 function cleanUrlPath(path: string): string {
-  if (!unclean.test(path)) return path;
+  if (!maybeUnclean.test(path)) return path;
   const clean = cleanPath(path);
   return path.endsWith('/') && clean !== '/' ? `${clean}/` : clean;
 }

@@ -9,7 +9,7 @@ const major = { unsigned: 0, negative: 1, bytes: 2, text: 3, array: 4, map: 5, t
 const base64Tag = 22n;
 const simple: Readonly<Record<number, Tree>> = { 20: false, 21: true, 22: null, 23: null };
 
-/** Throws `MalformedError`. */
+/** Decodes one CBOR item. Throws `MalformedError` on invalid input. */
 export function decodeCbor(bytes: Uint8Array): Tree {
   let at = 0;
   /** Rejects a count larger than the remaining input, because each item takes at least one byte. */

@@ -9,13 +9,14 @@ const startsWith = (value: Uint8Array, prefix: string): boolean =>
   [...prefix].every((char, at) => value[at] === char.charCodeAt(0));
 
 const lenientDecoder = new TextDecoder();
-const spaceBytesMax = 64;
+const leadingWhitespaceBytesMax = 64;
 
 /** Returns undefined if the value is not a Kubernetes object. A JSON or CBOR match may be a false positive. */
 export function encodingOf(value: Uint8Array): Encoding | undefined {
   for (const encoding of ['protobuf', 'encrypted', 'cbor'] as const)
     if (startsWith(value, prefixes[encoding])) return encoding;
-  if (!lenientDecoder.decode(value.subarray(0, spaceBytesMax)).trimStart().startsWith('{')) return undefined;
+  if (!lenientDecoder.decode(value.subarray(0, leadingWhitespaceBytesMax)).trimStart().startsWith('{'))
+    return undefined;
   const text = lenientDecoder.decode(value);
   return text.includes('"apiVersion"') && text.includes('"kind"') ? 'json' : undefined;
 }

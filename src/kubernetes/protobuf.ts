@@ -9,19 +9,19 @@ import { kinds, messages } from './messages.js';
 import { base64Of, depthMax, type Fields, integerOf, isFields, MalformedError, type Tree } from './tree.js';
 import { type WireFields, type WireValue, wireFieldsOf } from './wire-fields.js';
 
-/** Throws `MalformedError`. */
+/** Decodes an envelope and the object in it. Throws `MalformedError` on invalid input. */
 export function decodeProtobuf(envelope: Uint8Array): Fields {
   const outer = wireFieldsOf(envelope);
   const type = wireFieldsOf(bytesIn(outer, 1));
   const [apiVersion, kind] = [decodeUtf8(bytesIn(type, 1)), decodeUtf8(bytesIn(type, 2))];
   const content = bytesIn(outer, 2);
   const known = kinds.get(`${apiVersion} ${kind}`);
-  return { apiVersion, kind, ...(known === undefined ? unknownObject(content) : messageOf(known, content, 0)) };
+  return { apiVersion, kind, ...(known === undefined ? decodeUnknownKind(content) : decodeMessage(known, content, 0)) };
 }
 
-/** Nearly all kinds begin with their metadata. */
-function unknownObject(content: Uint8Array): Fields {
-  return tryDecode(() => messageOf('Object', content, 0)) ?? messageOf('', content, 0);
+/** Decodes an object of unknown kind. Field 1 is tried as its metadata, as in nearly all kinds. */
+function decodeUnknownKind(content: Uint8Array): Fields {
+  return tryDecode(() => decodeMessage('Object', content, 0)) ?? decodeMessage('', content, 0);
 }
 
 function tryDecode<T>(decode: () => T): T | undefined {
@@ -57,7 +57,7 @@ function fieldsOfMessage(name: string): ReadonlyMap<number, Field> {
   return fields;
 }
 
-function messageOf(name: string, bytes: Uint8Array, depth: number): Fields {
+function decodeMessage(name: string, bytes: Uint8Array, depth: number): Fields {
   if (depth > depthMax) throw new MalformedError('it is nested too deeply');
   const known = fieldsOfMessage(name);
   const entries = [...wireFieldsOf(bytes)].flatMap(([number, values]): (readonly [string, Tree])[] => {
@@ -89,10 +89,10 @@ function typedValue(type: string, value: WireValue | undefined, depth: number): 
   if (type === 'string') return decodeUtf8(asBytes(value));
   if (type === 'bytes') return base64Of(asBytes(value));
   const custom = customDecoders[type];
-  return custom === undefined ? messageOf(type, asBytes(value), depth) : custom(wireFieldsOf(asBytes(value)));
+  return custom === undefined ? decodeMessage(type, asBytes(value), depth) : custom(wireFieldsOf(asBytes(value)));
 }
 
-/** Messages that JSON writes as something other than an object with their fields. */
+/** Decoders for messages with a custom JSON form, such as a string. */
 const customDecoders: Readonly<Record<string, (fields: WireFields) => Tree>> = {
   Time: (fields) => timeOf(fields, ''),
   MicroTime: (fields) => timeOf(fields, `.${String(numberIn(fields, 2) / 1000n).padStart(6, '0')}`),
@@ -109,7 +109,7 @@ const customDecoders: Readonly<Record<string, (fields: WireFields) => Tree>> = {
 
 const daySeconds = 86_400;
 
-/** RFC 3339 in UTC. The core has no `Date`, so this counts days in eras of 400 years that begin with March. */
+/** Formats a time as RFC 3339 in UTC. Core code may not use `Date`, so this counts 400-year eras starting in March. */
 function timeOf(fields: WireFields, fraction: string): string | null {
   if (fields.size === 0) return null;
   const seconds = Number(numberIn(fields, 1));
@@ -137,7 +137,7 @@ function guessValue(value: WireValue, depth: number): Tree {
   // The tag of field 1 is a line feed, so a leading line feed suggests a message.
   const isText = text !== undefined && !/[^\P{Cc}\t\r\n]/u.test(text);
   if (isText && !text.startsWith('\n')) return text;
-  return tryDecode(() => messageOf('', value, depth)) ?? (isText ? text : base64Of(value));
+  return tryDecode(() => decodeMessage('', value, depth)) ?? (isText ? text : base64Of(value));
 }
 
 function asBytes(value: WireValue = new Uint8Array()): Uint8Array {

@@ -4,7 +4,7 @@ import { parseJson } from '../base/text/json.js';
 import { decodeCbor } from './cbor.js';
 import { type Encoding, encodingOf, isSecretKey, prefixes } from './encoding.js';
 import { decodeProtobuf } from './protobuf.js';
-import { type Fields, isFields, isList, isShallow, leavesOf, MalformedError, mapFields, type Tree } from './tree.js';
+import { type Fields, isDepthOk, isFields, isList, leavesOf, MalformedError, mapFields, type Tree } from './tree.js';
 
 export interface StoredObject {
   readonly state: 'object';
@@ -27,11 +27,11 @@ export type StoredValue =
 /** Returns undefined if the value was not written by Kubernetes. */
 export function readStored(key: string, value: Uint8Array): StoredValue | undefined {
   const encoding = encodingOf(value);
-  if (encoding === 'encrypted') return encrypted(value);
+  if (encoding === 'encrypted') return parseEncrypted(value);
   let reason = 'it is no object';
   try {
     const fields = encoding && treeOf(encoding, value);
-    const found = encoding && isFields(fields) && isShallow(fields) && objectOf(key, encoding, fields);
+    const found = encoding && isFields(fields) && isDepthOk(fields) && objectOf(key, encoding, fields);
     if (found) return found;
   } catch (cause) {
     if (!(cause instanceof MalformedError)) throw cause;
@@ -46,8 +46,8 @@ export function readStored(key: string, value: Uint8Array): StoredValue | undefi
 
 const headOf = (value: Uint8Array): string => String.fromCharCode(...value.subarray(0, 128));
 
-/** `k8s:enc:aescbc:v1:key1:` */
-function encrypted(value: Uint8Array): StoredValue {
+/** Parses the prefix of an encrypted value, such as `k8s:enc:aescbc:v1:key1:`. */
+function parseEncrypted(value: Uint8Array): StoredValue {
   const [, provider = '?', keyName = '?'] = /^k8s:enc:(\w+):v\d+:([ -9;-~]*):/.exec(headOf(value)) ?? [];
   return { state: 'encrypted', isSecret: false, provider, keyName };
 }
@@ -105,7 +105,7 @@ function redact(tree: Tree): Tree {
   return isFields(tree) ? mapFields(tree, redact) : hiddenText;
 }
 
-/** `was` or `is` is undefined if the field was added or removed. */
+/** A changed field. The old value (`was`) is undefined if it was added, and the new one (`is`) if it was removed. */
 export interface FieldChange {
   readonly path: string;
   readonly was: string | undefined;

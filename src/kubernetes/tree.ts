@@ -14,12 +14,12 @@ export const isFields = (tree: Tree | undefined): tree is Fields =>
 /** Thrown when a value cannot be decoded. */
 export class MalformedError extends Error {}
 
-export function isShallow(tree: Tree, depth = 0): boolean {
+export function isDepthOk(tree: Tree, depth = 0): boolean {
   if (typeof tree !== 'object' || tree === null) return true;
-  return depth < depthMax && Object.values(tree).every((each) => isShallow(each, depth + 1));
+  return depth < depthMax && Object.values(tree).every((each) => isDepthOk(each, depth + 1));
 }
 
-/** Indented JSON without control characters. Integers of 64 bits stay exact. */
+/** Formats a tree as indented JSON, with control characters escaped. 64-bit integers stay exact. */
 export function jsonOf(tree: Tree, indent = ''): string {
   if (typeof tree === 'bigint') return String(tree);
   if (typeof tree !== 'object' || tree === null) return visibleJson(JSON.stringify(tree));

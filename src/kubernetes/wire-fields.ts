@@ -8,7 +8,7 @@ export type WireFields = ReadonlyMap<number, readonly WireValue[]>;
 
 const wireType = { varint: 0, fixed64: 1, bytes: 2, fixed32: 5 } as const;
 
-/** Throws `MalformedError`. */
+/** Parses a message into its raw fields. Throws `MalformedError` on invalid input. */
 export function wireFieldsOf(bytes: Uint8Array): WireFields {
   let at = 0;
   const take = (length: number) => {

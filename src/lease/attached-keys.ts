@@ -1,5 +1,5 @@
 /**
- * The keys that are attached to each lease, in any number, outside the garbage-collected heap.
+ * Stores the keys attached to each lease, outside the garbage-collected heap.
  *
  * All key bytes are in one arena. An entry (offset, length, lease) is found by the key's hash. The entries of one lease
  * are linked, so that all its keys are found when it ends. The space of detached keys is reclaimed when the arena is
@@ -37,15 +37,15 @@ export class AttachedKeys {
   /** Indexed by lease: the number of its keys. */
   #count = new Int32Array(16);
 
-  /** Counts how often a key was attached. It never decreases. */
+  /** A sequence number that every attach increments. */
   serial = 0;
-  #clears = 0;
+  #clearCount = 0;
 
   get size(): number {
     return this.#table.size;
   }
 
-  /** The columns and the arena grow by doubling, and a list of a lease's keys copies them. */
+  /** Estimates the memory, allowing for arrays that grow by doubling and for the copies that listing keys makes. */
   get memoryBytes(): number {
     return 64 * this.size + 4 * (this.#arenaEnd - this.#deadBytes);
   }
@@ -93,9 +93,9 @@ export class AttachedKeys {
 
   /**
    * Passes all keys of a lease to `each`, over as many turns as the budget requires. Other keys may be attached and
-   * detached meanwhile, and each key that stays is passed once. Only up to `leaseChainKeys` keys are passed in byte order.
+   * detached meanwhile, and each key that stays is passed once. Sorts only if there are at most `leaseChainKeys` keys.
    */
-  *eachOf(lease: number, each: (key: Bytes) => void, budget: Budget): Work<void> {
+  *forEachKey(lease: number, each: (key: Bytes) => void, budget: Budget): Work<void> {
     if (this.countOf(lease) <= workSizes.leaseChainKeys) {
       for (const key of this.keysOf(lease)) each(key);
       return;
@@ -116,7 +116,7 @@ export class AttachedKeys {
    * Returns the lease's entries, in the byte order of their keys, for `keyAt`. No key may be attached before the caller
    * has finished with them.
    */
-  *entriesOf(lease: number, budget: Budget): Work<Uint32Array> {
+  *sortedEntriesOf(lease: number, budget: Budget): Work<Uint32Array> {
     const entries = new Uint32Array(this.countOf(lease));
     let entry = this.#first[lease] ?? none;
     for (let at = 0; at < entries.length; at++, entry = this.#next[entry] as number) {
@@ -130,7 +130,7 @@ export class AttachedKeys {
 
   /**
    * Returns an entry of the lease whose key `matches`, or -1. Checks only keys that were attached after the serial
-   * `after`, over as many turns as the budget requires. Anything may change meanwhile; no key that stays is missed.
+   * `after`, over as many turns as the budget requires. Misses no key that stays attached throughout.
    */
   *findAfter(lease: number, after: number, matches: (key: Bytes) => boolean, budget: Budget): Work<number> {
     let entry = this.newestOf(lease);
@@ -139,8 +139,8 @@ export class AttachedKeys {
       budget.left -= cost.key;
       if (matches(this.keyAt(entry))) return entry;
     }
-    // As in `eachOf`, the links may change between two turns. After `clear`, even the numbers of the entries do.
-    let clears = this.#clears;
+    // As in `forEachKey`, the links may change between two turns. Restart after `clear`, which renumbers entries.
+    let clears = this.#clearCount;
     for (entry = 0; entry < this.#used; entry++) {
       budget.left -= cost.comparison / 8;
       if (this.#lease[entry] === lease && (this.#serial[entry] as number) > after) {
@@ -148,7 +148,7 @@ export class AttachedKeys {
         if (matches(this.keyAt(entry))) return entry;
       }
       if (budget.left <= 0) yield;
-      if (clears !== this.#clears) [clears, entry] = [this.#clears, -1];
+      if (clears !== this.#clearCount) [clears, entry] = [this.#clearCount, -1];
     }
     return none;
   }
@@ -180,7 +180,7 @@ export class AttachedKeys {
   }
 
   clear(): void {
-    this.#clears++;
+    this.#clearCount++;
     this.#table.clear();
     this.#arenaEnd = 0;
     this.#deadBytes = 0;

@@ -1,9 +1,9 @@
 /**
- * Records the remaining time of long leases, on the leader, if the feature gate LeaseCheckpoint is on. The next leader
- * then starts with that time instead of the full time to live.
+ * On the leader, checkpoints the remaining TTL of long leases if the feature gate LeaseCheckpoint is on. The next
+ * leader then starts with that time instead of the full time to live.
  *
- * Each lease is recorded once per interval. Twice a second, all leases are scanned for those that are due, which takes
- * a tenth of a millisecond for a hundred thousand.
+ * Each lease is checkpointed once per interval. Twice a second, all leases are scanned for those that are due, which
+ * takes a tenth of a millisecond for a hundred thousand.
  */
 import type { LeaseId } from '../base/ids.js';
 import type { Deadlines } from './deadlines.js';
@@ -26,7 +26,7 @@ export interface CheckpointerDeps {
 export class Checkpointer implements LeaseListener {
   readonly #deps: CheckpointerDeps;
   #nextScanMs = 0;
-  /** Indexed by slot: when the lease is recorded next. NaN until the next scan decides that. */
+  /** Indexed by slot: the time of the lease's next checkpoint, or NaN until the next scan schedules it. */
   #dueMs = new Float64Array(16).fill(Number.NaN);
 
   constructor(deps: CheckpointerDeps) {
@@ -38,11 +38,11 @@ export class Checkpointer implements LeaseListener {
   /** Must be called at least twice a second. */
   tick(nowMs: number): void {
     const { store, deadlines, propose } = this.#deps;
-    if (nowMs < this.#nextScanMs || !deadlines.leading) return;
+    if (nowMs < this.#nextScanMs || !deadlines.isLeader) return;
     this.#nextScanMs = nowMs + scanIntervalMs;
     let batch: LeaseCheckpoint[] = [];
     for (let slot = 0; slot < store.slotsEnd; slot++) {
-      if (!this.#isDue(slot, nowMs)) continue;
+      if (!this.#pollDue(slot, nowMs)) continue;
       const remainingSeconds = Math.ceil(deadlines.remainingMs(slot) / 1000);
       if (remainingSeconds <= 0 || remainingSeconds >= store.ttlSecondsOf(slot)) continue;
       batch.push({ id: store.idOf(slot), remainingSeconds });
@@ -53,14 +53,14 @@ export class Checkpointer implements LeaseListener {
     if (batch.length > 0) propose(batch);
   }
 
-  /** Only leases with more time left than one interval are recorded. A renewal can make a lease eligible again. */
-  #isDue(slot: LeaseSlot, nowMs: number): boolean {
+  /** Whether to checkpoint now; also schedules the next check. Skips leases with at most one interval left. */
+  #pollDue(slot: LeaseSlot, nowMs: number): boolean {
     const dueMs = this.#dueMs[slot] as number;
     if (dueMs > nowMs) return false;
     const { store, intervalMs } = this.#deps;
     const isLong = store.idOf(slot) !== 0n && store.ttlSecondsOf(slot) * 1000 > intervalMs;
     this.#dueMs[slot] = isLong ? nowMs + intervalMs : Number.POSITIVE_INFINITY;
-    return isLong && !Number.isNaN(dueMs) && store.initialSecondsOf(slot) * 1000 > intervalMs;
+    return isLong && !Number.isNaN(dueMs) && store.initialTtlSecondsOf(slot) * 1000 > intervalMs;
   }
 
   granted(slot: LeaseSlot): void {

@@ -8,7 +8,7 @@ import type { LeaseId } from '../base/ids.js';
 import { Budget, finish } from '../base/tasks/work.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
 import { Deadlines } from './deadlines.js';
-import { Expiry } from './expiry.js';
+import { LeaseExpirer } from './expiry.js';
 import { LeaseStore } from './store.js';
 
 test('agrees with a plain list', () => {
@@ -36,8 +36,8 @@ test('agrees with a plain list', () => {
         case 3: {
           const slot = store.slotOf(id);
           if (entry === undefined || !leading) break;
-          equal(deadlines.isDue(slot), entry.dueMs <= nowMs);
-          if (deadlines.isDue(slot)) break;
+          equal(deadlines.isExpired(slot), entry.dueMs <= nowMs);
+          if (deadlines.isExpired(slot)) break;
           deadlines.renew(slot);
           entry.dueMs = entry.checkMs = nowMs + entry.seconds * 1000;
           break;
@@ -103,7 +103,7 @@ test('slow commits do not lower the rate of revocations, stalled ones bound it, 
   deadlines.promote(0);
   for (let i = 1; i <= 1200; i++) store.grant(BigInt(i) as LeaseId, 1);
   const proposed: LeaseId[] = [];
-  const expiry = new Expiry(deadlines, { revoke: (id) => proposed.push(id), keyCountOf: () => 1 });
+  const expiry = new LeaseExpirer(deadlines, { revoke: (id) => proposed.push(id), keyCountOf: () => 1 });
   const scanAt = (ms: number) => {
     nowMs = ms;
     expiry.tick(nowMs);
@@ -134,7 +134,7 @@ test('scans keep their rate when ticks come a little early', () => {
     store.revoke(id);
     expiry.revocationDone();
   };
-  const expiry: Expiry = new Expiry(deadlines, { revoke, keyCountOf: () => 1 });
+  const expiry: LeaseExpirer = new LeaseExpirer(deadlines, { revoke, keyCountOf: () => 1 });
   for (let nowMs = 60_000; nowMs < 69_900; nowMs += 99.9) expiry.tick(nowMs);
   equal(store.size, 2000);
 });
@@ -145,7 +145,7 @@ test('leases with many keys are revoked a few at a time, so that other writes co
   deadlines.promote(0);
   for (let i = 1; i <= 500; i++) store.grant(BigInt(i) as LeaseId, 1);
   let proposed = 0;
-  const expiry = new Expiry(deadlines, { revoke: () => proposed++, keyCountOf: () => 250 });
+  const expiry = new LeaseExpirer(deadlines, { revoke: () => proposed++, keyCountOf: () => 250 });
   expiry.tick(1000);
   equal(proposed, 16);
   expiry.revocationDone();

@@ -14,9 +14,9 @@ import { type LeaseId, noLease } from '../base/ids.js';
 import { type Budget, cost, type Work } from '../base/tasks/work.js';
 import type { LeaseListener, LeaseSlot, LeaseStore } from './store.js';
 
-/** An expired lease that still exists after this long is returned again, because its revocation may have been lost. */
+/** How long to wait before retrying the revocation of an expired lease, in case the proposal was lost. */
 const retryMs = 3000;
-/** More expired leases per second would keep the leader from its other work. Source: etcd `leaseRevokeRate`. */
+/** Limits revocations, so that a mass expiry does not overload the leader. Source: etcd `leaseRevokeRate`. */
 const revokesPerSecondMax = 1000;
 const notInHeap = -1;
 
@@ -30,7 +30,7 @@ export class Deadlines implements LeaseListener {
   #heapIndex = new Int32Array(16).fill(notInHeap);
   #heap = new Int32Array(16);
   #size = 0;
-  #leading = false;
+  #isLeader = false;
   #onDemoted: () => void = () => {};
   /** Number of renewals since the start, for the metrics. */
   renewals = 0;
@@ -41,18 +41,18 @@ export class Deadlines implements LeaseListener {
     store.addListener(this);
   }
 
-  get leading(): boolean {
-    return this.#leading;
+  get isLeader(): boolean {
+    return this.#isLeader;
   }
 
   /** Called on becoming leader. Every lease gets a fresh time to live, plus `extendMs` for the election's duration. */
   promote(extendMs: number): void {
-    this.#leading = true;
+    this.#isLeader = true;
     this.#rebuild(extendMs);
   }
 
   demote(): void {
-    this.#leading = false;
+    this.#isLeader = false;
     this.#size = 0;
     this.#heapIndex.fill(notInHeap);
     this.#deadlineMs.fill(Number.POSITIVE_INFINITY);
@@ -66,8 +66,8 @@ export class Deadlines implements LeaseListener {
 
   granted(slot: LeaseSlot): void {
     if (slot >= this.#heapIndex.length) this.#grow(slot);
-    if (!this.#leading) return;
-    this.#set(slot, this.#nowMs() + this.#store.initialSecondsOf(slot) * 1000);
+    if (!this.#isLeader) return;
+    this.#setDeadline(slot, this.#nowMs() + this.#store.initialTtlSecondsOf(slot) * 1000);
   }
 
   revoked(slot: LeaseSlot): void {
@@ -83,14 +83,14 @@ export class Deadlines implements LeaseListener {
   renew(slot: LeaseSlot): void {
     check(this.#heapIndex[slot] !== notInHeap, 'only the leader renews leases, and only those that exist');
     this.renewals++;
-    this.#set(slot, this.#nowMs() + this.#store.ttlSecondsOf(slot) * 1000);
+    this.#setDeadline(slot, this.#nowMs() + this.#store.ttlSecondsOf(slot) * 1000);
   }
 
-  isDue(slot: LeaseSlot): boolean {
+  isExpired(slot: LeaseSlot): boolean {
     return (this.#deadlineMs[slot] as number) <= this.#nowMs();
   }
 
-  /** `Infinity` if this member does not lead. */
+  /** The time until the lease expires, or `Infinity` if this member is not the leader. */
   remainingMs(slot: LeaseSlot): number {
     return (this.#deadlineMs[slot] as number) - this.#nowMs();
   }
@@ -111,10 +111,10 @@ export class Deadlines implements LeaseListener {
     return due;
   }
 
-  /** Returns the ids of the leases that exist at the start, sorted by their remaining time at that moment. */
+  /** Returns the lease IDs sorted by remaining time, as of the moment this call starts. */
   *sortedByExpiry(budget: Budget): Work<BigInt64Array> {
     const ids = this.#store.copyIds();
-    const dueMs = this.#leading ? this.#deadlineMs.slice(0, ids.length) : undefined;
+    const dueMs = this.#isLeader ? this.#deadlineMs.slice(0, ids.length) : undefined;
     let count = 0;
     for (let slot = 0; slot < ids.length; slot++) {
       if (ids[slot] !== noLease) {
@@ -141,13 +141,13 @@ export class Deadlines implements LeaseListener {
     this.#size = 0;
     this.#heapIndex.fill(notInHeap);
     this.#deadlineMs.fill(Number.POSITIVE_INFINITY);
-    if (!this.#leading) return;
+    if (!this.#isLeader) return;
     const nowMs = this.#nowMs();
     for (let slot = 0; slot < slotsEnd; slot++) {
       if (this.#store.idOf(slot) === noLease) continue;
-      this.#set(slot, nowMs + extendMs + this.#store.initialSecondsOf(slot) * 1000);
+      this.#setDeadline(slot, nowMs + extendMs + this.#store.initialTtlSecondsOf(slot) * 1000);
     }
-    if (this.#store.size >= revokesPerSecondMax) this.#spread(nowMs, extendMs);
+    if (this.#store.size >= revokesPerSecondMax) this.#spreadDeadlines(nowMs, extendMs);
   }
 
   /**
@@ -155,7 +155,7 @@ export class Deadlines implements LeaseListener {
    * leader. A quarter of the maximum rate stays free for other leases. The arithmetic is that of etcd's
    * `lessor.Promote`.
    */
-  #spread(nowMs: number, extendMs: number): void {
+  #spreadDeadlines(nowMs: number, extendMs: number): void {
     const perSecond = (3 * revokesPerSecondMax) / 4;
     const slots = this.#heap.slice(0, this.#size);
     const before = this.#deadlineMs.slice();
@@ -176,11 +176,11 @@ export class Deadlines implements LeaseListener {
       // A lease that is due n seconds after the start of the window needs n seconds less of delay.
       const delayMs = 1000 * (count / perSecond) - (dueMs - windowMs);
       windowEndMs = windowMs + delayMs;
-      this.#set(slot, nowMs + delayMs + extendMs + this.#store.initialSecondsOf(slot) * 1000);
+      this.#setDeadline(slot, nowMs + delayMs + extendMs + this.#store.initialTtlSecondsOf(slot) * 1000);
     }
   }
 
-  #set(slot: LeaseSlot, deadlineMs: number): void {
+  #setDeadline(slot: LeaseSlot, deadlineMs: number): void {
     this.#deadlineMs[slot] = deadlineMs;
     if (this.#heapIndex[slot] === notInHeap) {
       this.#heapIndex[slot] = this.#size;

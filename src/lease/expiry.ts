@@ -8,24 +8,24 @@ import type { LeaseId } from '../base/ids.js';
 import type { Deadlines } from './deadlines.js';
 
 const scanIntervalMs = 500;
-const duePerScanMax = 500;
-/** The scans keep their rate while a commit takes no longer than one of them. etcd's scans overlap instead. */
-const inFlightMax = duePerScanMax;
-/** Clients' writes queue behind revocations, so beyond etcd's 16 in flight, their total of keys is limited too. */
+const revokesPerScanMax = 500;
+/** A full scan may be in flight, which sustains the rate if commits take under one interval. etcd overlaps scans. */
+const inFlightMax = revokesPerScanMax;
+/** Above this many in flight (etcd's limit), keys are limited too, because writes queue behind revocations. */
 const inFlightMin = 16;
 const keysInFlightMax = 2000;
 
 export interface Revoker {
-  /** Proposes a revocation as root. Must call `Expiry.revocationDone` once, when it is applied or has failed. */
+  /** Proposes a revocation as root. Must call `LeaseExpirer.revocationDone` once, when it is applied or has failed. */
   revoke(id: LeaseId): void;
   keyCountOf(id: LeaseId): number;
 }
 
-export class Expiry {
+export class LeaseExpirer {
   readonly #deadlines: Deadlines;
   readonly #revoker: Revoker;
-  #scanMs = 0;
-  #dueMs = Number.NEGATIVE_INFINITY;
+  #lastScanMs = 0;
+  #nextScanMs = Number.NEGATIVE_INFINITY;
   /** How many more leases the current scan may revoke. */
   #revokesLeft = 0;
   /** The number of keys of each revocation in flight, oldest first, and their sum. */
@@ -40,11 +40,11 @@ export class Expiry {
 
   /** Must be called at least twice a second. */
   tick(nowMs: number): void {
-    if (nowMs < this.#dueMs) return;
-    // A late scan does not delay the next one, because that would lower the rate. A missed one is not made up for.
-    this.#dueMs = (nowMs < this.#dueMs + scanIntervalMs ? this.#dueMs : nowMs) + scanIntervalMs;
-    this.#scanMs = nowMs;
-    this.#revokesLeft = duePerScanMax;
+    if (nowMs < this.#nextScanMs) return;
+    // Keep a fixed schedule, so that late scans do not lower the rate. Skip scans that were missed entirely.
+    this.#nextScanMs = (nowMs < this.#nextScanMs + scanIntervalMs ? this.#nextScanMs : nowMs) + scanIntervalMs;
+    this.#lastScanMs = nowMs;
+    this.#revokesLeft = revokesPerScanMax;
     this.#revoke();
   }
 
@@ -66,7 +66,7 @@ export class Expiry {
     this.#revoking = true;
     while (this.#hasCapacity && this.#revokesLeft > 0) {
       // Pick each lease just before its proposal, because its ID may be reused, or the leader may change, meanwhile.
-      const [id] = this.#deadlines.takeDue(1, this.#scanMs);
+      const [id] = this.#deadlines.takeDue(1, this.#lastScanMs);
       if (id === undefined) break;
       this.#revokesLeft--;
       const keys = this.#revoker.keyCountOf(id);

@@ -1,7 +1,7 @@
 /**
- * Checks all keys of a lease, such as whether a user may write them. Each put with a lease and each keep-alive needs
- * that. Results are cached, so that only the keys attached since the last time are checked. Otherwise attaching n keys
- * would take n² steps.
+ * Runs a check, such as write permission, on all keys of a lease, as every leased put and keep-alive requires. Results
+ * are cached, so that only the keys attached since the last time are checked. Otherwise attaching n keys would take n²
+ * steps.
  *
  * The cache never changes a result, so it is not replicated state.
  */
@@ -12,7 +12,7 @@ import { workSizes } from '../base/tasks/work-sizes.js';
 import type { AttachedKeys } from './attached-keys.js';
 
 export interface KeyCheck<Failure> {
-  /** Checks with the same name and revision reject the same keys, unless one of them rejects every key. */
+  /** The cache key. Checks with equal name and revision must agree on each key, except that one may reject all keys. */
   readonly name: string;
   readonly revision: number;
   checkKey(key: Bytes): Failure | undefined;
@@ -29,7 +29,7 @@ const cachedMax = 100_000;
 
 export class KeyChecks {
   readonly #keys: AttachedKeys;
-  /** By the name of the check, then by lease. Serials only grow, so this stays true when a lease's slot is reused. */
+  /** The cache, by check name and lease slot. Entries stay valid when a slot is reused, because serials only grow. */
   readonly #progress = new Map<string, Map<number, Progress>>();
   #cachedCount = 0;
   #revision = 0;
@@ -45,7 +45,7 @@ export class KeyChecks {
     if (count === 0) return undefined;
     const progress =
       count > workSizes.recheckedLeaseKeys ? this.#progressOf(lease, check) : { passedSerial: 0, failedEntry: -1 };
-    // One key is always checked, because this check may be one that rejects every key.
+    // Always check one key, even on a cache hit, in case this check rejects all keys.
     const first = keys.leaseAt(progress.failedEntry) === lease ? progress.failedEntry : keys.newestOf(lease);
     let error = check.checkKey(keys.keyAt(first));
     if (error !== undefined) {

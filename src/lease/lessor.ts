@@ -44,8 +44,8 @@ export interface TimeToLiveWaiter {
 
 /** The leader's lessor, called over the network, with retries until it responds or the request times out. */
 export interface LeaderLessor {
-  /** Each renewal needs a request of its own, because the leader takes no batches. */
-  readonly renewsSingly?: boolean;
+  /** True if the leader does not support batches, so each renewal needs its own request. */
+  readonly lacksBatchRenewal?: boolean;
   renew(id: LeaseId, waiter: RenewWaiter): void;
   timeToLive(id: LeaseId, withKeys: boolean, waiter: TimeToLiveWaiter): void;
 }
@@ -63,8 +63,8 @@ export interface LeadershipCheck {
 }
 
 /**
- * `mayForward`: if this member turns out not to lead, the renewal goes to the leader. Renewals from another member fail
- * instead, and that member retries. `checkpointCleared`: the lease's earlier checkpoint has been cleared.
+ * A renewal in progress. If this member is no longer the leader, `mayForward` renewals are forwarded. The others came
+ * from a peer, and fail so that it retries. `checkpointCleared` is set once the lease's checkpoint has been cleared.
  */
 type Renewal = {
   readonly id: LeaseId;
@@ -84,23 +84,17 @@ export interface LessorDeps {
   readonly leader: LeaderLessor;
   readonly leadership: LeadershipCheck;
   readonly taskQueue: TaskQueue;
-  /**
-   * True without etcd's gate FastLeaseKeepAlive: even for a known lease, a renewal waits until all committed entries
-   * are applied.
-   */
+  /** Makes every renewal wait until all committed entries are applied. Set if the FastLeaseKeepAlive gate is off. */
   readonly alwaysCatchUp?: boolean;
-  /**
-   * Clears the recorded remaining time of a lease, which a renewal makes wrong. Undefined if remaining times are not
-   * recorded.
-   */
+  /** Clears a lease's checkpoint, which a renewal makes stale. Undefined if lease checkpoints are disabled. */
   clearCheckpoint?(id: LeaseId, waiter: { confirmed(): void; failed(error: ErrorName): void }): void;
-  /** Whether a remaining time may be about to be recorded for a lease with this time to live. */
+  /** Whether a checkpoint may be in flight for a lease with this TTL. */
   hasPendingCheckpoint?(ttlSeconds: number): boolean;
 }
 
 export class Lessor implements LeaseListener {
   readonly #deps: LessorDeps;
-  #waiting: ExpiredRenewal[] = [];
+  #expiredRenewals: ExpiredRenewal[] = [];
 
   constructor(deps: LessorDeps) {
     this.#deps = deps;
@@ -108,25 +102,25 @@ export class Lessor implements LeaseListener {
     deps.deadlines.onDemoted(() => this.#retry());
   }
 
-  get renewsSingly(): boolean {
-    return this.#deps.leader.renewsSingly === true;
+  get lacksBatchRenewal(): boolean {
+    return this.#deps.leader.lacksBatchRenewal === true;
   }
 
   renew(id: LeaseId, waiter: RenewWaiter): void {
-    if (this.#deps.deadlines.leading) this.#renew({ id, waiter, mayForward: true });
+    if (this.#deps.deadlines.isLeader) this.#renew({ id, waiter, mayForward: true });
     else this.#deps.leader.renew(id, waiter);
   }
 
   /** Renews a lease for another member. Fails if this member does not lead. */
-  renewHere(id: LeaseId, waiter: RenewWaiter): void {
+  renewAsLeader(id: LeaseId, waiter: RenewWaiter): void {
     this.#renew({ id, waiter, mayForward: false });
   }
 
   /**
    * Renews many leases for another member. The result is undefined for each lease whose renewal has to wait. That
-   * member retries it with `renewHere`.
+   * member retries it with `renewAsLeader`.
    */
-  renewAllHere(ids: readonly LeaseId[], waiter: BatchWaiter): void {
+  renewBatchAsLeader(ids: readonly LeaseId[], waiter: BatchWaiter): void {
     const { leadership, deadlines } = this.#deps;
     const renew = (id: LeaseId) => {
       let ttlSeconds: number | undefined;
@@ -137,12 +131,12 @@ export class Lessor implements LeaseListener {
       return ttlSeconds;
     };
     leadership.whenConfirmed({
-      confirmed: () => (deadlines.leading ? waiter.renewed(ids.map(renew)) : waiter.failed('notPrimaryLessor')),
+      confirmed: () => (deadlines.isLeader ? waiter.renewed(ids.map(renew)) : waiter.failed('notPrimaryLessor')),
       failed: (error) => waiter.failed(error),
     });
   }
 
-  /** A member that no longer leads must not extend any lease. */
+  /** Confirms leadership before renewing, because a deposed leader must not extend a lease. */
   #renew(renewal: Renewal): void {
     const { leadership } = this.#deps;
     if (leadership.isConfirmed) return this.#renewConfirmed(renewal);
@@ -155,10 +149,10 @@ export class Lessor implements LeaseListener {
 
   #renewConfirmed(renewal: Renewal): void {
     const { store, deadlines, catchUp, revocations, alwaysCatchUp = false } = this.#deps;
-    if (!deadlines.leading) return this.#forwardOrFail(renewal);
+    if (!deadlines.isLeader) return this.#forwardOrFail(renewal);
     const slot = store.slotOf(renewal.id);
     if (slot >= 0 && !alwaysCatchUp && !revocations.has(renewal.id)) return this.#renewSlot(renewal, slot);
-    // An unknown lease may have been granted already. A revocation may still be rejected when it is applied.
+    // Apply the committed entries first: they may grant this lease, or its revocation may be rejected.
     catchUp.whenApplied({
       confirmed: () => this.#renewSlot(renewal, store.slotOf(renewal.id)),
       failed: (error) => renewal.waiter.failed(error),
@@ -168,15 +162,15 @@ export class Lessor implements LeaseListener {
   #renewSlot(renewal: Renewal, slot: LeaseSlot): void {
     const { id, waiter } = renewal;
     const { deadlines, store } = this.#deps;
-    // This is checked first, because another leader may know leases that this member does not.
-    if (!deadlines.leading) {
+    // Check leadership first, because a newer leader may know leases that this member does not.
+    if (!deadlines.isLeader) {
       this.#forwardOrFail(renewal);
     } else if (slot < 0) {
       waiter.renewed(0);
-    } else if (deadlines.isDue(slot)) {
-      this.#waiting.push({ renewal, slot });
+    } else if (deadlines.isExpired(slot)) {
+      this.#expiredRenewals.push({ renewal, slot });
     } else if (this.#deps.clearCheckpoint !== undefined && !renewal.checkpointCleared && this.#hasCheckpoint(slot)) {
-      // Later checkpoints then count from this renewal. Clearing those too would never end while commits are slow.
+      // Renew first, so later checkpoints are correct. Clear only once, or slow commits could make this loop forever.
       deadlines.renew(slot);
       this.#deps.clearCheckpoint(id, {
         confirmed: () => this.#renew({ ...renewal, checkpointCleared: true }),
@@ -193,19 +187,19 @@ export class Lessor implements LeaseListener {
     else waiter.failed('notPrimaryLessor');
   }
 
-  /** Whether a remaining time is recorded in the store, or may soon be. */
+  /** Whether the lease has a checkpoint, or may have one in flight. */
   #hasCheckpoint(slot: LeaseSlot): boolean {
     const { store, hasPendingCheckpoint } = this.#deps;
     return store.checkpointedSecondsOf(slot) > 0 || hasPendingCheckpoint?.(store.ttlSecondsOf(slot)) === true;
   }
 
   timeToLive(id: LeaseId, withKeys: boolean, waiter: TimeToLiveWaiter): void {
-    if (this.#deps.deadlines.leading) this.timeToLiveHere(id, withKeys, waiter);
+    if (this.#deps.deadlines.isLeader) this.timeToLiveAsLeader(id, withKeys, waiter);
     else this.#deps.leader.timeToLive(id, withKeys, waiter);
   }
 
   /** Looks up a lease for another member. Fails if this member does not lead. */
-  timeToLiveHere(id: LeaseId, withKeys: boolean, waiter: TimeToLiveWaiter): void {
+  timeToLiveAsLeader(id: LeaseId, withKeys: boolean, waiter: TimeToLiveWaiter): void {
     this.#deps.leadership.whenConfirmed({
       confirmed: () => this.#timeToLiveConfirmed(id, withKeys, waiter),
       failed: () => waiter.failed('leaderChanged'),
@@ -217,7 +211,7 @@ export class Lessor implements LeaseListener {
     catchUp.whenApplied({
       confirmed: () => {
         const slot = store.slotOf(id);
-        if (!deadlines.leading) {
+        if (!deadlines.isLeader) {
           waiter.failed('leaderChanged');
         } else if (slot < 0) {
           waiter.resolved(noSuchLease);
@@ -232,10 +226,10 @@ export class Lessor implements LeaseListener {
     });
   }
 
-  /** The lease may have ended while its keys were encoded. */
+  /** Sends the result. Looks the lease up again, because it may have been revoked while its keys were encoded. */
   #resolveTimeToLive(id: LeaseId, slot: LeaseSlot, keys: Bytes, waiter: TimeToLiveWaiter): void {
     const { store, deadlines } = this.#deps;
-    if (!deadlines.leading) return waiter.failed('leaderChanged');
+    if (!deadlines.isLeader) return waiter.failed('leaderChanged');
     if (store.slotOf(id) !== slot) return waiter.resolved(noSuchLease);
     const ttlSeconds = Math.trunc(deadlines.remainingMs(slot) / 1000);
     waiter.resolved({ ttlSeconds, grantedSeconds: store.ttlSecondsOf(slot), keys });
@@ -244,9 +238,9 @@ export class Lessor implements LeaseListener {
   granted(): void {}
 
   revoked(slot: LeaseSlot): void {
-    if (this.#waiting.length === 0) return;
-    const revoked = this.#waiting.filter((waiting) => waiting.slot === slot);
-    this.#waiting = this.#waiting.filter((waiting) => waiting.slot !== slot);
+    if (this.#expiredRenewals.length === 0) return;
+    const revoked = this.#expiredRenewals.filter((waiting) => waiting.slot === slot);
+    this.#expiredRenewals = this.#expiredRenewals.filter((waiting) => waiting.slot !== slot);
     for (const { renewal } of revoked) renewal.waiter.renewed(0);
   }
 
@@ -255,8 +249,8 @@ export class Lessor implements LeaseListener {
   }
 
   #retry(): void {
-    const waiting = this.#waiting;
-    this.#waiting = [];
+    const waiting = this.#expiredRenewals;
+    this.#expiredRenewals = [];
     for (const { renewal } of waiting) this.#renew(renewal);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Which client last granted or renewed each lease through this member, so that an operator can find the holder of a
- * lock. It is not replicated, and is lost in a restart until the next renewal.
+ * Records which client last granted or renewed each lease through this member, so that an operator can find the holder
+ * of a lock. This is local state: after a restart, a lease has no entry until its next renewal.
  */
 import type { LeaseId } from '../base/ids.js';
 import type { LeaseStore } from './store.js';
@@ -11,13 +11,13 @@ export interface Renewer {
   readonly address: string;
 }
 
-/** The leases of one connection share an object. This bounds the cache of those objects. */
-const sharedMax = 1024;
+/** Limits the cache that lets all leases of a connection share one `Renewer`. */
+const cachedRenewersMax = 1024;
 
 export class Renewers {
   readonly #store: Pick<LeaseStore, 'slotOf'>;
   readonly #nowMs: () => number;
-  readonly #shared = new Map<string, Renewer>();
+  readonly #renewersByAddress = new Map<string, Renewer>();
   // These are indexed by the lease's slot. Slots are reused, so the ID tells whether an entry is still valid.
   #ids = new BigInt64Array(0);
   #timesMs = new Float64Array(0);
@@ -46,11 +46,11 @@ export class Renewers {
   }
 
   #renewerOf(client: string, address: string): Renewer {
-    const cached = this.#shared.get(address);
+    const cached = this.#renewersByAddress.get(address);
     if (cached?.client === client) return cached;
-    if (this.#shared.size >= sharedMax) this.#shared.clear();
+    if (this.#renewersByAddress.size >= cachedRenewersMax) this.#renewersByAddress.clear();
     const renewer = { client, address };
-    this.#shared.set(address, renewer);
+    this.#renewersByAddress.set(address, renewer);
     return renewer;
   }
 

@@ -13,7 +13,7 @@ const ids = [1n, 2n, 3n, -1n, -(2n ** 63n), 2n ** 63n - 1n, 7587883342434012425n
 
 function keysOf(store: LeaseStore, slot: LeaseSlot): Bytes[] {
   const keys: Bytes[] = [];
-  finish(store.eachKey(slot, (key) => keys.push(key.slice()), new Budget()));
+  finish(store.forEachKeyInOrder(slot, (key) => keys.push(key.slice()), new Budget()));
   return keys;
 }
 
@@ -93,8 +93,8 @@ test('the time left at a checkpoint survives a restart if it was persisted', () 
   store.checkpoint(3n as LeaseId, 100, true);
   const again = new LeaseStore(values, 2);
   again.load(Number.POSITIVE_INFINITY);
-  equal(again.initialSecondsOf(again.slotOf(1n as LeaseId)), 100);
-  equal(again.initialSecondsOf(again.slotOf(2n as LeaseId)), 600);
+  equal(again.initialTtlSecondsOf(again.slotOf(1n as LeaseId)), 100);
+  equal(again.initialTtlSecondsOf(again.slotOf(2n as LeaseId)), 600);
   equal(again.size, 2);
 });
 

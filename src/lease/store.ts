@@ -28,7 +28,7 @@ import { decodeLease, encodeLease, leaseKey } from './record.js';
 /** About 285 years. Source: etcd `MaxLeaseTTL`. */
 export const ttlSecondsMax = 9_000_000_000;
 /** The memory of a lease, with its deadline, including the spare capacity of columns that double. */
-export const leaseBytes = 200;
+export const memoryPerLeaseBytes = 200;
 
 export type LeaseSlot = number;
 export type GrantResult =
@@ -82,7 +82,7 @@ export class LeaseStore implements LeaseAttachments {
   }
 
   get memoryBytes(): number {
-    return leaseBytes * this.size + this.#keys.memoryBytes;
+    return memoryPerLeaseBytes * this.size + this.#keys.memoryBytes;
   }
 
   get size(): number {
@@ -107,10 +107,7 @@ export class LeaseStore implements LeaseAttachments {
     return { ok: true, ttlSeconds: granted };
   }
 
-  /**
-   * Returns false if the lease does not exist. Its keys must be deleted from the store before that, in the order of
-   * `eachKey`.
-   */
+  /** Removes a lease, or returns false if it does not exist. Delete its keys first, with `forEachKeyInOrder`. */
   revoke(id: LeaseId): boolean {
     const at = this.#find(id);
     if (at < 0) return false;
@@ -145,7 +142,7 @@ export class LeaseStore implements LeaseAttachments {
     return at < 0 ? -1 : this.#table.slot(at);
   }
 
-  /** The result of `idOf` for each slot. */
+  /** Returns a copy of the lease IDs, indexed by slot. Free slots hold `noLease`. */
   copyIds(): BigInt64Array {
     return this.#ids.slice(0, this.#used);
   }
@@ -160,7 +157,7 @@ export class LeaseStore implements LeaseAttachments {
   }
 
   /** The time to live under a new leader: what was left at the last checkpoint, or else what was granted. */
-  initialSecondsOf(slot: LeaseSlot): number {
+  initialTtlSecondsOf(slot: LeaseSlot): number {
     const remaining = this.#remainingSeconds[slot] as number;
     return remaining > 0 ? remaining : this.ttlSecondsOf(slot);
   }
@@ -182,16 +179,17 @@ export class LeaseStore implements LeaseAttachments {
   /** Returns the attached keys, encoded as fields of the time-to-live response. */
   *encodedKeysOf(slot: LeaseSlot, budget: Budget): Work<Bytes> {
     const writer = new Writer();
-    yield* this.#keys.eachOf(slot, (key) => writeLeaseKey(writer, key), budget);
+    yield* this.#keys.forEachKey(slot, (key) => writeLeaseKey(writer, key), budget);
     return writer.bytes.subarray(0, writer.at);
   }
 
   /**
    * Passes the attached keys to `each`, in byte order, over as many turns as the budget requires. `each` may detach the
-   * key that it gets. Nothing else may change before the end. The key is valid only during the call.
+   * key that it gets. The store must not otherwise change until the iteration ends. The key is valid only during the
+   * call.
    */
-  *eachKey(slot: LeaseSlot, each: (key: Bytes) => void, budget: Budget): Work<void> {
-    for (const entry of yield* this.#keys.entriesOf(slot, budget)) {
+  *forEachKeyInOrder(slot: LeaseSlot, each: (key: Bytes) => void, budget: Budget): Work<void> {
+    for (const entry of yield* this.#keys.sortedEntriesOf(slot, budget)) {
       check(
         this.#keys.leaseAt(entry) === slot,
         'no key moves to another lease while the keys of its lease are visited',

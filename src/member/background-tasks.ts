@@ -27,7 +27,7 @@ import { PreferredLeader, type PreferredLeaderDeps } from './preferred-leader.js
 import type { Restorer } from './snapshot/restorer.js';
 import { type AutoCompactionDeps, AutoCompactionTask } from './state/auto-compaction.js';
 
-const quotaWarningMs = 60_000;
+const quotaWarningIntervalMs = 60_000;
 
 /** The dependencies of this class and of the tasks that it creates. */
 export type BackgroundTaskDeps = Omit<PreferredLeaderDeps & ElectionAdvanceDeps, 'peers'> &
@@ -58,8 +58,8 @@ export class BackgroundTasks implements MemberListener {
   readonly preferredLeader: PreferredLeader;
   readonly removedAlarms: RemovedAlarms;
   readonly v2: V2Tasks;
-  #isRaising = false;
-  #warnAtMs = 0;
+  #isRaisingAlarm = false;
+  #nextWarningMs = 0;
   leaderChanges = 0;
 
   constructor(options: MemberOptions, deps: BackgroundTaskDeps) {
@@ -111,23 +111,24 @@ export class BackgroundTasks implements MemberListener {
     const { member, log, alarms, events } = this.#deps;
     const { quotaBytes } = this.#options;
     if (events.isReadReplica) {
-      if (member.nowMs() < this.#warnAtMs) return;
-      this.#warnAtMs = member.nowMs() + quotaWarningMs;
+      if (member.nowMs() < this.#nextWarningMs) return;
+      this.#nextWarningMs = member.nowMs() + quotaWarningIntervalMs;
       return log.warn('this replica exceeds its backend quota; refusing writes', { 'quota-size-bytes': quotaBytes });
     }
-    if (this.#isRaising || alarms.list(AlarmType.NOSPACE).some(({ memberId }) => memberId === member.memberId)) return;
-    this.#isRaising = true;
+    if (this.#isRaisingAlarm || alarms.list(AlarmType.NOSPACE).some(({ memberId }) => memberId === member.memberId))
+      return;
+    this.#isRaisingAlarm = true;
     log.warn('message exceeded backend quota; raising alarm', {
       'quota-size-bytes': quotaBytes,
       'quota-size': printBytes(quotaBytes),
       error: 'etcdserver: no space',
     });
     proposeAlarm(member, { action: AlarmAction.ACTIVATE, memberId: member.memberId, alarm: AlarmType.NOSPACE }, () => {
-      this.#isRaising = false;
+      this.#isRaisingAlarm = false;
     });
   }
 
-  /** Concurrent requests may exceed the quota together, although each would fit. One active alarm is enough. */
+  /** Raises NOSPACE unless it is active. Concurrent requests can each pass the quota check, yet exceed it together. */
   appliedWithoutSpace(): void {
     if (!this.#deps.alarms.noSpace) this.quotaExceeded();
   }

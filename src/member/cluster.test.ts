@@ -295,7 +295,7 @@ test('a removed member learns of it and stops, and the others ignore it', () => 
   // The leader sends it nothing more. The transport tells it why its own messages are rejected.
   cluster.lose = ({ from, to }) => {
     if (cluster.member(Number(to)).assembled.members.isRemoved(from))
-      cluster.member(Number(from)).assembled.permanentStop.removedByPeer(to);
+      cluster.member(Number(from)).assembled.permanentStop.onRemovalReported(to);
     return false;
   };
   cluster.until(() => gone.hasLeft, 'its own removal');

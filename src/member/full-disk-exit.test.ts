@@ -48,7 +48,7 @@ for (const [what, leader, peers, decision, learners = 0] of [
 ] as const)
   test(`${what}: ${decision}`, () => {
     const members = membersOf(peers.length + 1 - learners, learners);
-    equal(decideExit({ own: idOf(1), leader: idOf(leader), members, survey: surveyOf(peers) }), decision);
+    equal(decideExit({ self: idOf(1), leader: idOf(leader), members, survey: surveyOf(peers) }), decision);
   });
 
 function waitingMember() {

@@ -19,13 +19,13 @@ import type { Repair } from './repair/repair.js';
 import { canCommit, type Survey } from './repair/survey.js';
 import type { ResourceMonitor } from './resources/resource-monitor.js';
 
-/** Space may return within this many election timeouts, for example when a log file is deleted. */
-const graceElections = 3;
-/** A transfer of leadership that fails holds up all writes, so it is repeated only after this many election timeouts. */
-const transferElections = 10;
+/** How many election timeouts to wait before exiting, in case space is freed, for example by deleting a log file. */
+const graceElectionTimeouts = 3;
+/** Election timeouts between leadership transfer attempts, because a failed transfer stalls all writes. */
+const transferRetryTimeouts = 10;
 
 export interface ExitInputs {
-  readonly own: MemberId;
+  readonly self: MemberId;
   readonly leader: MemberId;
   readonly members: readonly Member[];
   /** The state that the other members have just reported. */
@@ -34,13 +34,13 @@ export interface ExitInputs {
 
 export type ExitDecision = 'stay' | 'transferLeadership' | 'exit';
 
-export function decideExit({ own, leader, members, survey }: ExitInputs): ExitDecision {
+export function decideExit({ self, leader, members, survey }: ExitInputs): ExitDecision {
   const isHealthy = (id: MemberId) => canCommit(survey, id, leader) && survey.get(id)?.hasLeader !== false;
-  if (leader === noMember || (leader !== own && !isHealthy(leader))) return 'stay';
-  // A member that cannot store entries may have missed a membership change.
+  if (leader === noMember || (leader !== self && !isHealthy(leader))) return 'stay';
+  // Prefer the leader's member list, because this member cannot store entries and may have missed a change.
   const voters = (survey.get(leader)?.members ?? members).filter(({ isLearner }) => !isLearner);
-  if (voters.filter(({ id }) => id !== own && isHealthy(id)).length < quorumOf(voters.length)) return 'stay';
-  return leader === own ? 'transferLeadership' : 'exit';
+  if (voters.filter(({ id }) => id !== self && isHealthy(id)).length < quorumOf(voters.length)) return 'stay';
+  return leader === self ? 'transferLeadership' : 'exit';
 }
 
 export interface FullDiskExitDeps {
@@ -56,7 +56,7 @@ export interface FullDiskExitDeps {
 export class FullDiskExit {
   readonly #times: Pick<MemberOptions, 'electionMs' | 'heartbeatMs'>;
   readonly #deps: FullDiskExitDeps;
-  /** The total of closely spaced waits, because a few free blocks let one write through and stall the next. */
+  /** Time spent waiting for space. Sums consecutive stalls, because a few free blocks unblock only one write. */
   #waitedMs = 0;
   #lastWaitMs = Number.NEGATIVE_INFINITY;
   #nextSurveyMs = 0;
@@ -70,7 +70,7 @@ export class FullDiskExit {
   tick(nowMs: number): void {
     const { values, repair, boundary } = this.#deps;
     if (values.space?.isWaiting !== true) return;
-    const graceMs = graceElections * this.#times.electionMs;
+    const graceMs = graceElectionTimeouts * this.#times.electionMs;
     this.#waitedMs = nowMs - this.#lastWaitMs < graceMs ? this.#waitedMs + this.#times.heartbeatMs : 0;
     this.#lastWaitMs = nowMs;
     if (this.#waitedMs < graceMs || nowMs < this.#nextSurveyMs || !this.#mayExit) return;
@@ -78,7 +78,7 @@ export class FullDiskExit {
     repair.survey((survey) => boundary.run(() => this.#onSurvey(survey)));
   }
 
-  /** Also consults the pressure reports, because version 0.4.0 does not report a full disk in a survey. */
+  /** Whether the others can commit alone. Uses pressure reports, because a 0.4.0 survey does not show a full disk. */
   get #mayExit(): boolean {
     const { values, resources, repair } = this.#deps;
     return values.space?.isWaiting === true && resources.canOthersCommit && !repair.isActive;
@@ -90,12 +90,12 @@ export class FullDiskExit {
     const nowMs = member.nowMs();
     this.#nextSurveyMs = nowMs + electionMs;
     if (!this.#mayExit) return;
-    const decision = decideExit({ own: member.memberId, leader: member.leader, members: members.list(), survey });
+    const decision = decideExit({ self: member.memberId, leader: member.leader, members: members.list(), survey });
     if (decision === 'exit') boundary.report({ kind: 'diskFull', path: values.space?.fullestPath ?? '' });
     if (decision !== 'transferLeadership' || nowMs < this.#nextTransferMs) return;
     this.#nextTransferMs = Number.POSITIVE_INFINITY;
     transfer.beforeStop(() => {
-      this.#nextTransferMs = member.nowMs() + transferElections * electionMs;
+      this.#nextTransferMs = member.nowMs() + transferRetryTimeouts * electionMs;
       this.#nextSurveyMs = 0;
     });
   }

@@ -56,7 +56,7 @@ test('a new leader gives a lease its full time again, plus an election timeout',
   leader.crash();
   cluster.until(() => cluster.leader !== undefined, 'another leader');
   const next = cluster.leader;
-  cluster.until(() => next?.assembled.deadlines.leading === true, 'its term to begin');
+  cluster.until(() => next?.assembled.deadlines.isLeader === true, 'its term to begin');
   const fromMs = cluster.nowMs;
   cluster.until(() => next?.assembled.leases.has(lease) === false, 'the end of the lease');
   const tookMs = cluster.nowMs - fromMs;
@@ -75,7 +75,7 @@ test('an isolated leader expires nothing, and its revocations are not forwarded 
     'another leader',
   );
   const next = cluster.members.find((member) => member !== leader && member.localMember.isLeader);
-  cluster.until(() => next?.assembled.deadlines.leading === true, 'its term to begin');
+  cluster.until(() => next?.assembled.deadlines.isLeader === true, 'its term to begin');
   for (let ms = 0; ms < 8000; ms += 500) {
     next?.assembled.deadlines.renew(next.assembled.leases.slotOf(lease));
     if (ms === 3000) cluster.heal();

@@ -1,6 +1,6 @@
 /**
- * Observes the voters whose `--leader-priority` is above that of this member while it leads, and carries out what
- * `leadership/preference.ts` decides. While there is no such voter, it sends no requests.
+ * Runs on the leader: polls voters with a higher `--leader-priority`, and transfers leadership when
+ * `leadership/preference.ts` says so. Sends no requests if there is no such voter.
  */
 import type { AlarmStore } from '../apply/alarm-store.js';
 import { idToHex, type MemberId } from '../base/ids.js';
@@ -35,7 +35,7 @@ export interface PreferredLeaderDeps {
   readonly members: Pick<MembershipStore, 'list'>;
   readonly peers: Pick<Peers, 'activeSinceMs' | 'priorityOf' | 'request'>;
   readonly transfer: Pick<LeaderTransfer, 'move'>;
-  /** A leader's data goes to every member that needs a snapshot, so priorities are ignored under a CORRUPT alarm. */
+  /** A CORRUPT alarm disables priorities, because a corrupt leader would spread its data through snapshots. */
   readonly alarms: Pick<AlarmStore, 'corrupt'>;
   readonly log: Logger;
 }
@@ -49,8 +49,8 @@ export class PreferredLeader {
   readonly #deps: PreferredLeaderDeps;
   #preference: Preference;
   #isSurveying = false;
-  /** A healthy voter was connected at the previous check, and has applied what was committed then. */
-  #previous = { nowMs: Number.NEGATIVE_INFINITY, committed: 0 };
+  /** Time and commit index of the last check. A healthy voter has stayed connected since, and applied that index. */
+  #lastCheck = { nowMs: Number.NEGATIVE_INFINITY, committed: 0 };
 
   constructor(options: PreferredLeaderOptions, deps: PreferredLeaderDeps) {
     this.#options = options;
@@ -80,7 +80,7 @@ export class PreferredLeader {
       this.#isSurveying = false;
       if (member.isLeader && member.term === term && !member.isTransferring)
         this.#decide(voters.map(({ id }) => this.#candidateOf(id, survey)));
-      this.#previous = current;
+      this.#lastCheck = current;
     });
   }
 
@@ -94,9 +94,9 @@ export class PreferredLeader {
     const match = node.raft.tracker.get(id)?.match ?? 0;
     const { state, isFull, hasLatentDamage, connected } = survey.get(id) ?? {};
     const canLead = canCommit(survey, id, member.memberId) && !(isFull || hasLatentDamage || alarms.corrupt);
-    const keepsUp = Math.min(match, state?.kind === 'intact' ? state.applied : match) >= this.#previous.committed;
-    const stayedConnected = (peers.activeSinceMs(id) ?? Number.POSITIVE_INFINITY) <= this.#previous.nowMs;
-    // As their leader, it would cut off the members that it does not reach. etcd and 0.4.0 do not say which they reach.
+    const keepsUp = Math.min(match, state?.kind === 'intact' ? state.applied : match) >= this.#lastCheck.committed;
+    const stayedConnected = (peers.activeSinceMs(id) ?? Number.POSITIVE_INFINITY) <= this.#lastCheck.nowMs;
+    // Members that would be cut off if this candidate led. etcd and 0.4.0 do not report their connections.
     const unreached = members
       .list()
       .filter(

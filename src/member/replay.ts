@@ -2,15 +2,15 @@
  * Applies a stopped member's unapplied log entries, as its next start would. A tool can then save a state that has
  * every acknowledged write.
  *
- * This is the real member, but its log is not written and it has no peers. A sole voter elects itself, and so commits all
- * of its log. Any other member applies only what it knows to be committed.
+ * It runs the real member code, without WAL writes or peers. A sole voter elects itself, and so commits all of its log.
+ * Any other member applies only what it knows to be committed.
  */
 
 import type { Bytes } from '../base/bytes.js';
 import { check, isBug } from '../base/check.js';
 import type { ClusterId, MemberId } from '../base/ids.js';
 import type { Logger } from '../base/logger.js';
-import { snapshotImage } from '../cluster/snapshot-image.js';
+import { encodeSnapshotImage } from '../cluster/snapshot-image.js';
 import type { ValueStore } from '../mvcc/value-store.js';
 import { assemble } from './assembly.js';
 import { memberDefaults } from './config/options.js';
@@ -22,7 +22,7 @@ import { withoutRejectedLearners } from './records/etcd-membership.js';
 
 export interface ReplayDeps {
   readonly identity: { readonly memberId: MemberId; readonly clusterId: ClusterId };
-  /** The entries are applied to these values, which must not be those of the member itself. */
+  /** The store that the replay modifies. Pass a copy, never the stopped member's own store. */
   readonly values: ValueStore;
   readonly recovered: RecoveredLog;
   readonly log: Logger;
@@ -38,9 +38,9 @@ const limits = {
 export class Replay {
   readonly #assembly;
   /** The number of written batches that have not been reported as persisted yet. */
-  #unconfirmed = 0;
+  #pendingBatches = 0;
   #isStarted = false;
-  /** Why an entry could not be applied. The state is then that before this entry. */
+  /** Why an entry could not be applied. The state stays as it was before that entry. */
   error: string | undefined;
 
   constructor({ identity, values, recovered: stored, log }: ReplayDeps) {
@@ -61,7 +61,7 @@ export class Replay {
       nowMs: () => 0,
       wallMs: () => 0,
       random: () => 0,
-      persist: () => this.#unconfirmed++,
+      persist: () => this.#pendingBatches++,
       saveSnapshot: () => check(false, 'a replay takes no snapshots'),
       release() {},
       send() {},
@@ -82,9 +82,9 @@ export class Replay {
     try {
       if (!this.#isStarted) loop.start();
       this.#isStarted = true;
-      for (; this.#unconfirmed > 0; this.#unconfirmed--) loop.persisted();
+      for (; this.#pendingBatches > 0; this.#pendingBatches--) loop.persisted();
       member.applyMore();
-      return this.#unconfirmed === 0 && !member.isApplying;
+      return this.#pendingBatches === 0 && !member.isApplying;
     } catch (cause) {
       if (!isBug(cause)) throw cause;
       this.error = `entry ${this.applied + 1} cannot be applied: ${cause.message}`;
@@ -92,9 +92,9 @@ export class Replay {
     }
   }
 
-  /** The members, as a `.snap` file has them. */
-  image(): Bytes {
-    return snapshotImage(this.#assembly.members);
+  /** Returns the membership, encoded as in a `.snap` file. */
+  membershipSnapshot(): Bytes {
+    return encodeSnapshotImage(this.#assembly.members);
   }
 
   /** Call this after the last step. */

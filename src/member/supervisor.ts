@@ -1,6 +1,6 @@
 /**
- * Runs a member's lifecycle state machine for the life of the process, and executes its effects one at a time. It
- * decides nothing. `host/` and `sim/` supply the machine.
+ * Runs a member's lifecycle state machine for the life of the process, and executes its effects one at a time.
+ * `lifecycle.ts` makes the decisions. `host/` and `sim/` each implement `SupervisedMachine`.
  */
 
 import { check } from '../base/check.js';
@@ -21,7 +21,7 @@ import {
 } from './lifecycle/lifecycle.js';
 import type { Mode } from './ports/mode.js';
 import { ConflictAlarm } from './repair/conflict-alarm.js';
-import { type Examination, examine, type StoppedFiles } from './repair/examination.js';
+import { type Examination, examine, type OfflineFiles } from './repair/examination.js';
 import type { planRepair } from './repair/plan.js';
 import { Rebuild } from './repair/rebuild.js';
 import type { Repair } from './repair/repair.js';
@@ -37,14 +37,14 @@ export interface SupervisedMember {
 
 export interface MemberStorage {
   readonly directory: RepairDirectory;
-  readonly files: StoppedFiles;
+  readonly files: OfflineFiles;
 }
 
 /** The data directory has an empty log that an earlier start created under a different member ID. */
 export class ForeignLogError extends Error {}
 
 export interface SupervisedMachine {
-  /** The member of the server, from its assembly until `close`. */
+  /** The current member. Defined from its assembly until `close`. */
   readonly member: SupervisedMember | undefined;
   nowMs(): number;
   damageOf(cause: unknown): Damage | undefined;
@@ -55,9 +55,9 @@ export interface SupervisedMachine {
   standBy(): void;
   /** Connects to peers without a server. Their messages go to `Supervisor.received`. */
   connect(): PeerConnection;
-  /** Closes the halted server or that connection, if there is one. */
+  /** Closes the halted server, or the connection from `connect`, if either is open. */
   close(done: () => void): void;
-  /** Quarantines the log and the values. `storage` is the directory without them. */
+  /** Quarantines the log and the values. `done` receives the storage, reopened without them. */
   quarantine(wasRemoved: boolean, done: (storage: MemberStorage | undefined) => void): void;
   /** Asks the cluster to make this member a voter, if it is a learner. */
   promote(): void;
@@ -72,7 +72,7 @@ export interface SupervisorDeps {
   readonly readReplica?: LifecycleInputs['readReplica'];
   readonly log: Logger;
   readonly electionMs: number;
-  /** The simulator replaces the decisions, to watch them and to plant mistakes. */
+  /** Overrides the decision functions, so that the simulator can observe them and plant bugs. */
   readonly decisions?: { readonly transition: typeof transition; readonly planRepair: typeof planRepair };
 }
 
@@ -110,7 +110,7 @@ export class Supervisor implements LifecycleLink {
     this.#enter(decide(this.#lifecycle, event, this.#inputs()));
   }
 
-  /** An effect or a task has thrown, and will not end. */
+  /** Stops the member because an effect or a task has thrown and will never complete. */
   failed(cause: unknown): void {
     this.#deps.machine.member?.boundary.halt();
     this.#isBusy = false;
@@ -137,9 +137,9 @@ export class Supervisor implements LifecycleLink {
     const isRunning = member !== undefined && member.mode.current !== 'halted';
     const report = isRunning ? member.repair.describe() : stoppedReport(this.directory?.identity);
     const current = this.#lifecycle;
-    const isProven = current.state === 'rebuilding' && this.#examination?.damage?.isReadError !== true;
+    const isDamageConfirmed = current.state === 'rebuilding' && this.#examination?.damage?.isReadError !== true;
     const revision = current.state === 'diverged' ? current.conflict.mark.revision : report.revision;
-    return { ...report, revision, mayBeIntact: !isRunning && !isProven, repair: this.#status() };
+    return { ...report, revision, mayBeIntact: !isRunning && !isDamageConfirmed, repair: this.#status() };
   }
 
   /** Serves the readable revisions of damaged files to peers, unless this member's hash differs. */
@@ -182,7 +182,7 @@ export class Supervisor implements LifecycleLink {
     if (next.state !== before.state) {
       this.#task?.stop();
       this.#task = undefined;
-      // Only the effects that clean up still apply in the new state.
+      // Drop the effects queued by the old state, except for cleanup.
       this.#effects = this.#effects.filter((effect) => ['halt', 'close', 'abstain'].includes(effect.do));
       this.#log(before, next);
     }
@@ -221,7 +221,7 @@ export class Supervisor implements LifecycleLink {
         this.#repairPeers = this.#examination = undefined;
         return machine.close(() => done());
       case 'examine':
-        return examine(this.#stored, effect.damage, (examination) => {
+        return examine(this.#onDisk, effect.damage, (examination) => {
           this.#examination = examination;
           done({ kind: 'examined', damage: examination.damage });
         });
@@ -249,7 +249,7 @@ export class Supervisor implements LifecycleLink {
         machine.member?.repair.checkSafeToHalt();
         break;
       case 'abstain':
-        this.#stored.directory.abstain(effect.damage);
+        this.#onDisk.directory.abstain(effect.damage);
         machine.member?.repair.catchUp();
         machine.standBy();
         break;
@@ -261,7 +261,7 @@ export class Supervisor implements LifecycleLink {
         this.#task = new ConflictAlarm(effect.conflict, this.#taskDeps(), this.#deps.readReplica);
         break;
       case 'clearConflict':
-        this.#stored.directory.clearConflict();
+        this.#onDisk.directory.clearConflict();
         break;
       case 'stop':
         machine.end(effect.reason);
@@ -270,7 +270,7 @@ export class Supervisor implements LifecycleLink {
   }
 
   #open(done: (result?: LifecycleEvent) => void): void {
-    // A server would create a new log.
+    // Check for a missing WAL first, because opening the server would create a new one.
     const missing = this.directory?.missingLog();
     if (missing !== undefined) return done({ kind: 'openFailed', damage: missing });
     this.directory?.finishReplacement();
@@ -282,17 +282,17 @@ export class Supervisor implements LifecycleLink {
     });
   }
 
-  get #stored() {
+  get #onDisk() {
     check(this.#storage !== undefined, 'a member in memory only starts, serves and stops');
     return this.#storage;
   }
 
   #taskDeps() {
     const { machine, log, electionMs, decisions } = this.#deps;
-    const { identity } = this.#stored.directory;
+    const { identity } = this.#onDisk.directory;
     check(identity !== undefined, 'the member knows its peers');
     this.#repairPeers ??= new RepairPeers(machine.connect(), identity, electionMs);
     const report = (event: LifecycleEvent) => this.report(event);
-    return { ...this.#stored, repairPeers: this.#repairPeers, log, electionMs, report, plan: decisions?.planRepair };
+    return { ...this.#onDisk, repairPeers: this.#repairPeers, log, electionMs, report, plan: decisions?.planRepair };
   }
 }

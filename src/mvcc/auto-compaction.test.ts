@@ -2,7 +2,7 @@
 // The oldest sample is one step older than the retention, because etcd compacts before it takes the next sample.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { type AutoCompactor, autoCompactor, PeriodicCompactor, RevisionCompactor } from './auto-compaction.js';
+import { type AutoCompactor, createAutoCompactor, PeriodicCompactor, RevisionCompactor } from './auto-compaction.js';
 
 const minuteMs = 60_000;
 
@@ -86,7 +86,7 @@ test('revision: compacts every 5 minutes and keeps the given number of revisions
 });
 
 test('nothing is planned without a mode or a retention', () => {
-  equal(autoCompactor(undefined), undefined);
-  equal(autoCompactor({ mode: 'periodic', retentionMs: 0 }), undefined);
-  equal(autoCompactor({ mode: 'revision', retention: 0 }), undefined);
+  equal(createAutoCompactor(undefined), undefined);
+  equal(createAutoCompactor({ mode: 'periodic', retentionMs: 0 }), undefined);
+  equal(createAutoCompactor({ mode: 'revision', retention: 0 }), undefined);
 });

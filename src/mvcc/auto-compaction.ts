@@ -8,7 +8,7 @@
  *                every 6 minutes), and each period (at least every hour) compacts to the sample of one retention ago
  *     revision   keeps a number of revisions. It checks every 5 minutes
  *
- * Only the member's uptime counts. The samples can be saved across a restart.
+ * Downtime does not count toward the retention. The samples can be saved across a restart.
  *
  * A follower may call `tick` with `isLeader` false, so that it already has samples when it becomes the leader.
  */
@@ -29,7 +29,7 @@ export type AutoCompaction =
   | { readonly mode: 'revision'; readonly retention: number };
 
 /** Returns undefined when automatic compaction is off: no mode, or a retention of 0. */
-export function autoCompactor(
+export function createAutoCompactor(
   config: AutoCompaction | undefined,
   savedSamples: readonly Sample[] = [],
 ): AutoCompactor | undefined {
@@ -52,7 +52,7 @@ const hourMs = 3_600_000;
 const samplesPerPeriod = 10;
 
 export class PeriodicCompactor implements AutoCompactor {
-  readonly sampleMs: number;
+  readonly sampleIntervalMs: number;
   readonly #retentionMs: number;
   readonly #periodMs: number;
   readonly #savedSamples: readonly Sample[];
@@ -68,7 +68,7 @@ export class PeriodicCompactor implements AutoCompactor {
     check(retentionMs > 0, 'automatic compaction has a retention above 0');
     this.#retentionMs = retentionMs;
     this.#periodMs = Math.min(retentionMs, hourMs);
-    this.sampleMs = this.#periodMs / samplesPerPeriod;
+    this.sampleIntervalMs = this.#periodMs / samplesPerPeriod;
     this.#savedSamples = savedSamples;
   }
 
@@ -90,7 +90,7 @@ export class PeriodicCompactor implements AutoCompactor {
   #sample(nowMs: number, revision: number): void {
     this.#samples.push({ atMs: nowMs, revision });
     while (this.#hasExpired(1, nowMs)) this.#samples.shift();
-    this.#nextAtMs = nowMs + this.sampleMs;
+    this.#nextAtMs = nowMs + this.sampleIntervalMs;
   }
 
   #hasExpired(sample: number, nowMs: number): boolean {

@@ -21,7 +21,7 @@ export interface ChangeListener {
 
 /** Tracks the stored size of each live key. */
 export interface SizeListener {
-  /** The index already has the change. A size of 0 means that the key does not exist. */
+  /** Called after the index has been updated. A size of 0 means that the key does not exist. */
   resized(key: Bytes, beforeBytes: number, afterBytes: number): void;
 }
 
@@ -31,7 +31,7 @@ export interface History {
   readonly revision: number;
   /** Target of the last requested compaction, -1 if there was none. New readers must not begin below it. */
   readonly compactedRevision: number;
-  /** Nothing from this revision on has been dropped yet. Older values can be read only from a view of `pins`. */
+  /** History is intact from this revision on. Older values can be read only from a view of `pins`. */
   readonly keptRevision: number;
   readonly pins: Pins;
   readonly values: ValueStore;

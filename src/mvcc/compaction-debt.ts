@@ -9,10 +9,10 @@
  */
 
 /** Visiting a revision or a key costs as much as reading this many bytes. */
-export const rowBytes = 224;
+export const rowCostBytes = 224;
 const paceMin = 2;
 const paceMax = 16;
-/** A smaller debt waits for the next regular slice, so that a light write load keeps the pauses between batches. */
+/** The debt, in batches, above which compaction stops pausing. Under a light write load it pauses as usual. */
 const thresholdBatches = 16;
 
 export class CompactionDebt {
@@ -20,7 +20,7 @@ export class CompactionDebt {
   #bytes = 0;
 
   constructor(batchLimit: number) {
-    this.#thresholdBytes = thresholdBatches * batchLimit * rowBytes;
+    this.#thresholdBytes = thresholdBatches * batchLimit * rowCostBytes;
   }
 
   get isDue(): boolean {
@@ -29,7 +29,7 @@ export class CompactionDebt {
 
   /** Adds the debt for writing a value of `bytes` while `requests` compaction requests are unfinished. */
   recordWrite(bytes: number, requests: number): void {
-    this.#bytes += Math.min(paceMax, paceMin * requests ** 2) * (bytes + rowBytes);
+    this.#bytes += Math.min(paceMax, paceMin * requests ** 2) * (bytes + rowCostBytes);
   }
 
   recordWork(bytes: number): void {

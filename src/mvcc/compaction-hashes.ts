@@ -1,4 +1,4 @@
-/** Hashes that finished compactions computed. `HashKV` at such a revision returns the cached hash. */
+/** A hash of the key-value history. Those computed by compactions are cached, and `HashKV` reuses them. */
 export interface KvHash {
   readonly hash: number;
   /** The hash covers all history after this compacted revision. -1 if nothing was compacted yet. */

@@ -16,9 +16,9 @@
  * Compaction keeps up with writes in two ways. Requests that arrive while one compaction runs are merged into a single
  * one, so at most two are unfinished. And every write adds to its debt, see `CompactionDebt`.
  *
- * `index/compaction.ts` decides which revisions a key keeps, and shows it by an example. The rule is etcd's, except in
- * one case: when a transaction at the target deletes a key and puts it again, etcd 3.7.5 drops the new value although
- * the key is alive. Here it stays.
+ * `index/compaction.ts` decides which revisions a key keeps, and has an example. The rule is etcd's, except in one
+ * case: when a transaction at the target deletes a key and puts it again, etcd 3.7.5 drops the new value although the
+ * key is alive. Here it stays.
  */
 
 import type { Bytes } from '../base/bytes.js';
@@ -27,7 +27,7 @@ import type { Work } from '../base/tasks/work.js';
 import { printDuration } from '../base/text/go-text.js';
 import type { ErrorName } from '../wire/errors.js';
 import { buckets, finishedCompactionKey, scheduledCompactionKey } from './buckets.js';
-import { CompactionDebt, rowBytes } from './compaction-debt.js';
+import { CompactionDebt, rowCostBytes } from './compaction-debt.js';
 import type { KvHash } from './compaction-hashes.js';
 import type { DroppedVisitor } from './key-index.js';
 import { KvHasher } from './kv-hasher.js';
@@ -36,7 +36,7 @@ import { RevisionSet } from './revision-set.js';
 import { sizeFields } from './size-fields.js';
 import { isAnyAlive } from './sliced-scans.js';
 import type { Store, StoreOptions } from './store.js';
-import type { PackedValue, ValueStore, ValueVisitor } from './value-store.js';
+import type { CompressedValue, ValueStore, ValueVisitor } from './value-store.js';
 
 /** A slice ends after this many bytes, even within a batch. Decompressing them takes half a millisecond. */
 const sliceBytesMax = 224 << 10;
@@ -60,7 +60,7 @@ interface Job {
  * Resumed and merged compactions store no hash, because a wrong hash makes etcd raise CORRUPT. A resumed one would miss
  * the revisions already dropped, and a merged one would include revisions that other members have dropped.
  */
-const hasHash = ({ isResumed, merged }: Job): boolean => !isResumed && merged.length === 0;
+const computesHash = ({ isResumed, merged }: Job): boolean => !isResumed && merged.length === 0;
 
 type Phase = 'wait' | 'index' | 'alive' | 'values';
 
@@ -71,7 +71,7 @@ export class Compactor {
   /** The running compaction, and the one that follows it. */
   readonly #jobs: Job[] = [];
   readonly #debt: CompactionDebt;
-  /** Waiters of the jobs that `reset` dropped. */
+  /** Waiters of the jobs that `reset` discarded. */
   readonly #orphanedWaiters: CompactionWaiter[] = [];
 
   /** Time of the next call to `step`. Infinite when there is nothing to do. */
@@ -165,7 +165,7 @@ export class Compactor {
   }
 
   /** True when the next slice works on the index, and not on values. */
-  get isInIndex(): boolean {
+  get isScanningIndex(): boolean {
     return this.#phase === 'index' || this.#phase === 'alive';
   }
 
@@ -194,7 +194,7 @@ export class Compactor {
 
   #walkIndex(job: Job, nowMs: number): void {
     this.#nextKey = this.#store.index.compact(job.revision, this.#nextKey, this.#batchLimit, this.#onDropped);
-    this.#debt.recordWork(this.#batchLimit * rowBytes);
+    this.#debt.recordWork(this.#batchLimit * rowCostBytes);
     this.nextStepAtMs = nowMs;
     if (this.#nextKey !== undefined) return;
     this.#phase = 'alive';
@@ -205,7 +205,7 @@ export class Compactor {
     this.nextStepAtMs = nowMs;
     const search = this.#liveKeySearch?.next();
     if (search?.done !== true) {
-      this.#debt.recordWork(this.#batchLimit * rowBytes);
+      this.#debt.recordWork(this.#batchLimit * rowCostBytes);
       return;
     }
     this.#phase = 'values';
@@ -228,7 +228,7 @@ export class Compactor {
     return any;
   }
 
-  readonly #visit: ValueVisitor<Bytes | PackedValue> = (main, sub, tombstone, value, skippedBytes) => {
+  readonly #visit: ValueVisitor<Bytes | CompressedValue> = (main, sub, tombstone, value, skippedBytes) => {
     if (this.#sliceRows === this.#batchLimit || this.#sliceBytes >= sliceBytesMax) {
       this.#nextMain = main;
       this.#nextSub = sub;
@@ -237,12 +237,12 @@ export class Compactor {
     this.#sliceRows++;
     this.#sliceBytes += value.length + skippedBytes;
     const job = this.#jobs[0] as Job;
-    // Every tombstone below the target is dropped, even one that the index does not report. There is such a tombstone
-    // when a transaction at an earlier target deleted a key and put it again: it stayed in the values, but not in the
-    // index.
+    // Drop every tombstone below the target, even if the index does not report it. If a transaction at an earlier
+    // target deleted and re-created a key, its tombstone remains only in the value store.
     const drop = tombstone ? main < job.revision : this.#dropped.has(main, sub);
     if (drop) this.#toDrop.push(main, sub, tombstone ? 1 : 0, value.length);
-    if (hasHash(job) && (main > job.previous || !drop || !this.#anyKept)) this.#hasher.add(main, sub, tombstone, value);
+    if (computesHash(job) && (main > job.previous || !drop || !this.#anyKept))
+      this.#hasher.add(main, sub, tombstone, value);
     return true;
   };
 
@@ -254,7 +254,7 @@ export class Compactor {
     const [main, sub] = [this.#nextMain, this.#nextSub];
     if (values.scanPacked === undefined) values.scan(main, sub, job.revision + 1, this.#visit);
     else values.scanPacked(main, sub, job.revision + 1, this.#visit);
-    this.#debt.recordWork(this.#sliceRows * rowBytes + this.#sliceBytes);
+    this.#debt.recordWork(this.#sliceRows * rowCostBytes + this.#sliceBytes);
     const toDrop = this.#toDrop;
     for (let i = 0; i < toDrop.length; i += 4)
       values.drop(toDrop[i] as number, toDrop[i + 1] as number, toDrop[i + 2] === 1, toDrop[i + 3]);
@@ -268,7 +268,7 @@ export class Compactor {
   #finish(job: Job, nowMs: number): void {
     const store = this.#store;
     store.values.setRecord(buckets.meta, finishedCompactionKey, encodeRevision(job.revision));
-    const hash = hasHash(job) ? this.#hasher.end() : undefined;
+    const hash = computesHash(job) ? this.#hasher.end() : undefined;
     this.#logFinished(job, hash, nowMs);
     if (hash !== undefined) store.hashes.add(hash);
     this.#dropped = new RevisionSet();
@@ -279,7 +279,7 @@ export class Compactor {
     for (const waiter of job.waiters) waiter.compacted();
   }
 
-  /** Logs a line for each request. The last one of a merged compaction counts all the dropped revisions. */
+  /** Logs a line for each request. If requests were merged, the last line reports all dropped revisions. */
   #logFinished({ revision, merged, isResumed }: Job, kvHash: KvHash | undefined, nowMs: number): void {
     const { log, values } = this.#store;
     const sizes = sizeFields(values);

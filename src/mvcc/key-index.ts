@@ -37,7 +37,7 @@ export type SizeCursor = { readonly key: Bytes; readonly until: number };
 /** `liveBytes` is 0 for a deleted key. A long history is reported in several calls, and only the first has `liveBytes`. */
 export type SizeVisitor = (key: Bytes, liveBytes: number, oldRevisions: number, historyBytes: number) => void;
 
-/** A deletion is stored as the key alone. */
+/** The stored size of a tombstone, which holds only the key. */
 export const tombstoneBytesOf = (key: Bytes): number => key.length + 2;
 
 /** In all methods, an undefined `end` means "every key from `key` on", and `revision` 0 means "the newest". */
@@ -88,7 +88,7 @@ export interface KeyIndex {
   /** Counts the keys in [key, end) alive at `revision`: O(log n) at the newest revision, otherwise O(range size). */
   count(key: Bytes, end: Bytes | undefined, revision: number): number;
 
-  /** Visits all keys before `end` that have a revision, in order. Stops after about `revisionsMax` revisions. */
+  /** Reports the sizes of each key before `end`, in order. Returns a cursor after about `revisionsMax` revisions. */
   measure(from: SizeCursor, end: Bytes | undefined, visit: SizeVisitor, revisionsMax: number): SizeCursor | undefined;
 
   /**
@@ -106,5 +106,5 @@ export interface KeyIndex {
    * Visits the revisions up to `revision` that a compaction to `revision` keeps and a hash must include: etcd's `Keep`.
    * In key order.
    */
-  keep(revision: number, visit: (main: number, sub: number) => void): void;
+  visitKeptRevisions(revision: number, visit: (main: number, sub: number) => void): void;
 }

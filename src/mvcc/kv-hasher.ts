@@ -7,7 +7,7 @@ import type { Checksum } from '../wire/wal/format.js';
 import { buckets } from './buckets.js';
 import type { KvHash } from './compaction-hashes.js';
 import { revisionBytes, writeRevision } from './revision-bytes.js';
-import type { PackedValue } from './value-store.js';
+import type { CompressedValue } from './value-store.js';
 
 const bucket = utf8(buckets.key);
 
@@ -34,7 +34,7 @@ export class KvHasher {
    * the compacted revision is kept but not hashed: etcd before 3.5.16 did not keep it, and hashes had to stay equal
    * across versions.
    */
-  add(main: number, sub: number, tombstone: boolean, value: Bytes | PackedValue): void {
+  add(main: number, sub: number, tombstone: boolean, value: Bytes | CompressedValue): void {
     if (main > this.#revision || (tombstone && main === this.#compactRevision)) return;
     const length = writeRevision(this.#key, 0, main, sub, tombstone);
     const sum = crc32c(this.#key, 0, length, this.#sum);

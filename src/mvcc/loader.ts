@@ -21,7 +21,7 @@ import type { Store } from './store.js';
 /** The budget counts revisions and attached keys. Every 4 KiB of their size costs one more step. */
 const bytesPerStepLog2 = 12;
 
-/** The store's index must be empty, or current up to `indexedRevision`. Only later revisions are read. */
+/** Loads the revisions after `indexedRevision`. The index must be empty, or up to date as of that revision. */
 export function* loadStore(store: Store, budget = new Budget(), indexedRevision = 0): Work<void> {
   check(indexedRevision > 0 || store.index.liveKeys === 0, 'a store is loaded into an empty index');
   const newest = yield* indexValues(store, budget, indexedRevision);
@@ -38,7 +38,7 @@ export function* loadStore(store: Store, budget = new Budget(), indexedRevision 
   if (scheduled > Math.max(finished, 0)) store.compactor.resume(scheduled);
 }
 
-/** Returns the newest revision. */
+/** Adds the stored revisions to the index, and returns the newest. */
 function* indexValues({ index, values }: Store, budget: Budget, indexedRevision: number): Work<number> {
   const kv = new KeyValue();
   const state = new KeyState();

@@ -96,7 +96,7 @@ class Counted {
       const sink = {
         writable: true,
         compacted() {},
-        events: (_: unknown, { encoded }: { encoded: number }) => (events += encoded),
+        events: (_: unknown, { encodedCount: encoded }: { encodedCount: number }) => (events += encoded),
       };
       const spec = { id: 0, key, end: endOfKey(key), progressNotify: false, fragment: false };
       this.hub.watch(this.hub.open(sink), {

@@ -83,7 +83,7 @@ export class MemoryValues implements ValueStore {
     for (const { key, value } of records.slice(recordIndex(records, from))) if (visit(key, value) === false) return;
   }
 
-  /** A copy of everything: good enough for tests, and for data that fits into memory twice. */
+  /** Returns a full copy, which is good enough for tests, and for data that fits into memory twice. */
   view(_onEvicted?: () => void): ValuesView {
     const copy = new MemoryValues();
     copy.#copyFrom(this);
@@ -95,7 +95,7 @@ export class MemoryValues implements ValueStore {
     };
   }
 
-  /** Views are copies, so there is nothing that closing one would free. */
+  /** Only checks the size. Views are copies here, so closing them would free nothing. */
   shrinkBelow(bytes: number): boolean {
     return this.sizeBytes() < bytes;
   }

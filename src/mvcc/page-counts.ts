@@ -5,11 +5,11 @@
  * by a walk, which would make a full listing quadratic. So each page caches the count for the next page. The cache key
  * is the first key that was not returned, because clients differ in the start key that they send.
  *
- * Invariant: every revision here is finished, so its keys never change.
+ * Invariant: only committed revisions are cached, so the counts never go stale.
  */
 import { type Bytes, compareBytes } from '../base/bytes.js';
 
-/** Each listing in progress has one entry. */
+/** The cache size. Each paginated listing in progress uses one entry. */
 const entriesMax = 128;
 const keyBytesMax = 4096;
 

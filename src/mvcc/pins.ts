@@ -6,7 +6,7 @@
  *
  * - An internal reader, such as a hash, finishes first.
  * - A reader that is paced by its client detaches: it copies what it needs from the index, and continues from a view.
- *   That view is closed when a write needs its share of the quota, or when the disk is getting full.
+ *   That view is closed when a write needs the quota space that it holds, or when the disk is getting full.
  *
  * A reader that blocks a compaction or holds a view is invalidated once it has stalled for `stalledMsMax`.
  */
@@ -15,7 +15,7 @@ import type { ValueStore, ValuesView } from './value-store.js';
 export const stalledMsMax = 30_000;
 /** Each compaction opens at most one view. Beyond this many, the oldest is closed and its readers are invalidated. */
 export const viewsMax = 16;
-/** In the units of `DiskSpace.headroom`. New keys are rejected below 1. */
+/** Views are closed when `DiskSpace.headroom` falls below this. For comparison, new keys are rejected below 1. */
 const headroomMin = 2;
 
 /** `working`: call again immediately. `waiting`: call again after a pause. */
@@ -47,7 +47,7 @@ export class Pin implements PinnedReader {
   }
 }
 
-/** The values before a compaction. They have all changes of the revisions in [from, until). */
+/** A view of the value store from before a compaction. It holds every change of the revisions in [from, until). */
 export interface RetainedValues {
   readonly from: number;
   readonly until: number;
@@ -104,19 +104,19 @@ export class Pins {
   }
 
   /**
-   * The values as they were when `reader` was detached. They cover every revision that it reads, even those that only a
-   * later compaction drops.
+   * Returns the view opened when `reader` detached. It covers every revision that the reader needs, even those that
+   * only a later compaction drops.
    */
   viewOf(reader: PinnedReader): ValuesView | undefined {
     return this.#retained.find(({ readers }) => readers.has(reader))?.view;
   }
 
-  /** The values for a watcher that has yet to be sent a compacted revision, if they are still there. */
+  /** Returns the open view that holds the compacted `revision`, if any, for a lagging watcher. */
   viewAt(revision: number): RetainedValues | undefined {
     return this.#retained.find(({ from, until }) => from <= revision && revision < until);
   }
 
-  /** Prepares a compaction from `from` to `until`, which must begin as soon as this returns `done`. */
+  /** Detaches the readers that block a compaction to `until`. Start the compaction as soon as this returns `done`. */
   detachReaders(from: number, until: number, nowMs: number): DetachStatus {
     this.#waiting ??= { sinceMs: nowMs, watchers: new Set(this.watchersBelow(until)) };
     const { sinceMs, watchers } = this.#waiting;

@@ -30,7 +30,7 @@ interface Entry {
 }
 
 /** Entries sorted by key. They are kept in blocks, so that an insertion moves only a few of them. */
-class Entries {
+class SortedEntries {
   readonly #blocks: Entry[][] = [[]];
 
   find(key: Bytes): Entry | undefined {
@@ -101,7 +101,7 @@ function lowerBound(block: readonly Entry[], key: Bytes): number {
 }
 
 export class PlainIndex implements KeyIndex {
-  readonly #entries = new Entries();
+  readonly #entries = new SortedEntries();
   #lastPut: Change | undefined;
 
   get liveKeys(): number {
@@ -120,7 +120,7 @@ export class PlainIndex implements KeyIndex {
 
   findAt(key: Bytes, revision: number, into: KeyState): boolean {
     const entry = this.#entries.find(key);
-    const change = entry && aliveAt(entry, revision);
+    const change = entry && livePutAt(entry, revision);
     if (change === undefined) return false;
     fill(into, change);
     return true;
@@ -132,7 +132,7 @@ export class PlainIndex implements KeyIndex {
 
   put(key: Bytes, main: number, sub: number, lease: LeaseId, into: KeyState): LeaseId {
     const entry = this.#entries.find(key) ?? this.#insert(key);
-    const before = aliveAt(entry, 0);
+    const before = livePutAt(entry, 0);
     const change = {
       main,
       sub,
@@ -155,7 +155,7 @@ export class PlainIndex implements KeyIndex {
 
   tombstone(key: Bytes, main: number, sub: number): boolean {
     const entry = this.#entries.find(key);
-    if (entry === undefined || aliveAt(entry, 0) === undefined) return false;
+    if (entry === undefined || livePutAt(entry, 0) === undefined) return false;
     entry.changes.push({ main, sub, tombstone: true, create: 0, version: 0, lease: noLease, storedBytes: 0 });
     entry.isAlive = false;
     return true;
@@ -180,7 +180,7 @@ export class PlainIndex implements KeyIndex {
     for (const entry of this.#entries.from(key)) {
       if (end !== undefined && compareBytes(entry.key, end) >= 0) return undefined;
       if (left-- <= 0) return entry.key.slice();
-      const change = aliveAt(entry, revision);
+      const change = livePutAt(entry, revision);
       if (change === undefined) continue;
       fill(state, change);
       if (!visit(entry.key, state)) return undefined;
@@ -222,7 +222,7 @@ export class PlainIndex implements KeyIndex {
       slice.push(entry);
     }
     for (const entry of slice) {
-      const keptFrom = firstKept(entry.changes, revision);
+      const keptFrom = firstKeptIndex(entry.changes, revision);
       for (const { main, sub, tombstone } of entry.changes.slice(0, keptFrom)) dropped(main, sub, tombstone);
       entry.changes = entry.changes.slice(keptFrom);
       if (entry.changes.length === 0) this.#entries.remove(entry);
@@ -230,9 +230,9 @@ export class PlainIndex implements KeyIndex {
     return next;
   }
 
-  keep(revision: number, visit: (main: number, sub: number) => void): void {
+  visitKeptRevisions(revision: number, visit: (main: number, sub: number) => void): void {
     for (const { changes } of this.#entries.from(noBytes)) {
-      const kept = changes[firstKept(changes, revision)];
+      const kept = changes[firstKeptIndex(changes, revision)];
       if (kept !== undefined && kept.main <= revision && !kept.tombstone) visit(kept.main, kept.sub);
     }
   }
@@ -245,7 +245,7 @@ export class PlainIndex implements KeyIndex {
 }
 
 /** The key's newest change with main <= `revision` (0: its newest change), or undefined if that is a tombstone. */
-function aliveAt(entry: Entry, revision: number): Change | undefined {
+function livePutAt(entry: Entry, revision: number): Change | undefined {
   const { changes } = entry;
   let [low, high] = [0, changes.length];
   while (low < high && revision !== 0) {
@@ -262,7 +262,7 @@ function aliveAt(entry: Entry, revision: number): Change | undefined {
  * first generation whose tombstone is at `revision` or later, or else the last generation. Its newest change at or
  * before `revision` is the first to stay.
  */
-function firstKept(changes: readonly Change[], revision: number): number {
+function firstKeptIndex(changes: readonly Change[], revision: number): number {
   let start = 0;
   let end = changes.length;
   for (let i = 0; i < changes.length; i++) {

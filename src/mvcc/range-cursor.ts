@@ -20,7 +20,7 @@ import { workSizes } from '../base/tasks/work-sizes.js';
 import type { ErrorName } from '../wire/errors.js';
 import { KeyValue } from '../wire/messages/key-value.js';
 import type { RangeRequest } from '../wire/messages/kv-requests.js';
-import { rangeKvSize, writeRangeEnd, writeRangeKvPrefix } from '../wire/messages/kv-responses.js';
+import { rangeKvSize, writeRangeKvPrefix, writeRangeTrailer } from '../wire/messages/kv-responses.js';
 import { highOf, lowOf } from '../wire/proto/int64.js';
 import { varintSize, Writer } from '../wire/proto/writer.js';
 import { KeyState, type KeyVisitor } from './key-index.js';
@@ -31,8 +31,8 @@ import { RangeQuery, valueSource } from './range-query.js';
 import { RangeSelection } from './range-selection.js';
 import type { Store } from './store.js';
 
-/** A window that holds the keys themselves also ends at this size. */
-const windowBytes = 256 << 10;
+/** The size limit of a keys-only window, which holds the encoded keys. */
+const windowBytesMax = 256 << 10;
 /** The memory of a key in the window. */
 const entryBytes = 24;
 
@@ -44,18 +44,18 @@ export class RangeCursor implements PinnedReader {
   /** True when the limit cut off some keys. */
   more = false;
   /** Number of returned key-values. */
-  returned = 0;
-  /** Length of the response after its header. Known once `planned` is true. */
+  returnedCount = 0;
+  /** Length of the response after its header. Known once `isPlanned` is true. */
   bodyBytes = 0;
-  planned = true;
+  isPlanned = true;
   /** True when everything is written. */
   done = true;
   /** True when the pinned revision was dropped, because the reader stalled or used too much space. Writing stops. */
   isInvalid = false;
 
-  /** For a part of a larger response: omits `more` and `count`, and counts nothing beyond the limit. */
+  /** Set for one part of a larger response. Omits `more` and `count`, and counts nothing beyond the limit. */
   kvsOnly = false;
-  /** For the previous values in the response to a write: the tag of each stored key-value. */
+  /** Overrides the protobuf tag of each key-value, to return them as the `prev_kv` of a write. */
   kvTag: number | undefined;
 
   /** The reader that pins the revision. An owner other than the cursor must forward `detach` to it. */
@@ -77,21 +77,21 @@ export class RangeCursor implements PinnedReader {
   /** Undefined means "to the last key". */
   #end: Bytes | undefined;
   #isPinned = false;
-  /** True when the window takes all remaining keys, because the index is about to lose them. */
+  /** True once the window is growing to hold all remaining keys, before a compaction drops them from the index. */
   #isDetaching = false;
 
   // Progress of the plan.
   readonly #budget: Budget;
   #countKnown = false;
   #counted = 0;
-  /** Once this is true, the remaining keys are at most counted. */
+  /** True once the limit is reached. Further keys are only counted, if necessary. */
   #isLimitReached = false;
   /** The key where the walk continues. */
-  #next: Bytes = noBytes;
+  #nextKey: Bytes = noBytes;
   /** The first key after the current window, if there is one. */
   #nextWindowKey: Bytes | undefined;
   #kvsBytes = 0;
-  /** Set for a page at an older revision, along with the first key that its limit cuts off. */
+  /** The count cache. Set only for a paginated read at an older revision. */
   #pageCounts: PageCounts | undefined;
   #nextPageKey: Bytes = noBytes;
 
@@ -100,7 +100,7 @@ export class RangeCursor implements PinnedReader {
   readonly #staged = new Writer(64);
   #stagedAt = 0;
   readonly #out = new Writer(0);
-  /** The next entry to write, whether its prefix is written, and how many of its bytes are. */
+  /** The position of the next entry to write. `#offset` counts its bytes written so far. */
   #entry = 0;
   #isPrefixWritten = false;
   #offset = 0;
@@ -108,7 +108,7 @@ export class RangeCursor implements PinnedReader {
   #remaining = 0;
   #isTailWritten = false;
   /** Cost of the current call to `fill`. */
-  #spent = 0;
+  #fillCost = 0;
 
   readonly #visitor: KeyVisitor = (key, state) => this.#visitKey(key, state);
   readonly #refill: KeyVisitor = (key, state) => this.#window.count < this.#remaining && this.#addToWindow(key, state);
@@ -133,7 +133,7 @@ export class RangeCursor implements PinnedReader {
   }
 
   detach(): DetachStatus {
-    if (!this.planned) {
+    if (!this.isPlanned) {
       this.plan(workSizes.readCost);
       return 'working';
     }
@@ -178,8 +178,8 @@ export class RangeCursor implements PinnedReader {
   }
 
   #reset(): void {
-    this.more = this.planned = this.done = this.isInvalid = false;
-    this.count = this.returned = this.bodyBytes = this.heldBytes = 0;
+    this.more = this.isPlanned = this.done = this.isInvalid = false;
+    this.count = this.returnedCount = this.bodyBytes = this.heldBytes = 0;
     this.#countKnown = this.#isLimitReached = this.#isPrefixWritten = this.#isTailWritten = false;
     this.#counted = this.#kvsBytes = this.#stagedAt = this.#entry = this.#offset = 0;
     this.#nextWindowKey = this.#pageCounts = undefined;
@@ -202,7 +202,7 @@ export class RangeCursor implements PinnedReader {
 
   #planMany(key: Bytes, end: Bytes): void {
     this.#end = end.length === 1 && end[0] === 0 ? undefined : end;
-    this.#next = key;
+    this.#nextKey = key;
     if (this.#end !== undefined && compareBytes(key, end) >= 0) {
       this.#finishPlan();
       return;
@@ -216,7 +216,7 @@ export class RangeCursor implements PinnedReader {
       if (countOnly) return this.#finishPlan();
     } else if (walkLimit > 0) this.#pageCounts = this.#store.pageCounts;
     if (!needsSelection || countOnly) return;
-    this.heldBytes = this.#selection.bytesFor(key, this.#end);
+    this.heldBytes = this.#selection.estimateMemoryBytes(key, this.#end);
     this.#beginSelection();
   }
 
@@ -225,7 +225,7 @@ export class RangeCursor implements PinnedReader {
     this.#selection.begin();
   }
 
-  /** The revision as the index expects it, see `Store.at`. */
+  /** The revision to pass to the index, which expects 0 for the newest. */
   get #indexRevision(): number {
     return this.#store.indexRevisionOf(this.revision);
   }
@@ -237,19 +237,19 @@ export class RangeCursor implements PinnedReader {
   }
 
   planSome(): boolean {
-    if (this.planned || this.isInvalid) return this.planned;
+    if (this.isPlanned || this.isInvalid) return this.isPlanned;
     this.progress++;
     if (this.#isSelected ? this.#select() : this.#walk(this.#budget.left)) this.#finishPlan();
     else this.pin();
-    return this.planned;
+    return this.isPlanned;
   }
 
   /** Continues the walk by at most `keysMax` keys. Returns true at the end of the range. */
   #walk(keysMax: number): boolean {
     const counted = this.#counted;
-    const next = this.#store.index.scan(this.#next, this.#end, this.#indexRevision, this.#visitor, keysMax);
+    const next = this.#store.index.scan(this.#nextKey, this.#end, this.#indexRevision, this.#visitor, keysMax);
     this.#budget.left -= cost.key * (next === undefined ? this.#counted - counted : keysMax);
-    if (next !== undefined) this.#next = next;
+    if (next !== undefined) this.#nextKey = next;
     return next === undefined;
   }
 
@@ -275,33 +275,33 @@ export class RangeCursor implements PinnedReader {
       const selection = this.#selection;
       if (!this.#query.matches(state)) return true;
       selection.add(state, this.#lengthOf(key, state));
-      this.#isLimitReached = walkLimit > 0 && selection.matched > walkLimit;
+      this.#isLimitReached = walkLimit > 0 && selection.matchedCount > walkLimit;
       return !this.#isLimitReached || !this.#countKnown;
     }
     if (this.#pageCounts !== undefined) this.#visitPageKey(this.#pageCounts, key);
-    if (walkLimit > 0 && this.returned === walkLimit) {
+    if (walkLimit > 0 && this.returnedCount === walkLimit) {
       this.more = this.#isLimitReached = true;
       return !this.#countKnown;
     }
-    this.returned++;
+    this.returnedCount++;
     this.#kvsBytes += rangeKvSize(this.#lengthOf(key, state));
     if (this.#nextWindowKey === undefined) this.#addToWindow(key, state);
     return true;
   }
 
   #visitPageKey(counts: PageCounts, key: Bytes): void {
-    if (this.returned === this.#query.walkLimit) this.#nextPageKey = key.slice();
+    if (this.returnedCount === this.#query.walkLimit) this.#nextPageKey = key.slice();
     // Some clients begin a page with the last key of the previous one.
-    if (this.#countKnown || this.returned > 1) return;
+    if (this.#countKnown || this.returnedCount > 1) return;
     const remaining = counts.take(this.revision, key, this.#end ?? noBytes);
     if (remaining === undefined) return;
     this.#countKnown = true;
-    this.count = this.returned + remaining;
+    this.count = this.returnedCount + remaining;
   }
 
   /** Adds a key to the window. Returns false when the window is full; the key then begins the next one. */
   #addToWindow(key: Bytes, state: KeyState): boolean {
-    if (!this.#isDetaching && (this.#window.count === workSizes.windowKeys || this.#staged.at > windowBytes)) {
+    if (!this.#isDetaching && (this.#window.count === workSizes.windowKeys || this.#staged.at > windowBytesMax)) {
       this.#nextWindowKey = key.slice();
       return false;
     }
@@ -331,18 +331,18 @@ export class RangeCursor implements PinnedReader {
   #finishPlan(): void {
     if (!this.#countKnown) this.count = this.#counted;
     if (this.more)
-      this.#pageCounts?.add(this.revision, this.#nextPageKey, this.#end ?? noBytes, this.count - this.returned);
+      this.#pageCounts?.add(this.revision, this.#nextPageKey, this.#end ?? noBytes, this.count - this.returnedCount);
     this.#selecting = undefined;
     if (this.#isSelected) {
-      const { returned, matched, kvsBytes, entries, order } = this.#selection;
-      this.returned = returned;
-      this.more = matched > returned;
+      const { returnedCount, matchedCount: matched, kvsBytes, entries, order } = this.#selection;
+      this.returnedCount = returnedCount;
+      this.more = matched > returnedCount;
       this.#kvsBytes = kvsBytes;
       this.#entries = entries;
       this.#order = order;
     }
-    this.planned = true;
-    this.#remaining = this.returned;
+    this.isPlanned = true;
+    this.#remaining = this.returnedCount;
     this.bodyBytes = this.#kvsBytes;
     if (!this.kvsOnly) this.bodyBytes += (this.more ? 2 : 0) + (this.count === 0 ? 0 : 1 + varintSize(this.count));
   }
@@ -355,7 +355,7 @@ export class RangeCursor implements PinnedReader {
   #bytesAt(position: number): Bytes {
     const { mains, subs } = this.#entries;
     const entry = this.#entryAt(position);
-    const stored = this.#stored(mains[entry] as number, subs[entry] as number);
+    const stored = this.#readStored(mains[entry] as number, subs[entry] as number);
     if (this.#query.valueSource === valueSource.stored) return stored;
     const kv = this.#kv;
     kv.decode(stored, 0, stored.length);
@@ -363,13 +363,13 @@ export class RangeCursor implements PinnedReader {
     return kv.encode();
   }
 
-  /** Most values are still in the store after a compaction, where they are much quicker to find than in a view. */
-  #stored(main: number, sub: number): Bytes {
+  /** Reads a value. Tries the store before the view, because it is much faster and most values survive a compaction. */
+  #readStored(main: number, sub: number): Bytes {
     const store = this.#store;
     if (this.revision >= store.keptRevision) return store.getStored(main, sub);
     let value = store.values.get(main, sub);
     if (value !== undefined) return value;
-    this.#spent += workSizes.readCost / 32;
+    this.#fillCost += workSizes.readCost / 32;
     store.pins.viewOf(this.owner)?.scan(main, sub, main + 1, (_main, _sub, _tombstone, found) => {
       value = found;
       return false;
@@ -383,19 +383,19 @@ export class RangeCursor implements PinnedReader {
    * unless the body is `done`, the cursor is invalidated, or the slice has reached its cost limit.
    */
   fill(target: Bytes, at: number, end: number): number {
-    check(this.planned, 'a range is planned before it is written');
+    check(this.isPlanned, 'a range is planned before it is written');
     const out = this.#out;
     out.bytes = target;
     out.at = at;
-    this.#spent = 0;
+    this.#fillCost = 0;
     this.progress++;
-    while (!this.done && !this.isInvalid && this.#spent < workSizes.readCost) {
+    while (!this.done && !this.isInvalid && this.#fillCost < workSizes.readCost) {
       if (!this.#writeStaged(end) || !this.#writeValue(end)) break;
-      this.done = !this.#prepare();
+      this.done = !this.#stageNext();
     }
     if (this.done) this.#finish();
     else this.pin();
-    this.#budget.left -= this.#spent;
+    this.#budget.left -= this.#fillCost;
     out.bytes = noBytes;
     return out.at;
   }
@@ -429,7 +429,7 @@ export class RangeCursor implements PinnedReader {
     const bytes = this.#bytesAt(this.#entry);
     const until = Math.min(bytes.length, this.#offset + end - this.#out.at);
     // Selected values are scattered over the store, whereas values in key order are mostly next to each other.
-    this.#spent += this.#isSelected ? valueCost(bytes.length) : valueCost(bytes.length) / 2;
+    this.#fillCost += this.#isSelected ? valueCost(bytes.length) : valueCost(bytes.length) / 2;
     this.#out.raw(bytes, this.#offset, until);
     this.#offset = until;
     if (until < bytes.length) return false;
@@ -440,8 +440,8 @@ export class RangeCursor implements PinnedReader {
   }
 
   /** Prepares the next piece. Returns false when there is none. */
-  #prepare(): boolean {
-    const count = this.#isSelected ? this.returned : this.#window.count;
+  #stageNext(): boolean {
+    const count = this.#isSelected ? this.returnedCount : this.#window.count;
     if (this.#entry < count && this.#query.valueSource !== valueSource.fromIndex) {
       writeRangeKvPrefix(this.#staged, this.#entries.lengths[this.#entryAt(this.#entry)] as number, this.kvTag);
       this.#isPrefixWritten = true;
@@ -453,7 +453,7 @@ export class RangeCursor implements PinnedReader {
     }
     if (this.#isTailWritten || this.kvsOnly) return false;
     this.#isTailWritten = true;
-    writeRangeEnd(this.#staged, this.more, this.count);
+    writeRangeTrailer(this.#staged, this.more, this.count);
     return true;
   }
 
@@ -468,7 +468,7 @@ export class RangeCursor implements PinnedReader {
     this.#nextWindowKey = undefined;
     const { index } = this.#store;
     const next = index.scan(from, this.#end, this.#indexRevision, this.#refill, workSizes.readCost / 2);
-    this.#spent += next === undefined ? this.#window.count : workSizes.readCost / 2;
+    this.#fillCost += next === undefined ? this.#window.count : workSizes.readCost / 2;
     this.#nextWindowKey ??= next;
   }
 

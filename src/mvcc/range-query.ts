@@ -10,7 +10,7 @@
 import { type RangeRequest, sortOrder, sortTarget } from '../wire/messages/kv-requests.js';
 import type { KeyState } from './key-index.js';
 
-/** What the returned key-values are made from. */
+/** The source from which the returned key-values are built. */
 export const valueSource = {
   /** The stored bytes, unchanged. */
   stored: 0,

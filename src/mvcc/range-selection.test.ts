@@ -69,7 +69,7 @@ function select(store: Store, rangeQuery: RangeQuery, budget: Budget) {
     run(selection.prune());
   }
   run(selection.end());
-  const places = Array.from({ length: selection.returned }, (_, place) => selection.entryAt(place));
+  const places = Array.from({ length: selection.returnedCount }, (_, place) => selection.entryAt(place));
   return { mods: places.map((entry) => selection.entries.mains[entry]), entriesMost, slices };
 }
 

@@ -29,11 +29,11 @@ const entryBytes = 64;
 
 export class RangeSelection {
   /** Number of keys that matched, including those that were dropped again. */
-  matched = 0;
-  /** Length of the selected key-values in a response. Like their order, it is known at the end. */
+  matchedCount = 0;
+  /** The encoded size of the selected key-values. Valid only after `end`, like `order`. */
   kvsBytes = 0;
   entries = new RangeEntries();
-  /** Undefined when the entries are already in order. */
+  /** The entry indexes in sort order, or undefined if the entries are already sorted. */
   order: Uint32Array | undefined;
   readonly #store: Store;
   readonly #query: RangeQuery;
@@ -45,7 +45,7 @@ export class RangeSelection {
   /** Number of entries whose value was read. */
   #readCount = 0;
   /** An entry ranked after this one cannot be selected any more. */
-  #lastRank: number | undefined;
+  #cutoffRank: number | undefined;
 
   constructor(store: Store, query: RangeQuery, budget: Budget) {
     this.#store = store;
@@ -57,15 +57,15 @@ export class RangeSelection {
   begin(): void {
     const { limit, byValue } = this.#query;
     this.#limit = limit > 0 ? limit : Number.POSITIVE_INFINITY;
-    this.matched = this.kvsBytes = this.#readCount = 0;
-    this.order = this.#lastRank = undefined;
+    this.matchedCount = this.kvsBytes = this.#readCount = 0;
+    this.order = this.#cutoffRank = undefined;
     this.#prefixes = byValue ? new ValuePrefixes() : undefined;
     this.release();
     this.entries.count = 0;
   }
 
   /** About how much memory it takes to select from this range. 0 if the limit keeps that small. */
-  bytesFor(key: Uint8Array, end: Uint8Array | undefined): number {
+  estimateMemoryBytes(key: Uint8Array, end: Uint8Array | undefined): number {
     const { limit, byValue } = this.#query;
     const { index, values } = this.#store;
     if (limit > 0 && limit <= workSizes.spareEntries) return 0;
@@ -80,13 +80,13 @@ export class RangeSelection {
   }
 
   /** Number of returned keys. */
-  get returned(): number {
-    return Math.min(this.matched, this.#limit);
+  get returnedCount(): number {
+    return Math.min(this.matchedCount, this.#limit);
   }
 
   add(state: KeyState, length: number): void {
     const { sorted, byValue } = this.#query;
-    const position = this.matched++;
+    const position = this.matchedCount++;
     if (!sorted && position >= this.#limit) return;
     const rank = byValue ? 0 : this.#query.rankOf(state, position);
     if (byValue || !this.#isPastLimit(rank)) this.entries.add(state, length, rank);
@@ -103,8 +103,8 @@ export class RangeSelection {
     if (this.#prefixes !== undefined) yield* this.#readValues(this.#prefixes);
     if (this.#query.sorted && this.entries.count > 1) this.order = yield* this.#sort();
     this.#prefixes = undefined;
-    const { returned } = this;
-    for (let position = 0; position < returned; position++) {
+    const { returnedCount } = this;
+    for (let position = 0; position < returnedCount; position++) {
       this.kvsBytes += rangeKvSize(this.entries.lengths[this.entryAt(position)] as number);
       if ((position + 1) % workSizes.spareEntries !== 0) continue;
       this.#budget.left -= workSizes.spareEntries * cost.comparison;
@@ -118,8 +118,8 @@ export class RangeSelection {
   }
 
   #isPastLimit(rank: number): boolean {
-    if (this.#lastRank === undefined) return false;
-    return this.#query.descending ? rank < this.#lastRank : rank > this.#lastRank;
+    if (this.#cutoffRank === undefined) return false;
+    return this.#query.descending ? rank < this.#cutoffRank : rank > this.#cutoffRank;
   }
 
   *#readValues(prefixes: ValuePrefixes): Work<void> {
@@ -168,7 +168,7 @@ export class RangeSelection {
     }
     this.#prefixes = topPrefixes;
     top.count = this.#readCount = this.#limit;
-    this.#lastRank = top.ranks[this.#limit - 1];
+    this.#cutoffRank = top.ranks[this.#limit - 1];
     this.entries = top;
   }
 
@@ -202,7 +202,7 @@ export class RangeSelection {
   }
 }
 
-/** The first six bytes as a number. A value never ranks above a longer one that begins with it. */
+/** Returns a numeric sort key: the first six bytes, zero-padded so that a prefix never sorts after a longer value. */
 function rankOf(value: Uint8Array): number {
   let rank = 0;
   for (let i = 0; i < 6; i++) rank = rank * 256 + (value[i] ?? 0);

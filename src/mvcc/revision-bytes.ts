@@ -10,7 +10,7 @@ import { check } from '../base/check.js';
 export const revisionBytes = 17;
 const separator = 0x5f;
 const tombstoneSuffix = 0x74;
-/** More changes than any transaction has. The value store keeps sub revisions in 32 bits. */
+/** The largest sub revision, which the value store keeps in 32 bits. No transaction has that many changes. */
 const subMax = 0xffff_ffff;
 
 /** Writes a key of the `key` bucket at `at`. Returns the position after it. */
@@ -41,14 +41,14 @@ export function decodeRevision(bytes: Bytes): number {
 }
 
 /** Parses the keys of a `key` bucket in order. The input is untrusted, so errors are returned and not thrown. */
-export class RevisionKey {
+export class RevisionKeyParser {
   main = 0;
   sub = -1;
   tombstone = false;
 
   /**
-   * Reads `bytes[start, end)`. Returns a description of the error, if there is one. Ascending keys do not rule out a
-   * revision that comes twice, because the keys of a put and a tombstone of the same revision differ by the final `t`.
+   * Reads `bytes[start, end)`. Returns a description of the error, if there is one. Also detects a duplicate revision,
+   * which is possible in sorted keys because a tombstone's key has an extra `t`.
    */
   read(bytes: Bytes, start: number, end: number): string | undefined {
     const length = end - start;

@@ -1,5 +1,5 @@
 /**
- * A set of revisions, made for the millions that a compaction drops. It allocates no object per revision or
+ * A bitmap set of revisions, sized for the millions that a compaction drops. It allocates no object per revision or
  * transaction.
  *
  *     firsts   one bit for each main: sub 0, which nearly all revisions have
@@ -8,21 +8,21 @@
  * Both are kept in chunks of main revisions. A chunk exists only if it holds a revision. Each revision takes between an
  * eighth of a byte and about six bytes.
  */
-const chunkMains = 1 << 15;
+const mainsPerChunk = 1 << 15;
 
 export class RevisionSet {
   readonly #chunks = new Map<number, Chunk>();
 
   add(main: number, sub: number): void {
-    const number = Math.floor(main / chunkMains);
-    let chunk = this.#chunks.get(number);
+    const chunkIndex = Math.floor(main / mainsPerChunk);
+    let chunk = this.#chunks.get(chunkIndex);
     if (chunk === undefined) {
-      chunk = { firsts: new Uint32Array(chunkMains / 32), rows: undefined };
-      this.#chunks.set(number, chunk);
+      chunk = { subZeroBits: new Uint32Array(mainsPerChunk / 32), rows: undefined };
+      this.#chunks.set(chunkIndex, chunk);
     }
-    const at = main - number * chunkMains;
+    const at = main - chunkIndex * mainsPerChunk;
     if (sub === 0) {
-      setBit(chunk.firsts, at >>> 5, at);
+      setBit(chunk.subZeroBits, at >>> 5, at);
       return;
     }
     chunk.rows ??= new BitRows();
@@ -30,29 +30,29 @@ export class RevisionSet {
   }
 
   has(main: number, sub: number): boolean {
-    const number = Math.floor(main / chunkMains);
-    const chunk = this.#chunks.get(number);
+    const chunkIndex = Math.floor(main / mainsPerChunk);
+    const chunk = this.#chunks.get(chunkIndex);
     if (chunk === undefined) return false;
-    const at = main - number * chunkMains;
-    return sub === 0 ? hasBit(chunk.firsts, at >>> 5, at) : chunk.rows?.has(at, sub) === true;
+    const at = main - chunkIndex * mainsPerChunk;
+    return sub === 0 ? hasBit(chunk.subZeroBits, at >>> 5, at) : chunk.rows?.has(at, sub) === true;
   }
 
   get sizeBytes(): number {
     let total = 0;
-    for (const { firsts, rows } of this.#chunks.values()) total += firsts.byteLength + (rows?.sizeBytes ?? 0);
+    for (const { subZeroBits, rows } of this.#chunks.values()) total += subZeroBits.byteLength + (rows?.sizeBytes ?? 0);
     return total;
   }
 }
 
 interface Chunk {
-  readonly firsts: Uint32Array;
+  readonly subZeroBits: Uint32Array;
   rows: BitRows | undefined;
 }
 
 /** Rows of bits in one array. A row's length in words is a power of two. A row that grows moves to the end. */
 class BitRows {
   /** Start of each row in `#words`, times 32, plus the exponent of its length. 0 if the row does not exist. */
-  readonly #locations = new Uint32Array(chunkMains);
+  readonly #locations = new Uint32Array(mainsPerChunk);
   #words = new Uint32Array(256);
   #used = 1;
 

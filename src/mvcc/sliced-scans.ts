@@ -1,6 +1,6 @@
 /**
  * Scans of the store that pause when their budget is spent. The store may change during a pause, so each slice is a new
- * scan from where the last one stopped. A visitor charges the budget for what it is given.
+ * scan from where the last one stopped. The visitor must charge the budget for each item.
  */
 import { type Bytes, noBytes } from '../base/bytes.js';
 import type { Budget, Work } from '../base/tasks/work.js';
@@ -56,8 +56,8 @@ export function* scanRecords(
 }
 
 /**
- * Returns whether any key was alive at `revision`, checking `keysMax` keys per slice. Usually the first key was, but
- * millions may have been deleted earlier or created later.
+ * Returns whether any key was alive at `revision`, checking `keysMax` keys per slice. The first key usually matches,
+ * but the scan may have to skip millions that were deleted earlier or created later.
  */
 export function* isAnyAlive(index: KeyIndex, revision: number, keysMax: number): Work<boolean> {
   if (revision <= 0) return false;

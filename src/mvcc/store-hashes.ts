@@ -20,8 +20,8 @@ import { revisionBytes, writeRevision } from './revision-bytes.js';
 import { isAnyAlive, scanRecords, scanValues } from './sliced-scans.js';
 import type { RevisionError, Store } from './store.js';
 
-/** The budgets here count bytes. This is the cost of one visit, in addition to the value itself: the lookup and the walk. */
-const visitBytes = 1000;
+/** Fixed cost of visiting one row (index lookup and iteration). Budgets in this file are in bytes. */
+const visitCostBytes = 1000;
 
 /**
  * Hashes the history up to `revision`; 0 means the newest revision. A negative one hashes nothing, as in etcd. Returns
@@ -34,7 +34,7 @@ export function* hashKv(
 ): Work<KvHash | RevisionError | undefined> {
   const known = store.hashes.at(revision) ?? store.checkRevision(revision);
   if (known !== undefined) return known;
-  // Later revisions must not be compacted away while they are hashed. A compaction to this one itself may continue.
+  // Later revisions must not be compacted away while they are hashed. The compaction in progress may continue.
   const pin = new Pin(store.compactedRevision);
   store.pins.add(pin);
   try {
@@ -52,11 +52,11 @@ function* hashHistory(store: Store, revision: number, budget: Budget): Work<KvHa
     kv.decode(value, 0, value.length);
     return index.findAt(kv.key, revision, state) && state.main === main && state.sub === sub;
   };
-  const anyAlive = yield* isAnyAlive(index, revision, Math.ceil(budget.left / visitBytes));
+  const anyAlive = yield* isAnyAlive(index, revision, Math.ceil(budget.left / visitCostBytes));
   const hasher = new KvHasher(values.checksum);
   hasher.begin(compactedRevision, revision, anyAlive);
   yield* scanValues(values, { endMain: revision + 1 }, budget, (main, sub, tombstone, value, skippedBytes) => {
-    budget.left -= value.length + skippedBytes + visitBytes;
+    budget.left -= value.length + skippedBytes + visitCostBytes;
     // When no key is alive, etcd skips nothing, because it treats an empty set of revisions to keep as no filter.
     if (main > compactedRevision || !anyAlive || (!tombstone && isAlive(main, sub, value)))
       hasher.add(main, sub, tombstone, value);
@@ -64,7 +64,7 @@ function* hashHistory(store: Store, revision: number, budget: Budget): Work<KvHa
   return hasher.end();
 }
 
-/** Records that may legitimately differ between members, so they are left out. */
+/** Records that are excluded from the hash, because they may legitimately differ between members. */
 const memberLocalKeys = [appliedKey, termKey, storageVersionKey];
 
 /** The `Hash` RPC: hashes everything stored. As in etcd, concurrent writes may or may not be included. */
@@ -84,13 +84,13 @@ function* hashBuckets({ values }: Store, budget: Budget): Work<number> {
     sum = crc32c(utf8(name), 0, name.length, sum);
     if (name === buckets.key) {
       yield* scanValues(values, {}, budget, (main, sub, tombstone, value, skippedBytes) => {
-        budget.left -= value.length + skippedBytes + visitBytes;
+        budget.left -= value.length + skippedBytes + visitCostBytes;
         const length = writeRevision(revision, 0, main, sub, tombstone);
         sum = crc32c(value, 0, value.length, crc32c(revision, 0, length, sum));
       });
     } else {
       yield* scanRecords(values, name, budget, (key, value) => {
-        budget.left -= value.length + visitBytes;
+        budget.left -= value.length + visitCostBytes;
         if (name === buckets.meta && memberLocalKeys.some((own) => equalBytes(own, key))) return;
         sum = crc32c(value, 0, value.length, crc32c(key, 0, key.length, sum));
       });

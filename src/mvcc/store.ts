@@ -40,8 +40,8 @@ export interface StoreDeps {
 export interface StoreOptions {
   readonly compactionBatchLimit: number;
   readonly compactionSleepMs: number;
-  /** The memory for all sorted and filtered ranges. By default, there is no limit. */
-  readonly selectionBytes?: number;
+  /** Memory limit shared by all sorted and filtered ranges. Unlimited by default. */
+  readonly sortedRangeBytesMax?: number;
 }
 
 export const storeDefaults: StoreOptions = { compactionBatchLimit: 1000, compactionSleepMs: 10 };
@@ -67,10 +67,10 @@ export class Store implements History {
   /** Target of the last requested compaction, -1 if there was none. This revision can be read, older ones cannot. */
   compactedRevision = -1;
 
-  /** Number of times the content was replaced. Sliced work that pins nothing starts again when this changes. */
+  /** Number of times the content was replaced. Background work without a pin restarts when this changes. */
   resets = 0;
 
-  /** `reset` creates a new cache, so that a reader of the old content cannot add stale counts. */
+  /** Cached key counts of paginated ranges. `reset` replaces the cache, so that old readers cannot add stale counts. */
   pageCounts = new PageCounts();
 
   readonly counters: MvccCounters;
@@ -80,7 +80,7 @@ export class Store implements History {
   readonly compactor: Compactor;
   readonly #txn: WriteTxn;
   readonly #state = new KeyState();
-  readonly #selectionBytes: number;
+  readonly #sortedRangeBytesMax: number;
 
   constructor(deps: StoreDeps, options = storeDefaults) {
     this.index = deps.index;
@@ -90,7 +90,7 @@ export class Store implements History {
     this.log = deps.log ?? silentLogger;
     this.pins = new Pins(deps.values);
     this.compactor = new Compactor(this, options);
-    this.#selectionBytes = options.selectionBytes ?? Number.POSITIVE_INFINITY;
+    this.#sortedRangeBytesMax = options.sortedRangeBytesMax ?? Number.POSITIVE_INFINITY;
     this.#txn = new WriteTxn(this);
   }
 
@@ -114,26 +114,26 @@ export class Store implements History {
     return this.compactor.keptRevision;
   }
 
-  /** Begins the only write transaction. While it continues over several turns, readers see the revision before it. */
+  /** Begins a write transaction. Only one may be open at a time. Until it ends, readers see the previous revision. */
   begin(): WriteTxn {
     this.#txn.begin();
     return this.#txn;
   }
 
-  /** Called when the write transaction, if there is one, will continue in a later turn. */
+  /** Notifies the listener that the open write transaction, if any, is paused until a later turn. */
   suspend(): void {
     if (this.isChanging) this.listener?.suspended();
   }
 
-  /** The revision to pass to the index: 0 if `revision` is the newest there, because that lookup is faster. */
+  /** Returns the revision to pass to the index: 0 (the fast path) if the index has nothing newer than `revision`. */
   indexRevisionOf(revision: number): number {
     return revision < this.revision || (this.isChanging && revision === this.revision) ? revision : 0;
   }
 
   /**
-   * Visits the keys of [key, end) that are alive at `revision`, at least one and then until the budget is spent. This
-   * method charges for looking at a key; the visitor charges for anything beyond that. Returns the key to continue
-   * from, or undefined at the end of the range or when the visitor has stopped.
+   * Visits the keys of [key, end) that are alive at `revision`, until the budget is spent (at least one key). Charges
+   * the budget for each key scanned; the visitor charges for its own work. Returns the key to continue from, or
+   * undefined at the end of the range or when the visitor has stopped.
    */
   visitSome(
     key: Bytes,
@@ -158,15 +158,15 @@ export class Store implements History {
     return resumeKey ?? next;
   }
 
-  /** The error if a range that needs this much memory cannot begin now. */
+  /** Returns an error if a range that needs `bytes` of memory would exceed the limit. */
   checkMemory(bytes: number): ErrorName | undefined {
-    if (bytes > this.#selectionBytes) return 'sortExceedsMemory';
-    // Small ranges, such as those of locks, get through while large ones use up the memory.
-    const limit = bytes < 65_536 ? 1.25 * this.#selectionBytes : this.#selectionBytes;
+    if (bytes > this.#sortedRangeBytesMax) return 'sortExceedsMemory';
+    // Allow small ranges, such as those of locks, 25% extra, so that large ranges cannot starve them.
+    const limit = bytes < 65_536 ? 1.25 * this.#sortedRangeBytesMax : this.#sortedRangeBytesMax;
     return bytes > 0 && this.pins.heldBytes + bytes > limit ? 'tooManyRequests' : undefined;
   }
 
-  /** The error if `revision` cannot be read now. 0 and below mean the newest revision. */
+  /** Returns an error if `revision` is compacted or in the future. 0 and below mean the newest revision. */
   checkRevision(revision: number): RevisionError | undefined {
     if (revision > this.revision) return 'futureRevision';
     if (revision > 0 && revision < this.compactedRevision) return 'compacted';

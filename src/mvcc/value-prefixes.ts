@@ -4,7 +4,7 @@
  */
 import type { Bytes } from '../base/bytes.js';
 
-/** Number of bytes kept of each value. Two longer values that are equal so far have to be read again. */
+/** Number of bytes kept of each value. Longer values with equal prefixes must be reread to compare them. */
 export const prefixBytesMax = 256;
 const chunkBytes = 1 << 16;
 

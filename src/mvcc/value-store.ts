@@ -31,7 +31,7 @@ export type ValueVisitor<Value = Bytes> = (
 ) => boolean;
 
 /** A value that a scan has left compressed. It is valid only during the visitor's call. */
-export interface PackedValue {
+export interface CompressedValue {
   /** The length and the CRC-32C are those of the uncompressed value. */
   readonly length: number;
   checksum(): number;
@@ -48,11 +48,11 @@ export type RecordVisitor = (key: Bytes, value: Bytes) => unknown;
  * replacements do not affect it. An open view keeps disk space from being freed, so close it as soon as possible.
  */
 export interface ValuesView {
-  /** Like `ValueStore.scan`. With `lengthsOnly`, the values may have any content, which saves decompressing them. */
+  /** Like `ValueStore.scan`. With `lengthsOnly`, only the values' lengths are valid, which skips decompression. */
   scan(main: number, sub: number, endMain: number, visit: ValueVisitor, lengthsOnly?: boolean): void;
   /** Like `ValueStore.scanRecords`. */
   scanRecords(bucket: string, visit: RecordVisitor, from?: Bytes): void;
-  /** Ends the use of records. Values can still be read. */
+  /** Releases the view's records. Its values can still be read. */
   closeRecords(): void;
   close(): void;
 }
@@ -74,12 +74,12 @@ export interface ValueStore {
   get(main: number, sub: number): Bytes | undefined;
   /** Visits revisions in order from (main, sub) up to `endMain` (exclusive), until the visitor returns false. */
   scan(main: number, sub: number, endMain: number, visit: ValueVisitor): void;
-  /** Like `scan`, and checks the same stored bytes, but leaves values compressed where that saves work. */
-  scanPacked?(main: number, sub: number, endMain: number, visit: ValueVisitor<Bytes | PackedValue>): void;
-  /** Removes a revision. Only compaction does this. Knowing the `length` of its value may save a read. */
+  /** Like `scan`, with the same integrity checks, but may pass values to the visitor still compressed. */
+  scanPacked?(main: number, sub: number, endMain: number, visit: ValueVisitor<Bytes | CompressedValue>): void;
+  /** Removes a revision. Only compaction does this. Passing the value's `length` may save a disk read. */
   drop(main: number, sub: number, tombstone: boolean, length?: number): void;
 
-  /** A named record. Bucket and key are those of etcd's backend (`meta`/`consistent_index`, `lease`/8 bytes...). */
+  /** Reads a record. Bucket and key are those of etcd's backend (`meta`/`consistent_index`, `lease`/8 bytes...). */
   getRecord(bucket: string, key: Bytes): Bytes | undefined;
   setRecord(bucket: string, key: Bytes, value: Bytes): void;
   deleteRecord(bucket: string, key: Bytes): void;
@@ -87,19 +87,19 @@ export interface ValueStore {
   scanRecords(bucket: string, visit: RecordVisitor, from?: Bytes): void;
 
   /**
-   * Opens a view of the current content. If the store needs the disk space that the view holds back, it closes the view
-   * and calls `onEvicted`.
+   * Opens a view of the current content. If the store needs the disk space that the view pins, it closes the view and
+   * calls `onEvicted`.
    */
   view(onEvicted: () => void): ValuesView;
   /**
-   * Closes views, the oldest first, until the bytes in use and those that views hold back are below `bytes`. If that
-   * cannot be reached by closing all of them, closes none and returns false.
+   * Evicts views, oldest first, until the size in use plus the size pinned by views is below `bytes`. If evicting all
+   * views would not be enough, evicts none and returns false.
    */
   shrinkBelow(bytes: number): boolean;
 
   /** Starts to make everything written so far durable. `done` is called in a later turn. Commits finish in order. */
   commit(done: () => void): void;
-  /** etcd's dbSize and dbSizeInUse. `sizeBytes` includes the space that only views hold back. */
+  /** etcd's dbSize and dbSizeInUse. `sizeBytes` includes the space that is only pinned by views. */
   sizeBytes(): number;
   sizeInUseBytes(): number;
 }

@@ -24,9 +24,9 @@ export class WriteTxn {
   #open = false;
   /** The main revision of this transaction's changes. */
   #main = 0;
-  #changes = 0;
+  #changeCount = 0;
   /** Number of puts, deletions and reads in this transaction, for the metrics. */
-  #operations = 0;
+  #operationCount = 0;
   /** Keys that the deletion in progress has found, and whether each is attached to a lease. */
   readonly #keys: Bytes[] = [];
   readonly #leased: boolean[] = [];
@@ -39,23 +39,23 @@ export class WriteTxn {
     check(!this.#open, 'a write transaction ends before the next one begins');
     this.#open = true;
     this.#main = this.#store.revision + 1;
-    this.#changes = 0;
-    this.#operations = 0;
+    this.#changeCount = 0;
+    this.#operationCount = 0;
   }
 
   /** The revision as the transaction itself sees it. The first change increases it by one. */
   get revision(): number {
-    return this.#changes === 0 ? this.#main - 1 : this.#main;
+    return this.#changeCount === 0 ? this.#main - 1 : this.#main;
   }
 
-  /** The lease must exist. The caller has checked that with the lease store. */
+  /** Writes a key. The caller must have checked that the lease exists. */
   put(key: Bytes, value: Bytes, lease: LeaseId): void {
     const store = this.#store;
     const state = this.#state;
     const kv = this.#kv;
     const main = this.#main;
     const sub = this.#nextSub();
-    this.#operations++;
+    this.#operationCount++;
     store.counters.puts++;
     store.counters.putBytes += key.length + value.length;
     const beforeBytes = this.#trackedBytes(key);
@@ -90,7 +90,7 @@ export class WriteTxn {
 
   /** Deletes one key. Returns the number of deleted keys, 0 or 1. */
   deleteKey(key: Bytes): number {
-    this.#operations++;
+    this.#operationCount++;
     this.#store.counters.deletes++;
     if (!this.#store.index.find(key, this.#state)) return 0;
     this.#tombstone(key, this.#state.lease !== noLease);
@@ -99,15 +99,15 @@ export class WriteTxn {
 
   /** Deletes the keys of [key, end), or all from `key` on if `end` is undefined. Returns how many it deleted. */
   deleteRange(key: Bytes, end: Bytes | undefined): number {
-    const changes = this.#changes;
+    const changes = this.#changeCount;
     this.countDelete();
     const unbounded = new Budget();
     for (let next: Bytes | undefined = key; next !== undefined; ) next = this.deleteSome(next, end, unbounded);
-    return this.#changes - changes;
+    return this.#changeCount - changes;
   }
 
   /**
-   * Deletes keys of a range until the budget is spent. The caller has called `countDelete` once for the entire range.
+   * Deletes keys of a range until the budget is spent. The caller must call `countDelete` once for the entire range.
    * `beforeDelete` is called with each key's state before the key is deleted. Returns the key to continue from, or
    * undefined at the end.
    */
@@ -134,7 +134,7 @@ export class WriteTxn {
   }
 
   countDelete(): void {
-    this.#operations++;
+    this.#operationCount++;
     this.#store.counters.deletes++;
   }
 
@@ -146,16 +146,16 @@ export class WriteTxn {
 
   /** Counts a read that is part of the transaction. */
   countRead(): void {
-    this.#operations++;
+    this.#operationCount++;
     this.#store.counters.ranges++;
   }
 
   /** Number of changes so far. */
   get changes(): number {
-    return this.#changes;
+    return this.#changeCount;
   }
 
-  /** The result is valid until the next call. */
+  /** Encodes `#kv` into a reused buffer. The result is valid until the next call. */
   #encode(): Bytes {
     const length = this.#kv.sizeBytes();
     if (length > this.#encoded.length) this.#encoded = new Uint8Array(2 * length);
@@ -164,7 +164,7 @@ export class WriteTxn {
 
   #nextSub(): number {
     this.#store.isChanging = true;
-    return this.#changes++;
+    return this.#changeCount++;
   }
 
   #tombstone(key: Bytes, leased: boolean): void {
@@ -189,8 +189,8 @@ export class WriteTxn {
     const store = this.#store;
     check(this.#open, 'a write transaction ends only once');
     this.#open = false;
-    if (this.#operations > 1) store.counters.txns++;
-    if (this.#changes > 0) {
+    if (this.#operationCount > 1) store.counters.txns++;
+    if (this.#changeCount > 0) {
       store.revision = this.#main;
       store.isChanging = false;
       store.listener?.committed(this.#main);

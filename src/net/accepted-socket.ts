@@ -16,12 +16,12 @@ import type { TurnMemory } from './turn-memory.js';
 /** Receives each chunk of a connection. The memory may be reused after the call. */
 export type OnChunk = (chunk: Buffer) => void;
 
-const input = Buffer.alloc(65_536);
+const sharedReadBuffer = Buffer.alloc(65_536);
 /** The chunk callback of each socket. */
 const readers = new WeakMap<Duplex, { onChunk?: OnChunk }>();
 const descriptors = new WeakMap<Duplex, number>();
 
-/** Takes over a connection that Node has just accepted, with `noDelay`. Returns it unchanged if Node does not allow that. */
+/** Moves a newly accepted connection to a socket with `onread` and `noDelay`. Returns it unchanged if unsupported. */
 export function takeOver(accepted: Socket): Socket {
   // Bun's handles belong to the socket that accepted them.
   if ('bun' in process.versions) return accepted;
@@ -30,13 +30,13 @@ export function takeOver(accepted: Socket): Socket {
   if (typeof handle !== 'object' || handle === null) return accepted;
   const reader: { onChunk?: OnChunk } = {};
   const callback = (length: number): boolean => {
-    const chunk = input.subarray(0, length);
+    const chunk = sharedReadBuffer.subarray(0, length);
     // Until `readChunks` is called, chunks go through the socket's stream, which applies backpressure.
     if (reader.onChunk === undefined) return socket.push(Buffer.from(chunk));
     reader.onChunk(chunk);
     return true;
   };
-  const options: SocketConstructorOpts & ConnectOpts = { onread: { buffer: input, callback } };
+  const options: SocketConstructorOpts & ConnectOpts = { onread: { buffer: sharedReadBuffer, callback } };
   const socket = new Socket(Object.assign(options, { handle, noDelay: true }));
   if (Reflect.get(socket, '_handle') !== handle) return accepted;
   Reflect.set(accepted, '_handle', null);
@@ -56,7 +56,7 @@ export function readChunks(socket: Duplex, onChunk: OnChunk): void {
   if (reader !== undefined) reader.onChunk = onChunk;
 }
 
-/** Sends chunks, which may point into `memory`, in one write. A single chunk bypasses an empty stream. */
+/** Sends chunks, which may point into `memory`, in one write. A single chunk skips the stream if none is queued. */
 export function writeChunks(socket: Duplex, chunks: readonly Uint8Array[], memory: TurnMemory): void {
   const first = chunks[0];
   if (first !== undefined && chunks.length === 1) {
@@ -75,7 +75,7 @@ export function writeChunk(socket: Duplex, chunk: Uint8Array): void {
   if (written < chunk.length) socket.write(written === 0 ? chunk : chunk.subarray(written));
 }
 
-/** Returns how many bytes the kernel took. */
+/** Writes directly to the descriptor, if possible. Returns the number of bytes written. */
 function writeNow(socket: Duplex, chunk: Uint8Array): number {
   const descriptor = descriptors.get(socket);
   // A destroyed socket's descriptor may have been reused for another file.

@@ -49,7 +49,7 @@ export async function resolveAddress(address: NetAddress): Promise<NetAddress> {
   }
 }
 
-/** Removes a killed process's socket file, as etcd does, because it would keep the next one from listening. */
+/** Removes a Unix socket file left by a killed process, as etcd does, because it would make `listen` fail. */
 export function removeStaleSocket({ path }: NetAddress): void {
   if (path !== '' && statSync(path, { throwIfNoEntry: false })?.isSocket() === true) unlinkSync(path);
 }

@@ -1,8 +1,8 @@
 /**
  * Accepts the connections that wait on a busy port.
  *
- * Node accepts one connection per port in each iteration of its event loop. If those take long, as on a member that is
- * short of CPU or was just resumed, probes and peers would wait ever longer. On Linux we accept the others ourselves.
+ * Node accepts one connection per port in each iteration of its event loop. When iterations are slow, as on a
+ * CPU-starved or just resumed member, the backlog would grow. On Linux we accept the rest ourselves.
  */
 import { type Server, Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
@@ -17,13 +17,13 @@ let accept: Accept | undefined;
 export interface BacklogOptions {
   readonly acceptsAtOnce: number;
   readonly allowHalfOpen: boolean;
-  /** At the limit, each new connection evicts one that is still unread, so accept only one at a time. */
+  /** The connection limiter. Draining stops when it is full, because each accept would evict an unread connection. */
   readonly connections: { readonly hasCapacity: boolean } | undefined;
 }
 
 /**
- * Passes the waiting connections to `onAccept` whenever Node has accepted two without the process sleeping in between.
- * It accepts at most `acceptsAtOnce`, including Node's own.
+ * Drains the accept queue into `onAccept` whenever Node accepts twice without the event loop idling in between. It
+ * accepts at most `acceptsAtOnce`, including Node's own.
  */
 export function drainBacklog(
   server: Server,

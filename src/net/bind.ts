@@ -25,12 +25,12 @@ export interface BindOptions {
   readonly allowHalfOpen?: boolean;
   /** Neither the listening socket nor its connections keep the process running. */
   readonly isBackground?: boolean;
-  /** The most connections that one turn accepts. Each may begin a TLS handshake, which the connected clients wait for. */
+  /** The limit on accepts per turn. Each may start a TLS handshake, which delays connected clients. */
   readonly acceptsAtOnce?: number;
   readonly connections?: BacklogOptions['connections'];
 }
 
-/** Rejects with the error text that Go would give. */
+/** Listens on `address`. Rejects with the error text that Go would give. */
 export async function bind(
   address: NetAddress,
   onAccept: (socket: Socket) => void,
@@ -38,7 +38,7 @@ export async function bind(
 ): Promise<BoundServer> {
   removeStaleSocket(address);
   const onConnection = (socket: Socket) => {
-    // If an idle connection is dropped during an outage, a client that only listens, such as a watcher, never finds out.
+    // Without keepalive, a client that only receives, such as a watcher, never notices a dropped connection.
     setEtcdKeepalive(socket);
     onAccept(isBackground ? socket.unref() : socket);
   };

@@ -27,7 +27,7 @@ const reserved = filesReserved + othersReserved + probeSlots;
 const othersFraction = 1 / 8;
 /** The memory that an idle connection takes after messages of a few kilobytes, as measured on Linux. */
 const connectionBytes = { plain: 16 * 1024, secure: secureConnectionBytes };
-/** The buffers of large messages may always take the memory that clients leave, and at least this part of it. */
+/** The minimum share of the memory budget for large-message buffers. They also get whatever connections leave. */
 const buffersFractionMin = 1 / 4;
 /** Minimum interval between two log lines about closed connections. */
 const logEveryMs = 60_000;
@@ -49,17 +49,17 @@ export class ConnectionLimiter {
   readonly #open = new Map<TrackedSocket, string>();
   readonly #countByHost = new Map<string, number>();
   /** Connections that had not sent anything when last checked, oldest first. */
-  readonly #idle = new Set<TrackedSocket>();
+  readonly #unused = new Set<TrackedSocket>();
 
   constructor(
     max: () => number,
     probeSlots: number,
-    closed: () => void,
+    onEvict: () => void,
     readonly buffers?: TlsBuffers,
   ) {
     this.#max = max;
     this.#probeSlots = probeSlots;
-    this.#onEvict = closed;
+    this.#onEvict = onEvict;
   }
 
   get count(): number {
@@ -76,7 +76,7 @@ export class ConnectionLimiter {
     const host = socket.remoteAddress ?? '';
     this.#open.set(socket, host);
     this.#countByHost.set(host, (this.#countByHost.get(host) ?? 0) + 1);
-    this.#idle.add(socket);
+    this.#unused.add(socket);
     socket.once('close', () => this.#remove(socket));
     this.#evictDownTo(this.#max() + this.#probeSlots, socket);
   }
@@ -86,7 +86,7 @@ export class ConnectionLimiter {
     return this.#evictDownTo(this.#max(), socket);
   }
 
-  /** Closes up to `count` connections that exceed the limit: the newest of the hosts that have the most. */
+  /** Closes up to `count` connections over the limit, newest first, starting with the hosts that have the most. */
   shed(count: number): void {
     let left = Math.min(count, this.#open.size - this.#max());
     if (left <= 0) return;
@@ -105,23 +105,23 @@ export class ConnectionLimiter {
 
   #evictDownTo(max: number, latest: TrackedSocket): boolean {
     while (this.#open.size > max) {
-      const victim = this.#oldestIdle(latest) ?? this.#newestOfBusiestHost(latest);
+      const victim = this.#oldestUnused(latest) ?? this.#newestOfBusiestHost(latest);
       this.#close(victim);
       if (victim === latest) return false;
     }
     return true;
   }
 
-  #oldestIdle(latest: TrackedSocket): TrackedSocket | undefined {
-    for (const socket of this.#idle) {
+  #oldestUnused(latest: TrackedSocket): TrackedSocket | undefined {
+    for (const socket of this.#unused) {
       if (socket === latest) continue;
-      this.#idle.delete(socket);
+      this.#unused.delete(socket);
       if (socket.bytesRead === 0) return socket;
     }
     return undefined;
   }
 
-  /** Another host loses a connection only if it has far more, so that equal hosts do not displace each other. */
+  /** Picks the busiest host's newest connection if that host has far more, else `latest`. This prevents thrashing. */
   #newestOfBusiestHost(latest: TrackedSocket): TrackedSocket {
     const own = this.#countByHost.get(this.#open.get(latest) ?? '') ?? 0;
     const [host, most] = [...this.#countByHost].reduce((a, b) => (b[1] > a[1] ? b : a));
@@ -136,7 +136,7 @@ export class ConnectionLimiter {
     if (left > 0) this.#countByHost.set(host, left);
     else this.#countByHost.delete(host);
     this.#open.delete(socket);
-    this.#idle.delete(socket);
+    this.#unused.delete(socket);
   }
 }
 
@@ -145,7 +145,7 @@ export interface ConnectionBudget {
   readonly limit: number;
   /** The number of open data files, which grows with the database. */
   files(): number;
-  /** The memory that connections may take now. By default, it sets no limit. */
+  /** Returns the current memory budget for connections. Default: unlimited. */
   readonly memoryBytes?: (() => number) | undefined;
   /** Lets TLS connections keep their buffers until memory is really short. Only for a process that runs nothing else. */
   readonly processMemory?: ProcessMemory | undefined;
@@ -167,42 +167,42 @@ export function createLimiters(budget: ConnectionBudget) {
   }
   const descriptors = () => (limit === 0 ? Number.POSITIVE_INFINITY : Math.max(0, limit - reserved - files()));
   const budgetBytes = memoryBytes ?? (() => Number.POSITIVE_INFINITY);
-  const eachBytes = connectionBytes[isSecure ? 'secure' : 'plain'];
-  const maxByMemory = () => Math.floor(budgetBytes() / eachBytes);
-  const left = () => Math.min(descriptors(), maxByMemory());
-  const clientsMax = () => Math.ceil(left() * (1 - othersFraction));
+  const bytesPerConnection = connectionBytes[isSecure ? 'secure' : 'plain'];
+  const maxByMemory = () => Math.floor(budgetBytes() / bytesPerConnection);
+  const slots = () => Math.min(descriptors(), maxByMemory());
+  const clientsMax = () => Math.ceil(slots() * (1 - othersFraction));
   let loggedMs = Number.NEGATIVE_INFINITY;
-  let unlogged = 0;
-  const closed = (isForMemory = maxByMemory() < descriptors()) => {
+  let unloggedCount = 0;
+  const onEvict = (isForMemory = maxByMemory() < descriptors()) => {
     counters.connectionsRejected++;
-    unlogged++;
+    unloggedCount++;
     if (nowMs() - loggedMs < logEveryMs) return;
     if (isForMemory)
       log.warn('closed connections because the memory limit leaves no room for more', {
-        closed: unlogged,
+        closed: unloggedCount,
         'client-connections-max': clientsMax(),
       });
     else
       log.warn('closed connections because the remaining file descriptors are reserved', {
-        closed: unlogged,
+        closed: unloggedCount,
         limit,
         reserved: reserved + files(),
       });
     loggedMs = nowMs();
-    unlogged = 0;
+    unloggedCount = 0;
   };
   const bufferBudget = (): number =>
-    Math.max(budgetBytes() - clients.count * eachBytes, budgetBytes() * buffersFractionMin);
-  const buffers = new TlsBuffers(bufferBudget, () => closed(true), processMemory, nowMs);
-  const clients = new ConnectionLimiter(clientsMax, probeSlots, closed, buffers);
-  const others = new ConnectionLimiter(() => othersReserved + Math.floor(left() * othersFraction), 0, closed);
+    Math.max(budgetBytes() - clients.count * bytesPerConnection, budgetBytes() * buffersFractionMin);
+  const buffers = new TlsBuffers(bufferBudget, () => onEvict(true), processMemory, nowMs);
+  const clients = new ConnectionLimiter(clientsMax, probeSlots, onEvict, buffers);
+  const others = new ConnectionLimiter(() => othersReserved + Math.floor(slots() * othersFraction), 0, onEvict);
   let lastMaxByMemory = maxByMemory();
   /** Closes the connections that no longer fit the memory budget. Call it regularly if `memoryBytes` changes. */
   const enforceMemoryLimit = () => {
     const before = lastMaxByMemory;
     lastMaxByMemory = maxByMemory();
     if (lastMaxByMemory < before) for (const port of [clients, others]) port.shed(before - lastMaxByMemory);
-    buffers.shed();
+    buffers.evictExcess();
   };
   return { clients, others, enforceMemoryLimit };
 }

@@ -28,9 +28,9 @@ export interface DialOptions extends HostPort {
   /** Chooses among the addresses of a name. It may throw. */
   readonly filter?: (addresses: readonly string[]) => readonly string[];
   readonly allowHalfOpen?: boolean;
-  /** Used for a direct connection without TLS. Others emit 'data'. */
+  /** Node's `onread` option. It applies only to direct connections without TLS. The others emit 'data'. */
   readonly onread?: OnReadOpts | undefined;
-  /** Receives the TCP socket of a direct connection. Node can reset only that, and not the TLS socket above it. */
+  /** Receives the TCP socket of a direct connection. Node can send a RST only on it, not on the TLS socket. */
   readonly onTcp?: ((socket: Socket) => void) | undefined;
   /** The connection does not keep the process running. */
   readonly isBackground?: boolean;
@@ -38,7 +38,7 @@ export interface DialOptions extends HostPort {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** As in Go. Probes also keep firewalls from forgetting an idle connection. */
+/** Go's TCP keepalive delay. The probes also keep firewalls from dropping an idle connection. */
 const keepaliveDelayMs = 15_000;
 
 /** Resolves once the connection is established, with its tunnel and its TLS handshake. */

@@ -5,7 +5,7 @@ import { type ClientHttp2Session, connect } from 'node:http2';
 import { connect as dial } from 'node:net';
 import { after, before, test } from 'node:test';
 import { bodiless, buffered, type Exchange, type Receiver, type Serve } from '../http/exchange.js';
-import { plainHandler } from '../http/http2.js';
+import { nonGrpcHandler } from '../http/http2.js';
 import { router } from '../http/router.js';
 import { createGrpcServer } from '../wire/grpc/server.js';
 import { Http1Server } from './http1/server.js';
@@ -58,7 +58,7 @@ const plain = (body: string) => ({ status: 200, headers: { 'Content-Type': 'text
 
 const listener = new Listener();
 listener.serve({
-  grpc: createGrpcServer(new Map(), { plain: plainHandler(serve, limits) }),
+  grpc: createGrpcServer(new Map(), { nonGrpc: nonGrpcHandler(serve, limits) }),
   http1: new Http1Server(serve, limits),
 });
 let url = '';

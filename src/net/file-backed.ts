@@ -13,8 +13,8 @@ export class FileBacked<T> {
   readonly #files: readonly (FileOrContent | undefined)[];
   readonly #load: (contents: readonly (Bytes | undefined)[]) => T;
   readonly #onError: (cause: unknown) => void;
-  /** The state of the files when they were last read. */
-  #state: string;
+  /** The files' inodes, sizes and timestamps at the last read. */
+  #fingerprint: string;
   #value: T;
 
   /**
@@ -29,16 +29,16 @@ export class FileBacked<T> {
     this.#files = files;
     this.#load = load;
     this.#onError = onError;
-    // The state is taken first, so that a change while the files are read is noticed the next time.
-    this.#state = stateOf(files);
+    // Stat before reading, so that the next check detects a change made during the read.
+    this.#fingerprint = fingerprintOf(files);
     this.#value = load(files.map(contentOf));
   }
 
-  /** Always up to date. This costs a few microseconds, because it checks whether the files have changed. */
+  /** Returns the value, and reloads it first if the files have changed. The check costs a few microseconds. */
   get value(): T {
-    const state = stateOf(this.#files);
-    if (state === this.#state) return this.#value;
-    this.#state = state;
+    const fingerprint = fingerprintOf(this.#files);
+    if (fingerprint === this.#fingerprint) return this.#value;
+    this.#fingerprint = fingerprint;
     try {
       this.#value = this.#load(this.#files.map(contentOf));
     } catch (cause) {
@@ -48,7 +48,7 @@ export class FileBacked<T> {
   }
 }
 
-/** Returns the path, or undefined if there is no file. */
+/** Returns `file` if it is a path, or undefined if it is inline content. */
 export function pathOf(file: FileOrContent | undefined): string | undefined {
   return typeof file === 'string' && !file.includes('-----BEGIN ') ? file : undefined;
 }
@@ -59,11 +59,11 @@ function contentOf(file: FileOrContent | undefined): Bytes | undefined {
   return typeof file === 'string' ? utf8(file) : file && plainBytes(file);
 }
 
-function stateOf(files: readonly (FileOrContent | undefined)[]): string {
-  return files.map((file) => fileState(pathOf(file))).join();
+function fingerprintOf(files: readonly (FileOrContent | undefined)[]): string {
+  return files.map((file) => fileFingerprint(pathOf(file))).join();
 }
 
-function fileState(path: string | undefined): string {
+function fileFingerprint(path: string | undefined): string {
   if (path === undefined) return '';
   try {
     const { ino, size, mtimeMs, ctimeMs } = statSync(path);

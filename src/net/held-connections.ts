@@ -1,7 +1,7 @@
 /**
- * Connections that wait until their port is served. A write that has waited for long is never run, because its client
- * has probably given up and made newer ones elsewhere. Clients that wait for the server's preface, as Go's does, stay
- * connected.
+ * Holds accepted connections until the port is served. An old connection with a buffered write request is closed
+ * instead, because its client has probably timed out and sent newer writes elsewhere. Clients that send no request
+ * before the server's preface, such as Go's, stay connected.
  */
 import type { Socket } from 'node:net';
 
@@ -23,16 +23,16 @@ export class HeldConnections {
 
   release(): void {
     for (const [socket, { sinceMs, serve }] of this.#held) {
-      if (performance.now() - sinceMs >= staleMs) this.#inspect(socket, serve);
+      if (performance.now() - sinceMs >= staleMs) this.#serveUnlessStaleWrite(socket, serve);
       else if (this.#held.delete(socket)) serve();
     }
   }
 
-  #inspect(socket: Socket, serve: () => void): void {
+  #serveUnlessStaleWrite(socket: Socket, serve: () => void): void {
     const decide = () => {
       if (!this.#held.delete(socket) || socket.destroyed) return;
       const received: Buffer | null = socket.read();
-      if (socket.readableEnded || (received !== null && mayWrite(received))) return void socket.destroy();
+      if (socket.readableEnded || (received !== null && mayContainWrite(received))) return void socket.destroy();
       if (received !== null) socket.unshift(received);
       serve();
     };
@@ -46,7 +46,7 @@ export class HeldConnections {
   }
 }
 
-function mayWrite(bytes: Buffer): boolean {
+function mayContainWrite(bytes: Buffer): boolean {
   const method = bytes.toString('latin1', 0, 4);
   if (method !== 'PRI ') return method !== 'GET ' && bytes[0] !== tlsHandshake;
   for (let at = prefaceBytes; at + frameHeadBytes <= bytes.length; at += frameHeadBytes + bytes.readUIntBE(at, 3))

@@ -5,12 +5,12 @@
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { anySignal } from '../base/timers/any-signal.js';
 import { timerDelayMs } from '../base/timers/timer-limit.js';
-import { HttpRoute, type RouteOptions } from './http-route.js';
+import { HttpDialer, type HttpDialerOptions } from './http-route.js';
 import { peerAddress } from './peers/peer-url.js';
 import type { RequestHead } from './route-agent.js';
 import { dialErrorText } from './tls/tls-errors.js';
 
-export interface RequestOptions extends RouteOptions, Pick<RequestHead, 'signal'> {
+export interface RequestOptions extends HttpDialerOptions, Pick<RequestHead, 'signal'> {
   /** The timeout for the entire request and response. Default: none. */
   readonly timeoutMs?: number | undefined;
   /** The timeout for connecting, with the TLS handshake. Default: 30 s. */
@@ -31,18 +31,18 @@ export interface HttpClientResponse {
   readonly body: string;
 }
 
-/** Rejects with Go's error text unless the complete response arrives. The original error is the `cause`. */
+/** Sends a request and buffers the response. Rejects with Go's error text, and the original error as `cause`. */
 export async function request(origin: string, options: HttpRequest): Promise<HttpClientResponse> {
   const { method, path, headers = {}, body, timeoutMs, dialTimeoutMs, responseBytesMax = 4 << 20 } = options;
   const timeout = timeoutMs === undefined ? undefined : AbortSignal.timeout(timerDelayMs(timeoutMs));
   const signal = timeout === undefined ? options.signal : anySignal(timeout, options.signal);
   try {
-    // Most runs of quoratectl make no HTTP request.
-    const { RouteAgent } = await import('./route-agent.js');
-    const route = new HttpRoute(peerAddress(origin), options);
+    // Imported lazily, because most runs of quoratectl make no HTTP request.
+    const { DialerAgent } = await import('./route-agent.js');
+    const dialer = new HttpDialer(peerAddress(origin), options);
     const response = await new Promise<IncomingMessage>((resolve, reject) =>
-      new RouteAgent({ dialTimeoutMs })
-        .open(route, { method, path, headers, signal }, resolve)
+      new DialerAgent({ dialTimeoutMs })
+        .open(dialer, { method, path, headers, signal }, resolve)
         .on('error', reject)
         .end(body),
     );

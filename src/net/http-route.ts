@@ -1,5 +1,5 @@
 /**
- * How HTTP requests reach a server: directly or through a proxy, with or without TLS.
+ * Dials an HTTP server: directly or through a proxy, with or without TLS.
  *
  * As in Go, a request without TLS is handed to an HTTP proxy with its absolute URL. All others use a tunnel.
  */
@@ -9,12 +9,12 @@ import { dial } from './dial.js';
 import { type ProxyServer, proxyAuthHeader, proxyFor } from './proxy-rules.js';
 import type { SecureDialing } from './tls/secure-dialing.js';
 
-export interface HttpServer extends NetAddress {
+export interface HttpOrigin extends NetAddress {
   /** Value of the `Host` header. */
   readonly authority: string;
 }
 
-export interface RouteOptions {
+export interface HttpDialerOptions {
   readonly dialing: SecureDialing;
   /** Default: the proxy set by environment variables. */
   readonly proxy?: ProxyServer | 'none' | undefined;
@@ -22,14 +22,14 @@ export interface RouteOptions {
   readonly serverName?: string | undefined;
 }
 
-export class HttpRoute {
-  readonly server: HttpServer;
-  readonly #options: RouteOptions;
+export class HttpDialer {
+  readonly server: HttpOrigin;
+  readonly #options: HttpDialerOptions;
   readonly #proxy: ProxyServer | undefined;
-  /** The error to report instead of connecting, if any. */
+  /** The error from choosing a proxy, if any. `dial` throws it. */
   readonly #proxyError: unknown;
 
-  constructor(server: HttpServer, options: RouteOptions) {
+  constructor(server: HttpOrigin, options: HttpDialerOptions) {
     this.server = server;
     this.#options = options;
     const { proxy } = options;

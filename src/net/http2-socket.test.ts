@@ -46,9 +46,9 @@ for (const isServer of [true, false])
       () => {},
     );
     held.attach(machineOf(isServer));
-    held.received(noBytes);
+    held.receive(noBytes);
     held.flush();
-    held.received(noBytes);
+    held.receive(noBytes);
     await new Promise(setImmediate);
     equal(socket.isPaused(), isServer);
     socket.accept();

@@ -1,9 +1,9 @@
 /**
- * Connects a socket to its HTTP/2 state machine: chunks go in, one write a turn comes out, and backpressure works both
- * ways.
+ * Connects a socket to its HTTP/2 state machine: feeds it incoming chunks, writes its output once per turn, and applies
+ * backpressure in both directions.
  *
  * If the kernel stops taking output, the connection stops producing it (`sender.blocked`). If replies still pile up, a
- * server no longer reads the socket. A blocked peer that takes nothing for `stalledReplyMs` is disconnected.
+ * server no longer reads the socket. A peer that reads nothing for `stalledReplyMs` is disconnected.
  */
 import type { Socket } from 'node:net';
 import { type Bytes, plainBytes } from '../base/bytes.js';
@@ -13,12 +13,12 @@ import { readChunks, writeChunk } from './accepted-socket.js';
 import { isEncrypted } from './socket-info.js';
 import type { Flushable, Turn } from './turn.js';
 
-/** A longer socket queue blocks the connection's output. Beyond `unreadBytesMax`, reading stops too. */
+/** Output is blocked while the socket's write queue exceeds this. Beyond `unreadBytesMax`, reading stops too. */
 const socketQueueBytesMax = 131_072;
 const unreadBytesMax = 1_048_576;
-/** After a chunk that takes longer than this, the connection is not read again in this turn, for fairness. */
+/** If processing a chunk takes longer than this, reading pauses until the next turn, for fairness. */
 const chunkMsMax = 2;
-/** The delay before an ended socket is destroyed. Doing so while the peer still sends would lose our last bytes. */
+/** The delay between `end` and `destroy`. Destroying a socket while the peer still sends would lose our last bytes. */
 const lingerMs = 1_000;
 /** Like `lingerMs`, for a peer that violated the protocol. Its socket is no longer read. */
 const failedLingerMs = 300;
@@ -26,14 +26,14 @@ const failedLingerMs = 300;
 /** The state machine behind a socket: `ServerConnection` or `ClientConnection`. */
 export interface Http2Machine<S extends Stream> {
   readonly http2: Connection<S>;
-  /** Whether something is due so soon that ticks must be frequent. */
+  /** True if a timeout is due soon, so `tick` must be called frequently. */
   readonly needsFrequentTicks?: boolean;
   receive(chunk: Bytes, nowMs: number): void;
   takeOutput(): Bytes[];
   /** Starts the calls that were delayed by backpressure. Returns true if there were any. */
   resumeDelayed?(): boolean;
   tick(nowMs: number): void;
-  /** `byPeer` is false if this side has closed the connection. */
+  /** Called when the socket has closed. `byPeer` is false if this side closed it. */
   lost(byPeer: boolean): void;
   /** Starts a graceful shutdown. */
   drain(): void;
@@ -47,13 +47,13 @@ export const hasPeerClosed = ({ readableEnded, errored }: Pick<Socket, 'readable
   readableEnded || errored !== null;
 
 export class Http2Socket<S extends Stream> implements Flushable {
-  /** Called when input has made the machine urgent. */
+  /** Called after input if the state machine `needsFrequentTicks`. */
   onUrgent: (() => void) | undefined;
   /**
    * The TCP socket to reset if the peer stops responding. After a normal close, the kernel would go on retransmitting
    * requests, which could then be applied after the caller's later ones.
    */
-  resettable: Socket | undefined;
+  socketToReset: Socket | undefined;
   #machine: Http2Machine<S> | undefined;
   /** When the length of the socket's write queue last changed, and its length then. */
   #progressMs = 0;
@@ -75,8 +75,8 @@ export class Http2Socket<S extends Stream> implements Flushable {
     this.#machine = machine;
     const { socket } = this;
     socket.setNoDelay(true);
-    readChunks(socket, (chunk) => this.received(plainBytes(chunk)));
-    socket.on('drain', () => this.#drained(machine));
+    readChunks(socket, (chunk) => this.receive(plainBytes(chunk)));
+    socket.on('drain', () => this.#onDrain(machine));
     socket.on('end', () => socket.end());
     socket.on('error', () => socket.destroy());
     socket.on('close', () => {
@@ -87,7 +87,7 @@ export class Http2Socket<S extends Stream> implements Flushable {
   }
 
   /** Processes bytes from the socket. Callers with their own read buffer call this directly, and may reuse it. */
-  readonly received = (chunk: Bytes): void => {
+  readonly receive = (chunk: Bytes): void => {
     const machine = this.#machine;
     if (machine === undefined) return;
     const nowMs = this.nowMs();
@@ -96,7 +96,7 @@ export class Http2Socket<S extends Stream> implements Flushable {
     this.turn.begin();
     if (this.nowMs() - nowMs > chunkMsMax) this.#yieldToOthers(machine);
     if (machine.http2.finished) this.turn.markDirty(this);
-    if (this.#waitsForReader(machine)) this.socket.pause();
+    if (this.#shouldPauseReads(machine)) this.socket.pause();
   };
 
   /**
@@ -106,15 +106,15 @@ export class Http2Socket<S extends Stream> implements Flushable {
    * Our own client always reads, because its queue holds requests. If both sides waited for the other one to read,
    * neither ever would.
    */
-  #waitsForReader({ http2: { isServer, sender } }: Http2Machine<S>): boolean {
+  #shouldPauseReads({ http2: { isServer, sender } }: Http2Machine<S>): boolean {
     return isServer && sender.blocked && this.socket.writableLength > unreadBytesMax;
   }
 
-  /** Pauses the socket until the others have been read, because it could otherwise deliver megabytes first. */
+  /** Pauses this socket for one turn, so that it cannot starve other sockets with megabytes of input. */
   #yieldToOthers(machine: Http2Machine<S>): void {
     this.socket.pause();
     setImmediate(() => {
-      if (!this.#waitsForReader(machine) && !this.#ended) this.socket.resume();
+      if (!this.#shouldPauseReads(machine) && !this.#ended) this.socket.resume();
     });
   }
 
@@ -122,7 +122,7 @@ export class Http2Socket<S extends Stream> implements Flushable {
     return this.#machine;
   }
 
-  /** Writes until the socket takes no more, or nothing is left. */
+  /** Writes pending output until it is drained or the socket applies backpressure. */
   flush(): void {
     const machine = this.#machine;
     if (machine === undefined || this.socket.destroyed) return;
@@ -132,7 +132,7 @@ export class Http2Socket<S extends Stream> implements Flushable {
       this.#write(machine.takeOutput());
       // Usually the kernel takes everything immediately, and the next connection can reuse the same memory. TLS copies
       // the bytes while encrypting them.
-      if (wasIdle || this.socket.writableLength === 0) sender.output.written();
+      if (wasIdle || this.socket.writableLength === 0) sender.output.releaseWritten();
       if (this.socket.writableLength > socketQueueBytesMax) this.#block(machine);
       else if (sender.queuedBytes > 0) sender.pump();
     } while (!sender.blocked && sender.output.pendingBytes > 0);
@@ -155,12 +155,12 @@ export class Http2Socket<S extends Stream> implements Flushable {
     const { sender } = machine.http2;
     if (!sender.blocked) this.#progressMs = this.nowMs();
     sender.blocked = true;
-    if (this.#waitsForReader(machine)) this.socket.pause();
+    if (this.#shouldPauseReads(machine)) this.socket.pause();
   }
 
-  #drained(machine: Http2Machine<S>): void {
+  #onDrain(machine: Http2Machine<S>): void {
     const { sender } = machine.http2;
-    sender.output.written();
+    sender.output.releaseWritten();
     if (!sender.blocked) return;
     sender.blocked = false;
     this.socket.resume();
@@ -174,8 +174,8 @@ export class Http2Socket<S extends Stream> implements Flushable {
     if (this.#ended) return;
     this.#ended = true;
     // A socket that has been shut down cannot be reset.
-    if (this.resettable !== undefined && this.#machine?.http2.failure === pingTimeoutReason && this.socket.writable)
-      return void this.resettable.resetAndDestroy();
+    if (this.socketToReset !== undefined && this.#machine?.http2.failure === pingTimeoutReason && this.socket.writable)
+      return void this.socketToReset.resetAndDestroy();
     this.socket.end();
     // After a protocol violation, the peer may still have megabytes in flight that are not worth reading.
     const hasFailed = this.#machine?.http2.failure !== '';
@@ -188,7 +188,7 @@ export class Http2Socket<S extends Stream> implements Flushable {
     if (machine === undefined) return;
     machine.tick(nowMs);
     const { http2 } = machine;
-    if (this.socket.writableLength === 0) http2.sender.output.written();
+    if (this.socket.writableLength === 0) http2.sender.output.releaseWritten();
     if (http2.sender.blocked) this.#closeIfStalled(nowMs, http2.limits.stalledReplyMs);
     if (http2.finished && !this.#ended) this.turn.markDirty(this);
   }

@@ -1,5 +1,5 @@
 /** A timer that slows down when there is no work, so that an idle process rarely wakes up. */
-import { alignedMs } from './wake-ups.js';
+import { alignedDelayMs } from './wake-ups.js';
 
 export class IdleTicker {
   /** The delay that the timer was last set to. */
@@ -30,7 +30,7 @@ export class IdleTicker {
   #schedule(isBusy: boolean): void {
     clearTimeout(this.#timer);
     this.#isBusy = isBusy;
-    this.delayMs = alignedMs(isBusy ? this.#busyMs : this.#idleMs);
+    this.delayMs = alignedDelayMs(isBusy ? this.#busyMs : this.#idleMs);
     this.#timer = setTimeout(() => this.#schedule(this.#tick()), this.delayMs).unref();
   }
 }

@@ -8,20 +8,20 @@ import type { Inflate } from '../wire/grpc/decompression.js';
 const gzipBytesMin = 18;
 const gzipMagic = 0x8b1f;
 const isizeBytes = 4;
-/** The first bytes of every gzip member. They show whether a message may have more than one. */
+/** The first bytes of every gzip member. A second occurrence suggests a multi-member message. */
 const memberHead = Uint8Array.of(0x1f, 0x8b, 8);
 
 const gunzip: Inflate = (bytes, start, end, limitBytes) => {
   const view = new DataView(bytes.buffer, bytes.byteOffset + start, end - start);
   if (end - start < gzipBytesMin || view.getUint16(0, true) !== gzipMagic) return 'malformed';
-  const statedBytes = view.getUint32(end - start - isizeBytes, true);
-  if (statedBytes > limitBytes) return 'tooLarge';
+  const declaredBytes = view.getUint32(end - start - isizeBytes, true);
+  if (declaredBytes > limitBytes) return 'tooLarge';
   const message = Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start);
-  // With a single gzip member, the stated size is the limit. With several, only the last one's size is known, so the
+  // With a single gzip member, the declared size is the limit. With several, only the last one's size is known, so the
   // general limit applies.
   const single = message.indexOf(memberHead, 1) < 0;
   try {
-    return plainBytes(gunzipSync(message, { maxOutputLength: single ? Math.max(statedBytes, 1) : limitBytes }));
+    return plainBytes(gunzipSync(message, { maxOutputLength: single ? Math.max(declaredBytes, 1) : limitBytes }));
   } catch (error) {
     return isTooLarge(error) ? 'bomb' : 'malformed';
   }

@@ -44,9 +44,9 @@ export interface ListenerOptions {
   readonly turn?: Turn;
   /** Receives warnings about failed handshakes, unreadable certificates, and certificates set for a plaintext URL. */
   readonly warnings?: TlsWarnings;
-  /** The hosts in a client's certificate must match its address, unless the TLS settings skip the check. */
+  /** If true, the hosts in a client's certificate must match its address, unless the TLS settings skip the check. */
   readonly checksAddresses?: boolean;
-  /** Other processes may listen on the same ports. */
+  /** Sets SO_REUSEPORT, so that other processes can listen on the same ports. */
   readonly reusePort?: boolean;
   /** If true, the listener does not keep the process alive. */
   readonly isBackground?: boolean;
@@ -64,7 +64,7 @@ export interface ListenOptions {
 /** `grpc` gets the HTTP/2 connections, and `http1` the others. If only one is given, it gets all connections. */
 export type Servers =
   | { readonly grpc: GrpcServer; readonly http1?: Http1Server }
-  /** `isForClients` marks a port for HTTP only, as opposed to a port whose member cannot serve. */
+  /** `isForClients` is true on an HTTP-only client port, and false if gRPC is absent because the member is down. */
   | { readonly grpc?: undefined; readonly http1: Http1Server; readonly isForClients?: boolean };
 
 /** An HTTP-only client port accepts this ALPN protocol, which tells the TCP gateway that its member is serving. */
@@ -72,17 +72,17 @@ export const servingProtocol = 'quorate-serving';
 
 /** A listening address. If a plaintext and a TLS URL share it, each connection's first byte selects between them. */
 interface Binding {
-  isPlain: boolean;
+  allowsPlaintext: boolean;
   handshakes: Handshakes | undefined;
 }
 
 const alpn = { http2: 'h2', http1: 'http/1.1' } as const;
 const tickMs = 25;
-/** The tick interval while no connection is urgent. The remaining timeouts are seconds long. */
+/** The tick interval while no connection needs frequent ticks. All other timeouts are seconds long. */
 const idleTickMs = 500;
 /** Above this many connections, each tick checks only some of them. Each is still checked a few times a second. */
 const socketsPerTick = 500;
-const ticksMax = 8;
+const ticksPerSweepMax = 8;
 /** How long a server that is being replaced has to send its last replies. */
 const replaceGraceMs = 200;
 
@@ -100,7 +100,7 @@ export class Listener {
   readonly #sniffer = new ProtocolSniffer();
   readonly #sockets = new Set<Http2Socket<ServerCall>>();
   /** The position in the connection list at which the next tick continues. */
-  #nextTicked: IterableIterator<Http2Socket<ServerCall>> = this.#sockets.values();
+  #tickCursor: IterableIterator<Http2Socket<ServerCall>> = this.#sockets.values();
   readonly #http1Sockets = new Set<Socket>();
   #protocolServers: Servers | undefined;
   readonly #ticker = new IdleTicker({ busyMs: tickMs, idleMs: idleTickMs }, () => this.#tick());
@@ -113,12 +113,12 @@ export class Listener {
 
   /** Serves the held connections and all later ones. The connections of any previous server are closed. */
   serve(servers: Servers): void {
-    if (this.#protocolServers !== undefined) this.#retire(this.#protocolServers);
+    if (this.#protocolServers !== undefined) this.#closeReplaced(this.#protocolServers);
     this.#protocolServers = servers;
     this.#held.release();
   }
 
-  /** Sets whether connections wait for `serve`. If not, they are closed, and so are those that wait already. */
+  /** Sets whether connections are held until `serve`. If false, both held and new connections are closed. */
   hold(isHolding: boolean): void {
     this.#isHolding = isHolding;
     if (!isHolding) this.#held.close();
@@ -133,7 +133,7 @@ export class Listener {
     this.#ticker.wake();
   }
 
-  #retire({ http1 }: Servers): void {
+  #closeReplaced({ http1 }: Servers): void {
     const sockets = [...this.#http1Sockets, ...[...this.#sockets].map(({ socket }) => socket)];
     this.#drain();
     http1?.close();
@@ -169,16 +169,16 @@ export class Listener {
     const handshakes = isSecure(url) ? this.#handshakesFor(address, tls) : undefined;
     if (handshakes === undefined && tls !== undefined) this.#options.warnings?.ignored(url, tls);
     const other = this.#bindings.get(addressKey(address));
-    if (other !== undefined && (handshakes === undefined ? !other.isPlain : other.handshakes === undefined)) {
-      other.isPlain = true;
+    if (other !== undefined && (handshakes === undefined ? !other.allowsPlaintext : other.handshakes === undefined)) {
+      other.allowsPlaintext = true;
       other.handshakes ??= handshakes;
       return isWildcard(address.host) ? { ...address, host: '' } : address;
     }
-    const binding: Binding = { isPlain: handshakes === undefined, handshakes };
+    const binding: Binding = { allowsPlaintext: handshakes === undefined, handshakes };
     // Only plain sockets use the shared read buffer, because Node's TLS layer does its own reading.
-    const accepted = (socket: Socket) =>
+    const onAccept = (socket: Socket) =>
       this.#onConnection(binding.handshakes === undefined ? takeOver(socket) : socket, binding);
-    const bound = await bind(address, accepted, this.#options);
+    const bound = await bind(address, onAccept, this.#options);
     this.#bindings.set(addressKey(bound.address), binding);
     this.#servers.add(bound.server);
     return bound.address;
@@ -209,9 +209,9 @@ export class Listener {
     this.#held.add(socket, () => this.#startConnection(socket, binding));
   }
 
-  #startConnection(socket: Socket, { isPlain, handshakes }: Binding): void {
+  #startConnection(socket: Socket, { allowsPlaintext, handshakes }: Binding): void {
     if (handshakes === undefined) return this.#accept(socket);
-    if (!isPlain) return handshakes.begin(socket);
+    if (!allowsPlaintext) return handshakes.begin(socket);
     const acceptedMs = this.nowMs();
     this.#sniffer.read(socket, acceptedMs, (protocol) => {
       if (protocol === 'tls') handshakes.begin(socket);
@@ -222,14 +222,14 @@ export class Listener {
   /** Called when the connection can be read: at once if it is plain, and after the handshake if it is secure. */
   readonly #accept = (socket: Socket): void => {
     const acceptedMs = this.nowMs();
-    const chosen = isEncrypted(socket) && socket.alpnProtocol;
+    const alpnId = isEncrypted(socket) && socket.alpnProtocol;
     const { grpc, http1 } = this.#protocolServers ?? {};
-    if (typeof chosen === 'string') this.#serveAs(chosen === alpn.http2 ? 'http2' : 'http1', socket, acceptedMs);
+    if (typeof alpnId === 'string') this.#serveAs(alpnId === alpn.http2 ? 'http2' : 'http1', socket, acceptedMs);
     else if (grpc === undefined || http1 === undefined) this.#serveAs('http1', socket, acceptedMs);
     else this.#sniffer.read(socket, acceptedMs, (protocol) => this.#serveAs(protocol, socket, acceptedMs));
   };
 
-  /** If there is a server for one protocol only, it gets all connections. */
+  /** Hands the socket to the server for `protocol`, or to the only server if there is just one. */
   #serveAs(protocol: SniffedProtocol, socket: Socket, acceptedMs: number): void {
     check(this.#protocolServers !== undefined, 'connections are held until serve is called');
     const { grpc, http1 } = this.#protocolServers;
@@ -241,14 +241,14 @@ export class Listener {
     this.#http1Sockets.add(socket);
     socket.on('close', () => this.#http1Sockets.delete(socket));
     const connection = http1.connect(socket);
-    this.#countBuffers(
+    this.#trackTlsBuffers(
       socket,
       () => connection.closeWhenIdle(),
       () => connection.isServing,
     );
   }
 
-  #countBuffers(socket: Socket, close: () => void, isWaiting: () => boolean): void {
+  #trackTlsBuffers(socket: Socket, close: () => void, isWaiting: () => boolean): void {
     if (isEncrypted(socket)) this.#options.connections?.buffers?.observe(socket, rawSocketOf(socket), close, isWaiting);
   }
 
@@ -267,22 +267,22 @@ export class Listener {
     http2Socket.onUrgent = () => this.#ticker.wake();
     this.#sockets.add(http2Socket);
     http2Socket.attach(machine);
-    this.#countBuffers(
+    this.#trackTlsBuffers(
       socket,
       () => this.#drain([http2Socket]),
-      () => machine.hasWaitingCall,
+      () => machine.hasLongLivedCall,
     );
   }
 
-  /** Returns whether the next tick is needed soon. */
+  /** Checks the timeouts of a batch of connections. Returns true if the next tick is needed soon. */
   #tick(): boolean {
     const nowMs = this.nowMs();
     let isBusy = this.#sockets.size >= socketsPerTick;
-    const count = Math.max(socketsPerTick, Math.ceil(this.#sockets.size / ticksMax));
+    const count = Math.max(socketsPerTick, Math.ceil(this.#sockets.size / ticksPerSweepMax));
     for (let i = 0; i < count; i++) {
-      const { value: socket, done } = this.#nextTicked.next();
+      const { value: socket, done } = this.#tickCursor.next();
       if (done === true) {
-        this.#nextTicked = this.#sockets.values();
+        this.#tickCursor = this.#sockets.values();
         break;
       }
       socket.tick(nowMs);

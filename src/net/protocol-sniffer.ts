@@ -2,14 +2,14 @@
 import type { Socket } from 'node:net';
 import { preface } from '../wire/http2/protocol.js';
 
-/** Length of `PRI `. No HTTP/1.1 method has that name. */
+/** Length of `PRI `, the start of the HTTP/2 preface. No HTTP/1.1 method has that name. */
 const sniffBytes = 4;
 
 /** The first byte of a TLS handshake. No HTTP method begins with it. */
 const tlsHandshake = 0x16;
 
 export type SniffedProtocol = 'http2' | 'http1' | 'tls';
-/** Called when the protocol is known. The socket then delivers all its bytes again, from the first one on. */
+/** Called when the protocol is known. The sniffed bytes are then pushed back onto the socket. */
 export type OnProtocol = (protocol: SniffedProtocol) => void;
 
 export class ProtocolSniffer {

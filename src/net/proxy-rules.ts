@@ -4,7 +4,7 @@
  * The URL of a proxy may contain a password. So no error quotes it, and `ProxyServer` is never logged.
  */
 import { unescape as percentDecode } from 'node:querystring';
-import { contains, type Ip, isLoopback, parseIp, parseSubnet } from '../base/addresses/ip.js';
+import { type Ip, isLoopback, parseIp, parseSubnet, subnetContains } from '../base/addresses/ip.js';
 import { type HostPort, splitHostPort, urlAddress } from '../base/addresses/urls.js';
 import { asciiName } from './dns/resolver.js';
 
@@ -37,7 +37,7 @@ export function parseProxy(text: string, traffic: Traffic): ProxyServer | undefi
   const address = urlAddress(`http://${authority}`);
   if (!address.ok || authority === '') return undefined;
   const protocol = /^socks5h?$/i.test(scheme) ? 'socks5' : /^https$/i.test(scheme) ? 'https' : 'http';
-  // Whatever the scheme says, Go's gRPC talks to a proxy without TLS, by default on port 443.
+  // Regardless of the scheme, Go's gRPC talks to a proxy without TLS, by default on port 443.
   const isGrpcProxy = traffic === 'grpc' && protocol !== 'socks5';
   const { host, port = portsDefault[isGrpcProxy ? 'https' : protocol] } = address.value;
   const [, user = '', password = ''] = /^([^:]*):?(.*)$/s.exec(userInfo ?? '') ?? [];
@@ -56,7 +56,7 @@ function isExempt({ host, port }: HostPort, noProxy: string): boolean {
 function matches(entry: string, target: Ip | string, targetPort: number): boolean {
   if (entry === '*') return true;
   const subnet = parseSubnet(entry);
-  if (subnet !== undefined) return typeof target !== 'string' && contains(subnet, target);
+  if (subnet !== undefined) return typeof target !== 'string' && subnetContains(subnet, target);
   const { host, port } = splitHostPort(entry) ?? { host: entry, port: '' };
   if (host === '' || (port !== '' && port !== String(targetPort))) return false;
   const ip = parseIp(host);

@@ -34,22 +34,22 @@ export async function resolverFor(urls: readonly string[], options: ResolverOpti
     const host = partsOf(url)?.host;
     if (host !== undefined && parseIp(host) === undefined && !urlsByName.has(host)) urlsByName.set(host, url);
   }
-  const found = new Map<string, Parsed<string>>();
-  const resolve = resolveFrom(found);
+  const addresses = new Map<string, Parsed<string>>();
+  const resolve = resolveFrom(addresses);
   if (options.canStop?.(resolve) === true) return resolve;
   const lookUp = async ([host, url]: [string, string]) => {
-    found.set(host, await addressOf(url, host, limits, options));
+    addresses.set(host, await addressOf(url, host, limits, options));
     if (options.canStop?.(resolve) === true) abort.abort();
   };
   await Promise.allSettled([...urlsByName].map(lookUp));
   return resolve;
 }
 
-function resolveFrom(found: ReadonlyMap<string, Parsed<string>>): Resolve {
+function resolveFrom(addresses: ReadonlyMap<string, Parsed<string>>): Resolve {
   return (urls) => {
     const resolved: string[] = [];
     for (const url of urls) {
-      const result = withAddress(url, found);
+      const result = withAddress(url, addresses);
       if (!result.ok) return result;
       resolved.push(result.value);
     }
@@ -66,19 +66,19 @@ function partsOf(url: string): { readonly scheme: string; readonly host: string;
 }
 
 /** Replaces a URL's host with its address. IP literals are normalized too, because they have many spellings. */
-function withAddress(url: string, found: ReadonlyMap<string, Parsed<string>>): Parsed<string> {
+function withAddress(url: string, addresses: ReadonlyMap<string, Parsed<string>>): Parsed<string> {
   const parts = partsOf(url);
   if (parts === undefined) return parsed(url);
   const { scheme, host, port } = parts;
   const ip = parseIp(host);
-  const address = ip === undefined ? (found.get(host) ?? parseFailure(noSuchHostText(host))) : parsed(printIp(ip));
+  const address = ip === undefined ? (addresses.get(host) ?? parseFailure(noSuchHostText(host))) : parsed(printIp(ip));
   if (!address.ok) return parseFailure(`failed to resolve ${quote(url)} (${address.why})`);
   return parsed(urlOf(scheme, joinHostPort(address.value, port)));
 }
 
 const noSuchHostText = (host: string) => `lookup ${host}: no such host`;
 
-/** Rejects only if the signal is aborted. */
+/** Looks up `host`, and retries until `untilMs`. Rejects only if the signal is aborted. */
 async function addressOf(
   url: string,
   host: string,

@@ -1,4 +1,4 @@
-/** Sends HTTP requests along their routes with `node:http`, which takes 5 ms to load. */
+/** A `node:http` agent that connects through an `HttpDialer`. Loading `node:http` takes 5 ms. */
 import {
   Agent,
   type ClientRequest,
@@ -9,7 +9,7 @@ import {
 } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import type { HttpRoute } from './http-route.js';
+import type { HttpDialer } from './http-route.js';
 
 export interface RequestHead {
   readonly method: string;
@@ -21,50 +21,50 @@ export interface RequestHead {
 /** As in Go's default transport. Most callers give up sooner. */
 const dialTimeoutMsDefault = 30_000;
 
-interface RouteAgentOptions {
+interface DialerAgentOptions {
   /** Whether connections are reused. */
   readonly keepAlive?: boolean;
-  /** Includes the TLS handshake. */
+  /** The dial timeout, including the TLS handshake. */
   readonly dialTimeoutMs?: number | undefined;
 }
 
-export class RouteAgent extends Agent {
+export class DialerAgent extends Agent {
   readonly #dials = new Set<AbortController>();
   readonly #dialTimeoutMs: number;
 
-  constructor({ keepAlive = false, dialTimeoutMs = dialTimeoutMsDefault }: RouteAgentOptions = {}) {
+  constructor({ keepAlive = false, dialTimeoutMs = dialTimeoutMsDefault }: DialerAgentOptions = {}) {
     super({ keepAlive });
     this.#dialTimeoutMs = dialTimeoutMs;
   }
 
   /** Opens a request whose body the caller writes. It emits 'socket' when the connection is established. */
-  open(route: HttpRoute, head: RequestHead, onResponse: (response: IncomingMessage) => void): ClientRequest {
-    const { host, port, path, secure } = route.server;
+  open(dialer: HttpDialer, head: RequestHead, onResponse: (response: IncomingMessage) => void): ClientRequest {
+    const { host, port, path, secure } = dialer.server;
     let dialAbort: AbortController | undefined;
     const options = {
       ...head,
       // The agent uses this as the key of its connection pool.
       host: `${secure ? 'tls' : 'tcp'} ${host} ${port} ${path}`,
-      path: route.target(head.path),
-      headers: { ...route.headers, ...head.headers },
+      path: dialer.target(head.path),
+      headers: { ...dialer.headers, ...head.headers },
       agent: this,
       connect: () => {
         dialAbort = new AbortController();
         if (head.signal?.aborted === true) dialAbort.abort(head.signal.reason);
-        return this.#dial(route, dialAbort);
+        return this.#dial(dialer, dialAbort);
       },
     };
-    const sent = this.#request(options, onResponse);
-    if (dialAbort === undefined) return sent;
-    // A destroyed request emits no event until it has a socket.
-    sent.destroy = (error) => {
+    const clientRequest = this.#request(options, onResponse);
+    if (dialAbort === undefined) return clientRequest;
+    // Abort the dial too, because a destroyed request emits no event until it has a socket.
+    clientRequest.destroy = (error) => {
       dialAbort?.abort(error);
-      return Object.getPrototypeOf(sent).destroy.call(sent, error);
+      return Object.getPrototypeOf(clientRequest).destroy.call(clientRequest, error);
     };
-    return sent;
+    return clientRequest;
   }
 
-  /** Node throws if a header or the path has a character that it cannot send. Such a request fails like a dial instead. */
+  /** Creates the request. If Node throws for an invalid header or path, the request emits that as a dial error. */
   #request(options: RequestOptions, onResponse: (response: IncomingMessage) => void): ClientRequest {
     try {
       return request(options, onResponse);
@@ -74,14 +74,14 @@ export class RouteAgent extends Agent {
     }
   }
 
-  async #dial(route: HttpRoute, dialAbort: AbortController): Promise<Socket> {
+  async #dial(dialer: HttpDialer, dialAbort: AbortController): Promise<Socket> {
     const timer = setTimeout(
-      () => dialAbort.abort(new Error(`dial tcp ${route.server.authority}: i/o timeout`)),
+      () => dialAbort.abort(new Error(`dial tcp ${dialer.server.authority}: i/o timeout`)),
       this.#dialTimeoutMs,
     );
     this.#dials.add(dialAbort);
     try {
-      return await route.dial(dialAbort.signal);
+      return await dialer.dial(dialAbort.signal);
     } finally {
       clearTimeout(timer);
       this.#dials.delete(dialAbort);

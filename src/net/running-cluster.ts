@@ -37,7 +37,7 @@ export async function fetchMembers(
   return fallback ?? parseFailure('could not retrieve cluster information from the given URLs');
 }
 
-/** Rejects if the member does not respond. */
+/** Fetches the cluster ID and member list from one peer. Rejects if the peer does not respond. */
 export async function fetchCluster(url: string, options: RequestOptions): Promise<Parsed<RunningCluster>> {
   return parseCluster(await get(url, '/members', options));
 }

@@ -7,7 +7,7 @@ import type { ConnectionInfo } from '../wire/connection-info.js';
 
 const cache = new WeakMap<Duplex, ConnectionInfo>();
 
-/** `instanceof` would load `node:tls`, with its root certificates, in programs that do not need it. */
+/** Detects a TLS socket without `instanceof`, which would load `node:tls` and its root certificates. */
 export const isEncrypted = (socket: Duplex): socket is TLSSocket => (socket as Partial<TLSSocket>).encrypted === true;
 
 export function connectionInfoOf(socket: Duplex): ConnectionInfo {

@@ -4,7 +4,7 @@ import systemDns, { Resolver } from 'node:dns/promises';
 import { namesToTry } from './dns/config.js';
 import { LookupError, noSuchHost, reasonOf } from './dns/queries.js';
 import { resolver } from './dns/resolver.js';
-import { thisSystem, withDnsPort } from './dns/system.js';
+import { localNameSystem, withDnsPort } from './dns/system.js';
 
 /** The part of `node:dns/promises`, and of its `Resolver`, that is needed here. */
 export type SrvResolver = Pick<Resolver, 'getServers' | 'resolveSrv'>;
@@ -30,8 +30,8 @@ export async function srvRecords(
 
 async function recordsFrom(dns: SrvResolver, name: string): Promise<readonly SrvRecord[]> {
   let reason = noSuchHost;
-  // The caller's name servers may not know our search domains, so the name as it was given comes first.
-  for (const fullName of namesToTry(name, { ...thisSystem().dns(), ndots: 0 })) {
+  // The caller's name servers may not know our search domains, so try the unmodified name first.
+  for (const fullName of namesToTry(name, { ...localNameSystem().dns(), ndots: 0 })) {
     try {
       return await dns.resolveSrv(name.endsWith('.') ? fullName : fullName.slice(0, -1));
     } catch (cause) {
@@ -42,7 +42,7 @@ async function recordsFrom(dns: SrvResolver, name: string): Promise<readonly Srv
   throw new LookupError(name, reason, withDnsPort(dns.getServers()[0] ?? ''));
 }
 
-/** The name servers of this system, for a caller that wraps them. Like Node's resolvers, it searches no domains. */
+/** The system's resolver as an `SrvResolver`, for callers that wrap it. Like Node's, it ignores search domains. */
 export const systemSrv: SrvResolver = {
   getServers: () => (customResolver() ?? new Resolver()).getServers(),
   resolveSrv: async (name) =>

@@ -17,7 +17,7 @@ export async function openTunnel(socket: Socket, proxy: ProxyServer, { host, por
   if (error !== undefined) throw new Error(`${error} (from the proxy ${joinHostPort(proxy.host, proxy.port)})`);
 }
 
-/** Resolves to the reason if the proxy rejects the request. */
+/** Sends `CONNECT`. Resolves to undefined on success, and otherwise to the error text. */
 async function httpConnect(socket: Socket, proxy: ProxyServer, { host, port }: HostPort): Promise<string | undefined> {
   const authority = joinHostPort(host.replace('%', '%25'), port);
   const headers = Object.entries({ Host: authority, ...proxyAuthHeader(proxy) }).map((header) => header.join(': '));
@@ -99,12 +99,12 @@ async function readExactly(socket: Socket, count: number): Promise<Buffer> {
     const byte: Buffer | null = socket.read(1);
     if (byte !== null) bytes.push(byte);
     else if (socket.destroyed || socket.readableEnded) throw socket.errored ?? new UnexpectedEof('unexpected EOF');
-    else await nextInput(socket);
+    else await waitReadable(socket);
   }
   return Buffer.concat(bytes);
 }
 
-function nextInput(socket: Socket): Promise<void> {
+function waitReadable(socket: Socket): Promise<void> {
   return new Promise((resolve) => {
     const wake = () => {
       socket.off('readable', wake).off('close', wake);

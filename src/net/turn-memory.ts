@@ -1,6 +1,6 @@
 /**
- * The memory for the responses of a turn. The kernel usually takes them at the end of the turn, so the next turn uses the
- * same bytes again. They are then still in the processor's cache, and the garbage collector has nothing to free.
+ * An arena for one turn's responses. They are usually written to the kernel by the end of the turn, so the next turn
+ * reuses the buffer. This keeps it in the CPU cache and creates no garbage.
  */
 const sizeBytes = 256 * 1024;
 
@@ -9,8 +9,8 @@ export class TurnMemory {
   #bytes = new Uint8Array(0);
   #at = 0;
 
-  /** The bytes are not zeroed, and are valid until the next `rewind`. */
-  take(length: number): Uint8Array {
+  /** Returns `length` bytes, which are not zeroed and are valid until the next `rewind`. */
+  allocate(length: number): Uint8Array {
     if (length > sizeBytes / 8) return new Uint8Array(length);
     if (this.#at + length > this.#bytes.length) {
       this.#bytes = new Uint8Array(sizeBytes);

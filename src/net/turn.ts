@@ -1,8 +1,8 @@
 /**
  * Makes each turn of the event loop one batch.
  *
- * All events of sockets and disk in a turn are gathered. Then the callbacks for the end of the turn run, in which the
- * member hands over its batch. Then each connection with output writes once.
+ * A turn first collects all socket and disk events. Then the `onEnd` callbacks run, in which the member submits its
+ * batch. Finally, each connection with output is flushed once.
  */
 import { TurnMemory } from './turn-memory.js';
 
@@ -54,7 +54,7 @@ export class Turn {
     const dirty = this.#dirty;
     this.#dirty = [];
     for (const connection of dirty) connection.flush();
-    // A connection may have got new output while it was flushed.
+    // Flushing may have produced new output, which still uses the arena.
     if (this.#dirty.length === 0) this.memory.rewind();
   };
 }

@@ -2,7 +2,7 @@
 import { deepEqual } from 'node:assert/strict';
 import { performance } from 'node:perf_hooks';
 import { type TestContext, test } from 'node:test';
-import { alignedMs, Ticker } from './wake-ups.js';
+import { alignedDelayMs, Ticker } from './wake-ups.js';
 
 /** Fakes the timers and the clock, which starts at 0. */
 function fakeTime(t: TestContext) {
@@ -53,7 +53,7 @@ test('a timer that is set after a stall waits at least half a step', (t) => {
   time.ticks(100, { setsPace: true });
   const delays = [1049, 1051, 1099].map((nowMs) => {
     time.nowMs = nowMs;
-    return alignedMs(100);
+    return alignedDelayMs(100);
   });
   deepEqual(delays, [51, 149, 101]);
 });

@@ -1,6 +1,6 @@
 /**
- * Lets periodic timers share their wake-ups. A process that wakes from sleep finds the processor's caches cold, which
- * costs more than the work of most timers.
+ * Coalesces periodic timers. A process that wakes from sleep finds the processor's caches cold, which costs more than
+ * the work of most timers.
  *
  * Timers whose interval is a multiple of 100 ms all fire at the same points in time, together with the heartbeat.
  */
@@ -10,14 +10,14 @@ const stepMs = 100;
 
 const clockOffsetMs = Number(process.hrtime.bigint()) / 1e6 - performance.now();
 /** The clock of Node's timers, which counts whole milliseconds. */
-const timerMs = () => Math.floor(performance.now() + clockOffsetMs);
+const timerNowMs = () => Math.floor(performance.now() + clockOffsetMs);
 
-let sharedOriginMs = timerMs();
+let sharedOriginMs = timerNowMs();
 
-/** Returns the delay for a periodic timer, which differs from its interval by at most 50 ms. */
-export function alignedMs(intervalMs: number, originMs = sharedOriginMs): number {
+/** Returns `intervalMs`, adjusted by at most 50 ms so that the timer fires on a shared wake-up. */
+export function alignedDelayMs(intervalMs: number, originMs = sharedOriginMs): number {
   if (intervalMs === 0 || intervalMs % stepMs !== 0) return intervalMs;
-  const lateMs = (timerMs() - originMs) % stepMs;
+  const lateMs = (timerNowMs() - originMs) % stepMs;
   return intervalMs - lateMs + (lateMs > stepMs / 2 ? stepMs : 0);
 }
 
@@ -36,12 +36,12 @@ export class Ticker {
   constructor(intervalMs: number, tick: () => void, { setsPace = false } = {}) {
     this.#intervalMs = intervalMs;
     this.#tick = tick;
-    if (setsPace) this.#originMs = sharedOriginMs = timerMs();
+    if (setsPace) this.#originMs = sharedOriginMs = timerNowMs();
     this.#timer = this.#schedule();
   }
 
   #schedule(): NodeJS.Timeout {
-    const timer = setTimeout(this.#fire, alignedMs(this.#intervalMs, this.#originMs));
+    const timer = setTimeout(this.#fire, alignedDelayMs(this.#intervalMs, this.#originMs));
     return this.#isBackground ? timer.unref() : timer;
   }
 

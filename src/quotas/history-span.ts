@@ -3,10 +3,10 @@ import type { AutoCompaction } from '../mvcc/auto-compaction.js';
 
 const hourMs = 3_600_000;
 /** kube-apiserver keeps five minutes, and compacts every five. */
-const kubernetesMs = 600_000;
+const kubernetesSpanMs = 600_000;
 const samplesPerAge = 128;
 
-/** The retention plus one interval. A retention in revisions has no time bound, because large writes are few. */
+/** Returns the retention plus one compaction interval. Infinite in revision mode, which has no time bound. */
 export const configuredSpanMs = (config: AutoCompaction): number =>
   config.mode === 'revision' ? Infinity : config.retentionMs + Math.min(config.retentionMs, hourMs);
 
@@ -19,8 +19,8 @@ export class HistorySpan {
   #ageMs = 0;
   #peaksMs: number[] = [];
   /** When the last three compactions were seen, newest first. */
-  #compactedMs: number[] = [];
-  /** Whether three compactions were seen, and the next is not overdue. A few manual ones do not imply more. */
+  #compactionTimesMs: number[] = [];
+  /** True if three compactions were seen and the next is not overdue. This rules out occasional manual compactions. */
   #isRegular = false;
 
   constructor(config: AutoCompaction | undefined) {
@@ -30,15 +30,15 @@ export class HistorySpan {
   tick(nowMs: number, revision: number, compacted: number): void {
     if (compacted > (this.#compacted ?? compacted)) {
       this.#peaksMs = [...this.#peaksMs.slice(-1), this.#ageMs];
-      this.#compactedMs = [nowMs, ...this.#compactedMs.slice(0, 2)];
+      this.#compactionTimesMs = [nowMs, ...this.#compactionTimesMs.slice(0, 2)];
       this.#samples = this.#samples.filter((sample) => sample.revision > compacted);
     }
     this.#compacted = compacted;
-    const [newestMs = 0, , oldestMs = Infinity] = this.#compactedMs;
+    const [newestMs = 0, , oldestMs = Infinity] = this.#compactionTimesMs;
     this.#isRegular = nowMs - newestMs <= newestMs - oldestMs;
     this.#ageMs = nowMs - (this.#samples[0]?.atMs ?? nowMs);
     const last = this.#samples.at(-1) ?? { atMs: -Infinity, revision: compacted };
-    // The samples thin out with age, so a year without a compaction takes about 2,000.
+    // Sample less often as the history ages, so a year without a compaction takes only about 2,000 samples.
     if (revision > last.revision && nowMs - last.atMs >= this.#ageMs / samplesPerAge)
       this.#samples.push({ atMs: nowMs, revision });
   }
@@ -47,8 +47,8 @@ export class HistorySpan {
   get ms(): number {
     const config = this.#config;
     const observedMs = Math.max(this.#ageMs, ...this.#peaksMs);
-    if (config === undefined) return this.#isRegular ? observedMs : Math.max(observedMs, kubernetesMs);
-    const isByClients = this.#isRegular && config.mode === 'periodic' && observedMs < config.retentionMs;
-    return isByClients ? observedMs : configuredSpanMs(config);
+    if (config === undefined) return this.#isRegular ? observedMs : Math.max(observedMs, kubernetesSpanMs);
+    const isCompactedByClients = this.#isRegular && config.mode === 'periodic' && observedMs < config.retentionMs;
+    return isCompactedByClients ? observedMs : configuredSpanMs(config);
   }
 }

@@ -11,9 +11,9 @@ test('a snapshot frees the leases that it lacks, and keeps the others', () => {
   const [owners, user] = [new LeaseOwners((id) => slots.indexOf(id)), new User([], utf8('a'))];
   for (const id of slots) owners.add(id as LeaseId, user);
   slots = [3n, 9n, 2n];
-  owners.restored();
+  owners.onRestore();
   const left = slots.map((_, slot) => {
-    owners.revoked(slot);
+    owners.onRevoke(slot);
     return user.leases;
   });
   deepEqual(left, [1, 1, 0]);

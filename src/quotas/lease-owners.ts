@@ -1,5 +1,5 @@
 /**
- * The user of each lease that was granted through this member. It is kept by slot, because there may be millions.
+ * The owner of each lease granted through this member. Indexed by lease slot, because there may be millions.
  *
  * Invariant: a user's `leases` is the number of its entries here, and each of those is a live lease.
  */
@@ -21,7 +21,7 @@ export class LeaseOwners {
     return this.#users[this.#slotOf(id)];
   }
 
-  /** Does nothing if the lease does not exist, or has an owner. */
+  /** Records `user` as the owner. Does nothing if the lease does not exist or already has an owner. */
   add(id: LeaseId, user: User): void {
     const slot = this.#slotOf(id);
     if (slot < 0 || this.#users[slot] !== undefined) return;
@@ -36,14 +36,14 @@ export class LeaseOwners {
     user.leases++;
   }
 
-  revoked(slot: number): void {
+  onRevoke(slot: number): void {
     const user = this.#users[slot];
     if (user === undefined) return;
     user.leases--;
     this.#users[slot] = undefined;
   }
 
-  restored(): void {
+  onRestore(): void {
     const [users, ids] = [this.#users, this.#ids];
     [this.#users, this.#ids] = [[], new BigInt64Array(0)];
     users.forEach((user, slot) => {

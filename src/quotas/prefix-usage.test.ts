@@ -12,7 +12,7 @@ import { MemoryValues } from '../mvcc/memory-values.js';
 import { Store } from '../mvcc/store.js';
 import { keyBytes, keyText } from '../server/fixtures/key-text.js';
 import { PrefixUsage } from './prefix-usage.js';
-import { rulesOf } from './rules.js';
+import { rulesFromYaml } from './rules.js';
 
 const prefixes = ['', '/a', '/a/', '/ab/', '/a/a/a'];
 const parents = ['/', '/a/', '/b:'];
@@ -50,7 +50,7 @@ for (const [seed, childrenMax] of [3, 10, 10, 1000, 1000].entries())
     };
     for (let i = 0; i < 1000; i++) change();
     const subjects = [...prefixes.map((prefix) => ({ prefix })), ...parents.map((eachChildOf) => ({ eachChildOf }))];
-    const rules = rulesOf({ rules: subjects.map((subject) => ({ ...subject, keys: '100' })) });
+    const rules = rulesFromYaml({ rules: subjects.map((subject) => ({ ...subject, keys: '100' })) });
     ok(rules.ok);
     const taskQueue = new TaskQueue();
     const usage = new PrefixUsage(rules.value, {
@@ -67,7 +67,7 @@ for (const [seed, childrenMax] of [3, 10, 10, 1000, 1000].entries())
       if (i < 200 && random.oneIn(30)) usage.setRules(rules.value.filter(() => !random.oneIn(4)));
       if (i === 200) usage.setRules(rules.value);
     }
-    while (taskQueue.busy) runTasks(taskQueue, 0);
+    while (taskQueue.hasActiveTasks) runTasks(taskQueue, 0);
     const live = keys.filter((key) => store.get(keyBytes(key)) !== undefined);
     for (const tenant of usage.tenants) {
       const own = live.filter((key) => key.startsWith(keyText(tenant.name)));

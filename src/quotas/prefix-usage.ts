@@ -1,8 +1,8 @@
 /**
  * Counts the keys and live bytes of every prefix that has a rule, and of the children of such prefixes.
  *
- * A tenant is first counted from the key index, in slices, and then tracks the store's changes to the counted keys. The
- * table of children is a bounded cache. An evicted child is counted again when it is next written to.
+ * A background scan of the key index computes a tenant's initial counts, and store changes then update them. The table
+ * of children is a bounded cache. An evicted child is counted again when it is next written to.
  *
  * Invariant: a tenant's counts are those of its live keys before `uncountedFrom`, also in the middle of a transaction.
  */
@@ -16,30 +16,30 @@ import { NamedTenant, Tenant } from './tenant.js';
 
 /** Children whose names differ only after this length count as one. */
 const childNameBytesMax = 256;
-/** A new child with no more keys than this is counted at once. */
+/** A new child with at most this many keys is counted synchronously. */
 const inlineKeysMax = 16;
 const keysPerStep = 64;
-/** A full table evicts the emptiest of this many children. */
+/** Eviction samples this many children and picks the one that uses the least of its quota. */
 const evictionSample = 8;
 
-/** A prefix that rules name. */
-interface Scope {
+/** A prefix that appears in at least one rule. */
+interface PrefixScope {
   readonly name: string;
   readonly prefix: Bytes;
   /** The longest other scope that contains this one. */
-  outer: Scope | undefined;
-  own: Tenant | undefined;
+  outer: PrefixScope | undefined;
+  tenant: Tenant | undefined;
   childRules: readonly Rule[];
-  /** The rules that are left for the children that an `except` names, by their suffixes. */
+  /** For each child listed under `except`, the rules that still apply to it. Keyed by suffix. */
   readonly exceptions: Map<string, readonly Rule[]>;
-  readonly children: Map<string, Child>;
+  readonly children: Map<string, ChildTenant>;
 }
 
-const rulesOfChild = (scope: Scope, suffix: string) => scope.exceptions.get(suffix) ?? scope.childRules;
+const rulesOfChild = (scope: PrefixScope, suffix: string) => scope.exceptions.get(suffix) ?? scope.childRules;
 
-class Child extends Tenant {
+class ChildTenant extends Tenant {
   constructor(
-    readonly scope: Scope,
+    readonly scope: PrefixScope,
     /** What follows the scope's prefix, with one character for each byte. */
     readonly suffix: string,
   ) {
@@ -65,12 +65,12 @@ export interface PrefixUsageDeps {
 export class PrefixUsage implements SizeListener {
   readonly #deps: PrefixUsageDeps;
   /** In the order of their prefixes. */
-  readonly #scopes: Scope[] = [];
-  #children: Child[] = [];
+  readonly #scopes: PrefixScope[] = [];
+  #children: ChildTenant[] = [];
   #nextCandidate = 0;
   readonly #uncounted = new Set<Tenant>();
   /** Where the search for existing children continues in each scope. */
-  #searches: { readonly scope: Scope; from: Bytes }[] = [];
+  #searches: { readonly scope: PrefixScope; from: Bytes }[] = [];
   readonly #task: Task;
 
   constructor(rules: readonly Rule[], deps: PrefixUsageDeps) {
@@ -79,7 +79,7 @@ export class PrefixUsage implements SizeListener {
     this.setRules(rules);
   }
 
-  /** A tenant that exists under the old and new rules keeps its counts, even if its limits change. */
+  /** Replaces the rules. A tenant that exists before and after keeps its counts, even if its limits change. */
   setRules(rules: readonly Rule[]): void {
     const old = new Map(this.#scopes.splice(0).map((scope) => [scope.name, scope]));
     const byName = new Map<string, Rule[]>();
@@ -105,18 +105,18 @@ export class PrefixUsage implements SizeListener {
     this.#task.wakeIfIdle();
   }
 
-  #setOwnRules(scope: Scope, rules: readonly Rule[]): void {
+  #setOwnRules(scope: PrefixScope, rules: readonly Rule[]): void {
     if (rules.length === 0) {
-      if (scope.own !== undefined) this.#uncounted.delete(scope.own);
-      scope.own = undefined;
-    } else if (scope.own === undefined) {
-      scope.own = new NamedTenant(rules, scope.prefix);
-      scope.own.uncountedFrom = scope.prefix;
-      this.#uncounted.add(scope.own);
-    } else scope.own.setRules(rules);
+      if (scope.tenant !== undefined) this.#uncounted.delete(scope.tenant);
+      scope.tenant = undefined;
+    } else if (scope.tenant === undefined) {
+      scope.tenant = new NamedTenant(rules, scope.prefix);
+      scope.tenant.uncountedFrom = scope.prefix;
+      this.#uncounted.add(scope.tenant);
+    } else scope.tenant.setRules(rules);
   }
 
-  #setChildRules(scope: Scope, rules: readonly Rule[]): void {
+  #setChildRules(scope: PrefixScope, rules: readonly Rule[]): void {
     if (scope.childRules.length === 0) this.#searches.push({ scope, from: scope.prefix });
     scope.childRules = rules;
     scope.exceptions.clear();
@@ -145,7 +145,7 @@ export class PrefixUsage implements SizeListener {
   }
 
   get tenants(): Tenant[] {
-    return this.#scopes.flatMap(({ own }) => own ?? []).concat(this.#children);
+    return this.#scopes.flatMap(({ tenant }) => tenant ?? []).concat(this.#children);
   }
 
   /** The tenants that a key belongs to, the innermost first. */
@@ -154,7 +154,7 @@ export class PrefixUsage implements SizeListener {
     for (let scope = this.#innermost(key); scope !== undefined; scope = scope.outer) {
       const suffix = childSuffix(scope, key);
       if (suffix !== undefined) tenants.push(scope.children.get(suffix) ?? this.#addChild(scope, suffix));
-      if (scope.own !== undefined) tenants.push(scope.own);
+      if (scope.tenant !== undefined) tenants.push(scope.tenant);
     }
     return tenants;
   }
@@ -162,22 +162,22 @@ export class PrefixUsage implements SizeListener {
   resized(key: Bytes, beforeBytes: number, afterBytes: number): void {
     if (beforeBytes === afterBytes) return;
     for (let scope = this.#innermost(key); scope !== undefined; scope = scope.outer) {
-      if (scope.own !== undefined && hasCounted(scope.own, key)) scope.own.resized(beforeBytes, afterBytes);
+      if (scope.tenant !== undefined && hasCounted(scope.tenant, key)) scope.tenant.resized(beforeBytes, afterBytes);
       const suffix = childSuffix(scope, key);
       if (suffix === undefined) continue;
       const child = scope.children.get(suffix);
       if (child !== undefined && hasCounted(child, key)) child.resized(beforeBytes, afterBytes);
-      // A new child finds this change in the index.
+      // The new child's initial index scan includes this change.
       else if (child === undefined && afterBytes > 0) this.#addChild(scope, suffix);
     }
   }
 
-  /** Every scope that contains the key also contains the last scope that sorts at or before it. */
-  #innermost(key: Bytes): Scope | undefined {
+  /** Returns the longest scope that contains `key`: the last one that sorts at or before it, or an ancestor of that. */
+  #innermost(key: Bytes): PrefixScope | undefined {
     let low = 0;
     for (let high = this.#scopes.length; low < high; ) {
       const middle = (low + high) >>> 1;
-      if (compareBytes((this.#scopes[middle] as Scope).prefix, key) <= 0) low = middle + 1;
+      if (compareBytes((this.#scopes[middle] as PrefixScope).prefix, key) <= 0) low = middle + 1;
       else high = middle;
     }
     let scope = low === 0 ? undefined : this.#scopes[low - 1];
@@ -185,8 +185,8 @@ export class PrefixUsage implements SizeListener {
     return scope;
   }
 
-  #addChild(scope: Scope, suffix: string): Child {
-    const child = new Child(scope, suffix);
+  #addChild(scope: PrefixScope, suffix: string): ChildTenant {
+    const child = new ChildTenant(scope, suffix);
     const { length } = this.#children;
     this.#children[length < this.#deps.childrenMax ? length : this.#evictChild()] = child;
     scope.children.set(suffix, child);
@@ -198,16 +198,16 @@ export class PrefixUsage implements SizeListener {
     return child;
   }
 
-  /** Returns the index that it has freed. */
+  /** Evicts a child and returns its index in `#children`. */
   #evictChild(): number {
     const nowMs = this.#deps.nowMs();
     let [index, lowest] = [0, Infinity];
     for (let i = 0; i < evictionSample; i++) {
       this.#nextCandidate = (this.#nextCandidate + 1) % this.#children.length;
-      const fullness = (this.#children[this.#nextCandidate] as Child).fullness(nowMs);
+      const fullness = (this.#children[this.#nextCandidate] as ChildTenant).usageRatio(nowMs);
       if (fullness < lowest) [index, lowest] = [this.#nextCandidate, fullness];
     }
-    const child = this.#children[index] as Child;
+    const child = this.#children[index] as ChildTenant;
     child.scope.children.delete(child.suffix);
     this.#uncounted.delete(child);
     return index;
@@ -252,11 +252,11 @@ export class PrefixUsage implements SizeListener {
   }
 }
 
-const emptyScope = (name: string): Scope => ({
+const emptyScope = (name: string): PrefixScope => ({
   name,
   prefix: utf8(name),
   outer: undefined,
-  own: undefined,
+  tenant: undefined,
   childRules: [],
   exceptions: new Map(),
   children: new Map(),
@@ -265,8 +265,8 @@ const emptyScope = (name: string): Scope => ({
 const hasCounted = ({ uncountedFrom }: Tenant, key: Bytes): boolean =>
   uncountedFrom === undefined || compareBytes(key, uncountedFrom) < 0;
 
-/** A child ends with the same separator as its parent. Undefined if the key lies in no child that has rules. */
-function childSuffix({ prefix, childRules }: Scope, key: Bytes): string | undefined {
+/** Returns the key's next path segment, with its separator. Undefined if there is none, or no rule for children. */
+function childSuffix({ prefix, childRules }: PrefixScope, key: Bytes): string | undefined {
   if (childRules.length === 0) return undefined;
   const separator = prefix[prefix.length - 1];
   const codes: number[] = [];

@@ -15,7 +15,7 @@ import { HistorySpan } from './history-span.js';
 import { PrefixUsage, type PrefixUsageDeps } from './prefix-usage.js';
 import { checksumOf, isForUsers, type Rule, type RulesSource } from './rules.js';
 import { budgets, historyRateOf, type RateBudget, rateOf, type Tenant, User } from './tenant.js';
-import { fastestRule, unratedTenant } from './warnings.js';
+import { findRuleWithoutRateLimit, highestRateRule } from './warnings.js';
 import { WriteGrowth } from './write-growth.js';
 
 export interface QuotasDeps extends Omit<PrefixUsageDeps, 'index'> {
@@ -40,15 +40,15 @@ export class Quotas {
   readonly source: RulesSource;
   rules: readonly Rule[] = [];
   checksum = 0;
-  /** How fast the history of a tenant with a rate can grow. 0 if none has one. */
+  /** The highest rate at which a rate-limited tenant's history can grow. 0 if no tenant is rate-limited. */
   bytesPerSecondMax = 0;
-  /** The number of a rule that leaves a tenant without a rate, or 0. */
+  /** The number of a rule whose tenant has no `bytesPerSecond` limit, or 0 if there is none. */
   unratedRule = 0;
   /** Whether there are rules for users, but clients are not identified as users. */
   lacksUsers = false;
   readonly #history: HistorySpan;
   /** How many requests each rule has rejected or warned of. */
-  readonly excesses = new Map<Rule, { count: number; loggedMs: number }>();
+  readonly violations = new Map<Rule, { count: number; loggedMs: number }>();
   readonly #deps: QuotasDeps;
   /** Undefined while a snapshot replaces the store. */
   #usage: PrefixUsage | undefined;
@@ -81,10 +81,10 @@ export class Quotas {
     this.rules = this.source.rules;
     this.checksum = checksumOf(this.rules);
     this.#userRules = this.rules.filter(isForUsers);
-    const fastest = fastestRule(this.rules);
+    const fastest = highestRateRule(this.rules);
     this.bytesPerSecondMax = fastest === undefined ? 0 : historyRateOf(fastest);
-    this.unratedRule = unratedTenant(this.rules)?.number ?? 0;
-    this.excesses.clear();
+    this.unratedRule = findRuleWithoutRateLimit(this.rules)?.number ?? 0;
+    this.violations.clear();
     for (const [name, user] of this.#users) user.setRules(this.#rulesOfUser(name, user.isRoot));
     this.#trackStore();
   }
@@ -119,7 +119,7 @@ export class Quotas {
     return this.#userRules.length > 0;
   }
 
-  /** `eachUser` leaves out root, so that a rule for all does not lock out the operators. */
+  /** Returns the rules that apply to a user. `eachUser` excludes root, so that it cannot lock out the operators. */
   #rulesOfUser(name: string, isRoot: boolean): Rule[] {
     return this.#userRules.filter((rule) =>
       rule.subject === 'user' ? rule.name === name : !isRoot && !rule.except?.includes(name),
@@ -136,12 +136,12 @@ export class Quotas {
     return user;
   }
 
-  /** The first limit that rejects one more lease or watch. */
-  exceededCount(tenant: User, limit: 'leases' | 'watches'): TenantLimit | undefined {
+  /** Returns the first enforced limit that one more lease or watch would exceed. Records warn-only violations. */
+  checkCountLimit(tenant: User, limit: 'leases' | 'watches'): TenantLimit | undefined {
     for (const rule of tenant.rules) {
       if (tenant.used(limit, 0) < rule[limit]) continue;
       if (!rule.warnOnly) return { tenant, rule, limit };
-      this.recordExcess({ tenant, rule, limit });
+      this.recordViolation({ tenant, rule, limit });
     }
     return undefined;
   }
@@ -151,26 +151,26 @@ export class Quotas {
   }
 
   /** Whether the write adds to a tenant whose size is limited. */
-  limitsSize({ byTenant }: WriteGrowth): boolean {
+  growsLimitedTenant({ byTenant }: WriteGrowth): boolean {
     const limits = (rule: Rule) => !rule.warnOnly && Math.min(rule.keys, rule.liveBytes) < Infinity;
     return [...byTenant].some(
-      ([{ rules }, growth]) => (growth.createsKey || growth.stepBytes > 0) && rules.some(limits),
+      ([{ rules }, growth]) => (growth.createsKey || growth.largestGrowthBytes > 0) && rules.some(limits),
     );
   }
 
-  /** The first limit on size that rejects the write. */
-  exceededSize({ byTenant }: WriteGrowth): TenantLimit | undefined {
+  /** Returns the first enforced size limit that the write would exceed. Records warn-only violations. */
+  checkSizeLimit({ byTenant }: WriteGrowth): TenantLimit | undefined {
     for (const [tenant, growth] of byTenant)
       for (const rule of tenant.rules) {
-        const limit = tenant.exceeded(rule, growth);
+        const limit = tenant.checkGrowth(rule, growth);
         if (limit === undefined) continue;
         if (!rule.warnOnly) return { tenant, rule, limit };
-        this.recordExcess({ tenant, rule, limit });
+        this.recordViolation({ tenant, rule, limit });
       }
     return undefined;
   }
 
-  /** Charges a request to its rates, and returns how long it must wait. If that is too long, returns the limit instead. */
+  /** Applies the rate limits. Returns the delay in ms, or the exceeded limit if the delay is above `waitMsMax`. */
   throttle(
     user: Tenant | undefined,
     growth: WriteGrowth | undefined,
@@ -190,7 +190,7 @@ export class Quotas {
         if (waitMs === 0) continue;
         const rule = tenant.rules[at] as Rule;
         const exceeded: TenantLimit = { tenant, rule, limit: tenant === user ? 'requestsPerSecond' : 'bytesPerSecond' };
-        if (rule.warnOnly) this.recordExcess(exceeded);
+        if (rule.warnOnly) this.recordViolation(exceeded);
         else if (waitMs > waitMsMax) return exceeded;
         else longestMs = Math.max(longestMs, waitMs);
       }
@@ -199,13 +199,13 @@ export class Quotas {
   }
 
   /** Counts a rejection or a warning, and logs at most one per rule per minute. */
-  recordExcess(exceeded: TenantLimit): void {
-    const excess = this.excesses.get(exceeded.rule) ?? { count: 0, loggedMs: -Infinity };
-    this.excesses.set(exceeded.rule, excess);
-    excess.count++;
+  recordViolation(exceeded: TenantLimit): void {
+    const violation = this.violations.get(exceeded.rule) ?? { count: 0, loggedMs: -Infinity };
+    this.violations.set(exceeded.rule, violation);
+    violation.count++;
     const nowMs = this.#deps.nowMs();
-    if (nowMs - excess.loggedMs < logIntervalMs) return;
-    excess.loggedMs = nowMs;
+    if (nowMs - violation.loggedMs < logIntervalMs) return;
+    violation.loggedMs = nowMs;
     const { warnOnly, ...fields } = this.rowOf(exceeded);
     this.#deps.log.warn(warnOnly ? 'a request exceeds a quota that only warns' : 'a quota refused a request', fields);
   }
@@ -230,8 +230,8 @@ export class Quotas {
     return this.prefixTenants.concat([...this.#users.values()]);
   }
 
-  /** For each limit of each rule, the share that its fullest tenant uses. */
-  *highestShares(): Generator<readonly [Rule, LimitName, number]> {
+  /** Yields, for each limit of each rule, the highest ratio of usage to limit among its tenants. */
+  *peakUsages(): Generator<readonly [Rule, LimitName, number]> {
     const nowMs = this.#deps.nowMs();
     const highest = this.rules.map(() => limitNames.map(() => 0));
     for (const tenant of this.#tenants)
@@ -246,7 +246,7 @@ export class Quotas {
   }
 
   /** The limits that these tenants are closest to. Children and users that use nothing are left out. */
-  fullest(rowsMax: number, tenants: readonly Tenant[] = this.#tenants): QuotaRow[] {
+  closestToLimit(rowsMax: number, tenants: readonly Tenant[] = this.#tenants): QuotaRow[] {
     const nowMs = this.#deps.nowMs();
     const found: (TenantLimit & { readonly share: number })[] = [];
     let cutoff = -1;

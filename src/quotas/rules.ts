@@ -47,7 +47,7 @@ export const exceptedPrefixes = ({ name, except = [] }: Rule): string[] =>
 
 export const isForUsers = ({ subject }: Pick<Rule, 'subject'>): boolean => subject === 'user' || subject === 'eachUser';
 
-/** Equal for the same rules, in whatever order and spelling. */
+/** Returns a checksum of the rules that does not depend on their order or formatting. */
 export function checksumOf(rules: readonly Rule[]): number {
   // Release 0.5.0 lacks these two limits, and must report the same checksum for the same file.
   const ifSet = (max: number) => (max < Infinity ? max : undefined);
@@ -57,8 +57,8 @@ export function checksumOf(rules: readonly Rule[]): number {
   return readUint32(sha1(utf8(lines.join())), 0);
 }
 
-/** Every scalar in `document` is a string, or null if the value is left out. */
-export function rulesOf(document: unknown): Parsed<readonly Rule[]> {
+/** Parses the rules from a YAML document whose scalars are all strings, or null where a value is omitted. */
+export function rulesFromYaml(document: unknown): Parsed<readonly Rule[]> {
   // An empty file is more likely half written than meant to lift every limit.
   if (!isObject(document) || !Array.isArray(document.rules))
     return parseFailure('expected a list under "rules"; write "rules: []" for none');
@@ -68,7 +68,7 @@ export function rulesOf(document: unknown): Parsed<readonly Rule[]> {
     return parseFailure(`more than ${rulesMax} rules; use eachChildOf or eachUser for many tenants`);
   const rules: Rule[] = [];
   for (const entry of document.rules) {
-    const rule = ruleOf(entry, rules.length + 1);
+    const rule = parseRule(entry, rules.length + 1);
     if (typeof rule === 'string') return parseFailure(`rule ${rules.length + 1}: ${rule}`);
     rules.push(rule);
   }
@@ -79,7 +79,7 @@ const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
 /** Returns the rule, or an error text. */
-function ruleOf(entry: unknown, number: number): Rule | string {
+function parseRule(entry: unknown, number: number): Rule | string {
   if (!isObject(entry)) return 'expected fields such as "prefix" and "liveBytes"';
   const texts = new Map<string, string>();
   const { exemptUpdates: exempt = [], except: excepted = [], ...scalars } = entry;
@@ -91,13 +91,13 @@ function ruleOf(entry: unknown, number: number): Rule | string {
   const [subject, ...others] = subjects.filter((each) => texts.has(each));
   if (subject === undefined || others.length > 0) return `expected exactly one of ${subjects.join(', ')}`;
   const name = texts.get(subject) ?? '';
-  const warnOnly = booleanOf(texts.get('warnOnly') ?? 'false');
+  const warnOnly = parseBoolean(texts.get('warnOnly') ?? 'false');
   if (warnOnly === undefined) return 'warnOnly must be true or false';
-  const limits = validateName(subject, name) ?? limitsOf(subject, texts);
+  const limits = validateName(subject, name) ?? parseLimits(subject, texts);
   if (typeof limits === 'string') return limits;
-  const exemptUpdates = exemptPrefixesOf(exempt, isForUsers({ subject }) ? '' : name);
+  const exemptUpdates = parseExemptPrefixes(exempt, isForUsers({ subject }) ? '' : name);
   if (typeof exemptUpdates === 'string') return exemptUpdates;
-  const except = exceptOf(excepted, subject, name);
+  const except = parseExcept(excepted, subject, name);
   if (typeof except === 'string') return except;
   return {
     exemptUpdates,
@@ -110,7 +110,7 @@ function ruleOf(entry: unknown, number: number): Rule | string {
   };
 }
 
-function exceptOf(list: unknown, subject: Rule['subject'], parent: string): string[] | string {
+function parseExcept(list: unknown, subject: Rule['subject'], parent: string): string[] | string {
   if (!Array.isArray(list) || !list.every((each) => typeof each === 'string' && each !== ''))
     return 'except must be a list of names, such as [shop]';
   if (list.length > 0 && (subject === 'prefix' || subject === 'user'))
@@ -119,7 +119,7 @@ function exceptOf(list: unknown, subject: Rule['subject'], parent: string): stri
   return list.map((name: string) => (hasSeparator(name) ? name.slice(0, -1) : name)).sort();
 }
 
-function exemptPrefixesOf(list: unknown, tenant: string): Bytes[] | string {
+function parseExemptPrefixes(list: unknown, tenant: string): Bytes[] | string {
   const isPrefix = (each: unknown) =>
     typeof each === 'string' && /^[^*]+$/.test(each) && validateName('prefix', each) === undefined;
   if (!Array.isArray(list) || list.length > exemptMax || !list.every(isPrefix))
@@ -134,7 +134,7 @@ function exemptPrefixesOf(list: unknown, tenant: string): Bytes[] | string {
 }
 
 function validateName(subject: Rule['subject'], name: string): string | undefined {
-  if (subject === 'eachUser') return booleanOf(name) === true ? undefined : 'eachUser must be true';
+  if (subject === 'eachUser') return parseBoolean(name) === true ? undefined : 'eachUser must be true';
   if (utf8(name).length > nameBytesMax) return `${subject} is longer than ${nameBytesMax} bytes`;
   if (/(^|[/:])\*+(\/|$)/.test(name)) return `${subject} takes no wildcard; see eachChildOf and eachUser`;
   if (/^\s/.test(name)) return `${subject} begins with a space`;
@@ -142,7 +142,7 @@ function validateName(subject: Rule['subject'], name: string): string | undefine
   return subject === 'user' && name === '' ? 'user is empty' : undefined;
 }
 
-function limitsOf(subject: Rule['subject'], texts: ReadonlyMap<string, string>): Record<LimitName, number> | string {
+function parseLimits(subject: Rule['subject'], texts: ReadonlyMap<string, string>): Record<LimitName, number> | string {
   const limits = { ...noLimits };
   const allowed = limitNames.filter((limit) => isUserLimit(limit) === isForUsers({ subject }));
   for (const limit of limitNames) {
@@ -150,8 +150,8 @@ function limitsOf(subject: Rule['subject'], texts: ReadonlyMap<string, string>):
     if (text === undefined) continue;
     if (!allowed.includes(limit)) return `${subject} takes ${allowed.join(', ')}, but not ${limit}`;
     const isSize = limit === 'liveBytes' || limit === 'bytesPerSecond';
-    const amount = isSize ? sizeOf(text) : numberOf(text);
-    // To some people 0 means "no limit", and to others "nothing".
+    const amount = isSize ? parseSize(text) : parseNumber(text);
+    // Reject 0, which could mean either "unlimited" or "nothing allowed".
     if (!Number.isSafeInteger(amount) || amount < 1)
       return `${limit} must be ${isSize ? 'a size above 0, such as 500MiB or 2GB' : 'a whole number above 0'}, not ${quote(text)}`;
     limits[limit] = amount;
@@ -159,17 +159,17 @@ function limitsOf(subject: Rule['subject'], texts: ReadonlyMap<string, string>):
   return allowed.some((limit) => texts.has(limit)) ? limits : `no limit is set; ${subject} takes ${allowed.join(', ')}`;
 }
 
-function booleanOf(text: string): boolean | undefined {
+function parseBoolean(text: string): boolean | undefined {
   if (/^(true|yes|on)$/i.test(text)) return true;
   return /^(false|no|off)$/i.test(text) ? false : undefined;
 }
 
-/** Helm writes a million as `1e+06`. `10.000` is rejected, because it means ten thousand in many countries. */
-const numberOf = (text: string): number =>
+/** Accepts exponents, as Helm writes `1e+06`. Rejects `10.000`, which means ten thousand in many locales. */
+const parseNumber = (text: string): number =>
   /^(\d[\d_]*|\d(\.\d+)?e\+?\d+)$/i.test(text) ? Number(text.replaceAll('_', '')) : Number.NaN;
 
-function sizeOf(text: string): number {
+function parseSize(text: string): number {
   const [, digits, unit = '', binary] = /^(\d+(?:\.\d+)?)\s*([kmgt])(i?)b?$/i.exec(text) ?? [];
-  if (digits === undefined) return numberOf(text.replace(/\s?b$/i, ''));
+  if (digits === undefined) return parseNumber(text.replace(/\s?b$/i, ''));
   return Math.round(Number(digits) * (binary ? 1024 : 1000) ** (1 + 'kmgt'.indexOf(unit.toLowerCase())));
 }

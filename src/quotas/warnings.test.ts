@@ -2,11 +2,11 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { configuredSpanMs, HistorySpan } from './history-span.js';
-import { checksumOf, rulesOf } from './rules.js';
+import { checksumOf, rulesFromYaml } from './rules.js';
 import { type HistoryLimits, historyWarnings, ruleWarnings } from './warnings.js';
 
 function parsed(...rules: object[]) {
-  const result = rulesOf({ rules });
+  const result = rulesFromYaml({ rules });
   ok(result.ok);
   return result.value;
 }

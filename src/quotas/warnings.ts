@@ -56,7 +56,7 @@ function* unreachableLimits(rule: Rule, rules: readonly Rule[]): Generator<strin
 }
 
 /** The rule with the highest `bytesPerSecond` that a tenant can reach. */
-export function fastestRule(rules: readonly Rule[]): Rule | undefined {
+export function highestRateRule(rules: readonly Rule[]): Rule | undefined {
   return rules
     .filter((rule) => !rule.warnOnly && rule.bytesPerSecond < Infinity)
     .sort((a, b) => b.bytesPerSecond - a.bytesPerSecond)
@@ -64,13 +64,13 @@ export function fastestRule(rules: readonly Rule[]): Rule | undefined {
 }
 
 /** Finds a rule whose tenants have no `bytesPerSecond`. An excepted child is returned with its rule's number. */
-export function unratedTenant(rules: readonly Rule[]): Rule | undefined {
+export function findRuleWithoutRateLimit(rules: readonly Rule[]): Rule | undefined {
   const ofPrefixes = rules.filter((rule) => !rule.warnOnly && !isForUsers(rule));
   const rated = ofPrefixes.filter((rule) => rule.bytesPerSecond < Infinity);
   const excepted = ofPrefixes.flatMap((rule) =>
     exceptedPrefixes(rule).map((name): Rule => ({ ...rule, subject: 'prefix', name, except: [] })),
   );
-  // A limit that children share needs no rate if each of them has one.
+  // A parent prefix needs no rate limit if each of its children has one.
   const names = new Set(rated.map(({ name }) => name));
   return [...ofPrefixes, ...excepted].find(
     (rule) => !names.has(rule.name) && !rated.some((each) => contains(each, rule)),
@@ -90,12 +90,12 @@ export function* historyWarnings(
   rules: readonly Rule[],
   { members, spanMs, quotaBytes, memoryBytes }: HistoryLimits,
 ): Generator<string> {
-  const unrated = unratedTenant(rules);
+  const unrated = findRuleWithoutRateLimit(rules);
   if (unrated !== undefined) {
     const tenant = `${unrated.subject === 'prefix' ? 'the prefix' : 'a child of'} ${quote(unrated.name)}`;
     yield `rule ${unrated.number}: without bytesPerSecond, ${tenant} can fill the cluster with history`;
   }
-  const rule = fastestRule(rules);
+  const rule = highestRateRule(rules);
   if (rule === undefined || spanMs === undefined) return;
   if (spanMs === Infinity) {
     yield `rule ${rule.number}: bytesPerSecond does not bound the history of a number of revisions; use --auto-compaction-mode=periodic`;

@@ -1,4 +1,4 @@
-/** What a write can add to each tenant, whichever branches of a transaction run. */
+/** Computes an upper bound on what a write adds to each tenant, over all branches of a transaction. */
 import { type Bytes, equalBytes, noBytes, utf8 } from '../base/bytes.js';
 import { noLease } from '../base/ids.js';
 import { type KeyIndex, KeyState } from '../mvcc/key-index.js';
@@ -14,23 +14,23 @@ import {
 } from '../wire/messages/txn-request.js';
 import { highOf, lowOf } from '../wire/proto/int64.js';
 import type { PrefixUsage } from './prefix-usage.js';
-import { budgets, type Growth, type RateBudget, smallBytes, type Tenant } from './tenant.js';
+import { budgets, type Growth, type RateBudget, smallWriteBytesMax, type Tenant } from './tenant.js';
 
 type Growths = Map<Tenant, Growth>;
-/** The keys that a branch is sure not to put, with one character for each byte. Undefined if there are none. */
-type Conflicts = { has(key: string): boolean } | undefined;
-const everyKey: Conflicts = { has: () => true };
+/** Keys (as latin1 strings) whose puts cannot run because a compare will fail. Undefined if there are none. */
+type SkippedPuts = { has(key: string): boolean } | undefined;
+const everyKey: SkippedPuts = { has: () => true };
 
 /** Kubernetes writes this key before it compacts. It does not exist before the first compaction. */
-export const compactionMarker = utf8('compact_rev_key');
-/** The operand that belongs to each target that is a number. */
+export const kubernetesCompactKey = utf8('compact_rev_key');
+/** The expected operand for each numeric compare target. */
 const numberOperands = [compareOperand.version, compareOperand.create, compareOperand.mod];
-/** Nearly every Kubernetes object is smaller than this. */
+/** The largest compare-and-swap that may use a reserve. Nearly every Kubernetes object is smaller. */
 const reservedBytesMax = 64 << 10;
 const noGrowth: Growth = {
   keys: 0,
   liveBytes: 0,
-  stepBytes: 0,
+  largestGrowthBytes: 0,
   writtenBytes: 0,
   createsKey: false,
   claimsKey: false,
@@ -44,11 +44,11 @@ export class WriteGrowth {
   readonly byTenant: Growths = new Map();
   readonly #store: { readonly index: KeyIndex; readonly revision: number };
   readonly #usage: PrefixUsage;
-  /** The first key that it puts. */
+  /** The first key that the write puts. */
   firstKey: Bytes = noBytes;
   /** The revisions of the keys that it deletes, so that none counts twice. */
   #deleted: Set<string> | undefined = undefined;
-  #compares = false;
+  #hasCompares = false;
   #putsOtherKeys = false;
   #grownBytes = 0;
   #createsKey = false;
@@ -62,29 +62,29 @@ export class WriteGrowth {
   }
 
   get isSmall(): boolean {
-    return this.#writtenBytes <= smallBytes;
+    return this.#writtenBytes <= smallWriteBytesMax;
   }
 
-  /** The reserve that it may use above a rate, if it only updates existing keys. */
-  get reserve(): RateBudget | undefined {
-    if (this.#createsKey || this.#grownBytes > smallBytes) return undefined;
-    if (this.isSmall) return this.#compares ? budgets.smallCompareAndSwap : budgets.smallPut;
-    return this.#compares && this.#writtenBytes <= reservedBytesMax ? budgets.compareAndSwap : undefined;
+  /** The budget to fall back to when the rate limit is hit. Only updates of existing keys have one. */
+  get reserveBudget(): RateBudget | undefined {
+    if (this.#createsKey || this.#grownBytes > smallWriteBytesMax) return undefined;
+    if (this.isSmall) return this.#hasCompares ? budgets.smallCompareAndSwap : budgets.smallPut;
+    return this.#hasCompares && this.#writtenBytes <= reservedBytesMax ? budgets.compareAndSwap : undefined;
   }
 
-  /** Whether the write is such an update of a single key, and that key is exempt from rate limits. */
+  /** True if the write qualifies for a reserve and updates a single key that is exempt from rate limits. */
   isExempt(user: Tenant | undefined): boolean {
     const key = this.firstKey;
-    if (this.#putsOtherKeys || this.reserve === undefined) return false;
-    if ((this.isSmall && equalBytes(key, compactionMarker)) || user?.exempts(key)) return true;
+    if (this.#putsOtherKeys || this.reserveBudget === undefined) return false;
+    if ((this.isSmall && equalBytes(key, kubernetesCompactKey)) || user?.exempts(key)) return true;
     for (const [tenant, { writtenBytes }] of this.byTenant) if (writtenBytes > 0 && tenant.exempts(key)) return true;
     return false;
   }
 
-  #add(op: RequestOp, conflicts: Conflicts, sums: Growths): void {
+  #add(op: RequestOp, skipped: SkippedPuts, sums: Growths): void {
     if (op.kind === 'put') {
       const { key } = op;
-      this.#addTo(sums, key, this.#growthOfPut(op, key, conflicts));
+      this.#addTo(sums, key, this.#growthOfPut(op, key, skipped));
     } else if (op.kind === 'deleteRange' && op.rangeEnd.length === 0) this.#addDeletion(op.key, sums);
     else if (op.kind === 'txn') this.#addTxn(op, sums);
   }
@@ -103,37 +103,37 @@ export class WriteGrowth {
   }
 
   #addTxn({ compare, success, failure }: TxnRequest, sums: Growths): void {
-    this.#compares ||= compare.length > 0;
+    this.#hasCompares ||= compare.length > 0;
     const [onSuccess, onFailure]: [Growths, Growths] = [new Map(), new Map()];
-    const conflicts = this.#conflictsOf(compare);
-    for (const inner of success) this.#add(inner, conflicts, onSuccess);
-    // A claim marks a key that must exist with a few small ones.
+    const skipped = this.#skippedPutsOf(compare);
+    for (const inner of success) this.#add(inner, skipped, onSuccess);
+    // Detect a work queue claim: a small write that creates keys only if another key exists.
     if (this.#createsKey && this.isSmall && [...onSuccess.values()].some(({ createsKey }) => createsKey))
       for (const guard of compare)
-        if (needsKey(guard)) this.#addTo(onSuccess, guard.key, { ...noGrowth, claimsKey: true });
+        if (requiresExistingKey(guard)) this.#addTo(onSuccess, guard.key, { ...noGrowth, claimsKey: true });
     for (const inner of failure) this.#add(inner, undefined, onFailure);
     for (const tenant of onFailure.keys()) if (!onSuccess.has(tenant)) onSuccess.set(tenant, noGrowth);
     for (const tenant of onSuccess.keys()) merge(onSuccess, tenant, onFailure.get(tenant) ?? noGrowth, Math.max);
     for (const [tenant, growth] of onSuccess) merge(sums, tenant, growth, sum);
   }
 
-  #conflictsOf(compares: readonly Compare[]): Conflicts {
+  #skippedPutsOf(compares: readonly Compare[]): SkippedPuts {
     const { index, revision } = this.#store;
-    if (compares.some((each) => isOutdated(each, index, revision))) return everyKey;
+    if (compares.some((each) => isStaleCompare(each, index, revision))) return everyKey;
     const failing = compares.filter(
-      (each) => each.rangeEnd.length === 0 && needsKey(each) && !index.find(each.key, state),
+      (each) => each.rangeEnd.length === 0 && requiresExistingKey(each) && !index.find(each.key, state),
     );
     return failing.length === 0 ? undefined : new Set(failing.map(({ key }) => latin1.decode(key)));
   }
 
-  #growthOfPut(put: PutRequest, key: Bytes, conflicts: Conflicts): Growth {
+  #growthOfPut(put: PutRequest, key: Bytes, skipped: SkippedPuts): Growth {
     const old = this.#store.index.find(key, state) ? state : undefined;
     const writtenBytes = old !== undefined && put.ignoreValue ? old.storedBytes : this.#storedBytes(put, old);
     // A put that cannot run must get its usual response, such as a conflict, and not a quota error.
     const isFree =
       (old === undefined && (put.ignoreValue || put.ignoreLease)) ||
-      conflicts?.has(latin1.decode(key)) ||
-      (writtenBytes <= smallBytes && equalBytes(key, compactionMarker));
+      skipped?.has(latin1.decode(key)) ||
+      (writtenBytes <= smallWriteBytesMax && equalBytes(key, kubernetesCompactKey));
     const keys = Number(old === undefined && !isFree);
     const liveBytes = isFree ? 0 : Math.max(0, writtenBytes - (old?.storedBytes ?? 0));
     if (this.firstKey === noBytes) this.firstKey = key;
@@ -144,7 +144,7 @@ export class WriteGrowth {
     return {
       keys,
       liveBytes,
-      stepBytes: liveBytes,
+      largestGrowthBytes: liveBytes,
       writtenBytes,
       createsKey: keys > 0,
       claimsKey: false,
@@ -167,7 +167,7 @@ export class WriteGrowth {
 }
 
 /** Whether a compare asks for a past revision that its key does not have, and so can never hold again. */
-function isOutdated(
+function isStaleCompare(
   { key, rangeEnd, target, result, operand, number }: Compare,
   index: KeyIndex,
   revision: number,
@@ -178,7 +178,7 @@ function isOutdated(
 }
 
 /** Whether a compare fails while its key is missing. */
-function needsKey({ target, result, operand, number }: Compare): boolean {
+function requiresExistingKey({ target, result, operand, number }: Compare): boolean {
   if (target === compareTarget.value) return true;
   if (operand !== numberOperands[target]) return false;
   if (result === compareResult.equal) return number > 0;
@@ -193,7 +193,7 @@ function merge(into: Growths, tenant: Tenant, more: Growth, combine: (a: number,
   into.set(tenant, {
     keys: combine(existing.keys, more.keys),
     liveBytes: combine(existing.liveBytes, more.liveBytes),
-    stepBytes: Math.max(existing.stepBytes, more.stepBytes),
+    largestGrowthBytes: Math.max(existing.largestGrowthBytes, more.largestGrowthBytes),
     writtenBytes: combine(existing.writtenBytes, more.writtenBytes),
     createsKey: existing.createsKey || more.createsKey,
     claimsKey: existing.claimsKey || more.claimsKey,

@@ -41,14 +41,14 @@ export function stepCandidate(raft: Raft, message: Message): Refusal | undefined
   }
 }
 
-function countVote(raft: Raft, vote: Message, what: string): void {
+function countVote(raft: Raft, vote: Message, messageName: string): void {
   const { logger, name } = raft;
   logger.info(
-    `${name} received ${what}${vote.reject ? ' rejection' : ''} from ${idToHex(vote.from)} at term ${raft.term}`,
+    `${name} received ${messageName}${vote.reject ? ' rejection' : ''} from ${idToHex(vote.from)} at term ${raft.term}`,
   );
   raft.tracker.recordVote(vote.from, !vote.reject);
   const { granted, rejected, result } = raft.tracker.tally();
-  logger.info(`${name} has received ${granted} ${what} votes and ${rejected} vote rejections`);
+  logger.info(`${name} has received ${granted} ${messageName} votes and ${rejected} vote rejections`);
   switch (result) {
     case 'won':
       if (raft.role === 'preCandidate') campaign(raft, 'election');

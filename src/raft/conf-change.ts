@@ -95,7 +95,7 @@ export function restore(state: ConfState): ConfResult {
     ...add(state.learnersNext, confChangeType.addLearnerNode),
   ];
   let current = noConfiguration;
-  // A plain configuration is built one member at a time. A joint one is entered from its outgoing voters.
+  // A non-joint configuration is built one member at a time. A joint one is entered from its outgoing voters.
   const joint = state.votersOutgoing.length > 0;
   for (const single of joint ? add(state.votersOutgoing, confChangeType.addNode) : incoming) {
     const changed = simple(current, [single]);
@@ -128,7 +128,7 @@ class Draft {
   /** Returns the reason if the changes are rejected. */
   apply(changes: readonly ConfChangeSingle[]): string | undefined {
     for (const { type, nodeId } of changes) {
-      if (nodeId === noMember) continue; // etcd sets the id of a change that it decided not to apply to 0.
+      if (nodeId === noMember) continue; // etcd zeroes the id to cancel a change.
       switch (type) {
         case confChangeType.addNode:
           this.#makeVoter(nodeId);

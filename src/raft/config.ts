@@ -40,9 +40,9 @@ export interface Config {
   /** Limit on the payload bytes in flight to one follower; 0: no limit. */
   readonly maxInflightBytes: number;
   /**
-   * Resend a pending probe at most once per heartbeat interval, instead of at every heartbeat response. Each round of
-   * reads causes a response, and a follower that has stalled sends thousands at once. A resent probe carries entries
-   * only if their number has doubled, so that a follower that cannot store them is not sent the same ones repeatedly.
+   * Resend a pending probe at most once per heartbeat interval, instead of at every heartbeat response. Every ReadIndex
+   * round causes a response, so a stalled follower sends thousands at once. A resent probe carries entries only if
+   * their number has doubled, which avoids repeating them to a follower that cannot store them.
    */
   readonly paceProbes?: boolean;
   /** The heartbeats that confirm a read go only to voters, because the responses of learners do not count. */

@@ -1,5 +1,5 @@
 /**
- * The cluster's configuration as one log entry left it: its voters and its learners.
+ * The cluster's configuration as of one log entry: its voters and its learners.
  *
  *   plain   voters {1 2 3}              learners {4}
  *   joint   voters {1 2 5} & {1 2 3}    learners {4}   learnersNext {3}

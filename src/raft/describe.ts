@@ -98,7 +98,7 @@ function changeLetter(type: ConfChangeSingle['type']): string {
 
 const escapes: Readonly<Record<string, string>> = { '"': '\\"', '\\': '\\\\', '\n': '\\n', '\r': '\\r', '\t': '\\t' };
 
-/** Quotes bytes as Go's %q does, as far as they are text. */
+/** Quotes bytes like Go's %q. The result matches Go's only for text. */
 export function quote(bytes: Uint8Array): string {
   let quoted = '"';
   for (const character of text(bytes)) {

@@ -64,9 +64,9 @@ export function campaign(raft: Raft, kind: Campaign): void {
       raft.send(own);
       continue;
     }
-    const what = isPreVote ? 'MsgPreVote' : 'MsgVote';
+    const messageName = isPreVote ? 'MsgPreVote' : 'MsgVote';
     const own = `${raft.name} [logterm: ${lastTerm}, index: ${lastIndex}]`;
-    raft.logger.info(`${own} sent ${what} request to ${idToHex(id)} at term ${raft.term}`);
+    raft.logger.info(`${own} sent ${messageName} request to ${idToHex(id)} at term ${raft.term}`);
     const request = newMessage(isPreVote ? messageType.preVote : messageType.vote, id);
     request.term = term;
     request.index = lastIndex;
@@ -99,9 +99,11 @@ export function handleVoteRequest(raft: Raft, request: Message): void {
     (isPreVote && request.term > raft.term); // A pre-vote is not binding.
   // A learner votes too: it may have been promoted without knowing it yet, and its vote may be needed.
   const granted = mayVote && !raft.abstains && log.isUpToDate(request.index, request.logTerm);
-  const what = isPreVote ? 'MsgPreVote' : 'MsgVote';
+  const messageName = isPreVote ? 'MsgPreVote' : 'MsgVote';
   const candidate = `${describeCandidate(request)} at term ${raft.term}`;
-  logger.info(`${raft.electionText} ${granted ? `cast ${what} for` : `rejected ${what} from`} ${candidate}`);
+  logger.info(
+    `${raft.electionText} ${granted ? `cast ${messageName} for` : `rejected ${messageName} from`} ${candidate}`,
+  );
   const response = newMessage(isPreVote ? messageType.preVoteResp : messageType.voteResp, request.from);
   response.reject = !granted;
   // A grant repeats the requested term, because the candidate would otherwise discard it as stale. A rejection carries

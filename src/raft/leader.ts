@@ -55,14 +55,14 @@ function stepFromMember(raft: Raft, from: Progress, message: Message): void {
         return;
       }
       from.recentActive = true;
-      if (message.reject) appendRejected(raft, from, message);
-      else appendAccepted(raft, from, message.index);
+      if (message.reject) handleAppendRejected(raft, from, message);
+      else handleAppendAccepted(raft, from, message.index);
       break;
     case messageType.heartbeatResp:
       handleHeartbeatResponse(raft, from, message);
       break;
     case messageType.snapStatus:
-      snapshotReported(raft, from, message.reject);
+      handleSnapshotStatus(raft, from, message.reject);
       break;
     case messageType.unreachable:
       // Appends already in flight to this follower are probably lost.
@@ -99,8 +99,8 @@ export function proposeAtLeader(raft: Raft, entries: readonly Entry[]): Refusal 
 }
 
 /**
- * Whether a membership change may enter the log at position `at` of the batch. A change that is not allowed now becomes
- * an empty entry, so that its proposer sees it applied without effect. Returns false if the change cannot be decoded.
+ * Validates the membership change at position `at` of the batch. Replaces a disallowed change with an empty entry,
+ * which the proposer sees applied as a no-op. Returns false if the change cannot be decoded.
  */
 function admitConfChange(raft: Raft, entry: Entry, at: number): boolean {
   const decoded = decodeConfChange(entry);
@@ -162,7 +162,7 @@ function checkQuorum(raft: Raft): void {
  *   ours      1 3 3 3 5 5 5 5 5     probed after 9; rejected, hint (index 6, term 2)
  *   theirs    1 1 1 1 2 2           so 2 to 6 cannot match: probe after 1
  */
-function appendRejected(raft: Raft, from: Progress, rejection: Message): void {
+function handleAppendRejected(raft: Raft, from: Progress, rejection: Message): void {
   const { log, logger, name } = raft;
   if (forgetLostEntries(raft, from, rejection)) return;
   const fromName = idToHex(from.id);
@@ -177,8 +177,8 @@ function appendRejected(raft: Raft, from: Progress, rejection: Message): void {
   sendAppend(raft, from, true);
 }
 
-/** The member has stored everything up to `index`. For the leader itself, its own disk sends this acknowledgement. */
-function appendAccepted(raft: Raft, from: Progress, index: number): void {
+/** Handles an acknowledgement of all entries up to `index`. The leader's own comes from its disk. */
+function handleAppendAccepted(raft: Raft, from: Progress, index: number): void {
   const { log, logger, name } = raft;
   // The response to a probe may confirm an index that was already known. That ends the probing too.
   const endsProbe = from.state === 'probe' && from.match === index;
@@ -187,7 +187,7 @@ function appendAccepted(raft: Raft, from: Progress, index: number): void {
     from.becomeReplicate();
   } else if (from.state === 'snapshot') {
     // The follower may have got a snapshot from any source and of any index. Replication resumes as soon as the
-    // leader's log connects to the follower's.
+    // leader's log holds the follower's next entry.
     if (from.match + 1 >= log.firstIndex()) {
       logger.debug(
         `${name} recovered from needing snapshot, resumed sending replication messages to ${idToHex(from.id)} [${from}]`,
@@ -202,7 +202,7 @@ function appendAccepted(raft: Raft, from: Progress, index: number): void {
     releasePendingReads(raft);
     broadcastAppend(raft);
   } else if (!isSelf && from.canBumpCommit(log.committed)) {
-    // The next heartbeat would announce the commit index too, but later.
+    // Send the commit index now rather than with the next heartbeat.
     sendAppend(raft, from, true);
   }
   if (isSelf) return;
@@ -224,7 +224,7 @@ function handleHeartbeatResponse(raft: Raft, from: Progress, response: Message):
   confirmReads(raft, from.id, response.context);
 }
 
-function snapshotReported(raft: Raft, from: Progress, failed: boolean): void {
+function handleSnapshotStatus(raft: Raft, from: Progress, failed: boolean): void {
   if (from.state !== 'snapshot') return;
   if (failed) from.pendingSnapshot = 0;
   from.becomeProbe();

@@ -24,8 +24,8 @@ export function reportLostEntries(raft: Raft, leader: MemberId): void {
 }
 
 /**
- * Returns true if a rejection shows that the follower has lost entries, and probes it again. Resetting `match` is
- * always safe, because the commit index never decreases.
+ * If a rejection reports lost entries, resets the follower's progress, probes it again and returns true. Resetting
+ * `match` is always safe, because the commit index never decreases.
  */
 export function forgetLostEntries(raft: Raft, from: Progress, { context, rejectHint }: Message): boolean {
   if (context === undefined || !equalBytes(context, lostEntriesContext)) return false;

@@ -68,8 +68,8 @@ export class MemoryStorage implements Storage {
   }
 
   /**
-   * Moves the entries up to `index` to memory that is cheaper to keep and slower to read. The log stays the same. Returns
-   * the payload bytes that were moved.
+   * Moves the entries up to `index` into `PackedEntries`, which costs less GC time but is slower to read. Returns the
+   * payload bytes that were moved.
    */
   pack(index: number): number {
     const count = Math.min(index - this.#lastPacked, this.#entries.length);

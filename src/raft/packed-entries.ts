@@ -1,5 +1,5 @@
 /**
- * A queue of log entries in memory that is reused, with no object for each entry.
+ * A queue of log entries packed into reusable chunks, with no object per entry.
  *
  * A member keeps thousands of applied entries for followers that may lag, and seldom reads one. As objects they would
  * outlive the young generation, and their buffers would cause a full garbage collection every few megabytes.
@@ -56,7 +56,7 @@ export class PackedEntries {
     this.#ends.push(position);
   }
 
-  /** Returns a copy of an entry. Only the caller knows its `index`. */
+  /** Returns a copy of the entry at position `at`. Log indexes are not stored, so the caller passes `index`. */
   entryAt(at: number, index: number): Entry {
     const start = this.#startOf(at);
     const data = this.dataBytesAt(at) === 0 ? noBytes : new Uint8Array(this.dataBytesAt(at));

@@ -32,7 +32,7 @@ export class Progress {
   flowPaused = false;
   /** Whether a probe with entries was sent in this heartbeat interval. */
   wasProbed = false;
-  /** While a probe is pending, the next one has entries only if the log has reached this index. Otherwise 0. */
+  /** The index that the log must reach before a resent probe carries entries. 0 if no probe is pending. */
   nextFullProbeAt = 0;
   readonly inflights: Inflights;
 
@@ -56,7 +56,7 @@ export class Progress {
   }
 
   becomeProbe(): void {
-    // After a snapshot that has arrived, probing continues right behind it.
+    // If a snapshot was delivered, probe from the index after it.
     const after = Math.max(this.match, this.state === 'snapshot' ? this.pendingSnapshot : 0);
     this.#enter('probe');
     this.#sendFrom(after + 1);
@@ -92,7 +92,7 @@ export class Progress {
     this.flowPaused = this.inflights.full;
   }
 
-  /** Whether sending `commit` could let the follower commit more than it can with the commit index it was last sent. */
+  /** Whether sending `commit` could advance the follower's commit index beyond `sentCommit`. */
   canBumpCommit(commit: number): boolean {
     return commit > this.sentCommit && this.sentCommit < this.next - 1;
   }

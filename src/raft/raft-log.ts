@@ -25,7 +25,7 @@ export class RaftLog {
   applied: number;
   /** Encoded size of the entries that are being applied, until the application acknowledges them. */
   #applyingBytes = 0;
-  /** True while no more entries are passed on, until the application acknowledges some. */
+  /** True while applying is paused until the application acknowledges some entries. */
   #applyingPaused = false;
 
   constructor(
@@ -77,7 +77,7 @@ export class RaftLog {
     return this.term(index) === term;
   }
 
-  /** Whether a log that ends with this entry contains everything that ours may have committed. Thesis 3.6.1. */
+  /** Whether a log that ends with this entry is at least as up to date as ours. Thesis 3.6.1. */
   isUpToDate(lastIndex: number, lastTerm: number): boolean {
     const ours = this.lastTerm();
     return lastTerm > ours || (lastTerm === ours && lastIndex >= this.lastIndex());
@@ -167,7 +167,7 @@ export class RaftLog {
     return entries;
   }
 
-  /** Entries that are committed but not stored here may be applied only if the application stores them first. */
+  /** The highest index that may be applied. `allowUnstable` means that the application stores entries first. */
   #maxAppliable(allowUnstable: boolean): number {
     return allowUnstable ? this.committed : Math.min(this.committed, this.unstable.offset - 1);
   }
@@ -178,7 +178,7 @@ export class RaftLog {
     check(index >= this.applying && index <= this.committed, 'only committed entries are applied, in order');
     this.applying = index;
     this.#applyingBytes += encodedSizeOf(entries);
-    // If the limit has cut the batch short, the next one waits for it, even when a few bytes are left.
+    // If the limit truncated this batch, pause until it is acknowledged, even if a few bytes of budget remain.
     this.#applyingPaused = this.#applyingBytes >= this.maxApplyingBytes || index < this.#maxAppliable(allowUnstable);
   }
 

@@ -41,7 +41,7 @@ export class Raft {
   /** The leader of `term`, if known. Invariant: a leader names itself. */
   lead: MemberId = noMember;
   isLearner = false;
-  /** The log may lack entries that this node has acknowledged. It follows a leader, but neither votes nor campaigns. */
+  /** True if this node follows but neither votes nor campaigns, because it may have lost acknowledged entries. */
   abstains = false;
   /** The commit index in the leader's last heartbeat. It covers only entries that this node has acknowledged. */
   announcedCommit = 0;

@@ -80,7 +80,7 @@ export class RawNode {
 
   /**
    * Set this before the first tick if the log may lack entries that this node has acknowledged, but term and vote are
-   * intact. The node then neither votes nor campaigns. Clear it when an entry that was proposed since has been applied.
+   * intact. The node then neither votes nor campaigns. Clear it once an entry proposed after startup has been applied.
    */
   set abstains(abstains: boolean) {
     this.raft.abstains = abstains;
@@ -90,7 +90,7 @@ export class RawNode {
     return this.raft.abstains;
   }
 
-  /** Whether the leader counts on entries that this node has acknowledged, but does not have. */
+  /** Whether this node has lost entries that it acknowledged and that the leader has committed. */
   get missesAcknowledged(): boolean {
     return this.raft.missesAcknowledged;
   }

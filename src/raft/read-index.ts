@@ -14,9 +14,8 @@ export function readAtLeader(raft: Raft, request: Message): void {
 }
 
 function serve(raft: Raft, request: Message): void {
-  // The only voter has no other member to ask. The leader must be that voter itself: a removed leader that still leads
-  // has to ask the remaining voter. (Go's library responds at once in that case, and also before its first commit, and
-  // can miss a write.)
+  // A sole voter needs no heartbeats, but it must be the leader itself: a removed leader has to ask the remaining
+  // voter. (Go's library responds at once in that case, and also before its first commit, so it can miss a write.)
   if (raft.config.readOnly === 'leaseBased' || raft.tracker.isOnlyVoter(raft.id)) {
     sendReadIndex(raft, request, raft.log.committed);
     return;

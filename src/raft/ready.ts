@@ -59,9 +59,8 @@ export function storageAppend(raft: Raft, ready: Ready): Message | undefined {
 /**
  * The log writer's response to this node: the log is stored up to the last entry.
  *
- * The response carries the term of the request, and is ignored if the term has changed in the meantime. By then, entries
- * of another leader may be on their way to the same place on disk, even ones that look the same again (A's, then B's,
- * then A's).
+ * The response carries the term of the request, and is ignored if the term has changed in the meantime. By then, writes
+ * in flight may be overwriting those indexes, even if index and term match again (the ABA problem).
  *
  * An ignored response may have been the last one. So every append requests a response while any entry is unstable, even
  * if the append has no entries itself. Each new term causes such an append, because its hard state must be stored.

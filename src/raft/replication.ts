@@ -17,8 +17,8 @@ export function sendAppend(raft: Raft, to: Progress, sendIfEmpty: boolean): bool
   const prevIndex = to.next - 1;
   const prevTerm = log.term(prevIndex);
   if (typeof prevTerm !== 'number') return sendSnapshot(raft, to);
-  // While the window is full or a probe is out, only empty appends are sent. If everything in flight was lost, the response to one of
-  // them reveals it.
+  // While the window is full or a probe is pending, send only empty appends. Their responses reveal whether everything
+  // in flight was lost.
   const maySendEntries = to.state === 'replicate' ? !to.inflights.full : log.lastIndex() >= to.nextFullProbeAt;
   const entries = maySendEntries ? log.entriesFrom(to.next, raft.config.maxMessageBytes) : noEntries;
   if (typeof entries === 'string') return sendIfEmpty ? sendSnapshot(raft, to) : false;
@@ -69,7 +69,7 @@ export function broadcastAppend(raft: Raft): void {
   for (const progress of raft.tracker.progresses) if (progress.id !== raft.id) sendAppend(raft, progress, true);
 }
 
-/** Heartbeats also request the confirmations that waiting reads need. */
+/** Sends a heartbeat to each follower. Its context asks the follower to confirm the waiting reads. */
 export function broadcastHeartbeat(raft: Raft, skipsLearners = false): void {
   const context = raft.readOnly.heartbeatContext();
   for (const progress of raft.tracker.progresses) {

@@ -90,9 +90,9 @@ function handleStaleTerm(raft: Raft, message: Message): void {
   const { logger, name, config } = raft;
   const { type, from } = message;
   if ((config.checkQuorum || config.preVote) && (type === messageType.heartbeat || type === messageType.app)) {
-    // The sender leads an earlier term, so this node has a higher term than the leader it should follow. Members that
-    // hear from a leader would ignore its vote requests, so it could neither lead nor rejoin. The term of this response
-    // deposes the old leader, and the next election includes this node.
+    // The sender is the leader of an earlier term. This node cannot follow it, and cannot win an election either,
+    // because that leader's followers ignore vote requests. So respond with the higher term, which deposes the leader
+    // and forces a new election.
     raft.send(newMessage(messageType.appResp, from));
   } else if (type === messageType.preVote) {
     // If this request were ignored, nodes with a higher term but a shorter log and nodes without pre-vote could wait
@@ -105,7 +105,7 @@ function handleStaleTerm(raft: Raft, message: Message): void {
     raft.send(response);
   } else if (type === messageType.storageAppendResp) {
     if (message.index !== 0) {
-      // Other entries may be on their way to the same place on disk: see `storageAppendResponse`.
+      // Writes in flight may overwrite these entries: see `storageAppendResponse`.
       logger.info(
         `${name} [term: ${raft.term}] ignored entry appends from a ${describeMessageType(type)} message with lower term [term: ${message.term}]`,
       );
@@ -125,8 +125,8 @@ function snapshotPersisted(raft: Raft, snapshot: Snapshot): void {
 }
 
 /**
- * Records that the application has applied entries up to `index`. If the configuration is joint and set to leave by
- * itself, the leader proposes to leave it as soon as it is applied.
+ * Records that the application has applied entries up to `index`. Once a joint configuration with `autoLeave` is
+ * applied, the leader proposes to leave it.
  */
 function appliedTo(raft: Raft, index: number, bytes: number): void {
   const { log, logger, tracker } = raft;

@@ -14,8 +14,8 @@ export interface Storage {
   initialState(): { readonly hardState: HardState | undefined; readonly confState: ConfState };
   /**
    * Returns entries in [low, high), limited to `maxBytes` encoded bytes but with at least one entry. The caller may
-   * keep the array but must not change it. If applied entries have to be loaded first, it may be empty; call
-   * `RawNode.resumeAppends` when they are there.
+   * keep the array but must not change it. The array may be empty while applied entries are being loaded; call
+   * `RawNode.resumeAppends` afterwards.
    */
   entries(low: number, high: number, maxBytes: number): readonly Entry[] | Unreadable;
   /**

@@ -82,7 +82,7 @@ export class Tracker {
     return joint.committedIndex(this.#incoming.map(matchOf), this.#outgoing.map(matchOf));
   }
 
-  /** Applies the quorum rule to any acknowledgement. `acked` returns what a voter has acknowledged, or 0 if nothing. */
+  /** Returns the highest value that a quorum has acknowledged. `acked` returns a voter's value, or 0 for none. */
   quorumOf(acked: (id: MemberId) => number): number {
     return joint.committedIndex(
       this.#incoming.map(({ id }) => acked(id)),

@@ -82,8 +82,8 @@ export class Unstable {
   }
 
   /**
-   * Removes entries up to `index`, because they are stored. The term shows whether they are still the same entries. The
-   * caller guarantees that no write in flight can overwrite them.
+   * Removes entries up to `index`, because they are stored. Does nothing if `term` differs, because the entries were
+   * replaced. The caller guarantees that no write in flight can overwrite them.
    */
   stableTo(index: number, term: number): void {
     const ownTerm = this.term(index);

@@ -1,4 +1,4 @@
-/** Barriers: clients wait for as long as one of them holds the barrier. */
+/** Barriers: while one client holds a barrier, the others wait. */
 import {
   type CallOptions,
   EtcdError,
@@ -9,7 +9,7 @@ import {
   signalOf,
   untilDeleted,
 } from '../client/index.js';
-import { asWrite, withErrorContext } from './error-context.js';
+import { markTimeoutAmbiguous, withErrorContext } from './error-context.js';
 import { checkedName } from './names.js';
 import { RestoreListener } from './restore-listener.js';
 
@@ -40,7 +40,7 @@ export interface Barrier {
  */
 export function barrier(etcd: Namespace, name: string): Barrier {
   checkedName(name, 'the name of a barrier');
-  const what = `barrier '${name}'`;
+  const description = `barrier '${name}'`;
   const wait = async (signal: AbortSignal | undefined) => {
     for (;;) {
       using restore = new RestoreListener(etcd);
@@ -58,9 +58,9 @@ export function barrier(etcd: Namespace, name: string): Barrier {
       const txn = etcd.txn().if(ref.version.equals(0)).then(ref.put('', { lease }));
       const signal = signalOf(options);
       const callOptions = { ...options, signal, timeoutMs: undefined };
-      // No condition can distinguish a released barrier from one that was never held, so a delayed duplicate of the
-      // write would hold it again. The write is therefore retried only if it was certainly not applied. A read first
-      // finds a healthy member. That read is a transaction, so that it is routed like the write.
+      // Retry the write only if it was certainly not applied. A delayed duplicate would hold a released barrier again,
+      // since no condition can tell it from one never held. To find a healthy member, read first, in a transaction so
+      // that the read is routed like the write.
       const probe = () => etcd.txn().then(ref.get()).commit(callOptions);
       const commit = () =>
         txn.commit(callOptions).catch((cause: unknown) => {
@@ -69,14 +69,14 @@ export function barrier(etcd: Namespace, name: string): Barrier {
         });
       const hold = async () => {
         await retry(probe, signal);
-        const result = await asWrite(retry(commit, signal));
+        const result = await markTimeoutAmbiguous(retry(commit, signal));
         if (result instanceof EtcdError) throw result;
       };
-      await withErrorContext(what, hold());
+      await withErrorContext(description, hold());
     },
     async release(options) {
-      await withErrorContext(what, etcd.delete(name, options));
+      await withErrorContext(description, etcd.delete(name, options));
     },
-    wait: (limits = {}) => withErrorContext(what, wait(signalOf(limits))),
+    wait: (limits = {}) => withErrorContext(description, wait(signalOf(limits))),
   };
 }

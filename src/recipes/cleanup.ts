@@ -1,7 +1,9 @@
 /** Limits how long cleanup can delay a caller that has timed out or aborted. */
 import { abortable } from '../client/index.js';
 
-/** Long enough for a healthy cluster. Anything that is not cleaned up expires with its lease. */
+/**
+ * How long cleanup may take after an abort. It is enough for a healthy cluster, and leftovers expire with the lease.
+ */
 const graceMs = 500;
 
 /**

@@ -17,7 +17,7 @@ import {
   WaitQueue,
   type WaitQueueEntry,
 } from '../client/index.js';
-import { asWrite, withErrorContext } from './error-context.js';
+import { markTimeoutAmbiguous, withErrorContext } from './error-context.js';
 import { checkedName } from './names.js';
 import { RestoreListener } from './restore-listener.js';
 
@@ -53,7 +53,7 @@ export class BarrierEntry extends LockHandle {
   async leave(limits: Limits = {}): Promise<void> {
     const restored = this.#restore.signal;
     restored.throwIfAborted();
-    await withErrorContext(this.#group.what, asWrite(this.#leave(anySignal(restored, signalOf(limits)))));
+    await withErrorContext(this.#group.what, markTimeoutAmbiguous(this.#leave(anySignal(restored, signalOf(limits)))));
   }
 
   /** Leaves without waiting for the others. */
@@ -62,7 +62,7 @@ export class BarrierEntry extends LockHandle {
     return super.release(options);
   }
 
-  /** As in the Go client, the first participant to enter leaves last, and the others wait for it. */
+  /** Waits for the whole group to leave. As in the Go client, the first participant to enter leaves last. */
   async #leave(signal: AbortSignal | undefined): Promise<void> {
     for (;;) {
       const { keys, revision } = await this.#group.members(signal);
@@ -114,7 +114,7 @@ class Group {
     const ready = this.etcd.at(this.#readyKey);
     const isClosed = ready.modRevision.lessThan(entry.revision);
     const txn = this.etcd.txn().if(entry.exists, isClosed).then(ready.put('')).else(ready.get());
-    const done = await asWrite(retry(() => txn.commit({ signal }), signal));
+    const done = await markTimeoutAmbiguous(retry(() => txn.commit({ signal }), signal));
     const revision = done.succeeded ? done.revision : (done.results[0]?.modRevision ?? 0);
     if (revision < entry.revision) throw new LockEndedError('lost', `'${entry.key}' was deleted`);
     return revision;

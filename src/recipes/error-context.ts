@@ -12,10 +12,10 @@ export async function withErrorContext<Result>(what: string, call: Promise<Resul
 }
 
 /**
- * Marks a timeout of `write` as an `outcomeUnknown`. A recipe times out through a signal, whose error cannot know whether a
- * request is in flight.
+ * Marks a timeout of `write` as `outcomeUnknown`. Recipes time out through a signal, whose error does not record
+ * whether a request was in flight.
  */
-export async function asWrite<Result>(write: Promise<Result>): Promise<Result> {
+export async function markTimeoutAmbiguous<Result>(write: Promise<Result>): Promise<Result> {
   try {
     return await write;
   } catch (cause) {

@@ -14,7 +14,7 @@ import {
   signalOf,
   untilChanged,
 } from '../client/index.js';
-import { asWrite, withErrorContext } from './error-context.js';
+import { markTimeoutAmbiguous, withErrorContext } from './error-context.js';
 import { takeFirst } from './go-queue.js';
 import { checkedName, numericRange } from './names.js';
 
@@ -58,7 +58,7 @@ async function addLast(
   const listing = await retry(() => etcd.list(`__${prefix}`, { signal }), signal);
   let [seen, seenRevision] = [listing.pairs[0], listing.revision];
   for (;;) {
-    const number = 1 + (numberIn(seen) ?? (await lastNumber(etcd, prefix, signal)));
+    const number = 1 + (parseCounter(seen) ?? (await lastNumber(etcd, prefix, signal)));
     const txn = etcd
       .txn()
       .if(counter.modRevision.equals(seen?.modRevision ?? 0))
@@ -70,11 +70,13 @@ async function addLast(
         if (cause instanceof EtcdError && cause.is('outcomeUnknown')) unknownOutcome = cause;
         throw cause;
       });
-    const done = await asWrite(retry(commit, signal));
+    const done = await markTimeoutAmbiguous(retry(commit, signal));
     if (done.succeeded || done.results[0]?.text().endsWith(id)) return;
     if (unknownOutcome !== undefined) {
-      // If that attempt was applied, it made the first change to the counter, and other producers have followed.
-      const first = await asWrite(untilChanged(etcd, `__${prefix}`, { revision: seenRevision + 1, signal }));
+      // Check whether the ambiguous attempt was applied. If so, the counter's first change since then has our ID.
+      const first = await markTimeoutAmbiguous(
+        untilChanged(etcd, `__${prefix}`, { revision: seenRevision + 1, signal }),
+      );
       if (first === undefined) throw unknownOutcome;
       if (first.pair?.text().endsWith(id)) return;
     }
@@ -83,7 +85,7 @@ async function addLast(
 }
 
 /** Returns the last item number, or undefined if a Go client added the last item. */
-function numberIn(counter: Pair | undefined): number | undefined {
+function parseCounter(counter: Pair | undefined): number | undefined {
   return counter?.text() ? Number.parseInt(counter.text(), 10) : undefined;
 }
 

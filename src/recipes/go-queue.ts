@@ -19,7 +19,7 @@ import {
   untilChanged,
   WaitQueue,
 } from '../client/index.js';
-import { asWrite, withErrorContext } from './error-context.js';
+import { markTimeoutAmbiguous, withErrorContext } from './error-context.js';
 import { checkedName, firstOwnKeys } from './names.js';
 import { retryOverQuota } from './retry-over-quota.js';
 
@@ -56,9 +56,9 @@ export function goQueue(etcd: Namespace, name: string): GoQueue {
   return {
     async add(value, limits = {}) {
       const signal = signalOf(limits);
-      const ref = etcd.at(`${name}/${nanoseconds()}-${randomUUID()}`);
+      const ref = etcd.at(`${name}/${nextTimestampNs()}-${randomUUID()}`);
       const txn = etcd.txn().if(ref.version.equals(0)).then(ref.put(value));
-      await withErrorContext(what, asWrite(retry(() => txn.commit({ signal }), signal)));
+      await withErrorContext(what, markTimeoutAmbiguous(retry(() => txn.commit({ signal }), signal)));
     },
     take: (options = {}) => withErrorContext(what, takeFirst(etcd, name, options)),
   };
@@ -67,7 +67,7 @@ export function goQueue(etcd: Namespace, name: string): GoQueue {
 let lastNs = 0n;
 
 /** Returns a strictly increasing Unix time in nanoseconds, the unit that Go uses in item keys. */
-function nanoseconds(): bigint {
+function nextTimestampNs(): bigint {
   const now = BigInt(Math.trunc((performance.timeOrigin + performance.now()) * 1000)) * 1000n;
   lastNs = now > lastNs ? now : lastNs + 1n;
   return lastNs;
@@ -76,7 +76,7 @@ function nanoseconds(): bigint {
 export async function takeFirst(etcd: Namespace, name: string, options: LockOptions): Promise<Pair> {
   const signal = signalOf(options);
   for (;;) {
-    const first = await takeNow(etcd, name, signal);
+    const first = await tryTake(etcd, name, signal);
     if (typeof first === 'object') return first;
     try {
       return await waitAndTake(etcd, name, { ...options, signal });
@@ -100,9 +100,9 @@ async function waitAndTake(etcd: Namespace, name: string, options: LockOptions):
   const signal = lease === undefined ? options.signal : anySignal(lease.signal, options.signal);
   try {
     for (;;) {
-      // The end of the lease must not interrupt a removal, because nobody would learn of a lost item.
+      // Check the lease only between removals. Interrupting a removal could lose an item silently.
       signal?.throwIfAborted();
-      const found = await takeNow(etcd, name, options.signal);
+      const found = await tryTake(etcd, name, options.signal);
       if (typeof found === 'object') return found;
       await untilChanged(etcd, { prefix: `${name}/` }, { revision: found + 1, only: 'put', signal });
     }
@@ -121,7 +121,7 @@ const itemPattern = /^(?:[^/]*|\d{5}\/\d{16})$/;
 const priorityOf = (key: string) => key.slice(0, key.lastIndexOf('/'));
 
 /** Takes an item without waiting. If the queue is empty, resolves to the revision of that read. */
-async function takeNow(etcd: Namespace, name: string, signal: AbortSignal | undefined): Promise<Pair | number> {
+async function tryTake(etcd: Namespace, name: string, signal: AbortSignal | undefined): Promise<Pair | number> {
   // `0` follows `/` in ASCII, so this range covers the prefix.
   const all = { from: `${name}/`, to: `${name}0` };
   const isOwn = (key: string) => itemPattern.test(key.slice(all.from.length));
@@ -130,14 +130,14 @@ async function takeNow(etcd: Namespace, name: string, signal: AbortSignal | unde
     const candidates = pairs.filter(({ key }) => priorityOf(key) === priorityOf(pairs[0]?.key ?? ''));
     const pair = candidates[randomInt(Math.max(candidates.length, 1))];
     if (pair === undefined) return revision;
-    if (await asWrite(remove(etcd, pair, signal))) return pair;
+    if (await markTimeoutAmbiguous(remove(etcd, pair, signal))) return pair;
   }
 }
 
 /**
  * Deletes an item, or resolves to false if another worker took it first. If the caller aborts meanwhile, the item is
- * put back. The caller gets the item after all if there is no capacity for that, because its process may be about to
- * exit, or if the key is in use again, because Go restarts the numbering of an emptied priority at 0.
+ * put back. It is returned to the caller instead (as true) in two cases: the cluster has no capacity for it, and the
+ * process may be about to exit; or its key has been reused, since Go renumbers an emptied priority from 0.
  */
 async function remove(etcd: Namespace, pair: Pair, signal: AbortSignal | undefined): Promise<boolean> {
   const item = etcd.at(pair.keyBytes);

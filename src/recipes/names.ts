@@ -27,7 +27,7 @@ export interface Range {
   readonly to: string;
 }
 
-/** The keys that begin with `prefix` and then a digit. A colon follows the digits in ASCII. */
+/** Returns the range of keys that start with `prefix` and a digit. In ASCII, `:` comes right after `9`. */
 export const numericRange = (prefix: string): Range => ({ from: `${prefix}0`, to: `${prefix}:` });
 
 export interface OwnKeysOptions {

@@ -15,7 +15,7 @@ export class OrderedWrites {
     this.#key = key;
   }
 
-  /** Resolves to false if one of `conditions` fails. Calls that overlap all write the latest value. */
+  /** Writes `value`, or resolves to false if a condition fails. Concurrent calls all write the latest value. */
   async put(value: string, conditions: readonly Comparison[] = [], limits?: Limits): Promise<boolean> {
     const ref = this.#keys.at(this.#key);
     this.#latest = { value, isStored: false };

@@ -1,6 +1,6 @@
 /**
  * Like `retry`, but also retries while a quota is exceeded. Recipes use it for background writes, where an error would
- * stop a worker or lose finished work. A caller that adds something new gets the error instead.
+ * stop a worker or lose finished work. Calls that add new data do not use it, so they fail with the quota error.
  */
 import { EtcdError, QuotaExceededError, retry } from '../client/index.js';
 

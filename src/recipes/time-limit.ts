@@ -5,7 +5,7 @@ import { type EtcdError, type Limits, type Namespace, signalOf } from '../client
  * Like `signalOf`, for a wait that cannot see the errors of its underlying calls. The timeout error includes the
  * client's last error, such as an untrusted certificate.
  */
-export function limitOf(etcd: Namespace, { signal, timeoutMs }: Limits): AbortSignal | undefined {
+export function timeoutSignalOf(etcd: Namespace, { signal, timeoutMs }: Limits): AbortSignal | undefined {
   const timeout = signalOf({ timeoutMs });
   if (timeout === undefined) return signal;
   const explained = new AbortController();

@@ -301,7 +301,7 @@ test('a leader is found among very many keys in slices, and followed from then o
   for (let i = contestants; i > 0; i--) member.put(key(i), utf8(`v${i}`));
   const observer = server.call('/v3electionpb.Election/Observe', LeaderRequestSchema, { name: utf8('e') });
   let slices = 0;
-  for (; taskQueue.busy; slices++) runTasks(taskQueue, 0);
+  for (; taskQueue.hasActiveTasks; slices++) runTasks(taskQueue, 0);
   ok(slices > 2, `${slices} slices`);
   deepEqual(observer.sent.map(led), [`e/030000=v${contestants}@${contestants + 1}`]);
   member.put(key(contestants), utf8('again'));
@@ -374,7 +374,7 @@ function searchAmongMany(name: string, leave: 'before' | 'meanwhile') {
   };
   if (leave === 'before') deleteAll();
   const call = server.call(`/v3electionpb.Election/${name}`, LeaderRequestSchema, { name: utf8('e') });
-  ok(taskQueue.busy);
+  ok(taskQueue.hasActiveTasks);
   if (leave === 'meanwhile') deleteAll();
   return { member, taskQueue, call };
 }
@@ -384,7 +384,7 @@ test('a search never names the second of two candidates that enter during it', (
     const { member, taskQueue, call } = searchAmongMany(name, 'before');
     // The first enters behind the search, and the second ahead of it.
     for (const key of ['e/a', 'e/z']) member.put(utf8(key), utf8('new'));
-    while (taskQueue.busy) runTasks(taskQueue, 0);
+    while (taskQueue.hasActiveTasks) runTasks(taskQueue, 0);
     member.settle();
     return call;
   });
@@ -396,7 +396,7 @@ test('a compaction waits for a search', () => {
   const { member, taskQueue, call } = searchAmongMany('Leader', 'meanwhile');
   const { compactor } = member.store;
   compactor.schedule(member.revision);
-  for (let nowMs = 0; taskQueue.busy; nowMs += 10) {
+  for (let nowMs = 0; taskQueue.hasActiveTasks; nowMs += 10) {
     for (let i = 0; i < 100; i++) compactor.step(nowMs);
     runTasks(taskQueue, nowMs);
   }

@@ -1,5 +1,5 @@
 /**
- * What Lock and Election have in common: a caller acquires a name by owning the oldest key under it.
+ * The protocol that Lock and Election share: a caller acquires a name by owning the oldest key under it.
  *
  * Each caller puts a key under the name. The key is named after the caller's lease, and the key that was created first
  * holds the name. Every other caller waits for the deletion of the key that was created just before its own, so a
@@ -69,13 +69,13 @@ export interface Callbacks<T> {
 }
 
 export type TxnResult = { readonly response: TxnResponse; readonly revision: number };
-/** The key that a search has found, with its encoded `KeyValue`, and the revision that it has read. */
+/** The revision that a search read at, and the key that it found, with its encoded `KeyValue`. */
 export type SearchResult = {
   readonly revision: number;
   readonly found: { readonly key: Bytes; readonly kv: Bytes } | undefined;
 };
 type KeyRange = { readonly key: Bytes; readonly end: Bytes };
-/** Ranks a key by the revision of its creation. The lowest wins, and `Infinity` never does. */
+/** Ranks a key by its create revision. The search picks the lowest rank, and skips keys ranked `Infinity`. */
 type Rank = (created: number) => number;
 type TxnInit = MessageInitShape<typeof TxnRequestSchema>;
 
@@ -88,13 +88,13 @@ export function keyUnder(prefix: Bytes, lease: LeaseId): Bytes {
   return concatBytes([prefix, utf8(lease.toString(16))]);
 }
 
-export function rejectBare(call: Call, error: ErrorName): void {
+export function rejectWithBareError(call: Call, error: ErrorName): void {
   const { code, text } = bareError(error);
   call.fail(code, text);
 }
 
 /** A compare that holds if `key` was created at `revision`; with revision 0, if the key does not exist. */
-export function createdAt(key: Bytes, revision: number | bigint): MessageInitShape<typeof CompareSchema> {
+export function createRevisionEquals(key: Bytes, revision: number | bigint): MessageInitShape<typeof CompareSchema> {
   const targetUnion = { case: 'createRevision', value: BigInt(revision) } as const;
   return { key, target: CompareTarget.CREATE, result: CompareResult.EQUAL, targetUnion };
 }
@@ -107,13 +107,13 @@ export function firstKvAt(response: TxnResponse, index: number): { create: numbe
   return kv === undefined ? undefined : { create: Number(kv.createRevision), value: kv.value };
 }
 
-/** The steps of one call. The guard checks them as if the caller had sent the requests itself. */
+/** Runs the KV and lease requests of one Lock or Election call, with the caller's permissions. */
 export class Acquisition {
   readonly deps: AcquisitionDeps;
-  /** The caller when the call started. A step may come hours later, when users and permissions have changed. */
+  /** The caller's identity at the start of the call. Users and permissions may change before a later step runs. */
   readonly #caller: Caller;
   readonly #call: Call;
-  readonly #count = new WatchCount();
+  readonly #watchCount = new WatchCount();
   #outlivesCall = false;
 
   constructor(deps: AcquisitionDeps, caller: Caller, call: Call) {
@@ -125,7 +125,7 @@ export class Acquisition {
   /** The caller's permission to read these keys, for as long as the call lasts. */
   permission(key: Bytes, end: Bytes): CallPermission {
     const { guard } = this.deps.responder;
-    return new CallPermission(guard, this.#caller, (caller) => guard.read(caller, key, end));
+    return new CallPermission(guard, this.#caller, (caller) => guard.checkRead(caller, key, end));
   }
 
   /**
@@ -133,7 +133,7 @@ export class Acquisition {
    * its key, because after a later rejection the key could neither stay nor be safely deleted.
    */
   countAsWatch(): boolean {
-    const error = this.deps.userLimits?.checkWatchLimit(this.#call, this.#caller, this.#count);
+    const error = this.deps.userLimits?.checkWatchLimit(this.#call, this.#caller, this.#watchCount);
     if (error === undefined) return true;
     this.releaseWatch();
     this.#call.fail(errors.quotaExceeded.code, error);
@@ -141,7 +141,7 @@ export class Acquisition {
   }
 
   releaseWatch(): void {
-    this.#count.moveTo(undefined);
+    this.#watchCount.moveTo(undefined);
   }
 
   /** Lets later steps run after the call has ended, so that they can delete the key of a canceled waiter. */
@@ -150,11 +150,11 @@ export class Acquisition {
     return this;
   }
 
-  /** Identifies the caller; undefined if the call was rejected. */
+  /** Authenticates the caller and creates its `Acquisition`. Returns undefined if the call was rejected. */
   static of(
     deps: AcquisitionDeps,
     call: Call,
-    onError = (error: ErrorName) => rejectBare(call, error),
+    onError = (error: ErrorName) => rejectWithBareError(call, error),
   ): Acquisition | undefined {
     const { guard } = deps.responder;
     const caller = guard.identify(call);
@@ -165,14 +165,14 @@ export class Acquisition {
     return undefined;
   }
 
-  /** Reports the lease to use: the caller's, or a new one if the caller named none. */
-  lease(requested: LeaseId, callbacks: Callbacks<LeaseId>): void {
+  /** Passes the caller's lease to `callbacks`, or grants a new one if the request has none. */
+  resolveLease(requested: LeaseId, callbacks: Callbacks<LeaseId>): void {
     if (this.deps.responder.internalLeases.has(requested)) return callbacks.failed('leaseNotFound');
     if (requested !== noLease) {
       callbacks.done(requested);
       return;
     }
-    const error = this.deps.responder.guard.user(this.#caller);
+    const error = this.deps.responder.guard.checkUser(this.#caller);
     if (error !== undefined) return callbacks.failed(error);
     const ID = this.deps.nextLeaseId();
     const request = create(LeaseGrantRequestSchema, { ID, TTL: sessionTtlSeconds });
@@ -180,7 +180,7 @@ export class Acquisition {
     this.#propose(requestField.leaseGrant, toBinary(LeaseGrantRequestSchema, request), granted, ID);
   }
 
-  /** `putBytes` is the length of the key and the value that the transaction puts. */
+  /** Proposes a transaction. `putBytes` is the size of the key and value that it puts. */
   txn(request: TxnInit, putBytes: number, callbacks: Callbacks<TxnResult>): void {
     const reason = this.deps.admission.admit('new', putBytes > 0 ? keyOverheadBytes + putBytes : 0, this.#call.usage);
     if (reason !== undefined) return callbacks.failed(reasons[reason]);
@@ -196,7 +196,7 @@ export class Acquisition {
     });
   }
 
-  /** Reports the revision for the response's header. */
+  /** Deletes `key`, and passes the resulting revision to `callbacks`. */
   deleteKey(key: Bytes, callbacks: Callbacks<number>): void {
     const request = toBinary(DeleteRangeRequestSchema, create(DeleteRangeRequestSchema, { key }));
     this.#propose(requestField.deleteRange, request, {
@@ -206,12 +206,11 @@ export class Acquisition {
   }
 
   /**
-   * Waits until the store is at least as new as every response sent before, and checks that the caller may read these
-   * keys. Reports the store's revision.
+   * Waits for a linearizable read index, and checks that the caller may read these keys. Reports the store's revision.
    */
   read({ key, end }: KeyRange, callbacks: Callbacks<number>, permission = this.permission(key, end)): void {
     const { responder, store } = this.deps;
-    // The transport ends a canceled call, and only then does its method delete the key.
+    // Use a background context, because a canceled call deletes its key only after the transport has ended it.
     const context = { ...backgroundContext, authorize: () => permission.error };
     const confirmed = () => callbacks.done(store.revision);
     responder.member.readIndex({ context, confirmed, failed: (error) => callbacks.failed(error) });
@@ -239,7 +238,7 @@ export class Acquisition {
     const { store, taskQueue } = this.deps;
     const range = { key: prefix, end: rangeEndOfPrefix(prefix) };
     const search = (budget: Budget) =>
-      atOneRevision(store, (revision) => this.#lowest(range, rankOf, revision, budget));
+      atOneRevision(store, (revision) => this.#findMin(range, rankOf, revision, budget));
     const permission = this.permission(range.key, range.end);
     const onResult = (result: SearchResult) => {
       const { error } = permission;
@@ -250,7 +249,7 @@ export class Acquisition {
     this.read(range, { done: start, failed: (error) => callbacks.failed(error) }, permission);
   }
 
-  *#lowest({ key: prefix, end }: KeyRange, rankOf: Rank, revision: number, budget: Budget): Work<SearchResult> {
+  *#findMin({ key: prefix, end }: KeyRange, rankOf: Rank, revision: number, budget: Budget): Work<SearchResult> {
     const { store } = this.deps;
     let lowest = Number.POSITIVE_INFINITY;
     let best: { readonly key: Bytes; readonly main: number; readonly sub: number } | undefined;
@@ -340,7 +339,7 @@ export class DeletionWaiter implements WatchSink {
     this.#findPredecessor();
   }
 
-  /** The deletion may have been among the compacted events. */
+  /** Searches again, because the compaction may have dropped the delete event. */
   compacted(): void {
     this.events();
   }

@@ -1,6 +1,6 @@
 /**
- * Users and roles must fit into a snapshot. These checks run before a change is proposed, and not when it is applied,
- * because all members must apply an entry alike, whatever their version.
+ * Size limits that keep users and roles small enough for a snapshot. These checks run before a change is proposed, and
+ * not when it is applied, because all members must apply an entry identically, whatever their version.
  */
 
 import type { AuthError } from '../auth/guard.js';
@@ -9,10 +9,10 @@ import { utf8 } from '../base/bytes.js';
 import type { AuthRoleGrantPermissionRequest, AuthUserGrantRoleRequest } from '../gen/etcdserverpb/rpc_pb.js';
 import { keyBytesMax } from '../wire/bolt/format.js';
 
-/** A user or a role is one record, which is written again with each grant. */
+/** Limits the total size of a user's or role's grants, because every grant rewrites its entire record. */
 export const grantedBytesMax = 16 << 20;
 
-/** The name of a user or a role is a key in a bbolt file. */
+/** Rejects a user or role name that is too long to be a bbolt key. */
 export function validateName({ name }: { readonly name: string }): AuthError {
   return utf8(name).length > keyBytesMax ? 'nameTooLong' : undefined;
 }

@@ -10,7 +10,7 @@ import { base64Encode } from '@bufbuild/protobuf/wire';
 import { type RequestField, requestField } from '../apply/request-field.js';
 import type { Caller } from '../auth/caller.js';
 import type { AuthError } from '../auth/guard.js';
-import { proposableHash } from '../auth/logged-hash.js';
+import { normalizeHash } from '../auth/logged-hash.js';
 import type { Passwords } from '../auth/passwords.js';
 import type { AuthStore } from '../auth/store.js';
 import { noBytes, text, utf8 } from '../base/bytes.js';
@@ -30,7 +30,7 @@ export interface AuthDeps {
   readonly passwords: Passwords;
   readonly admission: Admission;
   /** The limit for the permissions of one role, or the roles of one user. */
-  readonly grantedBytes: number;
+  readonly grantedBytesMax: number;
   /** Whether some other member is not known to run Quorate. */
   mayHaveEtcd(): boolean;
 }
@@ -41,7 +41,7 @@ const growingFields: ReadonlySet<RequestField> = new Set([userAdd, userGrantRole
 export function authMethods(deps: AuthDeps): [string, Method][] {
   const service = new AuthService(deps);
   const change = service.changeMethod.bind(service);
-  const { grantedBytes } = deps;
+  const { grantedBytesMax } = deps;
   const methods = {
     AuthEnable: change(requestField.authEnable, pb.AuthEnableRequestSchema),
     AuthDisable: change(requestField.authDisable, pb.AuthDisableRequestSchema),
@@ -52,7 +52,7 @@ export function authMethods(deps: AuthDeps): [string, Method][] {
     UserDelete: change(requestField.userDelete, pb.AuthUserDeleteRequestSchema),
     UserChangePassword: service.userChangePassword(),
     UserGrantRole: change(requestField.userGrantRole, pb.AuthUserGrantRoleRequestSchema, (request) =>
-      validateRoleGrant(deps.store, request, grantedBytes),
+      validateRoleGrant(deps.store, request, grantedBytesMax),
     ),
     UserRevokeRole: change(requestField.userRevokeRole, pb.AuthUserRevokeRoleRequestSchema),
     RoleAdd: change(requestField.roleAdd, pb.AuthRoleAddRequestSchema, validateName),
@@ -60,7 +60,7 @@ export function authMethods(deps: AuthDeps): [string, Method][] {
     RoleList: service.roleList(),
     RoleDelete: change(requestField.roleDelete, pb.AuthRoleDeleteRequestSchema),
     RoleGrantPermission: change(requestField.roleGrantPermission, pb.AuthRoleGrantPermissionRequestSchema, (request) =>
-      validatePermissionGrant(deps.store, request, grantedBytes),
+      validatePermissionGrant(deps.store, request, grantedBytesMax),
     ),
     RoleRevokePermission: change(requestField.roleRevokePermission, pb.AuthRoleRevokePermissionRequestSchema),
   };
@@ -78,7 +78,7 @@ class AuthService {
     this.#store = deps.store;
   }
 
-  /** The response to any change is only a header, so one schema serves for all. */
+  /** Builds a root-only method that proposes a change. All such responses are only a header, so they share a schema. */
   changeMethod<Request extends DescMessage>(
     field: RequestField,
     request: Request,
@@ -109,7 +109,7 @@ class AuthService {
     return this.#readMethod(
       pb.AuthUserGetRequestSchema,
       pb.AuthUserGetResponseSchema,
-      ({ name }, caller) => (caller.username === name ? undefined : this.#responder.guard.root(caller)),
+      ({ name }, caller) => (caller.username === name ? undefined : this.#responder.guard.checkRoot(caller)),
       ({ name }, reply) => {
         const user = this.#store.user(name);
         if (user === undefined) reply.reject('userNotFound');
@@ -122,7 +122,7 @@ class AuthService {
     return this.#readMethod(
       pb.AuthUserListRequestSchema,
       pb.AuthUserListResponseSchema,
-      (_, caller) => this.#responder.guard.root(caller),
+      (_, caller) => this.#responder.guard.checkRoot(caller),
       (_, reply) => reply.send({ header: this.#header(), users: [...this.#store.users] }),
     );
   }
@@ -133,7 +133,7 @@ class AuthService {
       pb.AuthRoleGetResponseSchema,
       ({ role }, caller) => {
         const isOwn = this.#store.user(caller.username)?.roles.includes(role) === true;
-        return isOwn ? undefined : this.#responder.guard.root(caller);
+        return isOwn ? undefined : this.#responder.guard.checkRoot(caller);
       },
       ({ role }, reply) => {
         const perm = this.#store.permissionsOf(role);
@@ -147,7 +147,7 @@ class AuthService {
     return this.#readMethod(
       pb.AuthRoleListRequestSchema,
       pb.AuthRoleListResponseSchema,
-      (_, caller) => this.#responder.guard.root(caller),
+      (_, caller) => this.#responder.guard.checkRoot(caller),
       (_, reply) => reply.send({ header: this.#header(), roles: [...this.#store.roles] }),
     );
   }
@@ -182,15 +182,15 @@ class AuthService {
           this.#propose(userChangePassword, [pb.AuthUserChangePasswordRequestSchema, changed], reply);
         };
         // As in etcd, an empty password leaves the hash as the client sent it. Usually it is empty, and nobody can log in.
-        if (request.password === '') this.#whenRoot(reply, () => proposeWith(proposableHash(request.hashedPassword)));
+        if (request.password === '') this.#whenRoot(reply, () => proposeWith(normalizeHash(request.hashedPassword)));
         else this.#whenHashed(reply, request, proposeWith);
       },
     );
   }
 
   /**
-   * Runs `then` with the hash of a password, in base64, if the caller has the role root. The hash shows whether the
-   * password is unchanged, so that every member can tell that the user's watches need not end.
+   * Runs `then` with the hash of a password, in base64, if the caller has the role root. The hash shows every member
+   * whether the password is unchanged, in which case the user's watches stay open.
    */
   #whenHashed<Response extends DescMessage>(
     reply: Reply<Response>,
@@ -198,7 +198,7 @@ class AuthService {
     then: (hash: string) => void,
   ): void {
     if (utf8(password).length > passwordBytesMax) return reply.reject('passwordTooLong');
-    // The call may wait for seconds, and applying it checks only the role, not the token.
+    // Authorize again after hashing, which may take seconds. Apply checks only the role, not the token.
     const hashed = (hash: string | undefined) =>
       hash === undefined
         ? reply.reject('tooManyRequests')
@@ -243,14 +243,14 @@ class AuthService {
     [schema, request]: readonly [Request, MessageShape<Request>],
     reply: Reply<Response>,
   ): void {
-    // Members of etcd would reject the entry, and this one would apply it.
-    const names = Object.entries(request).filter(
-      ([, name]) => typeof name === 'string' && this.#store.isLookalike(name),
+    // Reject lookalike names in a mixed cluster, because etcd members would reject the entry and Quorate would not.
+    const lookalikes = Object.entries(request).filter(
+      ([, name]) => typeof name === 'string' && this.#store.matchesOnlyDisplayName(name),
     );
-    if (names.length > 0 && this.#deps.mayHaveEtcd())
-      return reply.reject(field >= roleAdd || names[0]?.[0] === 'role' ? 'roleNotFound' : 'userNotFound');
+    if (lookalikes.length > 0 && this.#deps.mayHaveEtcd())
+      return reply.reject(field >= roleAdd || lookalikes[0]?.[0] === 'role' ? 'roleNotFound' : 'userNotFound');
     const bytes = toBinary(schema, request);
-    // A client may send a hash of any length.
+    // A large password change counts as growth, because a client may send a hash of any length.
     const grows = growingFields.has(field) || (field === requestField.userChangePassword && bytes.length > 1024);
     const reason = this.#deps.admission.admit('auth', grows ? bytes.length : 0, reply.call.usage);
     if (reason !== undefined) return reply.reject(reasons[reason]);

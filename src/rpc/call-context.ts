@@ -32,7 +32,7 @@ export class CallContext implements RequestContext {
     return this.call.span;
   }
 
-  /** Permissions for keys are checked when the entry is applied, or when the keys are read. */
+  /** Always passes. Key permissions are checked when the entry is applied, or when the keys are read. */
   authorize(): ErrorName | undefined {
     return undefined;
   }

@@ -52,18 +52,18 @@ function downgrade({ responder, log, downgrades, clusterVersion }: ClusterMainte
     const respond = (cluster = clusterVersion()) =>
       reply.send({ header: generatedHeader(responder), version: shortVersion(cluster ?? '') });
     const onDone = (error?: ErrorName) => (error === undefined ? respond() : reply.reject(error));
-    // The member proposes these changes in its own name.
+    // Propose these changes as the member, not as the calling user.
     reply.caller = thisMember;
     if (action === finalizeAction) return downgrades.finalize(onDone, reply);
     switch (action) {
       case DowngradeAction.VALIDATE:
         return downgrades.validate(version, (error) => (error === undefined ? respond(before) : onDone(error)), reply);
       case DowngradeAction.ENABLE: {
-        const enabled = (error?: ErrorName) => {
+        const onEnabled = (error?: ErrorName) => {
           if (error !== undefined) log.warn('reject downgrade request', { error: errors[error].text });
           onDone(error);
         };
-        return downgrades.enable(version, enabled, reply);
+        return downgrades.enable(version, onEnabled, reply);
       }
       case DowngradeAction.CANCEL:
         // As in etcd, a permitted caller gets OK even if the cancellation failed.

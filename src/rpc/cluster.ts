@@ -29,9 +29,10 @@ export interface ClusterDeps {
 export function clusterMethods({ responder, members, changes }: ClusterDeps): [string, Method][] {
   const header = () => ({ ...generatedHeader(responder), revision: 0n });
   const path = (name: string) => `/etcdserverpb.Cluster/${name}`;
-  const whenChanged = (reply: Reply<DescMessage>, added?: Member): ChangeWaiter => ({
+  const changeWaiter = (reply: Reply<DescMessage>, added?: Member): ChangeWaiter => ({
     context: reply,
-    changed: (now) => reply.send({ header: header(), member: added && toProto(added), members: now.map(toProto) }),
+    changed: (updated) =>
+      reply.send({ header: header(), member: added && toProto(added), members: updated.map(toProto) }),
     failed: (error) => reply.reject(error),
   });
   const list = generatedMethod(responder, MemberListRequestSchema, MemberListResponseSchema, (request, reply) => {
@@ -44,17 +45,17 @@ export function clusterMethods({ responder, members, changes }: ClusterDeps): [s
     if (!urls.ok) return reply.reject('memberBadUrls');
     if (reply.requireCaller() === undefined) return;
     const added = changes.newMember(urls.value, request.isLearner);
-    changes.add(added, whenChanged(reply, added));
+    changes.add(added, changeWaiter(reply, added));
   });
   const remove = generatedMethod(responder, MemberRemoveRequestSchema, MemberRemoveResponseSchema, ({ ID }, reply) =>
-    changes.remove(ID as MemberId, whenChanged(reply)),
+    changes.remove(ID as MemberId, changeWaiter(reply)),
   );
   // As in etcd, an update accepts any text as a URL.
   const update = generatedMethod(responder, MemberUpdateRequestSchema, MemberUpdateResponseSchema, (request, reply) =>
-    changes.update(request.ID as MemberId, request.peerURLs, whenChanged(reply)),
+    changes.update(request.ID as MemberId, request.peerURLs, changeWaiter(reply)),
   );
   const promote = generatedMethod(responder, MemberPromoteRequestSchema, MemberPromoteResponseSchema, ({ ID }, reply) =>
-    changes.promote(ID as MemberId, tokenOf(reply.call), whenChanged(reply)),
+    changes.promote(ID as MemberId, tokenOf(reply.call), changeWaiter(reply)),
   );
   return [
     [path('MemberList'), list],

@@ -1,6 +1,6 @@
 /**
- * Reads the ranges of a transaction while its response is sent, so that only one part is in memory. The
- * transaction has measured them before, at the same revisions. These are protected from compaction until `close`.
+ * Reads the ranges of a transaction while its response is sent, so that only one part is in memory. The transaction has
+ * already computed their sizes. Their revisions are pinned against compaction until `close`.
  */
 
 import type { DeferredRange, Piece } from '../apply/response-body.js';

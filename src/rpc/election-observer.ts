@@ -105,7 +105,7 @@ export class Observer extends BlockingCall implements WatchSink {
       this.#sendLeader(batch.keyValueOf(first), batch.mainOf(first));
       return;
     }
-    for (let i = 0; i < batch.encoded; i++) {
+    for (let i = 0; i < batch.encodedCount; i++) {
       const index = batch.indexAt(i);
       if (batch.isTombstone(index)) {
         this.#watching = 'nothing';
@@ -121,7 +121,7 @@ export class Observer extends BlockingCall implements WatchSink {
     this.#end('compacted');
   }
 
-  /** A client that can resume gets Unavailable. For one without access, the stream ends without an error, as in etcd. */
+  /** Ends the stream: with Unavailable if the client can retry, and otherwise without an error, as in etcd. */
   #end(error: ErrorName): void {
     if (this.#call.ended) return;
     this.cancel();

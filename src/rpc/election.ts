@@ -22,12 +22,12 @@ import {
   Acquisition,
   type AcquisitionDeps,
   type Callbacks,
-  createdAt,
+  createRevisionEquals,
   DeletionWaiter,
   firstKvAt,
   keyUnder,
   prefixOf,
-  rejectBare,
+  rejectWithBareError,
   type TxnResult,
 } from './acquisition.js';
 import { BlockingCall, BlockingMethod } from './blocking-method.js';
@@ -69,7 +69,7 @@ function proclaim(
 ): void {
   const { key, revision, lease } = leader;
   const success = [{ request: { case: 'requestPut', value: { key, value, lease } } } as const];
-  acquisition.txn({ compare: [createdAt(key, revision)], success }, key.length + value.length, {
+  acquisition.txn({ compare: [createRevisionEquals(key, revision)], success }, key.length + value.length, {
     done: (txn) => (txn.response.succeeded ? callbacks.done(txn) : callbacks.failed('electionNotLeader')),
     failed: (error) => callbacks.failed(error),
   });
@@ -83,10 +83,10 @@ function resign(
   callbacks: Callbacks<TxnResult>,
 ): void {
   const success = [{ request: { case: 'requestDeleteRange', value: { key } } } as const];
-  acquisition.txn({ compare: [createdAt(key, revision)], success }, 0, callbacks);
+  acquisition.txn({ compare: [createRevisionEquals(key, revision)], success }, 0, callbacks);
 }
 
-/** A client's revision stays a `bigint`, because rounding it to a number can take it out of the range of an int64. */
+/** A candidate's key. A revision from a client stays a `bigint`, because rounding it could overflow an int64. */
 type ElectedKey<Revision = number> = { readonly key: Bytes; readonly revision: Revision; readonly lease: LeaseId };
 
 function validateLeaderKey(leader: LeaderKey | undefined): ErrorName | undefined {
@@ -98,14 +98,14 @@ function proclaimMethod(deps: AcquisitionDeps): Method {
   const { responder } = deps;
   return unguardedMethod(responder, ProclaimRequestSchema, ProclaimResponseSchema, ({ leader, value }, reply) => {
     const { call } = reply;
-    const failed = (error: ErrorName) => rejectBare(call, error);
+    const failed = (error: ErrorName) => rejectWithBareError(call, error);
     const error = validateLeaderKey(leader);
     if (leader === undefined || error !== undefined) {
       failed(error ?? 'leaderFieldMissing');
       return;
     }
     const acquisition = Acquisition.of(deps, call);
-    acquisition?.lease(leader.lease as LeaseId, {
+    acquisition?.resolveLease(leader.lease as LeaseId, {
       done: (lease) =>
         proclaim(acquisition, { key: leader.key, revision: leader.rev, lease }, value, {
           done: ({ revision }) => reply.send({ header: generatedHeader(responder, revision) }),
@@ -122,14 +122,14 @@ function resignMethod(deps: AcquisitionDeps): Method {
     const { call } = reply;
     const error = validateLeaderKey(leader);
     if (leader === undefined || error !== undefined) {
-      rejectBare(call, error ?? 'leaderFieldMissing');
+      rejectWithBareError(call, error ?? 'leaderFieldMissing');
       return;
     }
     const acquisition = Acquisition.of(deps, call);
     if (acquisition === undefined) return;
     resign(acquisition, leader.key, leader.rev, {
       done: ({ revision }) => reply.send({ header: generatedHeader(responder, revision) }),
-      failed: (error) => rejectBare(call, error),
+      failed: (error) => rejectWithBareError(call, error),
     });
   });
 }
@@ -141,15 +141,15 @@ function leaderMethod(deps: AcquisitionDeps): Method {
     const acquisition = Acquisition.of(deps, call);
     acquisition?.firstCreated(prefix, {
       done: ({ found, revision }) => {
-        if (found === undefined) rejectBare(call, 'electionNoLeader');
+        if (found === undefined) rejectWithBareError(call, 'electionNoLeader');
         else call.reply(leaderResponse(responder, revision, found.kv));
       },
-      failed: (error) => rejectBare(call, error),
+      failed: (error) => rejectWithBareError(call, error),
     });
   });
 }
 
-/** One call of `Campaign`, from its request until the caller leads. */
+/** One `Campaign` call, from its request until the caller is elected. */
 class Campaign extends BlockingCall {
   readonly #acquisition: Acquisition;
   readonly #call: Call;
@@ -167,7 +167,7 @@ class Campaign extends BlockingCall {
     this.#call = call;
     this.#name = request.name;
     this.#value = request.value;
-    acquisition.lease(request.lease, {
+    acquisition.resolveLease(request.lease, {
       done: (lease) => this.#putKey(lease),
       failed: (error) => this.#reject(error),
     });
@@ -183,7 +183,7 @@ class Campaign extends BlockingCall {
     if (this.#call.ended) return;
     const key = keyUnder(prefixOf(this.#name), lease);
     const request = {
-      compare: [createdAt(key, 0)],
+      compare: [createRevisionEquals(key, 0)],
       success: [{ request: { case: 'requestPut', value: { key, value: this.#value, lease } } } as const],
       failure: [{ request: { case: 'requestRange', value: { key } } } as const],
     };
@@ -196,9 +196,9 @@ class Campaign extends BlockingCall {
   #onKeyPut(key: Bytes, lease: LeaseId, { response, revision }: TxnResult): void {
     if (this.#call.ended) return;
     this.#putRevision = revision;
-    const before = response.succeeded ? undefined : firstKvAt(response, 0);
-    this.#elected = { key, lease, revision: before?.create ?? revision };
-    if (before === undefined || equalBytes(before.value, this.#value)) {
+    const existing = response.succeeded ? undefined : firstKvAt(response, 0);
+    this.#elected = { key, lease, revision: existing?.create ?? revision };
+    if (existing === undefined || equalBytes(existing.value, this.#value)) {
       this.#awaitOlderKeys();
       return;
     }
@@ -228,7 +228,7 @@ class Campaign extends BlockingCall {
 
   #reject(error: ErrorName): void {
     this.#acquisition.releaseWatch();
-    rejectBare(this.#call, error);
+    rejectWithBareError(this.#call, error);
   }
 
   #resign(): void {

@@ -35,7 +35,7 @@ export class Reply<Response extends DescMessage> extends CallContext {
     return caller;
   }
 
-  /** Rechecks root, because applying checks no token, and for a member or version change not even the role. */
+  /** Rechecks root. Apply never checks the token, and skips the role check too for member and version changes. */
   override authorize(): ErrorName | undefined {
     return this.#needsRoot ? this.responder.checkRoot(this.call) : undefined;
   }
@@ -46,15 +46,15 @@ export class Reply<Response extends DescMessage> extends CallContext {
     this.responder.member.readIndex({ context: this, confirmed: then, failed });
   }
 
-  /** A waiter that passes the outcome to `onApplied`, or rejects the call if there is none. */
-  whenApplied(onApplied: (outcome: Outcome) => void): ProposalWaiter {
+  /** Returns a waiter that calls `onApplied` on success, and rejects the call on failure. */
+  proposalWaiter(onApplied: (outcome: Outcome) => void): ProposalWaiter {
     const applied = (outcome: Outcome) =>
       outcome.kind === 'rejected' ? this.reject(outcome.error) : onApplied(outcome);
     return { context: this, applied, failed: (error) => this.reject(error) };
   }
 
   propose(field: RequestField, bytes: Uint8Array, onApplied: (outcome: Outcome) => void): void {
-    this.responder.member.propose(field, bytes, 0, bytes.length, this.whenApplied(onApplied));
+    this.responder.member.propose(field, bytes, 0, bytes.length, this.proposalWaiter(onApplied));
   }
 
   send(response: MessageInitShape<Response>): void {
@@ -79,8 +79,8 @@ export function generatedMethod<Request extends DescMessage, Response extends De
 }
 
 /**
- * The same without the guard. `handle` must check permissions itself, because another check comes first or the
- * requirement depends on the request.
+ * Like `generatedMethod`, but without the permission check. `handle` must check permissions itself, because another
+ * check comes first or the requirement depends on the request.
  */
 export function unguardedMethod<Request extends DescMessage, Response extends DescMessage>(
   responder: Responder,

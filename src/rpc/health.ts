@@ -18,8 +18,8 @@ import type { DefragListener } from './maintenance.js';
 import { rejectMalformed } from './responder.js';
 
 /**
- * A name for `Check` that asks whether the member could serve a linearizable read and commit a write. Proxies cannot
- * test this with a read, because a member serves reads even while no quorum can sync its log.
+ * The service name for a `Check` that asks whether the member could serve a linearizable read and commit a write.
+ * Proxies cannot test this with a read, because a member serves reads even while no quorum can sync its log.
  */
 export const quorumService = 'quorate.quorum';
 

@@ -60,9 +60,9 @@ test('a Go member that asks on the peer port does not find it either', () => {
   const { assembled } = withV2Key(1).member(1);
   const sought: bigint[] = [];
   const lessor = {
-    renewAllHere: (ids: readonly bigint[]) => sought.push(...ids),
-    renewHere: (id: bigint) => sought.push(id),
-    timeToLiveHere: (id: bigint) => sought.push(id),
+    renewBatchAsLeader: (ids: readonly bigint[]) => sought.push(...ids),
+    renewAsLeader: (id: bigint) => sought.push(id),
+    timeToLiveAsLeader: (id: bigint) => sought.push(id),
   };
   const routes = leasePeerRoutes({ lessor, internal: internalLeases(assembled) });
   const bodies = [

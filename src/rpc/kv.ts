@@ -6,7 +6,7 @@
  */
 
 import type { Outcome } from '../apply/outcome.js';
-import { authorizePlainPut, authorizeTxn } from '../apply/permissions.js';
+import { authorizePutWithoutLease, authorizeTxn } from '../apply/permissions.js';
 import { putCost, txnCost } from '../apply/quota.js';
 import { requestField } from '../apply/request-field.js';
 import { startSpanFor } from '../apply/request-span.js';
@@ -60,14 +60,14 @@ export function kvMethods(deps: KvDeps): [string, Method][] {
 
 /** No key may be attached to an internal lease, in whichever branch of a transaction. */
 function validateLeases(request: RequestOp, internal: InternalLeases): ErrorName | undefined {
-  return namesInternalLease(request, internal) ? 'leaseNotFound' : undefined;
+  return usesInternalLease(request, internal) ? 'leaseNotFound' : undefined;
 }
 
-function namesInternalLease(op: RequestOp, internal: InternalLeases): boolean {
+function usesInternalLease(op: RequestOp, internal: InternalLeases): boolean {
   if (op.kind === 'put') return op.leaseHi >>> 16 === markerBits && internal.has(op.lease);
   if (op.kind !== 'txn') return false;
-  for (const inner of op.success) if (namesInternalLease(inner, internal)) return true;
-  for (const inner of op.failure) if (namesInternalLease(inner, internal)) return true;
+  for (const inner of op.success) if (usesInternalLease(inner, internal)) return true;
+  for (const inner of op.failure) if (usesInternalLease(inner, internal)) return true;
   return false;
 }
 
@@ -92,7 +92,7 @@ class PutMethod extends WriteMethod {
   }
 
   protected override authorize(caller: Caller): AuthError {
-    return authorizePlainPut(this.responder.guard, caller, this.#request);
+    return authorizePutWithoutLease(this.responder.guard, caller, this.#request);
   }
 }
 
@@ -131,7 +131,7 @@ const isLarge = (outcome: Outcome): boolean =>
   outcome.kind === 'largeRead' || (outcome.kind === 'txn' && outcome.body.length > 1);
 
 class TxnMethod extends WriteMethod {
-  #seconds: Histogram | undefined;
+  #requestSeconds: Histogram | undefined;
   protected readonly field = requestField.txn;
   readonly #maxTxnOps: number;
   readonly #counters: ServerCounters;
@@ -161,7 +161,7 @@ class TxnMethod extends WriteMethod {
     );
   }
 
-  /** A range's memory is checked before the transaction is proposed, because nothing may reject it afterwards. */
+  /** Checks that each range fits in memory. This must precede the proposal, because apply cannot reject it. */
   #checkMemory(op: RequestOp): ErrorName | undefined {
     const { store } = this.deps;
     if (op.kind === 'range' && op.rangeEndEnd > op.rangeEndStart) {
@@ -214,8 +214,8 @@ class TxnMethod extends WriteMethod {
   }
 
   /**
-   * Checks permissions, and rejects the call if they are missing. This happens only when the state is recent enough to
-   * read, because permissions are part of it.
+   * Checks permissions, and rejects the call if they are missing. Call it only once the state is current enough for the
+   * read, because permissions are replicated state too.
    */
   #rejectIfDenied(call: Call, request: TxnRequest): boolean {
     const { guard } = this.responder;
@@ -234,8 +234,8 @@ class TxnMethod extends WriteMethod {
   }
 
   /**
-   * In etcd, a nested transaction becomes a log entry even if it only reads. A client can notice that only if the entry
-   * would be rejected, so only then is it proposed here.
+   * Whether the transaction can be served without a proposal. etcd proposes nested read-only transactions, but a client
+   * notices only if the entry is rejected, so only those that would be rejected are proposed here.
    */
   #isLocalRead(bytes: number): boolean {
     if (isReadOnly(this.#request)) return true;
@@ -250,18 +250,18 @@ class TxnMethod extends WriteMethod {
     });
   }
 
-  /** A large response stops if its caller loses the permission while it is sent. */
+  /** Responds, and aborts a large response if the caller's permission is revoked while it is being sent. */
   #respondGuarded(call: Call, request: TxnRequest, outcome: Outcome, startedMs: number): void {
     if (!isLarge(outcome)) return this.#respond(call, outcome, startedMs);
-    const permission = this.responder.callPermission(call, (caller) => this.#authorize(caller, request));
+    const permission = this.responder.authorizeCall(call, (caller) => this.#authorize(caller, request));
     if (permission !== undefined) this.#respond(call, outcome, startedMs, permission);
   }
 
   #respond(call: Call, outcome: Outcome, startedMs: number, permission?: CallPermission): void {
     new WriteReply(this.deps, call, false).applied(outcome, permission);
-    this.#seconds ??= this.#counters.requestSeconds.of('ReadonlyTxn true');
+    this.#requestSeconds ??= this.#counters.requestSeconds.of('ReadonlyTxn true');
     const tookMs = this.responder.member.nowMs() - startedMs;
-    this.#seconds.observe(tookMs / 1000);
+    this.#requestSeconds.observe(tookMs / 1000);
     this.#counters.recentReads.observe(tookMs);
   }
 }

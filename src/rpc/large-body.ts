@@ -21,12 +21,12 @@ interface LargeBodyDeps {
   readonly taskQueue: TaskQueue;
 }
 
-/** The response to a write has no `permission`, because the client must learn that the write has happened. */
+/** Streams the body. Omit `permission` for a write, so that the client learns the result even after a revocation. */
 export function sendLargeBody(call: Call, pieces: Piece[], deps: LargeBodyDeps, permission?: CallPermission): void {
   let length = 0;
   for (const piece of pieces) length += piece.length;
   if (length > responseBytesMax) return rejectTooLarge(call, length);
-  // For a write, `compacted` would mean that it was not applied.
+  // Never return `compacted` for a write, because the client would assume that it was not applied.
   const lostError = permission === undefined ? 'responseExceedsMemory' : 'compacted';
   LargeResponse.start(call, sendPieces(call, pieces, deps.store, lostError), { taskQueue: deps.taskQueue, permission });
   call.beginMessage(length);

@@ -11,7 +11,7 @@ import type { ErrorName } from '../wire/errors.js';
 import type { Call } from '../wire/grpc/service.js';
 import { reject } from './responder.js';
 
-/** Ends the call itself, or returns the error that it ends with. It runs at once up to its first `yield`. */
+/** Generates a response. It ends the call or returns an error, and runs synchronously up to its first `yield`. */
 export type ResponseSlices = Slices<ErrorName | undefined>;
 
 /** A range, for the log lines about slow calls. */
@@ -23,7 +23,7 @@ interface LoggedRange {
 
 interface ResponseOptions {
   readonly taskQueue: TaskQueue;
-  /** Only a read has one. */
+  /** Rechecked after each slice. Set only for reads. */
   readonly permission?: CallPermission | undefined;
   readonly range?: LoggedRange;
 }

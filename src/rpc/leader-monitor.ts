@@ -11,7 +11,7 @@ import type { Call, Method } from '../wire/grpc/service.js';
 import { reject, rejectIfNoLeader } from './responder.js';
 
 const missedChecksMax = 3;
-/** Streams that have ended by themselves are removed after this many new ones. */
+/** Finished streams are swept from the map after this many new registrations. */
 const sweepEvery = 1024;
 
 export class LeaderMonitor {
@@ -24,7 +24,7 @@ export class LeaderMonitor {
     this.#member = member;
   }
 
-  get streams(): number {
+  get streamCount(): number {
     return this.#streams.size;
   }
 
@@ -41,7 +41,7 @@ export class LeaderMonitor {
     return true;
   }
 
-  /** The client has canceled the stream. */
+  /** Unregisters a stream that the client has canceled. */
   remove(call: Call): void {
     this.#streams.delete(call);
   }

@@ -2,7 +2,7 @@
  * The methods that a learner serves. It may be far behind, so it serves only requests that tolerate stale data: its
  * status, serializable ranges, and a copy of its database.
  *
- * Voters and read replicas do not pay for these checks, because their methods are served without them.
+ * Voters and read replicas use the unwrapped methods, so these checks cost them nothing.
  */
 import { localLoginPath } from '../auth/local-logins.js';
 import type { Bytes } from '../base/bytes.js';

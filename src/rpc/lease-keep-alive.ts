@@ -16,18 +16,18 @@ import { LeaseKeepAliveRequest, writeLeaseKeepAliveResponse } from '../wire/mess
 import { decodeFailure, streamDecodeError } from '../wire/proto/failure.js';
 import type { Span } from '../wire/traces/span.js';
 import type { LeaseDeps } from './lease.js';
-import { checkLease } from './lease-permission.js';
+import { checkLeasePermission } from './lease-permission.js';
 
 /**
- * Limits on pending renewals, per stream and in total. Beyond them, a stream pauses until its own have completed.
- * Without batches, each takes a connection to the leader, and more would only use up their timeout in a queue.
+ * Limits on pending renewals, per stream and in total. At a limit, a stream pauses until its renewals complete.
+ * Unbatched renewals each need a connection to the leader, so more of them would only time out in a queue.
  */
 const limits = { batched: { stream: 1024, all: 4096 }, single: { stream: 16, all: 128 } };
 /**
- * Up to this many, a stream may use the capacity that other streams leave. Go's client resends each pending renewal
- * twice a second, so a stream that falls behind gets ever more requests.
+ * A stream may exceed its own limit while fewer renewals than this are pending in total. Go's client resends each
+ * pending renewal twice a second, so a stream that falls behind gets ever more requests.
  */
-const spareMax = 96;
+const burstRenewalsMax = 96;
 
 class Renewal implements RenewWaiter {
   revision = 0;
@@ -54,8 +54,8 @@ class KeepAliveStream {
   isHalfClosed = false;
   /** Oldest first. */
   readonly #pending: Renewal[] = [];
-  /** The newest request has not passed its permission check. If it fails, no later one may take effect. */
-  #isUnauthorized = false;
+  /** True until the newest request passes its permission check. Later requests wait, because it may fail. */
+  #awaitsAuthorization = false;
 
   constructor(
     readonly call: Call,
@@ -63,19 +63,19 @@ class KeepAliveStream {
     readonly inFlight: { count: number },
   ) {}
 
-  /** A caller may renew a lease only if it may write all keys that are attached to it. */
+  /** Queues a renewal. The caller needs write permission for all keys attached to the lease. */
   add(id: LeaseId): void {
     const { call, deps } = this;
     const renewal = new Renewal(this, id, call.span?.child('lease_renew', { id }));
-    const { allowsAll: isOpen } = deps.responder.guard;
-    const caller = isOpen ? undefined : deps.responder.requireCaller(call);
-    if (!isOpen && caller === undefined) return;
+    const { allowsAll } = deps.responder.guard;
+    const caller = allowsAll ? undefined : deps.responder.requireCaller(call);
+    if (!allowsAll && caller === undefined) return;
     this.#pending.push(renewal);
     this.inFlight.count++;
     if (caller === undefined) this.#start(renewal);
     else {
-      this.#isUnauthorized = true;
-      checkLease(deps, caller, { id, access: 'write' }, (error) => {
+      this.#awaitsAuthorization = true;
+      checkLeasePermission(deps, caller, { id, access: 'write' }, (error) => {
         if (error === undefined) this.#start(renewal);
         else renewal.failed(error);
       });
@@ -85,18 +85,18 @@ class KeepAliveStream {
 
   #start(renewal: Renewal): void {
     const { responder, lessor, renewers, restorer } = this.deps;
-    this.#isUnauthorized = false;
+    this.#awaitsAuthorization = false;
     renewal.revision = responder.member.revision;
     if (restorer.phase === 'loading') return lessor.renew(renewal.id, renewal);
     renewers?.record(renewal.id, this.call.usage?.name ?? '', this.call.peer);
-    lessor.renew(responder.internalLeases.visible(renewal.id), renewal);
+    lessor.renew(responder.internalLeases.maskInternal(renewal.id), renewal);
   }
 
   get #hasCapacity(): boolean {
     const { length } = this.#pending;
-    if (this.#isUnauthorized || !this.call.writable) return false;
-    if (length === 0 || Math.max(length, this.inFlight.count) < spareMax) return true;
-    const { stream, all } = this.deps.lessor.renewsSingly ? limits.single : limits.batched;
+    if (this.#awaitsAuthorization || !this.call.writable) return false;
+    if (length === 0 || Math.max(length, this.inFlight.count) < burstRenewalsMax) return true;
+    const { stream, all } = this.deps.lessor.lacksBatchRenewal ? limits.single : limits.batched;
     return length < stream && this.inFlight.count < all;
   }
 

@@ -25,7 +25,7 @@ interface LeaseAccess {
  * Checks whether the caller may read, or write, all keys that are attached to a lease. `done` gets the error, or
  * undefined. A lease that is unknown here has no keys.
  */
-export function checkLease(
+export function checkLeasePermission(
   deps: LeasePermissionDeps,
   caller: Caller,
   request: LeaseAccess,
@@ -46,15 +46,15 @@ export function checkLease(
 }
 
 /**
- * Tasks are paused during an installation, which may outlast the lease. So the check gets one slice, on the state from before
- * the snapshot. If that is not possible, the error sends the client to another member.
+ * Checks within one slice, against the pre-snapshot state, because tasks are paused during a snapshot install, which
+ * may outlast the lease. If it cannot finish, the error makes the client retry on another member.
  */
 function checkDuringInstall(
   { responder: { guard }, store: leases, restorer }: LeasePermissionDeps,
   caller: Caller,
   { id, access }: LeaseAccess,
 ): AuthError {
-  if (guard.root(caller) === undefined) return undefined;
+  if (guard.checkRoot(caller) === undefined) return undefined;
   if (restorer.phase === 'loading') return 'readInterrupted';
   const slot = leases.slotOf(id);
   if (slot < 0) return undefined;

@@ -216,13 +216,13 @@ test('a renewal resets a checkpointed TTL', () => {
     failed: () => {},
   });
   server.member.settle();
-  equal(server.member.leases.initialSecondsOf(0), 100);
+  equal(server.member.leases.initialTtlSecondsOf(0), 100);
   const call = server.open('LeaseKeepAlive');
   server.beat(call, 1n);
   deepEqual(beats(call), []);
   server.member.settle();
   deepEqual(beats(call), ['1 600 @1']);
-  equal(server.member.leases.initialSecondsOf(0), 600);
+  equal(server.member.leases.initialTtlSecondsOf(0), 600);
 });
 
 test('a keep-alive of an expired lease waits until the lease is revoked', () => {
@@ -277,7 +277,7 @@ test('a follower forwards a limited number of renewals at once, and answers in o
 
 test("without batches, a stream uses spare room, and gives it back for other streams' shares", (t) => {
   const server = new Server();
-  t.mock.getter(server.lessor, 'renewsSingly', () => true);
+  t.mock.getter(server.lessor, 'lacksBatchRenewal', () => true);
   server.member.deadlines.demote();
   const fill = (call: RecordingCall) => {
     const { length } = server.renewals;
@@ -337,7 +337,7 @@ test('very many leases, and very many keys of one lease, are listed in slices', 
     ok(!call.ended, 'it takes more than one turn');
     meanwhile();
     let slices = 0;
-    for (; taskQueue.busy; slices++) runTasks(taskQueue, 0);
+    for (; taskQueue.hasActiveTasks; slices++) runTasks(taskQueue, 0);
     ok(slices > 2, `${slices} slices`);
     return fromBinary(schema, call.sent[0] ?? noBytes);
   };

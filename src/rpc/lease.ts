@@ -31,7 +31,7 @@ import { Writer } from '../wire/proto/writer.js';
 import type { UserLimits } from './clients/user-limits.js';
 import { generatedHeader, generatedMethod, unguardedMethod } from './generated-method.js';
 import { KeepAliveMethod } from './lease-keep-alive.js';
-import { checkLease } from './lease-permission.js';
+import { checkLeasePermission } from './lease-permission.js';
 import type { Responder } from './responder.js';
 
 export interface LeaseDeps {
@@ -58,7 +58,7 @@ export function leaseMethods(deps: LeaseDeps): [string, Method][] {
   ];
 }
 
-/** kube-apiserver keeps its own key alive by putting it with a new, short lease. */
+/** Grants up to this TTL are admitted as updates, because kube-apiserver refreshes its key with a new short lease. */
 const renewalTtlMax = 30n;
 
 function grantMethod(deps: LeaseDeps): Method {
@@ -70,7 +70,7 @@ function grantMethod(deps: LeaseDeps): Method {
     if (responder.internalLeases.isReserved(request.ID as LeaseId, request.TTL)) return reply.reject('leaseExists');
     if (request.ID === noLease) request.ID = deps.nextLeaseId();
     const bytes = toBinary(LeaseGrantRequestSchema, request);
-    const applied = reply.whenApplied((outcome) => {
+    const applied = reply.proposalWaiter((outcome) => {
       const header = generatedHeader(responder, outcome.revision);
       if (outcome.kind !== 'leaseGrant') return;
       deps.renewers?.record(outcome.id, reply.call.usage?.name ?? '', reply.call.peer);
@@ -106,7 +106,7 @@ function timeToLiveMethod(deps: LeaseDeps): Method {
     LeaseTimeToLiveResponseSchema,
     (request, reply, caller) => {
       const id = request.ID as LeaseId;
-      const visibleId = responder.internalLeases.visible(id);
+      const visibleId = responder.internalLeases.maskInternal(id);
       const { revision } = guard;
       const lookUp = () =>
         lessor.timeToLive(visibleId, request.keys, {
@@ -127,7 +127,7 @@ function timeToLiveMethod(deps: LeaseDeps): Method {
           failed: (error) => reply.reject(error),
         });
       if (!request.keys) return lookUp();
-      checkLease(deps, caller, { id: visibleId, access: 'read' }, (error) => {
+      checkLeasePermission(deps, caller, { id: visibleId, access: 'read' }, (error) => {
         if (error === undefined) lookUp();
         else reply.reject(error);
       });
@@ -174,9 +174,9 @@ function leasesMethod({ responder, store, deadlines, taskQueue }: LeaseDeps): Me
 /** Encodes one `LeaseStatus` of the field `leases`. Its id is never 0, and takes at most ten bytes. */
 function writeLease(to: Writer, id: LeaseId): void {
   to.byte(0x12);
-  const length = to.at;
+  const lengthAt = to.at;
   to.byte(0);
   to.byte(0x08);
   to.uint64(id);
-  to.bytes[length] = to.at - length - 1;
+  to.bytes[lengthAt] = to.at - lengthAt - 1;
 }

@@ -1,4 +1,4 @@
-/** `v3lockpb.Lock`: a lock is a name. The key that holds it lies under the name and lives as long as its lease. */
+/** `v3lockpb.Lock`: distributed locks. The holder owns a leased key under the lock's name. */
 
 import { create, toBinary } from '@bufbuild/protobuf';
 import { type Bytes, noBytes } from '../base/bytes.js';
@@ -19,12 +19,12 @@ import type { Call, Method } from '../wire/grpc/service.js';
 import {
   Acquisition,
   type AcquisitionDeps,
-  createdAt,
+  createRevisionEquals,
   DeletionWaiter,
   firstKvAt,
   keyUnder,
   prefixOf,
-  rejectBare,
+  rejectWithBareError,
   type TxnResult,
 } from './acquisition.js';
 import { BlockingCall, BlockingMethod } from './blocking-method.js';
@@ -48,12 +48,12 @@ function unlockMethod(deps: AcquisitionDeps): Method {
   return unguardedMethod(responder, UnlockRequestSchema, UnlockResponseSchema, ({ key }, reply) => {
     const { call } = reply;
     if (key.length === 0) {
-      rejectBare(call, 'emptyKey');
+      rejectWithBareError(call, 'emptyKey');
       return;
     }
     Acquisition.of(deps, call)?.deleteKey(key, {
       done: (revision) => reply.send({ header: generatedHeader(responder, revision) }),
-      failed: (error) => rejectBare(call, error),
+      failed: (error) => rejectWithBareError(call, error),
     });
   });
 }
@@ -72,7 +72,10 @@ class Lock extends BlockingCall {
     this.#acquisition = acquisition;
     this.#call = call;
     this.#prefix = prefixOf(name);
-    acquisition.lease(lease, { done: (granted) => this.#acquire(granted), failed: (error) => this.#reject(error) });
+    acquisition.resolveLease(lease, {
+      done: (granted) => this.#acquire(granted),
+      failed: (error) => this.#reject(error),
+    });
   }
 
   cancel(byServer: boolean): void {
@@ -95,7 +98,7 @@ class Lock extends BlockingCall {
     const getOwner = { request: { case: 'requestRange', value: owner } } as const;
     this.#acquisition.txn(
       {
-        compare: [createdAt(key, 0)],
+        compare: [createRevisionEquals(key, 0)],
         success: [{ request: { case: 'requestPut', value: { key, lease } } }, getOwner],
         failure: [{ request: { case: 'requestRange', value: { key } } }, getOwner],
       },
@@ -133,7 +136,7 @@ class Lock extends BlockingCall {
   }
 
   #waitFailed(error: ErrorName): void {
-    // No other member would let this caller wait either.
+    // Delete the key, because a retry on another member would be denied too.
     if (error === 'permissionDenied' && !this.#call.ended) this.#release();
     this.#reject(error);
   }
@@ -150,6 +153,6 @@ class Lock extends BlockingCall {
 
   #reject(error: ErrorName): void {
     this.#acquisition.releaseWatch();
-    rejectBare(this.#call, error);
+    rejectWithBareError(this.#call, error);
   }
 }

@@ -23,7 +23,7 @@ import type { Method } from '../wire/grpc/service.js';
 import { generatedHeader, type Reply, unguardedMethod } from './generated-method.js';
 import type { Responder } from './responder.js';
 
-/** Anybody can send a name of a megabyte, which must not fill the log. */
+/** User names are truncated to this length in logs, because unauthenticated clients can send huge ones. */
 const loggedNameMax = 200;
 
 export interface LoginDeps {
@@ -46,7 +46,7 @@ export function loginMethods(deps: LoginDeps): [string, Method][] {
       else reply.afterReadIndex(() => login.checkPassword());
     });
   return [
-    // Go's client logs in before each stream of renewals, so a wait for an installation could cost its leases.
+    // Fail fast during an install: Go's client logs in before each keep-alive stream, so its leases could expire.
     ['/etcdserverpb.Auth/Authenticate', Object.assign(method(false), { duringInstall: 'reject' } as const)],
     [localLoginPath, method(true)],
   ];
@@ -76,7 +76,7 @@ class Login {
     if (!store.isEnabled) return this.#reply.reject('authNotEnabled');
     const user = store.user(this.#name);
     if (user?.options?.noPassword === true) return this.#reject('noPasswordUser');
-    const hash = this.#hash;
+    const hash = this.#passwordHash;
     passwords.check(call, this.#password, hash, (isCorrect) => {
       if (isCorrect === undefined) this.#reply.reject('tooManyRequests');
       else if (!isCorrect) this.#reject('authFailed');
@@ -85,17 +85,17 @@ class Login {
     });
   }
 
-  get #hash(): string | undefined {
+  get #passwordHash(): string | undefined {
     const { store } = this.#deps;
-    // Members of etcd would reject this user's writes, and this one would apply them.
-    const isAmbiguous = store.isLookalike(this.#name) && this.#deps.mayHaveEtcd();
+    // Deny lookalike names in a mixed cluster, because etcd members would reject writes that Quorate applies.
+    const isAmbiguous = store.matchesOnlyDisplayName(this.#name) && this.#deps.mayHaveEtcd();
     const user = store.isEnabled && !isAmbiguous ? store.user(this.#name) : undefined;
     return user && text(user.password);
   }
 
   #issueLocalToken(checkedHash: string | undefined): void {
     const { responder, localLogins } = this.#deps;
-    if (this.#hash !== checkedHash) return this.checkPassword();
+    if (this.#passwordHash !== checkedHash) return this.checkPassword();
     this.#reply.send({ header: generatedHeader(responder), token: localLogins.issue(this.#name) });
   }
 
@@ -103,13 +103,13 @@ class Login {
     const { tokens } = this.#deps;
     const login = create(InternalAuthenticateRequestSchema, { name: this.#name, simpleToken: tokens.secret() });
     const bytes = toBinary(InternalAuthenticateRequestSchema, login);
-    this.#reply.propose(requestField.authenticate, bytes, (outcome) => this.#applied(outcome, checkedHash));
+    this.#reply.propose(requestField.authenticate, bytes, (outcome) => this.#onApplied(outcome, checkedHash));
   }
 
-  #applied(outcome: Outcome, checkedHash: string | undefined): void {
+  #onApplied(outcome: Outcome, checkedHash: string | undefined): void {
     const { responder } = this.#deps;
     if (outcome.kind !== 'login') return;
-    if (this.#hash !== checkedHash) return this.checkPassword();
+    if (this.#passwordHash !== checkedHash) return this.checkPassword();
     this.#reply.send({ header: generatedHeader(responder, outcome.revision), token: outcome.token });
   }
 

@@ -34,7 +34,7 @@ export interface StoreMaintenance extends KvHasher {
   readonly raftIndex: number;
   readonly appliedIndex: number;
   readonly quotaBytes: number;
-  /** Reported where there is no quota, because alerts and scripts compare the size with it. */
+  /** The quota to report if none is set, because alerts and scripts compare the database size with it. */
   estimatedQuotaBytes(): number;
   /** Version of the storage format; undefined until it is known. */
   readonly storageVersion: string | undefined;
@@ -138,12 +138,12 @@ function status(request: StatusRequest, responder: Responder, maintenance: Store
 
 /** Errors in etcd's format: `memberID:<decimal> alarm:NOSPACE `. An id of 0 is left out. */
 function statusErrors(member: MemberApi, alarms: AlarmStore): string[] {
-  const missing = member.leader === noMember ? [errors.noLeader.text] : [];
-  const raised = alarms.list(AlarmType.NONE).map(({ memberId, alarm }) => {
+  const leaderErrors = member.leader === noMember ? [errors.noLeader.text] : [];
+  const alarmErrors = alarms.list(AlarmType.NONE).map(({ memberId, alarm }) => {
     const prefix = memberId === noMember ? '' : `memberID:${memberId} `;
     return `${prefix}alarm:${AlarmType[alarm] ?? alarm}`;
   });
-  return [...missing, ...raised];
+  return [...leaderErrors, ...alarmErrors];
 }
 
 const alarmMember = ({ memberId, alarm }: Alarm) => ({ memberID: memberId, alarm });

@@ -17,7 +17,7 @@ import type { ErrorName } from '../wire/errors.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { keyOfKeyValue } from '../wire/messages/key-value.js';
 import { RangeRequest } from '../wire/messages/kv-requests.js';
-import { writeRangeEnd } from '../wire/messages/kv-responses.js';
+import { writeRangeTrailer } from '../wire/messages/kv-responses.js';
 import { decodeFailure, streamDecodeError } from '../wire/proto/failure.js';
 import { Reader } from '../wire/proto/reader.js';
 import { Writer } from '../wire/proto/writer.js';
@@ -76,8 +76,8 @@ class RangeStream {
   readonly #message = new Writer(4096);
   readonly #limit: number;
   #chunkKeys: number;
-  #key: Bytes;
-  #sent = 0;
+  #nextKey: Bytes;
+  #sentKeys = 0;
   #headerRevision = 0;
 
   constructor(call: Call, request: RangeRequest, deps: RangeStreamDeps) {
@@ -87,7 +87,7 @@ class RangeStream {
     this.#cursor = new RangeCursor(deps.store);
     this.#limit = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
     this.#chunkKeys = request.limit < 0 ? unlimitedChunkKeys : Math.min(workSizes.firstChunkKeys, this.#limit);
-    this.#key = request.key;
+    this.#nextKey = request.key;
   }
 
   *slices(): ResponseSlices {
@@ -99,13 +99,13 @@ class RangeStream {
     }
   }
 
-  /** Sends the chunks, each in one or more turns of its own. */
+  /** Sends the chunks, yielding at least once between them. */
   *#send(): ResponseSlices {
     const { responder } = this.#deps;
     const { key, rangeEnd } = this.#request;
-    const permission = responder.callPermission(
+    const permission = responder.authorizeCall(
       this.#call,
-      (caller) => responder.guard.read(caller, key, rangeEnd) ?? responder.checkAuthRevision(caller),
+      (caller) => responder.guard.checkRead(caller, key, rangeEnd) ?? responder.checkAuthRevision(caller),
     );
     if (permission === undefined) return undefined;
     for (let last = false; !last; ) {
@@ -113,9 +113,9 @@ class RangeStream {
       if (error !== undefined) return error;
       const cursor = this.#cursor;
       const { more, count } = cursor;
-      this.#sent += cursor.returned;
+      this.#sentKeys += cursor.returnedCount;
       const chunk = this.#chunk;
-      last = !more || this.#sent === this.#limit;
+      last = !more || this.#sentKeys === this.#limit;
       chunk.reset();
       if (last) this.#writeHeader();
       const from = chunk.at;
@@ -129,10 +129,10 @@ class RangeStream {
       if (last) {
         const left = yield* this.#countFrom(next);
         if (typeof left === 'string') return left;
-        writeRangeEnd(chunk, more, this.#request.countOnly ? count : this.#sent + left);
+        writeRangeTrailer(chunk, more, this.#request.countOnly ? count : this.#sentKeys + left);
       }
       this.#sendChunk();
-      this.#key = next;
+      this.#nextKey = next;
       this.#chunkKeys = this.#nextChunkKeys(chunk.at);
       if (!last) yield* untilWritable(this.#call);
     }
@@ -163,11 +163,11 @@ class RangeStream {
   #nextRequest(limit: number, countOnly: boolean): RangeRequest {
     const { rangeEnd, revision, sortTarget, keysOnly } = this.#request;
     const next = new RangeRequest();
-    const bytes = new Uint8Array(this.#key.length + rangeEnd.length);
-    bytes.set(this.#key);
-    bytes.set(rangeEnd, this.#key.length);
+    const bytes = new Uint8Array(this.#nextKey.length + rangeEnd.length);
+    bytes.set(this.#nextKey);
+    bytes.set(rangeEnd, this.#nextKey.length);
     next.bytes = bytes;
-    next.keyEnd = next.rangeEndStart = this.#key.length;
+    next.keyEnd = next.rangeEndStart = this.#nextKey.length;
     next.rangeEndEnd = bytes.length;
     next.limit = limit;
     next.revision = revision > 0 ? revision : this.#headerRevision;
@@ -180,7 +180,7 @@ class RangeStream {
   /** Counts the remaining keys. There are some only if the limit was reached. */
   *#countFrom(key: Bytes): Work<number | ErrorName> {
     if (key.length === 0) return 0;
-    this.#key = key;
+    this.#nextKey = key;
     const cursor = this.#cursor;
     const error = cursor.open(this.#nextRequest(0, true));
     if (error !== undefined) return error;
@@ -194,7 +194,7 @@ class RangeStream {
     let keys = this.#chunkKeys;
     if (chunkBytes < max / 2) keys *= 2;
     else if (chunkBytes > max * 2) keys = Math.max(1, Math.floor(keys / 2));
-    return Math.min(keys, this.#limit - this.#sent);
+    return Math.min(keys, this.#limit - this.#sentKeys);
   }
 
   #writeHeader(): void {

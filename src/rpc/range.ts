@@ -17,7 +17,7 @@ import type { Store } from '../mvcc/store.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { RangeRequest } from '../wire/messages/kv-requests.js';
-import { writeRangeEnd, writeRangeKv } from '../wire/messages/kv-responses.js';
+import { writeRangeKv, writeRangeTrailer } from '../wire/messages/kv-responses.js';
 import { decodeFailure } from '../wire/proto/failure.js';
 import { PendingRead } from './call-context.js';
 import type { FairShares } from './clients/fair-shares.js';
@@ -25,7 +25,7 @@ import { LargeResponse, LargeResponseMethod, type ResponseSlices, untilWritable 
 import { type Responder, reject, rejectMalformed, rejectTooLarge } from './responder.js';
 import { validateRange } from './validate.js';
 
-/** Parts of 64 KiB that one slice may send: half a millisecond of copying out of the value store. */
+/** The number of 64 KiB parts sent per slice. Copying them from the value store takes about 0.5 ms. */
 const partsPerSlice = 2;
 
 export interface RangeDeps {
@@ -74,14 +74,14 @@ export class RangeMethod extends LargeResponseMethod implements Method {
       request.decode(copy, 0, copy.length);
       this.#respondTimed(call, request, startedMs);
     };
-    // All reads of a round are confirmed at once, so they may have to queue again.
+    // A read index confirms many reads at once, so they go through the fair-share queue again.
     const { shares } = this.#deps;
     this.#member.readIndex(new PendingRead(call, shares === undefined ? read : () => shares.continueRead(call, read)));
   }
 
   /**
-   * Measures the time since the request's bytes arrived. The clock is read only once per range, so both histograms get
-   * the total time.
+   * Authorizes and serves the range, and records its latency since arrival. Both histograms get the same value, to save
+   * a clock read.
    */
   #respondTimed(call: Call, request: RangeRequest, startedMs: number): void {
     if (!this.#responder.guard.allowsAll) {
@@ -103,9 +103,9 @@ export class RangeMethod extends LargeResponseMethod implements Method {
     this.#rangeSeconds.observe(seconds);
   }
 
-  /** Returns the error that the caller should get instead. */
+  /** Sends the response, or returns the error to reject the call with. */
   #respond(call: Call, request: RangeRequest): ErrorName | undefined {
-    if (isPlainGet(request)) {
+    if (isSingleKeyGet(request)) {
       this.#get(call, request);
       return undefined;
     }
@@ -118,7 +118,7 @@ export class RangeMethod extends LargeResponseMethod implements Method {
       this.#cursor = new RangeCursor(this.#store);
       const [key, rangeEnd] = [request.key.slice(), request.rangeEnd.slice()];
       const { guard } = this.#responder;
-      const permission = this.#responder.callPermission(call, (caller) => guard.read(caller, key, rangeEnd));
+      const permission = this.#responder.authorizeCall(call, (caller) => guard.checkRead(caller, key, rangeEnd));
       if (permission === undefined) {
         cursor.close();
         return undefined;
@@ -146,13 +146,13 @@ export class RangeMethod extends LargeResponseMethod implements Method {
     this.#responder.header.write(writer);
     if (stored !== undefined) {
       writeRangeKv(writer, stored, 0, stored.length);
-      writeRangeEnd(writer, false, 1);
+      writeRangeTrailer(writer, false, 1);
     }
     call.reply(writer.bytes, 0, writer.at);
   }
 }
 
-function isPlainGet(request: RangeRequest): boolean {
+function isSingleKeyGet(request: RangeRequest): boolean {
   return (
     request.rangeEndStart === request.rangeEndEnd &&
     request.revision <= 0 &&
@@ -176,7 +176,7 @@ function* sendLargeRange(call: Call, cursor: RangeCursor, responder: Responder, 
     do {
       yield;
       if (cursor.isInvalid) return 'compacted';
-    } while (!cursor.planned && !cursor.plan(workSizes.readCost));
+    } while (!cursor.isPlanned && !cursor.plan(workSizes.readCost));
     const writer = responder.startResponse(revision);
     responder.header.write(writer);
     const length = writer.at + cursor.bodyBytes;

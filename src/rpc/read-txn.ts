@@ -28,11 +28,11 @@ export class ReadTxns {
   readonly #applier: TxnApplier;
   /** The unused part of this turn's slice. */
   #budgetLeft = 0;
-  #turns = -1;
+  #budgetTurn = -1;
 
   constructor(deps: ReadTxnDeps) {
     this.#deps = deps;
-    this.#applier = deps.kv.txnApplier();
+    this.#applier = deps.kv.createTxnApplier();
   }
 
   /**
@@ -43,8 +43,8 @@ export class ReadTxns {
     const { kv, responder } = this.#deps;
     const { budget } = kv;
     const { turns } = responder.member;
-    if (turns !== this.#turns) this.#budgetLeft = workSizes.readCost;
-    this.#turns = turns;
+    if (turns !== this.#budgetTurn) this.#budgetLeft = workSizes.readCost;
+    this.#budgetTurn = turns;
     const costMax = Math.max(workSizes.smallTxnCost, this.#budgetLeft);
     budget.left = costMax;
     const step = this.#applier.read(request).next();
@@ -67,7 +67,7 @@ export class ReadTxns {
     let outcome: Outcome;
     try {
       yield;
-      outcome = yield* atOneRevision(this.#deps.store, () => this.#read(request), oldestRead(request));
+      outcome = yield* atOneRevision(this.#deps.store, () => this.#read(request), oldestRevisionOf(request));
     } finally {
       call.state = requestBytes;
     }
@@ -76,7 +76,7 @@ export class ReadTxns {
 
   *#read(request: TxnRequest): Work<Outcome> {
     const { kv } = this.#deps;
-    const applier = kv.txnApplier();
+    const applier = kv.createTxnApplier();
     const work = applier.read(request);
     try {
       for (; ; yield) {
@@ -91,11 +91,11 @@ export class ReadTxns {
 }
 
 /** The oldest revision that the transaction names, in either branch, or `Infinity`. */
-function oldestRead({ success, failure }: TxnRequest): number {
+function oldestRevisionOf({ success, failure }: TxnRequest): number {
   let oldest = Number.POSITIVE_INFINITY;
   for (const op of [...success, ...failure]) {
     if (op.kind === 'range' && op.revision > 0) oldest = Math.min(oldest, op.revision);
-    else if (op.kind === 'txn') oldest = Math.min(oldest, oldestRead(op));
+    else if (op.kind === 'txn') oldest = Math.min(oldest, oldestRevisionOf(op));
   }
   return oldest;
 }

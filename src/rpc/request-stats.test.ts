@@ -74,7 +74,7 @@ test('only calls that take longer than the limit are reported', () => {
   const slowMs: number[] = [];
   const slow = new SlowCalls({ longerThanMs: 300, clock: () => 1350, onSlow: ({ tookMs }) => slowMs.push(tookMs) });
   for (const beganMs of [1150, 1050, 1000])
-    slow.ended(Object.assign(new RecordingCall(method), { startedMs: beganMs, requestBytes: 1 }), noBytes, 0, 0);
+    slow.reportEnd(Object.assign(new RecordingCall(method), { startedMs: beganMs, requestBytes: 1 }), noBytes, 0, 0);
   deepEqual(slowMs, [350]);
 });
 
@@ -83,7 +83,7 @@ test('a call that ends while its request is delivered is reported with it', () =
   const onSlow = ({ request }: SlowCall) => requests.push(request?.slice());
   const slow = new SlowCalls({ longerThanMs: -1, clock: () => 0, onSlow });
   const call = Object.assign(new RecordingCall(method), { startedMs: 0, requestBytes: 1 });
-  const end = () => slow.ended(call, noBytes, 0, 0);
+  const end = () => slow.reportEnd(call, noBytes, 0, 0);
   slow.deliver({ kind: 'unary', message: end }, call, utf8('abc'), 1, 3);
   end();
   deepEqual(requests, [utf8('bc'), undefined]);

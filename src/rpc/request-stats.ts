@@ -2,8 +2,8 @@
  * Logs the line "request stats" for each unary call that takes longer than `--warning-unary-request-duration`, and at
  * the level debug for every unary call, like etcd's `logUnaryRequestStats`.
  *
- * No copy of the request is kept for this. When the response is sent, the request is still being delivered, or in the
- * log entry that is being applied, or held by the read that waited.
+ * No copy of the request is kept for this. At response time it is still in the transport's buffer, the entry being
+ * applied, or the pending read.
  */
 
 import { requestField } from '../apply/request-field.js';
@@ -92,7 +92,7 @@ function countsOf(deps: RequestStatsDeps, kind: Kind, slow: SlowCall) {
   return { requestCount: encoded === undefined ? 0 : operationsRun(encoded, response), responseCount, content };
 }
 
-/** The request of a call that ends now; undefined if nobody has it any more. */
+/** Returns the encoded request of a call that is ending, or undefined if it has been released. */
 export function encodedRequestOf(
   { applying }: Pick<RequestStatsDeps, 'applying'>,
   field: number,

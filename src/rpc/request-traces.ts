@@ -1,9 +1,9 @@
 /**
- * Logs the line "trace" for each request about keys that took longer than 100 ms, with etcd's fields. Its steps tell
- * whether the time went into consensus or into the store.
+ * Logs a "trace" line, with etcd's fields, for each KV request that took longer than 100 ms. The trace's steps show
+ * whether the time was spent in consensus or in the store.
  */
 
-import { textMax } from '../apply/kind-text.js';
+import { textLengthMax } from '../apply/kind-text.js';
 import { requestField } from '../apply/request-field.js';
 import { type Bytes, noBytes, text } from '../base/bytes.js';
 import { printDuration } from '../base/text/go-text.js';
@@ -15,7 +15,7 @@ import { encodedRequestOf, numberAt, type RequestStatsDeps } from './request-sta
 
 export interface RequestTracesDeps extends Omit<RequestStatsDeps, 'warningMs'> {
   nowMs(): number;
-  /** How long the entry that is `applying` took to apply. */
+  /** The time spent so far on applying the current entry. */
   applyingMs(): number;
   /** Called with each trace that is logged. */
   onTrace(trace: Trace): void;
@@ -26,32 +26,32 @@ export interface Trace {
   readonly operation: string;
   readonly details: Details;
   readonly tookMs: number;
-  readonly steps: readonly Stage[];
+  readonly steps: readonly Step[];
 }
-type Stage = readonly [name: string, tookMs: number];
+type Step = readonly [name: string, tookMs: number];
 
 /** Requests that take longer are logged. etcd has no flag for this either. */
-export const traceMs = 100;
-/** In an overload every request is slow, and describing them all would make it worse. */
+export const traceThresholdMs = 100;
+/** Caps the traces logged per second, because under overload every request is slow and logging adds to the load. */
 const perSecondMax = 100;
 /** The tags of a response's header, and of the store's revision in it. */
 const [headerTag, revisionTag] = [0x0a, 0x18];
 const rangePath = '/etcdserverpb.KV/Range';
 const readIndexStep = 'agreement among raft nodes before linearized reading';
 
-interface Kind {
+interface TraceFormat {
   readonly operation: string;
   readonly field: number;
-  /** What the line shows of the request. */
+  /** Extracts the request fields to log. */
   details(request: Bytes): Details;
-  /** What the line calls the number of elements in the response's list, and the tag of that list. */
-  readonly counted?: readonly [name: string, tag: number];
+  /** A repeated field of the response whose length is logged: its name in the log, and its protobuf tag. */
+  readonly countedField?: readonly [name: string, tag: number];
 }
 type Details = readonly (readonly [name: string, value: string | number | boolean])[];
 
-const keyText = (key: Bytes) => text(key.subarray(0, textMax));
+const keyText = (key: Bytes) => text(key.subarray(0, textLengthMax));
 
-const kinds: Readonly<Record<string, Kind>> = {
+const formatsByPath: Readonly<Record<string, TraceFormat>> = {
   [rangePath]: {
     operation: 'range',
     field: requestField.range,
@@ -63,7 +63,7 @@ const kinds: Readonly<Record<string, Kind>> = {
         ['range_end', keyText(request.rangeEnd)],
       ];
     },
-    counted: ['response_count', 0x12],
+    countedField: ['response_count', 0x12],
   },
   '/etcdserverpb.KV/Put': {
     operation: 'put',
@@ -81,7 +81,7 @@ const kinds: Readonly<Record<string, Kind>> = {
     operation: 'transaction',
     field: requestField.txn,
     details: () => [],
-    counted: ['number_of_response', 0x1a],
+    countedField: ['number_of_response', 0x1a],
   },
   '/etcdserverpb.KV/Compact': {
     operation: 'compact',
@@ -104,16 +104,16 @@ export class RequestTraces {
     this.#deps = deps;
   }
 
-  /** A large range is logged when its response starts, because the rest depends on how fast the client reads. */
+  /** Logs a trace if the call was slow. A large range is timed until its response starts, to exclude slow readers. */
   log(slow: SlowCall): void {
     const { call, stage, tookMs, error, response } = slow;
-    const kind = kinds[call.path];
-    if (kind === undefined || tookMs <= traceMs || stage === 'sent' || error !== '') return;
-    if (this.#isRateLimited()) return;
+    const kind = formatsByPath[call.path];
+    if (kind === undefined || tookMs <= traceThresholdMs || stage === 'sent' || error !== '') return;
+    if (this.#countAndCheckLimit()) return;
     const { log, timeAgo } = this.#deps;
     const steps = this.#stepsOf(slow);
-    const longMs = traceMs / (steps.length + 1);
-    const shownSteps = steps.filter(([, stepMs]) => stepMs > longMs);
+    const stepThresholdMs = traceThresholdMs / (steps.length + 1);
+    const shownSteps = steps.filter(([, stepMs]) => stepMs > stepThresholdMs);
     const details = [...kind.details(this.#requestOf(kind, slow)), ...detailsOf(kind, response)];
     const client = call.usage?.name;
     this.#deps.onTrace({ operation: kind.operation, details, tookMs, steps, client });
@@ -130,47 +130,47 @@ export class RequestTraces {
     });
   }
 
-  #isRateLimited(): boolean {
+  #countAndCheckLimit(): boolean {
     const second = Math.floor(this.#deps.nowMs() / 1000);
     if (second !== this.#second) this.#countInSecond = 0;
     this.#second = second;
     return ++this.#countInSecond > perSecondMax;
   }
 
-  #requestOf({ field }: Kind, slow: SlowCall): Bytes {
+  #requestOf({ field }: TraceFormat, slow: SlowCall): Bytes {
     const range = LargeResponse.of(slow.call)?.range;
     if (range !== undefined) return range.request;
     const encoded = encodedRequestOf(this.#deps, field, slow);
     return encoded?.bytes.subarray(encoded.start, encoded.end) ?? noBytes;
   }
 
-  #stepsOf({ call, tookMs }: SlowCall): readonly Stage[] {
+  #stepsOf({ call, tookMs }: SlowCall): readonly Step[] {
     const { applying, applyingMs } = this.#deps;
     if (applying() === undefined) {
-      // A small range is kept only while it waits for the leader. It is then served within a turn.
+      // `call.state` holds a small range's request only if it waited for a read index. The read itself is fast.
       const hasWaited = call.path === rangePath && call.state instanceof Uint8Array;
       return hasWaited ? [[readIndexStep, tookMs]] : [];
     }
-    const ownMs = Math.min(applyingMs(), tookMs);
+    const applyMs = Math.min(applyingMs(), tookMs);
     return [
-      ['process raft request', tookMs - ownMs],
-      ['apply the request', ownMs],
+      ['process raft request', tookMs - applyMs],
+      ['apply the request', applyMs],
     ];
   }
 }
 
-/** What the line shows of the response. */
-function detailsOf({ counted }: Kind, response: Bytes): Details {
+/** Extracts the response fields to log. */
+function detailsOf({ countedField }: TraceFormat, response: Bytes): Details {
   const reader = new Reader();
   reader.open(response, 0, response.length);
   let count = 0;
   let revision = 0;
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
-    if (tag === counted?.[1]) count++;
+    if (tag === countedField?.[1]) count++;
     if (tag === headerTag) revision = numberAt(reader.view(), revisionTag);
     else reader.skip(tag);
   }
   if (response.length === 0) return [];
   const last = ['response_revision', revision] as const;
-  return counted === undefined ? [last] : [[counted[0], count], last];
+  return countedField === undefined ? [last] : [[countedField[0], count], last];
 }

@@ -70,7 +70,7 @@ export class Responder {
   callerOf(call: Call): Caller | undefined {
     const caller = this.guard.identify(call);
     if (typeof caller === 'string') return void reject(call, caller);
-    // The connection's caller may have been replaced while the request waited.
+    // The cached `Caller` may be a new one, without usage counters, if it was replaced while the request waited.
     caller.usage ??= call.usage;
     return caller;
   }
@@ -82,14 +82,14 @@ export class Responder {
   requireCaller(call: Call, required: Requirement = methodDemands[call.path] ?? 'root'): Caller | undefined {
     const caller = this.#localLogins?.callerOf(call) ?? this.callerOf(call);
     if (caller === undefined || this.guard.allowsAll || required === 'token') return caller;
-    const error = required === 'root' ? this.guard.root(caller) : this.guard.user(caller);
+    const error = required === 'root' ? this.guard.checkRoot(caller) : this.guard.checkUser(caller);
     return error === undefined ? caller : void reject(call, error);
   }
 
   /** Returns an error unless the caller has the role root. */
   checkRoot(call: Call): AuthError {
     const caller = this.#localLogins?.callerOf(call) ?? this.guard.identify(call);
-    return typeof caller === 'string' ? caller : this.guard.root(caller);
+    return typeof caller === 'string' ? caller : this.guard.checkRoot(caller);
   }
 
   /** Returns an error unless the caller may read these keys. */
@@ -97,7 +97,7 @@ export class Responder {
     const caller = this.guard.identify(call);
     return typeof caller === 'string'
       ? caller
-      : (this.guard.read(caller, key, rangeEnd) ?? this.checkAuthRevision(caller));
+      : (this.guard.checkRead(caller, key, rangeEnd) ?? this.checkAuthRevision(caller));
   }
 
   /**
@@ -110,7 +110,7 @@ export class Responder {
   }
 
   /** Runs `authorize` now and after each auth change during the call. Returns undefined if the call was rejected. */
-  callPermission(call: Call, authorize: (caller: Caller) => AuthError): CallPermission | undefined {
+  authorizeCall(call: Call, authorize: (caller: Caller) => AuthError): CallPermission | undefined {
     const caller = this.callerOf(call);
     if (caller === undefined) return undefined;
     const error = authorize(caller);
@@ -138,13 +138,13 @@ export function rejectTooLarge(call: Call, bytes: number): void {
 }
 
 /**
- * Rejects a call whose read index has failed before it proposed anything. Go's client retries most reads after
- * `timeout`, but a write or `AuthStatus` only after a deadline error.
+ * Rejects a call whose read index failed before anything was proposed, with an error that clients retry. The Go client
+ * retries most reads after `timeout`, but retries writes and `AuthStatus` only after a deadline error.
  */
 export function rejectUnproposed(call: Call, error: ErrorName): void {
   const isRetriedByGo = retryableMethods.has(call.path) && call.path !== '/etcdserverpb.Auth/AuthStatus';
   if (error !== 'timeout' || isRetriedByGo) return reject(call, error);
-  // A caller that requires a leader gets the same error as its later calls. Our client retries even a write after that.
+  // Require-leader calls get `noLeader`, as their retries would. Our client retries even writes after `noLeader`.
   reject(call, call.metadata('hasleader') === 'true' ? 'noLeader' : 'contextDeadlineExceeded');
 }
 

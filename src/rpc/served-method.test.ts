@@ -95,7 +95,7 @@ function served(kind: Method['kind'] = 'bidi') {
       mode: store,
       restorer: store,
       boundary: {
-        caught: (cause) => {
+        handleError: (cause) => {
           throw cause;
         },
       },
@@ -124,7 +124,7 @@ test('only streams that require a leader end, after three checks in a row withou
   const careless = new RecordingCall(method, '/w');
   const canceled = new RecordingCall(method, '/w', { hasleader: 'true' });
   canceled.cancel();
-  equal(leaders.streams, 1);
+  equal(leaders.streamCount, 1);
   leaders.check();
   raft.leader = noMember;
   for (let checks = 0; checks < 2; checks++) leaders.check();
@@ -137,7 +137,7 @@ test('only streams that require a leader end, after three checks in a row withou
   deepEqual(careful.status, noLeader);
   equal(careless.status, undefined);
   deepEqual(seen.events, ['open', 'open', 'open', 'canceled', 'canceled']);
-  equal(leaders.streams, 0);
+  equal(leaders.streamCount, 0);
 });
 
 test('a stream that requires a leader is refused if there is none', () => {

@@ -1,7 +1,7 @@
 /**
- * Wraps a method for a member of a cluster. Messages wait while a snapshot from the leader replaces the store, and
- * while this member has not yet applied the login that created the caller's token. Streams that require a leader end if
- * there is none. Each request is counted for its client, and starts when that client's share and the quotas allow.
+ * Adds admission checks to a gRPC method. Messages wait while a snapshot from the leader replaces the store, and while
+ * this member has not yet applied the login that created the caller's token. Streams that require a leader end if there
+ * is none. Each request is counted for its client, and starts when that client's share and the quotas allow.
  */
 
 import type { Guard } from '../auth/guard.js';
@@ -20,13 +20,13 @@ import type { LeaderMonitor } from './leader-monitor.js';
 import { reject, rejectUnproposed } from './responder.js';
 
 /** Estimated memory of a waiting message, in addition to its bytes. */
-const messageBytes = 500;
+const messageOverheadBytes = 500;
 
 export interface ServedMethodDeps {
   readonly mode: Pick<Mode, 'current'>;
   readonly restorer: Pick<Restorer, 'afterInstall'>;
-  /** Receives exceptions, because a request may find damaged values. */
-  readonly boundary: Pick<ErrorBoundary, 'caught'>;
+  /** Handles exceptions that the method throws, for example when it reads a corrupt value. */
+  readonly boundary: Pick<ErrorBoundary, 'handleError'>;
   readonly leaderMonitor: LeaderMonitor;
   /** The memory that the waiting messages of all methods take. Beyond the limit, messages are rejected. */
   readonly waiting: { bytes: number; readonly bytesMax: number };
@@ -68,12 +68,12 @@ export class ServedMethod implements Method {
     if ((!isInstalling || duringInstall === 'serve') && (guard.allowsAll || !this.#mustAwaitLogin(call))) {
       return this.#start(call, bytes, start, end);
     }
-    // No login is applied before the installation has ended. Go's client retries a login only after a deadline error.
+    // Logins cannot be applied during a snapshot install. The Go client retries a login only on a deadline error.
     if (isInstalling && duringInstall !== undefined)
       return reject(call, this.kind === 'unary' ? 'contextDeadlineExceeded' : 'readInterrupted');
     const { waiting, decisions, leaderMonitor } = this.#deps;
     if (this.kind === 'unary' && leaderMonitor.rejectIfNoLeader(call)) return;
-    const heldBytes = end - start + messageBytes;
+    const heldBytes = end - start + messageOverheadBytes;
     if (waiting.bytes + heldBytes > waiting.bytesMax) return reject(call, decisions.reject('queueFull', call.usage));
     decisions.record(isInstalling ? 'restoring' : 'loginNotApplied', call.usage);
     waiting.bytes += heldBytes;
@@ -100,7 +100,7 @@ export class ServedMethod implements Method {
     try {
       if (mode.current !== 'halted') this.#method.drained?.(call);
     } catch (cause) {
-      boundary.caught(cause);
+      boundary.handleError(cause);
     }
   }
 
@@ -124,10 +124,10 @@ export class ServedMethod implements Method {
 
   #isWithinQuotas(call: Call, bytes: Bytes): boolean {
     const { mode, quotaGate } = this.#deps;
-    return quotaGate === undefined || mode.current === 'halted' || quotaGate.admits(call, bytes, this.#resume);
+    return quotaGate === undefined || mode.current === 'halted' || quotaGate.admit(call, bytes, this.#resume);
   }
 
-  /** Many waits for a quota end in the same turn, so the requests queue for their client's share again. */
+  /** Requeues a request after its quota wait, because many such waits expire in the same turn. */
   readonly #resume = (call: Call, copy: Bytes): void => {
     if (!call.ended)
       this.#deps.shares.enqueue(call, this.#lane ?? 'write', copy.length, () =>
@@ -140,12 +140,12 @@ export class ServedMethod implements Method {
     try {
       if (mode.current !== 'halted') return this.#method.message(call, bytes, start, end);
     } catch (cause) {
-      boundary.caught(cause);
+      boundary.handleError(cause);
     }
     if (!call.ended) reject(call, this.#deps.decisions.reject('repair', call.usage));
   }
 
-  /** Another member may have applied the caller's login before this one. */
+  /** True if the call's token comes from a login entry that this member has not applied yet. */
   #mustAwaitLogin(call: Call): boolean {
     return this.#awaitingLogin.has(call) || this.#deps.guard.loginIndex(call) > this.#deps.member.applied;
   }
@@ -161,8 +161,8 @@ export class ServedMethod implements Method {
   }
 
   /**
-   * A read index is enough: the login was committed before its token was sent. The index in a forged token may never be
-   * reached, so it is not waited for.
+   * Delays `deliver` until a read index confirms, by which time any real login has been applied. Waiting for the
+   * token's own index could hang forever if the token is forged.
    */
   #awaitLogin(call: Call, deliver: () => void): void {
     const queue = [deliver];

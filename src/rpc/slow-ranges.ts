@@ -1,6 +1,6 @@
 /**
- * Logs ranges that take longer than `--warning-apply-duration`, including their wait for the read index. Like in etcd,
- * the message is the one for slow writes, with another prefix.
+ * Logs ranges that take longer than `--warning-apply-duration`, including their wait for the read index. As in etcd, it
+ * logs the same message as for slow writes, with a different prefix.
  */
 
 import { requestField } from '../apply/request-field.js';
@@ -39,7 +39,7 @@ export function logSlowRange({ log, counters, warningMs }: SlowRangeDeps, slow: 
   });
 }
 
-/** A response that is sent in parts is not counted. */
+/** Summarizes the response. Omits the key count if the response was sent in parts. */
 function responseText({ response, responseBytes }: SlowCall): string {
   const count = response.length === responseBytes ? `range_response_count:${countKeys(response)} ` : '';
   return `${count}size:${responseBytes}`;

@@ -57,7 +57,7 @@ class SnapshotMethod extends LargeResponseMethod implements Method {
   message(call: Call): void {
     const { responder, taskQueue } = this.#deps;
     if (responder.rejectIfNoLeader(call)) return;
-    const permission = responder.callPermission(call, (caller) => responder.guard.root(caller));
+    const permission = responder.authorizeCall(call, (caller) => responder.guard.checkRoot(caller));
     if (permission !== undefined) LargeResponse.start(call, sendSnapshot(call, this.#deps), { taskQueue, permission });
   }
 }
@@ -79,7 +79,7 @@ function* sendSnapshot(call: Call, deps: SnapshotDeps): ResponseSlices {
     call.send(message.bytes, 0, message.at);
   };
 
-  // The rest of the database can no longer be read. The client may retry.
+  // Fails the call if the dump's view is dropped to free disk space. The client may retry.
   const onLost = () => {
     LargeResponse.of(call)?.task.cancel();
     log.warn('gave up a database snapshot whose client is slow, for the disk space that it held back', {

@@ -5,8 +5,8 @@
  * Operations that can both run may not put the same key, nor put and delete it. This is etcd's rule, with its quirks:
  *
  * - Only one branch of a nested transaction runs, so both branches may put the same key.
- * - A nested put conflicts with all deletes of its parent. Of the other nested transactions, only the earlier ones
- *   count.
+ * - A nested put conflicts with all deletes of its parent. It conflicts with a sibling's deletes only if that sibling
+ *   comes first.
  * - A delete with the end "\0", which means "to the last key", counts as an empty range, because its bytes are compared
  *   literally.
  */
@@ -17,11 +17,11 @@ import type { DeleteRangeRequest, PutRequest } from '../wire/messages/kv-request
 import type { RequestOp, TxnRequest } from '../wire/messages/txn-request.js';
 import { validateDeleteRange, validatePut, validateRange } from './validate.js';
 
-/** `opsMax` is the flag `max-txn-ops`. It limits each list, and a nested transaction gets what its parent leaves. */
+/** `opsMax` is the flag `max-txn-ops`. It limits each list. Nested transactions get the remainder. */
 export function validateTxn(txn: TxnRequest, opsMax: number): ErrorName | undefined {
   const error = validateOps(txn, opsMax, 1);
   if (error !== undefined) return error;
-  return disjoint(txn.success) && disjoint(txn.failure) ? undefined : 'duplicateKey';
+  return hasDisjointWrites(txn.success) && hasDisjointWrites(txn.failure) ? undefined : 'duplicateKey';
 }
 
 function validateOps(txn: TxnRequest, opsMax: number, depth: number): ErrorName | undefined {
@@ -55,7 +55,7 @@ function validateOp(op: RequestOp, opsMax: number, depth: number): ErrorName | u
 }
 
 /** Whether no key is written twice. Most lists have at most one write, and then the keys need no check. */
-function disjoint(list: readonly RequestOp[]): boolean {
+function hasDisjointWrites(list: readonly RequestOp[]): boolean {
   let writes = 0;
   let nested = false;
   for (const op of list) {
@@ -66,12 +66,12 @@ function disjoint(list: readonly RequestOp[]): boolean {
   return writeSetOf(list) !== undefined;
 }
 
-type WriteSet = { readonly puts: Map<string, Bytes>; readonly deletes: Deletes };
+type WriteSet = { readonly puts: Map<string, Bytes>; readonly deletes: DeletedRanges };
 
 /** What the list writes; undefined if it writes a key twice. */
 function writeSetOf(list: readonly RequestOp[]): WriteSet | undefined {
   const puts = new Map<string, Bytes>();
-  const deletes = new Deletes(list.filter((op) => op.kind === 'deleteRange').map(intervalOf));
+  const deletes = new DeletedRanges(list.filter((op) => op.kind === 'deleteRange').map(intervalOf));
   for (const op of list) {
     if (op.kind !== 'txn') continue;
     const then = writeSetOf(op.success);
@@ -104,12 +104,12 @@ function nameAndKey(put: PutRequest): [string, Bytes] {
 function addPuts(
   added: Iterable<[string, Bytes]>,
   puts: Map<string, Bytes>,
-  deletes: Deletes,
+  deletes: DeletedRanges,
   allowed: ReadonlyMap<string, Bytes>,
 ): boolean {
   for (const [name, key] of added) {
     if (puts.has(name) && !allowed.has(name)) return false;
-    if (deletes.cover(key)) return false;
+    if (deletes.contains(key)) return false;
     puts.set(name, key);
   }
   return true;
@@ -130,18 +130,18 @@ function intervalOf(deletion: DeleteRangeRequest): Interval {
 type Run = { readonly intervals: readonly Interval[]; readonly maxEnds: readonly Bytes[] };
 
 /**
- * A set of deleted intervals. Adding many and looking up a key are both O(log^2 n), because a client can send 100,000
- * in one request. The intervals are kept in sorted runs. Each run is more than twice as long as the next, and runs that
- * break this rule are merged.
+ * A set of deleted intervals. One request can hold 100,000, so insertion (amortized) and lookup are both O(log^2 n).
+ * The intervals are kept in sorted runs. Each run is more than twice as long as the next, and runs that break this rule
+ * are merged.
  */
-class Deletes {
+class DeletedRanges {
   readonly #runs: Run[] = [];
 
   constructor(intervals: readonly Interval[]) {
     this.#add(intervals);
   }
 
-  addAll(other: Deletes): void {
+  addAll(other: DeletedRanges): void {
     for (const run of other.#runs) this.#add(run.intervals);
   }
 
@@ -156,7 +156,7 @@ class Deletes {
     this.#runs.push(runOf(added));
   }
 
-  cover(key: Bytes): boolean {
+  contains(key: Bytes): boolean {
     return this.#runs.some((run) => covers(run, key));
   }
 }

@@ -55,20 +55,20 @@ export function validateDeleteRange(request: DeleteRangeRequest): ErrorName | un
 }
 
 const isRange = (op: RequestOp) => op.kind === 'range';
-const isLocalRange = (op: RequestOp) => op.kind === 'range' && op.serializable;
+const isSerializableRange = (op: RequestOp) => op.kind === 'range' && op.serializable;
 
-/** Such a transaction is not replicated. A nested transaction counts as a write, even if it only reads. */
+/** True if all operations are ranges, so Raft is skipped. A nested transaction always counts as a write. */
 export function isReadOnly(txn: TxnRequest): boolean {
   return txn.success.every(isRange) && txn.failure.every(isRange);
 }
 
-/** The same for nested transactions, too. The depth is limited by `validateTxn`. */
+/** Like `isReadOnly`, but recurses into nested transactions. `validateTxn` bounds the depth. */
 export function writesNothing(txn: TxnRequest): boolean {
   const reads = (op: RequestOp) => op.kind === 'range' || (op.kind === 'txn' && writesNothing(op));
   return txn.success.every(reads) && txn.failure.every(reads);
 }
 
-/** Whether a read-only transaction may be served from local state. One without operations may. */
+/** Whether a read-only transaction may be served from local state. True if it has no operations. */
 export function isSerializable(txn: TxnRequest): boolean {
-  return txn.success.every(isLocalRange) && txn.failure.every(isLocalRange);
+  return txn.success.every(isSerializableRange) && txn.failure.every(isSerializableRange);
 }

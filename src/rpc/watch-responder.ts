@@ -48,10 +48,10 @@ export class WatchResponder {
 
   events(call: Call, watcher: Watcher, batch: EventBatch): void {
     const head = this.#startResponse(batch.revision);
-    if (watcher.fragment && batch.encoded > 1) {
+    if (watcher.fragment && batch.encodedCount > 1) {
       const size = watchHeadSize(this.#header, watcher.id, false) + batch.end - batch.start;
       if (size >= this.#fragmentBytes) {
-        this.#fragments(call, watcher, batch);
+        this.#sendFragments(call, watcher, batch);
         return;
       }
     }
@@ -73,14 +73,14 @@ export class WatchResponder {
    * Splits the events greedily: each fragment has as many as stay below the limit, but at least one. All but the last
    * are marked as fragments.
    */
-  #fragments(call: Call, watcher: Watcher, batch: EventBatch): void {
+  #sendFragments(call: Call, watcher: Watcher, batch: EventBatch): void {
     const eventBytesMax = this.#fragmentBytes - watchHeadSize(this.#header, watcher.id, true);
     let start = batch.start;
-    for (let event = 0; event < batch.encoded; ) {
+    for (let event = 0; event < batch.encodedCount; ) {
       let end = batch.endOf(event++);
-      while (event < batch.encoded && batch.endOf(event) - start < eventBytesMax) end = batch.endOf(event++);
+      while (event < batch.encodedCount && batch.endOf(event) - start < eventBytesMax) end = batch.endOf(event++);
       const head = this.#startResponse(batch.revision);
-      writeWatchHead(head, this.#header, watcher.id, event < batch.encoded);
+      writeWatchHead(head, this.#header, watcher.id, event < batch.encodedCount);
       call.beginMessage(head.at + end - start);
       call.sendPart(head.copy());
       call.sendPart(batch.isRetainable ? batch.bytes.subarray(start, end) : batch.bytes.slice(start, end));

@@ -32,7 +32,7 @@ import { invalidWatchId, WatchResponder } from './watch-responder.js';
 const overheadBytes = 512 * 1024;
 export const progressNotifyMinMs = 100;
 const unreadResponsesMax = 100;
-const smallShareBytes = 256 << 10;
+const smallClientBytesMax = 256 << 10;
 const smallestKey = Uint8Array.of(0);
 
 export interface WatchDeps {
@@ -47,8 +47,8 @@ export interface WatchDeps {
 export interface WatchOptions {
   readonly maxRequestBytes: number;
   readonly progressNotifyMs: number;
-  /** The memory for all watchers and their streams. By default, there is no limit. */
-  readonly watcherBytes?: () => number;
+  /** The memory limit for all watchers and their streams. By default, there is no limit. */
+  readonly watcherBytesMax?: () => number;
 }
 
 /** One client's stream. */
@@ -56,9 +56,9 @@ class ClientWatch implements WatchSink {
   readonly stream: WatchStream;
   readonly usage: Usage | undefined;
   count: WatchCount | undefined = undefined;
-  /** Requests since the client stopped reading, apart from those that cancel a watcher. */
+  /** Counts the requests, except cancels, received since the client stopped reading their responses. */
   unreadResponses = 0;
-  /** The last caller who was permitted to watch, and the auth revision for which that holds. */
+  /** The caller that last passed the permission check when it created a watcher. */
   caller: Caller | undefined;
   #checkedRevision = 0;
   /** The spans of watchers by their ids, if the call is traced. They end with their watchers, or with the call. */
@@ -89,7 +89,7 @@ class ClientWatch implements WatchSink {
   events(watcher: Watcher, batch: EventBatch): void {
     const error = this.guard.allowsAll ? undefined : this.#checkPermission(watcher);
     if (error === undefined) return this.responder.events(this.call, watcher, batch);
-    // Clients that lose a stream log in again and resume, whereas a canceled watcher is final.
+    // Fail the stream if a new login would help. Clients resume a failed stream, but never a canceled watcher.
     if (needsLogin(error)) this.call.fail(grpcCode.unavailable, 'authentication has changed; open the watch again');
     else this.responder.control(this.call, 0, watcher.id, { canceled: true, cancelReason: reasonOf(error) });
     this.#forbidden.delete(watcher);
@@ -107,7 +107,8 @@ class ClientWatch implements WatchSink {
       this.#forbidden.clear();
       const caller = this.guard.refresh(this.caller ?? callerOf(this.call, '', 0));
       for (const each of this.stream.watchers.values()) {
-        const error = typeof caller === 'string' ? caller : this.guard.read(caller, each.group.key, rangeEndOf(each));
+        const error =
+          typeof caller === 'string' ? caller : this.guard.checkRead(caller, each.group.key, rangeEndOf(each));
         if (error !== undefined) this.#forbidden.set(each, error);
       }
     }
@@ -129,7 +130,7 @@ export class WatchMethod implements Method {
   readonly #member: MemberApi;
   readonly #hub: WatchHub;
   readonly #deps: WatchDeps;
-  readonly #watcherBytes: () => number;
+  readonly #watcherBytesMax: () => number;
   readonly #progressNotifyMs: number;
   readonly #responder: WatchResponder;
   readonly #clients = new Set<ClientWatch>();
@@ -141,7 +142,7 @@ export class WatchMethod implements Method {
     this.#member = deps.answers.member;
     this.#hub = deps.hub;
     this.#deps = deps;
-    this.#watcherBytes = options.watcherBytes ?? (() => Number.POSITIVE_INFINITY);
+    this.#watcherBytesMax = options.watcherBytesMax ?? (() => Number.POSITIVE_INFINITY);
     this.#progressNotifyMs = Math.max(options.progressNotifyMs, progressNotifyMinMs);
     this.#responder = new WatchResponder(this.#member, options.maxRequestBytes + overheadBytes, deps.counters);
   }
@@ -151,7 +152,7 @@ export class WatchMethod implements Method {
   }
 
   open(call: Call): void {
-    if (this.#isFullFor(call)) return reject(call, 'tooManyWatchers');
+    if (this.#isOutOfMemoryFor(call)) return reject(call, 'tooManyWatchers');
     const client = new ClientWatch(
       call,
       this.#responder,
@@ -165,7 +166,7 @@ export class WatchMethod implements Method {
     if (typeof caller === 'object') this.#checkQuota(client, caller);
   }
 
-  /** Returns the reason if the caller may not have another watch. A stream that has none then ends, to free its memory. */
+  /** Returns an error text if the caller is at its watch limit. If so, also closes the stream if it has no watchers. */
   #checkQuota(client: ClientWatch, caller: Caller): string | undefined {
     const { userLimits } = this.#deps;
     if (userLimits === undefined) return undefined;
@@ -201,17 +202,18 @@ export class WatchMethod implements Method {
         }
         break;
       case 'progress':
-        if (!this.#sendProgress(client) && this.#hub.isOnlyLagging(client.stream)) this.#awaitingProgress.add(client);
+        if (!this.#sendProgress(client) && this.#hub.wouldBeSyncedInEtcd(client.stream))
+          this.#awaitingProgress.add(client);
         break;
       case 'none':
         break;
     }
-    // Responses are sent even to a slow client, so its requests are paused instead. Cancels are bounded by its
-    // watchers, and must still be read: etcd's client does not read while it sends them.
+    // Apply backpressure by pausing requests, because control responses are always sent. Cancels are exempt: the
+    // watcher count bounds them, and etcd's client does not read while it sends them.
     if (!call.writable && union.kind !== 'cancel' && ++client.unreadResponses > unreadResponsesMax) call.pause();
   }
 
-  /** Called after watchers have caught up. */
+  /** Responds to deferred progress requests. Called after watchers have caught up. */
   caughtUp(): void {
     for (const client of this.#awaitingProgress) if (client.call.writable) this.#sendProgress(client);
   }
@@ -223,10 +225,10 @@ export class WatchMethod implements Method {
     return true;
   }
 
-  /** A client with few watchers gets some more when others have used up the memory. */
-  #isFullFor({ usage }: Call): boolean {
-    const isSmall = usage !== undefined && usage.watchBytes < smallShareBytes;
-    return this.#hub.memoryBytes > this.#watcherBytes() * (isSmall ? 1.125 : 1);
+  /** True if watchers exceed their memory limit. The limit is 12.5% higher for a client with few watchers. */
+  #isOutOfMemoryFor({ usage }: Call): boolean {
+    const isSmall = usage !== undefined && usage.watchBytes < smallClientBytesMax;
+    return this.#hub.memoryBytes > this.#watcherBytesMax() * (isSmall ? 1.125 : 1);
   }
 
   canceled(call: Call): void {
@@ -257,7 +259,7 @@ export class WatchMethod implements Method {
     }
   }
 
-  /** Random, so that streams that were opened together are not notified together. */
+  /** Returns the next notification time, with jitter so that streams opened together are not notified together. */
   #nextProgressMs(nowMs: number): number {
     const spreadMs = Math.floor(this.#progressNotifyMs / 10);
     return nowMs + this.#progressNotifyMs + this.#deps.random(spreadMs);
@@ -306,12 +308,12 @@ export class WatchMethod implements Method {
     if (startRevision < 0) return errors.compacted.text;
     const { guard } = this.#deps.answers;
     const caller = guard.identify(client.call);
-    const authError = typeof caller === 'string' ? caller : guard.read(caller, key, rangeEnd);
+    const authError = typeof caller === 'string' ? caller : guard.checkRead(caller, key, rangeEnd);
     if (authError !== undefined) return reasonOf(authError);
     client.caller = typeof caller === 'string' ? undefined : caller;
     const overQuota = client.caller && this.#checkQuota(client, client.caller);
     if (overQuota !== undefined) return overQuota;
-    if (this.#isFullFor(client.call)) return errors.tooManyWatchers.text;
+    if (this.#isOutOfMemoryFor(client.call)) return errors.tooManyWatchers.text;
     const isEmpty = rangeEnd.length > 0 && !isOpenEnd(rangeEnd) && compareBytes(key, rangeEnd) >= 0;
     return isEmpty ? errors.watchRangeEmpty.text : undefined;
   }
@@ -322,7 +324,7 @@ export class WatchMethod implements Method {
   }
 }
 
-/** The names are etcd's. */
+/** Returns the span attributes of a watch, with etcd's names. */
 function watchAttributes(key: Bytes, request: WatchCreateRequest): Attributes {
   const { rangeEnd, startRevision, progressNotify, prevKv, fragment } = request;
   return {
@@ -345,7 +347,7 @@ function rangeEndOf({ group }: Watcher): Bytes {
   return endOfGroup(group) ?? smallestKey;
 }
 
-/** etcd reports every other error as a lack of permission. */
+/** Returns the cancel reason. As in etcd, errors that a new login cannot fix become "permission denied". */
 function reasonOf(error: ErrorName): string {
   return statusText(errors[needsLogin(error) ? error : 'permissionDenied']);
 }

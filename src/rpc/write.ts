@@ -43,7 +43,7 @@ export class WriteReply extends CallContext implements ProposalWaiter {
     super(call, caller);
   }
 
-  /** `permission` is that of a transaction that only reads. */
+  /** Sends the response. Read-only transactions pass `permission`, which is rechecked during a large response. */
   applied(outcome: Outcome, permission?: CallPermission): void {
     const { call } = this;
     const { responder, store } = this.deps;
@@ -134,7 +134,7 @@ export abstract class WriteMethod extends LargeResponseMethod implements Method 
     else reject(call, error);
   }
 
-  /** Checks permissions first, because only a caller who may write a key may learn whether it exists. */
+  /** Rejects a write that creates a key. Checks permissions first, so that the error does not leak which keys exist. */
   #rejectNewKey(call: Call): void {
     const caller = this.responder.callerOf(call);
     if (caller !== undefined) reject(call, this.authorize(caller) ?? reasons.lowResources);

@@ -14,7 +14,7 @@ export function* compactions({ compactor }: Store, counters: MvccCounters, clock
   const runSlice = (nowMs: number) => {
     startedMs ??= nowMs;
     // Read before the step, because the step may end this phase of the compaction.
-    const pauseMs = compactor.isInIndex ? counters.indexCompactionPauseMs : counters.compactionPauseMs;
+    const pauseMs = compactor.isScanningIndex ? counters.indexCompactionPauseMs : counters.compactionPauseMs;
     compactor.step(nowMs);
     pauseMs.observe(clock.nowMs() - nowMs);
     if (!compactor.idle) return;

@@ -2,7 +2,7 @@
 
 import { noMember } from '../base/ids.js';
 import type { Counters } from '../base/metrics/counters.js';
-import { leaseBytes } from '../lease/store.js';
+import { memoryPerLeaseBytes } from '../lease/store.js';
 import type { AssembledMember } from '../member/assembly.js';
 
 export function updateMetrics(assembled: AssembledMember, counters: Counters): void {
@@ -24,9 +24,9 @@ export function updateMetrics(assembled: AssembledMember, counters: Counters): v
   server.proposalsFailed = member.failedProposals;
   server.isCopy = repair.isCopy ? 1 : 0;
   server.diskWaitSeconds = Math.max(0, member.nowMs() - logWriter.pendingSinceMs) / 1000;
-  server.leaseBytes = state.leases * leaseBytes;
+  server.leaseBytes = state.leases * memoryPerLeaseBytes;
   server.watchBytes = hub.memoryBytes;
-  server.watchBudgetBytes = Number.isFinite(resources.watcherBytes) ? Math.floor(resources.watcherBytes) : 0;
+  server.watchBudgetBytes = Number.isFinite(resources.watcherBytesMax) ? Math.floor(resources.watcherBytesMax) : 0;
   server.turns = member.turns;
   server.hasNoQuota = Number.isFinite(options.quotaBytes) ? 0 : 1;
   server.quotaBackendBytes = server.hasNoQuota ? resources.estimatedQuotaBytes : options.quotaBytes;

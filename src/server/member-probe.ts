@@ -28,10 +28,10 @@ export class MemberProbe implements HealthProbe {
   readonly #deps: ProbeDeps;
   /** Pending reads and their deadlines, oldest first. */
   readonly #pending = new Map<Done, number>();
-  /** Pending reads that have their read index, and wait for a commit or for this member's publication. */
+  /** Pending reads that have their read index, and wait for a commit or for this member to publish itself. */
   readonly #confirmed = new Set<Done>();
   /** The log index whose commit the probe waits for, and when the wait started. */
-  #uncommitted = { index: 0, sinceMs: 0 };
+  #commitWait = { index: 0, sinceMs: 0 };
   #leaderReachedMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: ProbeDeps) {
@@ -73,8 +73,8 @@ export class MemberProbe implements HealthProbe {
     });
   }
 
-  /** Probes the leader, because Raft's streams outlive failures of new connections, such as an expired certificate. */
-  reachLeader(done: Done): void {
+  /** Sends the leader a request, because Raft's open streams keep working when new connections fail (expired TLS). */
+  probeLeader(done: Done): void {
     const { member, peers } = this.#deps;
     const { leader } = member;
     if (member.isLeader || leader === noMember) return done(undefined);
@@ -96,25 +96,25 @@ export class MemberProbe implements HealthProbe {
     if (this.#pending.delete(done)) done(error);
   }
 
-  /** Before publication, the metrics port serves probes but the client port is not served. */
+  /** Whether the member has published itself. Until then, it serves probes on the metrics port, but no clients. */
   get #isPublished(): boolean {
     return this.#deps.background.publication.done;
   }
 
-  /** The awaited index is capped, because a new leader may have truncated the log. */
+  /** Whether the awaited index is uncommitted. Capped at the last index, because a new leader may truncate the log. */
   get #awaitsCommit(): boolean {
     const { log } = this.#deps.node.raft;
-    return log.committed < Math.min(this.#uncommitted.index, log.lastIndex());
+    return log.committed < Math.min(this.#commitWait.index, log.lastIndex());
   }
 
   get #isCommitOverdue(): boolean {
     const { member, options } = this.#deps;
-    return this.#awaitsCommit && member.nowMs() - this.#uncommitted.sinceMs >= options.electionMs;
+    return this.#awaitsCommit && member.nowMs() - this.#commitWait.sinceMs >= options.electionMs;
   }
 
   tick(nowMs: number): void {
     if (!this.#awaitsCommit) {
-      this.#uncommitted = { index: this.#deps.node.raft.log.lastIndex(), sinceMs: nowMs };
+      this.#commitWait = { index: this.#deps.node.raft.log.lastIndex(), sinceMs: nowMs };
       if (this.#isPublished) for (const done of this.#confirmed) this.#complete(done, undefined);
     }
     for (const [done, deadlineMs] of this.#pending) {

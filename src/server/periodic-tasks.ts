@@ -28,7 +28,7 @@
 import { RecentShares } from '../base/tasks/thread-time.js';
 import type { Gateway } from '../http/json/gateway.js';
 import type { Recorder } from '../http/ui-api/recorder.js';
-import type { Writes } from '../http/v2/writes.js';
+import type { WriteProposer } from '../http/v2/writes.js';
 import type { AssembledMember } from '../member/assembly.js';
 import type { MemberProbe } from './member-probe.js';
 import type { PeriodicTask } from './scheduler.js';
@@ -39,7 +39,7 @@ export interface HttpTickers {
   readonly gateway: Gateway;
   readonly recorder: Recorder;
   readonly probe: MemberProbe;
-  readonly v2Writes: Writes | undefined;
+  readonly v2Writes: WriteProposer | undefined;
 }
 
 export function periodicTasks(assembled: AssembledMember, services: MemberServices, http: HttpTickers): PeriodicTask[] {
@@ -67,20 +67,20 @@ export function periodicTasks(assembled: AssembledMember, services: MemberServic
     { run: () => resources.checkAlarm() },
     // Proposes an empty entry if a nearly full disk needs a snapshot.
     { needs: 'leader', run: () => disk.tick() },
-    // Stops this member if it has waited for disk space for three election timeouts, and the others can do without it.
+    // Stops this member if it has waited for disk space for three election timeouts, and the others have a quorum.
     { duringInstall: true, run: (nowMs) => fullDiskExit.tick(nowMs) },
 
     // Resends pending lease renewals after a leader change.
     { duringInstall: true, run: () => services.peerLessor.tick() },
-    // Ages the counts of requests by client and by prefix, every 5 s.
+    // Ages the per-client and per-prefix request counts every 5 s.
     { duringInstall: true, run: (nowMs) => services.meter.tick(nowMs) },
     // Rejects requests that have waited a full request timeout for their client's fair share.
     { duringInstall: true, run: (nowMs) => services.shares.tick(nowMs) },
     // With --quotas-file, applies changed rules, and ends rate-limit delays, which last up to 500 ms.
     { run: (nowMs) => services.quotaGate?.tick(nowMs) },
-    // Compares this member's hash with those of the others, every --hash-check-interval (1 min) at most.
+    // Compares hashes with the peers, at most once per --hash-check-interval (1 min).
     { run: (nowMs) => services.hashCheck.tick(nowMs) },
-    // Ends the streams that require a leader, after three checks in a row without one, an election timeout apart.
+    // Cancels require-leader streams after three consecutive checks find no leader (one per election timeout).
     { everyMs: options.electionMs, duringInstall: true, run: () => services.leaders.check() },
 
     // Samples the metrics for the dashboard every second, and records changes of leader, members and alarms.

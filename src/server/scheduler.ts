@@ -90,7 +90,7 @@ export class Scheduler {
 
   /** Returns true if `work` must be called, because work is queued or a long task is sleeping. */
   endTurn(): boolean {
-    return this.shares.endTurn() || this.longTasks.busy;
+    return this.shares.endTurn() || this.longTasks.hasActiveTasks;
   }
 
   /** Runs slices, calling `endSlice` after each. Returns the milliseconds until the next one is due, or `Infinity`. */

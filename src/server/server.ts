@@ -11,9 +11,9 @@
 
 import { deferredPasswords, type Passwords } from '../auth/passwords.js';
 import type { Task } from '../base/tasks/task-queue.js';
-import { plainHandler } from '../http/http2.js';
+import { nonGrpcHandler } from '../http/http2.js';
 import { Gateway } from '../http/json/gateway.js';
-import { countMethods } from '../http/metrics/grpc-metrics.js';
+import { createMethodCounters } from '../http/metrics/grpc-metrics.js';
 import { Recorder } from '../http/ui-api/recorder.js';
 import { SlowRequests } from '../http/ui-api/slow-requests.js';
 import { type AssembledMember, type AssemblyDeps, assemble } from '../member/assembly.js';
@@ -22,7 +22,7 @@ import type { Store } from '../mvcc/store.js';
 import type { AuditSink } from '../rpc/clients/audit-log.js';
 import { learnerServices } from '../rpc/learner.js';
 import { logRequestStats } from '../rpc/request-stats.js';
-import { RequestTraces, traceMs } from '../rpc/request-traces.js';
+import { RequestTraces, traceThresholdMs } from '../rpc/request-traces.js';
 import { logSlowRange } from '../rpc/slow-ranges.js';
 import { createGrpcServer, type GrpcServer, type GrpcServerOptions } from '../wire/grpc/server.js';
 import type { Method, Services } from '../wire/grpc/service.js';
@@ -115,7 +115,7 @@ export class Server {
       taskQueue,
     });
     const { hasHttpPorts, bodyBytesMax } = options;
-    const plain = hasHttpPorts ? {} : { plain: plainHandler(this.http.client, { bodyBytesMax }) };
+    const plain = hasHttpPorts ? {} : { nonGrpc: nonGrpcHandler(this.http.client, { bodyBytesMax }) };
     this.grpc = createGrpcServer(methods, { ...plain, ...callOptions });
     this.#compaction = taskQueue.start(compactions(assembled.store, assembled.counters.mvcc, world));
     for (const queue of workQueues(assembled, this.services, taskQueue)) this.scheduler.shares.add(queue);
@@ -165,7 +165,7 @@ export class Server {
     return this.scheduler.endTurn() || restorer.wantsStep;
   }
 
-  /** The milliseconds until a turn must end even if nothing happens, or `Infinity`. */
+  /** The milliseconds until `endTurn` must be called even without an event, or `Infinity`. */
   get dueInMs(): number {
     const { member, mode } = this.assembled;
     const dueMs = mode.current === 'halted' ? Number.POSITIVE_INFINITY : member.turnDueMs;
@@ -182,7 +182,7 @@ export class Server {
     return restorer.wantsStep && mode.current !== 'halted' ? 0 : Math.min(sleepMs, this.dueInMs);
   }
 
-  /** Undefined during a snapshot install, and after a halt. */
+  /** The store, or undefined during a snapshot install and after a halt. */
   get usableStore(): Store | undefined {
     const { mode, store } = this.assembled;
     return mode.current === 'running' ? store : undefined;
@@ -190,7 +190,7 @@ export class Server {
 
   /** Compares this member's hash with its peers' before it serves. `done` gets a reason if it must not serve. */
   initialCorruptCheck(done: (reason: string | undefined) => void): void {
-    this.#untilHalt(done, () => this.services.corruption.checkAtStart(done));
+    this.#runUnlessHalted(done, () => this.services.corruption.checkAtStart(done));
   }
 
   /** The first step of a shutdown: stops HTTP streams and lease expiry. Calls `onNoLeader` once no leader is known. */
@@ -203,11 +203,11 @@ export class Server {
 
   /** Transfers leadership if this member is the leader and another member can take over. */
   transferLeadership(done: () => void): void {
-    this.#untilHalt(done, () => this.assembled.transfer.beforeStop(done));
+    this.#runUnlessHalted(done, () => this.assembled.transfer.beforeStop(done));
   }
 
-  /** Starts work that calls `done`. A halt also calls `done`, because the work would never finish. */
-  #untilHalt(done: (reason?: undefined) => void, start: () => void): void {
+  /** Calls `start`, whose work ends with `done`. If the member halts, calls `done` itself, so that nobody hangs. */
+  #runUnlessHalted(done: (reason?: undefined) => void, start: () => void): void {
     const { mode, boundary } = this.assembled;
     if (mode.current === 'halted') return done();
     boundary.listeners.add(done);
@@ -225,7 +225,7 @@ export class Server {
 
   /** Call this after `stop`. It commits the applied state, so that the next start need not apply entries again. */
   finish(done: () => void): void {
-    this.#untilHalt(done, () => this.assembled.committer.finish(done));
+    this.#runUnlessHalted(done, () => this.assembled.committer.finish(done));
   }
 
   /** How calls are counted, limited and logged, over gRPC and through the JSON gateway. */
@@ -249,12 +249,12 @@ export class Server {
     });
     return {
       ...grpc,
-      counters: countMethods(counters, methods),
+      counters: createMethodCounters(counters, methods),
       traffic: counters.client,
       decisions: this.services.admission.decisions,
       messageBytesMax: member.maxRequestBytes + overheadBytes,
       slow: {
-        longerThanMs: log.debugEnabled ? -1 : Math.min(warningUnaryMs, warningApplyMs, traceMs),
+        longerThanMs: log.debugEnabled ? -1 : Math.min(warningUnaryMs, warningApplyMs, traceThresholdMs),
         clock: nowMs,
         onSlow(slow: SlowCall) {
           logSlowRange(ranges, slow);

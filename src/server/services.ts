@@ -79,7 +79,7 @@ export function memberServices(
   const userLimits = quotas && new UserLimits({ quotas, guard, leases, decisions });
   const watch = new WatchMethod(
     { answers: responder, hub, counters: counters.server, random, userLimits },
-    { maxRequestBytes, progressNotifyMs, watcherBytes: () => resources.watcherBytes },
+    { maxRequestBytes, progressNotifyMs, watcherBytesMax: () => resources.watcherBytesMax },
   );
   const admission = new Admission({ store, kv, alarms, resources }, decisions);
   const nextLeaseId = () => ids.nextLeaseId();
@@ -102,7 +102,7 @@ export function memberServices(
       store: auth,
       passwords,
       admission,
-      grantedBytes: assembled.budget.grantedBytes,
+      grantedBytesMax: assembled.budget.permissionBytesMax,
       mayHaveEtcd,
     }),
     ...loginMethods({ responder, store: auth, tokens, localLogins, passwords, log, mayHaveEtcd }),
@@ -211,7 +211,7 @@ function quotasOf(
   taskQueue: TaskQueue,
   options: QuotaOptions,
 ): Quotas {
-  const sizes = options.sizes ?? { childrenMax: budget.quotaChildren, stepsPerSlice: 100 };
+  const sizes = options.sizes ?? { childrenMax: budget.quotaChildrenMax, stepsPerSlice: 100 };
   const quotas = new Quotas(options.source, {
     ...sizes,
     store,
@@ -238,8 +238,8 @@ function corruptionChecker(
 
 function lessorsOf({ member, leases, deadlines, leaseTasks, peers, options }: AssembledMember, taskQueue: TaskQueue) {
   const { requestTimeoutMs } = member;
-  const leadsHere = () => deadlines.leading;
-  const peerLessor = new PeerLessor({ member, peers, taskQueue, requestTimeoutMs, isPrimary: leadsHere });
+  const isPrimary = () => deadlines.isLeader;
+  const peerLessor = new PeerLessor({ member, peers, taskQueue, requestTimeoutMs, isPrimary });
   const lessor = new Lessor({
     taskQueue,
     store: leases,

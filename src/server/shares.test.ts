@@ -55,7 +55,7 @@ test('a burst of puts for a crowd of watchers makes no long turn, and each gets 
   const { hub, store } = member.assembled;
   const first = store.revision + 1;
   const burst = Array.from({ length: 100 }, (_, i) => servers.call(1, KV.method.put, { key: utf8(`k${i}`) }));
-  while (hub.rounds.isBehind || !burst.every(({ ended }) => ended)) {
+  while (hub.rounds.hasWork || !burst.every(({ ended }) => ended)) {
     const startedMs = member.busyMs();
     servers.turn();
     ok(member.busyMs() - startedMs < 70, `a turn took ${member.busyMs() - startedMs} ms`);
@@ -87,7 +87,7 @@ test('watchers of previous values keep up with a bulk load, and requests for pro
     lag = Math.max(lag, store.revision - watcher.next);
     if (requested++ === 0) single.say({ requestUnion: { case: 'progressRequest', value: {} } });
   }
-  servers.until(() => !hub.rounds.isBehind && writers.every(({ ended }) => ended), 'the end of the load');
+  servers.until(() => !hub.rounds.hasWork && writers.every(({ ended }) => ended), 'the end of the load');
   ok(requested > 0 && lag < 32, `${lag} revisions behind`);
   equal(single.responses.filter(({ watchId }) => watchId === -1n).length, 1);
 });

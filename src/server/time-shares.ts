@@ -24,9 +24,9 @@ export interface WorkQueue {
   weight?(): number;
 }
 
-interface Share {
+interface ClassAccount {
   readonly queue: WorkQueue;
-  /** The time of its slices, each divided by its weight. Only the differences between the classes matter. */
+  /** The class's virtual time: the sum of slice durations divided by their weights. Only differences matter. */
   usedMs: number;
   hasWork: boolean;
 }
@@ -34,16 +34,16 @@ interface Share {
 export class TimeShares {
   readonly #thread: ThreadTime;
   readonly #isPaused: () => boolean;
-  readonly #shares: Share[] = [];
+  readonly #shares: ClassAccount[] = [];
   #inlineMs = 0;
   /** Inline work has been charged up to this time. */
-  #chargedMs: number;
+  #chargedUntilMs: number;
   #isRunning = false;
 
   constructor(thread: ThreadTime, isPaused: () => boolean) {
     this.#thread = thread;
     this.#isPaused = isPaused;
-    this.#chargedMs = thread.busyMs();
+    this.#chargedUntilMs = thread.busyMs();
   }
 
   add(queue: WorkQueue): void {
@@ -61,8 +61,8 @@ export class TimeShares {
   }
 
   /**
-   * Runs slices until inline work has used the least time, but at least one. `endSlice` writes a slice's output, and
-   * its time is charged to that slice. Returns true if work is left.
+   * Runs at least one slice, and continues until inline work is the class with the least time used. `endSlice` writes a
+   * slice's output, and its time is charged to that slice. Returns true if work is left.
    */
   run(endSlice: () => void): boolean {
     this.#chargeInline(sliceMsMin);
@@ -70,13 +70,13 @@ export class TimeShares {
     if (next === undefined) return false;
     // Inline work accumulates no credit while the thread is underused.
     this.#inlineMs = Math.max(this.#inlineMs, next.usedMs);
-    const untilMs = this.#chargedMs + lagMsMax;
+    const deadlineMs = this.#chargedUntilMs + lagMsMax;
     this.#isRunning = true;
     try {
       do {
         this.#step(next, endSlice);
         next = this.#next();
-      } while (next !== undefined && next.usedMs < this.#inlineMs && this.#chargedMs < untilMs);
+      } while (next !== undefined && next.usedMs < this.#inlineMs && this.#chargedUntilMs < deadlineMs);
     } finally {
       this.#isRunning = false;
       this.#thread.enter('inline');
@@ -84,23 +84,23 @@ export class TimeShares {
     return next !== undefined;
   }
 
-  #step(share: Share, endSlice: () => void): void {
+  #step(share: ClassAccount, endSlice: () => void): void {
     const { queue } = share;
     this.#thread.enter(queue.name);
     queue.step();
     const weight = queue.weight?.() ?? 1;
     endSlice();
     const nowMs = this.#thread.busyMs();
-    share.usedMs += Math.max(sliceMsMin, nowMs - this.#chargedMs) / weight;
-    this.#chargedMs = nowMs;
+    share.usedMs += Math.max(sliceMsMin, nowMs - this.#chargedUntilMs) / weight;
+    this.#chargedUntilMs = nowMs;
   }
 
   #chargeInline(minMs: number): void {
     const thread = this.#thread;
     thread.enter('inline');
     const beforeMs = this.#inlineMs;
-    this.#inlineMs += Math.min(Math.max(minMs, thread.enteredMs - this.#chargedMs), lagMsMax);
-    this.#chargedMs = thread.enteredMs;
+    this.#inlineMs += Math.min(Math.max(minMs, thread.enteredMs - this.#chargedUntilMs), lagMsMax);
+    this.#chargedUntilMs = thread.enteredMs;
     for (const share of this.#shares) {
       // A class that was idle gets credit only for the turn in which its work arrived.
       const floorMs = share.hasWork ? this.#inlineMs - lagMsMax : beforeMs;
@@ -108,10 +108,10 @@ export class TimeShares {
     }
   }
 
-  /** The class with work that has used the least time. */
-  #next(): Share | undefined {
+  /** Returns the runnable class with the least time used. */
+  #next(): ClassAccount | undefined {
     const isPaused = this.#isPaused();
-    let next: Share | undefined;
+    let next: ClassAccount | undefined;
     for (const share of this.#shares) {
       share.hasWork = !isPaused && share.queue.hasWork();
       if (share.hasWork && (next === undefined || share.usedMs < next.usedMs)) next = share;

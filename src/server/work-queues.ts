@@ -27,7 +27,7 @@ export function workQueues(
     { name: 'apply', hasWork: () => member.isApplying, step: () => member.applyMore() },
     {
       name: 'watch',
-      hasWork: () => rounds.isBehind,
+      hasWork: () => rounds.hasWork,
       step: catchUp,
       weight: () => (rounds.isReplaying ? 1 : laggingWeight),
     },

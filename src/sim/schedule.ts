@@ -39,14 +39,14 @@ export class Schedule {
   }
 
   /**
-   * Runs events for `ms`, or until `holds` returns true. After each event, the promises that it has settled run.
-   * Resolves to whether `holds` has come true.
+   * Runs events for `ms`, or until `isDone` returns true. Drains the microtask queue after each event. Resolves to the
+   * last result of `isDone`.
    */
-  async run(ms: number, holds: () => boolean = () => false): Promise<boolean> {
+  async run(ms: number, isDone: () => boolean = () => false): Promise<boolean> {
     const untilMs = this.nowMs + ms;
     await promisesSettled();
     // From here on this code runs as a microtask, so `nextTick` alone waits for all other microtasks.
-    for (; !holds(); await new Promise<void>(inNextTick)) if (!this.step(untilMs)) return holds();
+    for (; !isDone(); await new Promise<void>(inNextTick)) if (!this.step(untilMs)) return isDone();
     return true;
   }
 

@@ -8,12 +8,12 @@ export class Leaderless {
 
   constructor(server: Server) {
     this.#server = server;
-    server.scheduler.add({ run: () => this.#isActive && this.#depose() });
+    server.scheduler.add({ run: () => this.#isActive && this.#forceStepDown() });
   }
 
   start(): void {
     this.#isActive = true;
-    this.#depose();
+    this.#forceStepDown();
     // End the turn now, so that the very next request finds no leader.
     this.#server.assembled.member.endTurn();
   }
@@ -23,7 +23,7 @@ export class Leaderless {
     this.#server.assembled.loop.campaign();
   }
 
-  #depose(): void {
+  #forceStepDown(): void {
     const { raft } = this.#server.assembled.node;
     raft.becomeFollower(raft.term + 1, noMember);
   }

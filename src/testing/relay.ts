@@ -21,7 +21,7 @@ export class Relay implements Disposable {
     const { protocol, port } = new URL(memberUrl);
     this.#server = server;
     this.url = `${protocol}//127.0.0.1:${(server.address() as AddressInfo).port}`;
-    server.on('connection', (client) => this.#join(client, connect(Number(port), '127.0.0.1')));
+    server.on('connection', (client) => this.#pipe(client, connect(Number(port), '127.0.0.1')));
   }
 
   static async to(memberUrl: string): Promise<Relay> {
@@ -32,7 +32,7 @@ export class Relay implements Disposable {
     return new Relay(server, memberUrl);
   }
 
-  #join(client: Socket, upstream: Socket): void {
+  #pipe(client: Socket, upstream: Socket): void {
     for (const [socket, other] of [
       [client, upstream],
       [upstream, client],

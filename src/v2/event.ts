@@ -1,7 +1,4 @@
-/**
- * What a request did to the store. The JSON is encoded once: clients, watchers and the record of the event share its
- * bytes.
- */
+/** A change event of the v2 store. Its JSON is encoded once, and shared by the response, watchers and storage. */
 import { type Bytes, text } from '../base/bytes.js';
 import { Slab } from '../base/collections/slab.js';
 import { AsciiLiteral, writeAscii } from '../wire/ascii.js';
@@ -33,7 +30,7 @@ interface Change {
   /** The node's content after and before the change. */
   readonly now: Content;
   readonly before: Content | undefined;
-  /** The file that had `before`, if a directory has taken its place. */
+  /** The file that `before` belongs to, if a directory replaced it. */
   readonly replaced?: Node | undefined;
   readonly nowMs: number;
   readonly isRefresh: boolean;
@@ -42,9 +39,9 @@ interface Change {
 /** A slab suits events, because they are dropped oldest first. */
 const slab = new Slab();
 const out = new Writer();
-const beforeAction = new AsciiLiteral('{"action":"');
-const beforeNode = new AsciiLiteral('","node":');
-const beforePrevious = new AsciiLiteral(',"prevNode":');
+const actionPrefix = new AsciiLiteral('{"action":"');
+const nodePrefix = new AsciiLiteral('","node":');
+const prevNodePrefix = new AsciiLiteral(',"prevNode":');
 
 export function eventOf(change: Change): V2Event {
   const { action, index, node, before, isRefresh } = change;
@@ -55,19 +52,19 @@ export function eventOf(change: Change): V2Event {
     path: node.path,
     removesDirectory: (action === 'delete' || action === 'expire') && node.children !== undefined,
     isCreation: action === 'create' || (action === 'set' && before === undefined),
-    line: lineOf(change),
+    line: encodeEvent(change),
   };
 }
 
-function lineOf({ action, node, now, before, nowMs, replaced = node }: Change): Bytes {
+function encodeEvent({ action, node, now, before, nowMs, replaced = node }: Change): Bytes {
   out.reset();
-  beforeAction.writeTo(out);
+  actionPrefix.writeTo(out);
   writeAscii(out, action);
-  beforeNode.writeTo(out);
+  nodePrefix.writeTo(out);
   if (action === 'delete' || action === 'compareAndDelete' || action === 'expire') writeRemovedNode(out, node, now);
   else writeNode(out, node, now, nowMs);
   if (before !== undefined) {
-    beforePrevious.writeTo(out);
+    prevNodePrefix.writeTo(out);
     writeNode(out, replaced, before, nowMs);
   }
   writeAscii(out, '}\n');
@@ -75,7 +72,7 @@ function lineOf({ action, node, now, before, nowMs, replaced = node }: Change): 
 }
 
 /** Reads an event that was recorded as `line`. */
-export function recordedEvent(line: Bytes, index: number, isRefresh: boolean): V2Event {
+export function decodeEvent(line: Bytes, index: number, isRefresh: boolean): V2Event {
   type Recorded = { action: Action; node: { key: string; dir?: true }; prevNode?: object };
   const { action, node, prevNode } = JSON.parse(text(line)) as Recorded;
   return {

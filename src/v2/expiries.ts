@@ -1,13 +1,13 @@
 /**
  * The nodes that expire, in a heap with the next one on top.
  *
- * Members must expire nodes in the same order, because each expiry takes an index. So nodes that expire at the same time
- * are ordered by their paths.
+ * Members must expire nodes in the same order, because each expiry increments the store's index. So nodes that expire
+ * at the same time are ordered by their paths.
  */
 import { check } from '../base/check.js';
 import type { Node } from './node.js';
 
-export class Expiries {
+export class ExpiryHeap {
   readonly #heap: Node[] = [];
 
   /** The node that expires next. */
@@ -16,17 +16,17 @@ export class Expiries {
   }
 
   add(node: Node): void {
-    check(node.heapAt < 0, 'a node is in the heap once');
+    check(node.heapIndex < 0, 'a node is in the heap once');
     this.#place(node, this.#heap.length);
     this.#siftUp(node);
   }
 
   /** Does nothing if the node does not expire. */
   remove(node: Node): void {
-    const at = node.heapAt;
+    const at = node.heapIndex;
     if (at < 0) return;
     const last = this.#heap.pop() as Node;
-    node.heapAt = -1;
+    node.heapIndex = -1;
     if (last === node) return;
     this.#place(last, at);
     this.#siftUp(last);
@@ -39,12 +39,12 @@ export class Expiries {
 
   #place(node: Node, at: number): void {
     this.#heap[at] = node;
-    node.heapAt = at;
+    node.heapIndex = at;
   }
 
   #siftUp(node: Node): void {
-    while (node.heapAt > 0) {
-      const parent = this.#heap[(node.heapAt - 1) >> 1] as Node;
+    while (node.heapIndex > 0) {
+      const parent = this.#heap[(node.heapIndex - 1) >> 1] as Node;
       if (!isBefore(node, parent)) return;
       this.#swap(node, parent);
     }
@@ -52,8 +52,8 @@ export class Expiries {
 
   #siftDown(node: Node): void {
     for (;;) {
-      const left = this.#heap[2 * node.heapAt + 1];
-      const right = this.#heap[2 * node.heapAt + 2];
+      const left = this.#heap[2 * node.heapIndex + 1];
+      const right = this.#heap[2 * node.heapIndex + 2];
       const first = right !== undefined && left !== undefined && isBefore(right, left) ? right : left;
       if (first === undefined || !isBefore(first, node)) return;
       this.#swap(first, node);
@@ -61,8 +61,8 @@ export class Expiries {
   }
 
   #swap(a: Node, b: Node): void {
-    const at = a.heapAt;
-    this.#place(a, b.heapAt);
+    const at = a.heapIndex;
+    this.#place(a, b.heapIndex);
     this.#place(b, at);
   }
 }

@@ -1,7 +1,7 @@
 /**
  * The most recent events, for watches that start at a past index.
  *
- * It depends only on the events, so that all members keep the same ones.
+ * Eviction is deterministic, so all members keep the same events.
  */
 import type { V2Event } from './event.js';
 import { isPrivate } from './node.js';
@@ -9,12 +9,12 @@ import { isPrivate } from './node.js';
 const eventsMax = 1000;
 /** An empty store's index. etcd writes the first member and the cluster version before any client's key. */
 export const firstIndex = 3;
-/** Large values would otherwise be kept a thousand times. */
+/** Caps the history's memory, which could otherwise hold a thousand large values. */
 const bytesMax = 32 * 1024 ** 2;
 
 export class History {
   readonly #events: (V2Event | undefined)[] = new Array(eventsMax).fill(undefined);
-  /** The size of each, because reading it from an old event would miss the processor's cache. */
+  /** The size of each event. Stored separately to avoid a CPU cache miss on eviction. */
   readonly #sizes = new Uint32Array(eventsMax);
   #bytes = 0;
 
@@ -28,7 +28,7 @@ export class History {
   /** Adds the event of the next index. Evicts old ones as needed. */
   add(event: V2Event): void {
     const { index } = event;
-    // Recorded events may begin anywhere.
+    // Events loaded from disk may start at any index.
     if (this.#last === 0 && index > firstIndex + 1) this.start = index;
     while (index - this.start >= eventsMax || (this.#bytes + event.line.length > bytesMax && this.start < index)) {
       const at = this.start++ % eventsMax;

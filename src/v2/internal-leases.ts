@@ -1,5 +1,5 @@
 /**
- * Hides the leases of `marker-leases.ts` from clients, for whom they do not exist. Revoking one would delete the v2 store.
+ * Hides the leases of `marker-leases.ts` from clients. Revoking one would delete the v2 store.
  *
  * Requests are checked before they are proposed, never when they are applied: a Go member applies every entry, and all
  * members must agree. Only the exact ids are reserved, because clients may choose any other id.
@@ -13,7 +13,7 @@ import type { V2Store } from './store.js';
 export interface InternalLeases {
   has(id: LeaseId): boolean;
   /** The id to look up for a client. For an internal lease, it is `noLease`. */
-  visible(id: LeaseId): LeaseId;
+  maskInternal(id: LeaseId): LeaseId;
   /** Whether a grant would create a lease that counts as internal. */
   isReserved(id: LeaseId, ttlSeconds: bigint): boolean;
   /** Whether this is the lease of a v2 store that no member has any more. Revoking it allows a new store. */
@@ -22,7 +22,7 @@ export interface InternalLeases {
 
 export const noInternalLeases: InternalLeases = {
   has: () => false,
-  visible: (id) => id,
+  maskInternal: (id) => id,
   isReserved: () => false,
   isAbandoned: () => false,
 };
@@ -38,13 +38,13 @@ const isMarker = (id: LeaseId): boolean => id >= storeLease && id <= lastMarkerI
 
 export function internalLeases({ members, leases, v2 }: Stores): InternalLeases {
   const isInUse = (id: LeaseId) => id === storeLease || members.list().some((each) => memberMarker(each.id) === id);
-  // The lease of a removed member stays. Only its ID prefix and its TTL identify it.
+  // A removed member's marker lease remains, and is recognizable only by its ID prefix and maximum TTL.
   const hasMaxTtl = (id: LeaseId) => leases.has(id) && leases.ttlSecondsOf(leases.slotOf(id)) === ttlSecondsMax;
   const anyMemberHasStore = () => members.list().some(({ id }) => leases.has(memberMarker(id)));
   const has = (id: LeaseId) => isMarker(id) && (isInUse(id) || hasMaxTtl(id));
   return {
     has,
-    visible: (id) => (has(id) ? noLease : id),
+    maskInternal: (id) => (has(id) ? noLease : id),
     isReserved: (id, ttlSeconds) => isMarker(id) && (isInUse(id) || ttlSeconds === BigInt(ttlSecondsMax)),
     isAbandoned: (id) => id === storeLease && v2.state === 'lost' && !anyMemberHasStore(),
   };

@@ -1,6 +1,6 @@
 /**
  * The nodes of the v2 store on disk, and their values in memory. Each change is appended as a row to a large record, a
- * page. A record for each node would make the catalog rewrite 4 KiB for each change.
+ * page. One record per node would make the catalog rewrite 4 KiB for each change.
  *
  *     page 7: /a=1  /b=1        page 8: /a=2  /c=1        page 9: /c removed
  *
@@ -8,8 +8,8 @@
  * dropped, and its live rows (here `/b`) are appended again. That also frees the memory of old values, so the garbage
  * collector never sees them.
  *
- * Rule: pages are dropped oldest first. So the removal of a node is kept for as long as any row of that node. Rule: a
- * row never changes, so its value can still be read after its node has been updated.
+ * Rule: pages are dropped oldest first. So a node's removal row outlives its earlier rows. Rule: a row never changes,
+ * so its value can still be read after its node has been updated.
  */
 import { type Bytes, concatBytes, noBytes, uint64Bytes, uint64Of, utf8 } from '../base/bytes.js';
 import { buckets } from '../mvcc/buckets.js';
@@ -17,13 +17,13 @@ import type { ValueStore } from '../mvcc/value-store.js';
 import { writeAscii } from '../wire/ascii.js';
 import { Writer } from '../wire/proto/writer.js';
 import { type Node, nodeBytes, noPage } from './node.js';
-import { type Change, readRows, readSingleRow, rowBytesMax, writeRow } from './page-rows.js';
+import { type Change, readLegacyRow, readRows, rowBytesMax, writeRow } from './page-rows.js';
 
 /** A page's key is this prefix and its number. */
 export const pagePrefix = utf8('n~');
-/** Sizes here are those of `Node.bytes`. */
+/** All sizes in this file are in-memory estimates, as in `Node.bytes`. */
 const pageBytesMax = 128 * 1024;
-/** One commit rewrites this much plus twice what has changed, so that it stays short and still keeps up. */
+/** Each write moves up to this many live bytes plus twice the new bytes, so it stays short but keeps up with writes. */
 const movedBytesMin = 1024 * 1024;
 /** Pages are written one after another into buffers of this size. */
 const bufferBytes = 256 * 1024;
@@ -44,8 +44,8 @@ export class Journal {
   readonly #out = new Writer(0);
   /** Oldest first. */
   #pages: Page[] = [];
-  /** The page that takes rows, and where it begins in `#out`. */
-  #open: Page | undefined;
+  /** The page being appended to, and where it begins in `#out`. */
+  #openPage: Page | undefined;
   #openAt = 0;
   #bytes = 0;
   /** `#bytes` after the last `write`. */
@@ -61,48 +61,47 @@ export class Journal {
   /** Clears the state in memory, but not the records. */
   clear(): void {
     this.#pages = [];
-    this.#open = undefined;
+    this.#openPage = undefined;
     this.#bytes = 0;
     this.#writtenBytes = 0;
   }
 
   /**
-   * Appends a row. After a removal, the caller sets `page` of the node, and of all in it, to `noPage` before the next
-   * `write`.
+   * Appends a row. After a removal, the caller must set `page` to `noPage` on the node and its descendants before the
+   * next `write`.
    */
   append(change: Change): void {
-    const page = this.#pageFor(rowBytesMax(change));
+    const page = this.#beginRow(rowBytesMax(change));
     writeRow(this.#out, change);
-    this.#count(page, change);
-    if (page.bytes >= pageBytesMax) this.#close();
+    this.#trackRow(page, change);
+    if (page.bytes >= pageBytesMax) this.#closePage();
   }
 
-  /** Begins a row. */
-  #pageFor(bytesMax: number): Page {
+  #beginRow(bytesMax: number): Page {
     const out = this.#out;
     if (out.at + bytesMax > out.bytes.length) {
-      this.#close();
+      this.#closePage();
       out.bytes = new Uint8Array(Math.max(bytesMax, bufferBytes));
       out.reset();
     }
-    if (this.#open === undefined) this.#openAt = out.at;
-    writeAscii(out, this.#open === undefined ? '[' : ',');
-    this.#open ??= this.#addPage(undefined);
-    return this.#open;
+    if (this.#openPage === undefined) this.#openAt = out.at;
+    writeAscii(out, this.#openPage === undefined ? '[' : ',');
+    this.#openPage ??= this.#addPage(undefined);
+    return this.#openPage;
   }
 
-  #close(): void {
-    if (this.#open === undefined) return;
+  #closePage(): void {
+    if (this.#openPage === undefined) return;
     writeAscii(this.#out, ']');
-    this.#open.rows = this.#out.bytes.subarray(this.#openAt, this.#out.at);
-    this.#open = undefined;
+    this.#openPage.rows = this.#out.bytes.subarray(this.#openAt, this.#out.at);
+    this.#openPage = undefined;
   }
 
-  /** `liveBytes` is the size of all nodes. A page that is out of date by now is never written. */
+  /** Drops stale pages, then writes the remaining new ones. `liveBytes` is the size of all nodes. */
   write(liveBytes: number): void {
-    this.#close();
+    this.#closePage();
     this.#dropOldest(2 * liveBytes, movedBytesMin + 2 * (this.#bytes - this.#writtenBytes));
-    this.#close();
+    this.#closePage();
     this.#writtenBytes = this.#bytes;
     for (const page of this.#pages.slice(this.#pages.findLastIndex(({ key }) => key !== undefined) + 1)) {
       page.key = concatBytes([pagePrefix, uint64Bytes(++this.#lastNumber)]);
@@ -128,15 +127,15 @@ export class Journal {
   }
 
   /**
-   * Reads the next record, and returns the number of its rows. `replay` applies a change to the tree, and returns it as
-   * the tree has it.
+   * Reads the next record, and returns the number of its rows. `replay` applies a change to the tree, and returns the
+   * tree's own node for it.
    */
   load(key: Bytes, value: Bytes, replay: (change: Change) => Change): number {
     const isPage = key[1] === pagePrefix[1];
     if (isPage) this.#lastNumber = uint64Of(key.subarray(pagePrefix.length));
-    const rows = isPage ? readRows(value.slice()) : [readSingleRow(key, value)];
+    const rows = isPage ? readRows(value.slice()) : [readLegacyRow(key, value)];
     const page = this.#addPage(key.slice());
-    for (const row of rows) this.#count(page, replay(row));
+    for (const row of rows) this.#trackRow(page, replay(row));
     this.#writtenBytes = this.#bytes;
     return rows.length;
   }
@@ -147,7 +146,7 @@ export class Journal {
     return page;
   }
 
-  #count(page: Page, change: Change): void {
+  #trackRow(page: Page, change: Change): void {
     const bytes = typeof change === 'string' ? nodeBytes(change, 0) : change.bytes;
     page.bytes += bytes;
     this.#bytes += bytes;

@@ -6,7 +6,7 @@ import { forSeeds } from '../base/fixtures/seeds.js';
 import { jsonText } from '../base/text/json.js';
 import { writeInteger } from '../wire/ascii.js';
 import { Writer } from '../wire/proto/writer.js';
-import { escapeBytesMax, escaped, unescaped, writeString } from './json-bytes.js';
+import { escapeBytesMax, escapeJson, unescapeJson, writeString } from './json-bytes.js';
 
 const words = [
   '10.0.0.7:8080',
@@ -23,9 +23,9 @@ test('values, with any bytes in them', () => {
   forSeeds(2000, (random) => {
     const piece = () => (random.oneIn(3) ? Uint8Array.of(random.below(256)) : utf8(random.pick(words)));
     const value = concatBytes(Array.from({ length: random.below(5) }, piece));
-    const json = escaped(value);
+    const json = escapeJson(value);
     equal(`"${text(json.bytes.subarray(json.start, json.end))}"`, jsonText(text(value)));
-    equal(unescaped(json), text(value));
+    equal(unescapeJson(json), text(value));
     const out = new Writer(0);
     writeString(out, text(value));
     equal(`"${text(out.copy())}"`, jsonText(text(value)));

@@ -1,4 +1,4 @@
-/** JSON that is written as bytes, with the escapes of `jsonText`. Values never become strings on their way through. */
+/** Writes JSON directly as bytes, with the same escapes as `jsonText`, so values are never converted to strings. */
 import { type Bytes, noBytes, text, utf8 } from '../base/bytes.js';
 import { jsonText } from '../base/text/json.js';
 import { writeAscii } from '../wire/ascii.js';
@@ -21,8 +21,8 @@ const asciiEscapes = Array.from({ length: 0x80 }, (_, code) => escapeOf(code));
 const special = Uint8Array.from({ length: 0x100 }, (_, byte) => (asciiEscapes[byte]?.length === 1 ? 0 : 1));
 const scratch = new Writer();
 
-/** The result is valid until the next call, and for as long as `value` is. What is not UTF-8 becomes U+FFFD. */
-export function escaped(value: Bytes): Escaped {
+/** JSON-escapes `value`; invalid UTF-8 becomes U+FFFD. May alias `value`. Valid until the next call. */
+export function escapeJson(value: Bytes): Escaped {
   let hasSpecial = 0;
   for (let at = 0; at < value.length; at++) hasSpecial |= special[value[at] as number] as number;
   if (hasSpecial === 0) return { bytes: value, start: 0, end: value.length };
@@ -47,7 +47,7 @@ function writeEscaped(out: Writer, value: Bytes): void {
 const isSeparator = (value: Bytes, at: number): boolean =>
   value[at] === 0xe2 && value[at + 1] === 0x80 && ((value[at + 2] as number) | 1) === 0xa9;
 
-export function unescaped({ bytes, start, end }: Escaped): string {
+export function unescapeJson({ bytes, start, end }: Escaped): string {
   const content = text(bytes.subarray(start, end));
   return content.includes('\\') ? (JSON.parse(`"${content}"`) as string) : content;
 }

@@ -1,4 +1,4 @@
-/** The response to a read, written in pieces. If the store may change between them, it must be open in `Listings`. */
+/** Streams a read's response in chunks. Register it with `Listings` if the store may change between chunks. */
 import { type Bytes, noBytes } from '../base/bytes.js';
 import { AsciiLiteral, writeAscii } from '../wire/ascii.js';
 import { Writer } from '../wire/proto/writer.js';
@@ -7,7 +7,7 @@ import type { Content, Node } from './node.js';
 import { writeAfterValue, writeBeforeValue, writeHead, writeNode, writeTail } from './node-json.js';
 
 /** How much of a directory is listed. */
-export interface Scope {
+export interface ListOptions {
   /** All levels below it, instead of one. */
   readonly recursive: boolean;
   readonly sorted: boolean;
@@ -33,18 +33,18 @@ const beforeNode = new AsciiLiteral('{"action":"get","node":');
 
 export class Listing {
   readonly path: string;
-  readonly #scope: Scope;
+  readonly #options: ListOptions;
   readonly #readPoint: ReadPoint;
   readonly #open: OpenDirectory[] = [];
   /** The requested node, until its output starts. */
   #top: Node | undefined;
-  /** The file whose value is too long for one piece, and the part of the value that is left. */
+  /** The file whose value is too long for one chunk, and the part of the value that is left. */
   #file: Content | undefined;
   #rest = noBytes;
 
-  constructor(node: Node, scope: Scope, readPoint: ReadPoint) {
+  constructor(node: Node, scope: ListOptions, readPoint: ReadPoint) {
     this.path = node.path;
-    this.#scope = scope;
+    this.#options = scope;
     this.#readPoint = readPoint;
     this.#top = node;
   }
@@ -57,7 +57,7 @@ export class Listing {
     return this.#top === undefined && this.#file === undefined && this.#open.length === 0;
   }
 
-  /** Writes up to `max` more nodes, or fewer if they are large. The next call of any listing reuses the memory. */
+  /** Writes up to `max` more nodes, or fewer if they are large. All listings reuse the returned buffer. */
   take(max: number): Bytes {
     const bytesMax = max * typicalNodeBytes;
     out.reset();
@@ -77,7 +77,7 @@ export class Listing {
       if (child === undefined) this.#end(last);
       else {
         if (last.next++ > 0) writeAscii(out, ',');
-        this.#begin(child, this.#scope.recursive, bytesMax);
+        this.#begin(child, this.#options.recursive, bytesMax);
       }
     }
     if (this.isComplete) writeAscii(out, '}\n');
@@ -95,7 +95,7 @@ export class Listing {
       return;
     }
     const hasChildren = isListed && node.children !== undefined;
-    const children = hasChildren ? listings.childrenAt(node, index).list(this.#scope.sorted) : [];
+    const children = hasChildren ? listings.childrenAt(node, index).list(this.#options.sorted) : [];
     if (children.length === 0) return writeNode(out, node, content, nowMs);
     writeHead(out, node, content, nowMs);
     writeAscii(out, ',"nodes":[');

@@ -23,7 +23,7 @@ function change(store: V2Store, random: Random): void {
   else if (random.oneIn(3)) store.update(write);
   else store.set(write);
   finish(store.sweep(new Budget()) ?? store.expire(random.oneIn(20) ? 3e12 : 0, new Budget()));
-  if (random.oneIn(10)) store.record();
+  if (random.oneIn(10)) store.flush();
 }
 
 function begin(store: V2Store, path: string, scope = { recursive: true, sorted: true }) {

@@ -1,6 +1,6 @@
 /**
- * Lets a listing show the store as it was when it began, for as long as its client takes to read it. Writes never wait.
- * Before a node changes that an open listing contains, its old version is kept here, once for all listings.
+ * Snapshot isolation for listings, however slowly their clients read. Writes never wait: before a listed node changes,
+ * its old version is copied here, and shared by all listings.
  *
  *     listings at index    10        20   25          oldest first
  *     versions of a node   ──── a ──────┤── b ──┤     `a` is kept for 10 and 20, and `b` for 25
@@ -16,7 +16,7 @@ export const retainedBytesHigh = 32 << 20;
 export const retainedBytesMax = 128 << 20;
 /** The memory of one child: a slot in each of the two arrays of `Children`. */
 const childBytes = 16;
-/** Listings share the children of directories that have more than this. */
+/** Listings share one `Children` object for directories with more children than this. */
 const sharedChildrenMin = 100;
 
 /** The children of a directory that a listing shows, at one moment. */
@@ -64,7 +64,7 @@ export class Listings {
   /** The memory of all versions, roughly. */
   retainedBytes = 0;
 
-  /** The store must not have changed since the listing began. */
+  /** Registers a listing. The store must not have changed since the listing began. */
   open(listing: OpenListing): void {
     this.#open.push({ listing, versions: [] });
   }
@@ -121,7 +121,7 @@ export class Listings {
   }
 
   /** Must be called when a node leaves the tree. Listings may still refer to it, so its value is released. */
-  removed(node: Node): void {
+  onRemove(node: Node): void {
     if (this.#open.length === 0) return;
     this.beforeChange(node);
     node.assign({ ...node.content, value: emptyString });

@@ -1,7 +1,7 @@
 /**
- * Tracks which members keep the v2 store. A Go etcd member does not, so its snapshots would spread that gap.
+ * Tracks which members keep the v2 store. A Go etcd member does not, so its snapshots lack the v2 data.
  *
- * Each member that keeps the store has a lease that says so, and one more lease says that the cluster has a store. Go
+ * Each member that keeps the store holds a marker lease, and one more lease marks that the cluster has a store. Go
  * members replicate leases too. So every member reaches the same decision, from its own state:
  *
  *     a write is applied       only while each member that has a name has its marker
@@ -37,7 +37,7 @@ export interface MarkerStores {
 }
 
 /** The members that do not keep the store. Initial members always have names, and others once they publish. */
-export function withoutStore({ members, leases }: MarkerStores): readonly MemberId[] {
+export function membersWithoutStore({ members, leases }: MarkerStores): readonly MemberId[] {
   let without: MemberId[] | undefined;
   for (const { id, name } of members.list()) {
     if (name === '' || leases.has(memberMarker(id))) continue;
@@ -49,7 +49,7 @@ export function withoutStore({ members, leases }: MarkerStores): readonly Member
 
 /** Returns the reason if the store cannot be written now. */
 export function checkWritable(stores: MarkerStores): string | undefined {
-  const without = withoutStore(stores);
+  const without = membersWithoutStore(stores);
   if (without.length > 0) return `etcdserver: not all members keep the v2 store: ${without.map(idToHex).join(', ')}`;
   return stores.leases.has(storeLease) ? undefined : 'etcdserver: the v2 store is not open yet';
 }

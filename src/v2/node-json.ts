@@ -3,7 +3,7 @@
 import { AsciiLiteral, writeAscii, writeInteger } from '../wire/ascii.js';
 import type { Writer } from '../wire/proto/writer.js';
 import { writeString } from './json-bytes.js';
-import { type Content, type Node, permanent } from './node.js';
+import { type Content, type Node, noExpiry } from './node.js';
 import { timeText } from './time-text.js';
 
 const beforeKey = new AsciiLiteral('{"key":"');
@@ -12,19 +12,19 @@ const beforeTtl = new AsciiLiteral(',"ttl":');
 const beforeModified = new AsciiLiteral(',"modifiedIndex":');
 const beforeCreated = new AsciiLiteral(',"createdIndex":');
 
-/** The node without its children, as it is or was with `content`. */
+/** Writes the node with the given `content`, without its children. */
 export function writeNode(out: Writer, node: Node, content: Content, nowMs: number): void {
   writeHead(out, node, content, nowMs);
   writeTail(out, content);
 }
 
-/** A removed node has neither value nor TTL. */
+/** Writes a removed node, which has neither value nor TTL. */
 export function writeRemovedNode(out: Writer, node: Node, content: Content): void {
   writeKey(out, node);
   writeTail(out, content);
 }
 
-/** The first half of a node, before its children. */
+/** Writes the fields that come before the node's children. */
 export function writeHead(out: Writer, node: Node, content: Content, nowMs: number): void {
   if (node.path === '') return writeAscii(out, '{"dir":true');
   if (node.children === undefined) {
@@ -38,7 +38,7 @@ export function writeHead(out: Writer, node: Node, content: Content, nowMs: numb
   }
 }
 
-/** The first half of a file is this, its value, and `writeAfterValue`. */
+/** Writes a file's JSON up to its value. Follow it with the value and `writeAfterValue`. */
 export function writeBeforeValue(out: Writer, file: Node): void {
   writeKey(out, file);
   beforeValue.writeTo(out);
@@ -50,7 +50,7 @@ export function writeAfterValue(out: Writer, content: Content, nowMs: number): v
 }
 
 function writeExpiry(out: Writer, { expiresMs }: Content, nowMs: number): void {
-  if (expiresMs === permanent) return;
+  if (expiresMs === noExpiry) return;
   writeAscii(out, `,"expiration":"${timeText(expiresMs)}"`);
   writeUnlessZero(out, beforeTtl, Math.ceil((expiresMs - nowMs) / 1000));
 }

@@ -1,12 +1,12 @@
 /** A file or a directory of the v2 store. */
 import { compareBytes, noBytes, utf8 } from '../base/bytes.js';
 import type { Writer } from '../wire/proto/writer.js';
-import { type Escaped, unescaped } from './json-bytes.js';
+import { type Escaped, unescapeJson } from './json-bytes.js';
 
 /** A node created with an expiry before the year 2000 is permanent. Source: etcd `minExpireTime`. */
 const expiresMsMin = 946_684_800_000;
-export const permanent = 0;
-/** The directory of the users. Its name begins like a hidden one, and requests for it are rejected. */
+export const noExpiry = 0;
+/** The internal directory for v2 users and roles. It is hidden from listings, and requests for it are rejected. */
 export const privateName = '_\0users';
 export const privateRoot = `/${privateName}`;
 export const isPrivate = (path: string): boolean =>
@@ -24,7 +24,7 @@ export const noPage = 0;
 export interface Content {
   readonly created: number;
   readonly modified: number;
-  /** Unix milliseconds, or `permanent`. */
+  /** Unix milliseconds, or `noExpiry`. */
   readonly expiresMs: number;
   /** Empty for a directory. */
   readonly value: Escaped;
@@ -36,13 +36,13 @@ export class Node {
   readonly children: Map<string, Node> | undefined;
   created = 0;
   modified = 0;
-  expiresMs = permanent;
-  /** The position in the heap of `Expiries`, or -1. */
-  heapAt = -1;
+  expiresMs = noExpiry;
+  /** The position in the heap of `ExpiryHeap`, or -1. */
+  heapIndex = -1;
   /** The page of the `Journal` that has its latest row. */
   page = noPage;
-  /** The value is in that row. Three fields instead of an object, which each write would leave as old garbage. */
-  #memory = noBytes;
+  /** The value's location in that row. Inlined, as an object per write would become old-generation garbage. */
+  #valueBuffer = noBytes;
   #valueStart = 0;
   valueBytes = 0;
 
@@ -52,29 +52,29 @@ export class Node {
     this.assign(content);
   }
 
-  /** The value's memory is only borrowed, until `moveValue`. */
+  /** Sets the content. The value is not copied, so its buffer must stay valid until `moveValue`. */
   assign({ created, modified, expiresMs, value }: Content): void {
     this.created = created;
     this.modified = modified;
     this.expiresMs = expiresMs;
-    this.#memory = value.bytes;
+    this.#valueBuffer = value.bytes;
     this.#valueStart = value.start;
     this.valueBytes = value.end - value.start;
   }
 
   /** Copies the value to `out`, and points the node at the copy. */
   moveValue(out: Writer): void {
-    out.raw(this.#memory, this.#valueStart, this.#valueStart + this.valueBytes);
-    this.#memory = out.bytes;
+    out.raw(this.#valueBuffer, this.#valueStart, this.#valueStart + this.valueBytes);
+    this.#valueBuffer = out.bytes;
     this.#valueStart = out.at - this.valueBytes;
   }
 
   get value(): Escaped {
-    return { bytes: this.#memory, start: this.#valueStart, end: this.#valueStart + this.valueBytes };
+    return { bytes: this.#valueBuffer, start: this.#valueStart, end: this.#valueStart + this.valueBytes };
   }
 
   get valueText(): string {
-    return unescaped(this.value);
+    return unescapeJson(this.value);
   }
 
   /** A copy of the current content, which later changes do not affect. */
@@ -113,7 +113,7 @@ export function isValidPath(path: string): boolean {
 
 export const nameOf = (path: string): string => path.slice(path.lastIndexOf('/') + 1);
 export const parentOf = (path: string): string => path.slice(0, path.lastIndexOf('/'));
-export const expiryAtCreation = (expiresMs: number): number => (expiresMs < expiresMsMin ? permanent : expiresMs);
+export const expiryAtCreation = (expiresMs: number): number => (expiresMs < expiresMsMin ? noExpiry : expiresMs);
 
 const surrogate = /[\ud800-\udfff]/;
 

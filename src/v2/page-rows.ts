@@ -11,8 +11,8 @@ import { type Bytes, text, utf8 } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { writeAscii, writeInteger } from '../wire/ascii.js';
 import type { Writer } from '../wire/proto/writer.js';
-import { type Escaped, emptyString, escapeBytesMax, escaped, unescaped, writeString } from './json-bytes.js';
-import { Node, permanent } from './node.js';
+import { type Escaped, emptyString, escapeBytesMax, escapeJson, unescapeJson, writeString } from './json-bytes.js';
+import { Node, noExpiry } from './node.js';
 
 /** A node, or the path of one that was removed with everything in it. */
 export type Change = Node | string;
@@ -27,7 +27,7 @@ export const rowBytesMax = (change: Change): number =>
     ? escapeBytesMax * change.length
     : escapeBytesMax * change.path.length + change.valueBytes);
 
-/** Also points a file's value at the row. `out` needs `rowBytesMax` free bytes, and must never be overwritten. */
+/** Writes a row and repoints a file's value at it. `out` needs `rowBytesMax` free bytes and must not be reused. */
 export function writeRow(out: Writer, change: Change): void {
   if (typeof change === 'string') return writeQuoted(out, change);
   out.byte(openBracket);
@@ -54,7 +54,7 @@ function writeNumber(out: Writer, number: number): void {
   writeInteger(out, number);
 }
 
-/** The returned nodes reference the memory of `page`. */
+/** Parses a page. The returned nodes reference its memory. */
 export function readRows(page: Bytes): Change[] {
   const reader = new RowReader(page);
   const rows: Change[] = [];
@@ -72,9 +72,9 @@ class RowReader {
   }
 
   row(): Change {
-    if (this.#page[this.#at] === quote) return unescaped(this.#string());
+    if (this.#page[this.#at] === quote) return unescapeJson(this.#string());
     check(this.#page[this.#at++] === openBracket, 'a row is a path or an array');
-    const path = unescaped(this.#string());
+    const path = unescapeJson(this.#string());
     const [created, modified, expiresMs] = [this.#number(), this.#number(), this.#number()];
     const isFile = this.hasMore();
     const value = isFile ? this.#string() : emptyString;
@@ -111,11 +111,11 @@ class RowReader {
 
 const isDigit = (byte = 0): boolean => byte >= 0x30 && byte <= 0x39;
 
-/** Earlier versions wrote a record for each node, under "n" and its path. These come before all pages. */
-export function readSingleRow(key: Bytes, json: Bytes): Node {
+/** Reads the old format of one record per node, keyed by "n" and its path. Such records sort before all pages. */
+export function readLegacyRow(key: Bytes, json: Bytes): Node {
   type Single = { created: number; modified: number; expires?: number; value?: string };
-  const { created, modified, expires: expiresMs = permanent, value: raw } = JSON.parse(text(json)) as Single;
-  const { bytes, start, end } = escaped(utf8(raw ?? ''));
+  const { created, modified, expires: expiresMs = noExpiry, value: raw } = JSON.parse(text(json)) as Single;
+  const { bytes, start, end } = escapeJson(utf8(raw ?? ''));
   const value = { bytes: bytes.slice(start, end), start: 0, end: end - start };
   return new Node(text(key.subarray(1)), raw === undefined, { created, modified, expiresMs, value });
 }

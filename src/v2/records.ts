@@ -6,14 +6,14 @@
  *     "open"            empty: the cluster has a v2 store
  *     "taken"           the applied index at which a snapshot was taken; only in snapshots
  *
- * Changes are collected in memory until somebody needs the records, which is at most ten times a second. So an event
- * that is evicted quickly is never written.
+ * Changes are buffered in memory and flushed on demand, at most ten times a second. So an event that is evicted quickly
+ * is never written.
  */
 import { type Bytes, concatBytes, noBytes, uint64Bytes, uint64Of, utf8 } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { buckets, readRecordedNumber, v2OpenKey, v2TakenKey } from '../mvcc/buckets.js';
 import type { ValueStore } from '../mvcc/value-store.js';
-import { recordedEvent, type V2Event } from './event.js';
+import { decodeEvent, type V2Event } from './event.js';
 import type { History } from './history.js';
 import { Journal, pagePrefix } from './journal.js';
 import type { Change } from './page-rows.js';
@@ -57,8 +57,8 @@ export class Records {
   /**
    * Returns whether there is a store that can be used. `applied` is the index that is recorded with the data.
    *
-   * Go etcd members neither write nor delete these records. So they are stale if their snapshot's other data is newer.
-   * The `taken` record reveals this, and is deleted after one check.
+   * Go etcd members neither write nor delete these records. So they are stale if `applied` is beyond the index in the
+   * `taken` record, which is deleted after one check.
    */
   checkUsable(applied: number): boolean {
     const takenAt = readRecordedNumber(this.#values, v2TakenKey, buckets.v2);
@@ -133,7 +133,7 @@ export class Records {
     for (let at = 0; at < block.length; index++) {
       const end = block.indexOf(lineEnd, at + 1) + 1;
       check(end > 0, 'each event in a record ends with a line end');
-      sink.event(recordedEvent(block.slice(at + 1, end), index, block[at] === refreshFlag[0]));
+      sink.event(decodeEvent(block.slice(at + 1, end), index, block[at] === refreshFlag[0]));
       at = end;
     }
     this.#blocks.push({ first, last: index - 1 });

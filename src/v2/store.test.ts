@@ -108,14 +108,14 @@ test('a store continues from its records', () => {
       const request = draw(random, nowMs);
       deepEqual(request(restarted), request(running));
       if (random.below(10) === 0) for (const store of [restarted, running]) finish(store.expire(nowMs, new Budget()));
-      if (random.below(3) === 0) restarted.record();
+      if (random.below(3) === 0) restarted.flush();
       if (random.below(20) === 0) {
-        restarted.record();
+        restarted.flush();
         restarted = loaded(values, 1 + random.below(20));
         equal(listing(restarted), listing(running));
       }
       const since = 1 + random.below(running.index);
-      deepEqual(shown(restarted.pastEvent('/a', true, since)), shown(running.pastEvent('/a', true, since)));
+      deepEqual(shown(restarted.findPastEvent('/a', true, since)), shown(running.findPastEvent('/a', true, since)));
       equal(restarted.nextExpiryMs, running.nextExpiryMs);
     }
     deepEqual(listing(restarted), listing(running));
@@ -126,7 +126,7 @@ test('removed directories and expired nodes leave only their events', () => {
   const values = new MemoryValues();
   const store = opened(values);
   for (let i = 0; i < 500; i++) store.set(write(`/d/${i % 10}/${i}`, { expiresMs: 1_900_000_000_000 }));
-  store.record();
+  store.flush();
   store.set(write('/t', { expiresMs: 1_800_000_001_000 }));
   store.delete('/d', { isDirectory: false, recursive: true }, 0);
   const budget = new Budget(100);
@@ -136,7 +136,7 @@ test('removed directories and expired nodes leave only their events', () => {
   for (budget.renew(); work.next().done !== true; budget.renew()) slices++;
   ok(slices > 10, 'a large directory is removed in slices');
   finish(store.expire(1_800_000_001_000, budget));
-  store.record();
+  store.flush();
   // All events, and the mark that the store is open.
   deepEqual(recordNames(values), ['e4', 'e504', 'open']);
   equal(journalBytes(values), 0);
@@ -153,7 +153,7 @@ test('the journal stays within twice its nodes, under settings that rest, heartb
     store.set(write(`/services/web/10.0.0.${i % 200}`, { value, expiresMs: 1_800_000_030_000 + i }));
     queued.push((store.createInOrder(write('/queue', { value })) as V2Event).path);
     if (queued.length > 100) store.delete(queued.shift() ?? '', { isDirectory: false, recursive: false }, 0);
-    if (i % 50 === 0) store.record();
+    if (i % 50 === 0) store.flush();
     if (i % 3000 !== 0) continue;
     const all = listing(store);
     ok(journalBytes(values) < 2 * all.length);
@@ -174,7 +174,7 @@ test('the records of earlier versions, one for each node, are read and replaced'
   store.delete('/d/b', { isDirectory: false, recursive: false }, 0);
   for (let i = 0; i < 10; i++) {
     store.set(write('/d/c', { value: String(i) }));
-    store.record();
+    store.flush();
     equal(listing(loaded(values)), listing(store));
   }
   equal(values.getRecord(buckets.v2, utf8('n/d/a')), undefined);
@@ -190,7 +190,7 @@ test('pages are JSON, and any path, value and time is read from them', () => {
     store.update(write(pathOf(i), { value, expiresMs: (i - 1) * 1_900_000_000_000 }));
   }
   store.delete(pathOf(2), { isDirectory: false, recursive: false }, 0);
-  store.record();
+  store.flush();
   values.scanRecords(buckets.v2, (key, page) => key[0] !== 0x6e || Array.isArray(JSON.parse(text(page))));
   const again = loaded(values);
   equal(listing(again), listing(store));
@@ -205,7 +205,7 @@ test('values keep nothing of the memory of their requests, and one that changes 
     store.set(request);
     request.value.fill(0);
   }
-  store.record();
+  store.flush();
   ok(journalBytes(values) < 3000);
   for (const each of [store, loaded(values)]) equal(each.valueOf('/hot'), '9999'.padStart(1000, 'x'));
 });
@@ -215,15 +215,15 @@ test('events are written in blocks, until they are forgotten', () => {
   const store = opened(values);
   const value = 'x'.repeat(100_000);
   for (let i = 0; i < 4; i++) store.set(write('/large', { value }));
-  store.record();
+  store.flush();
   store.set(write('/small'));
-  store.record();
-  store.record();
+  store.flush();
+  store.flush();
   deepEqual(recordNames(values), ['e4', 'e6', 'e8', 'open']);
-  deepEqual(shown(loaded(values).pastEvent('', true, 7)), shown(store.pastEvent('', true, 7)));
+  deepEqual(shown(loaded(values).findPastEvent('', true, 7)), shown(store.findPastEvent('', true, 7)));
   // More changes than are remembered.
   for (let i = 0; i < 2000; i++) store.set(write('/small'));
-  store.record();
+  store.flush();
   deepEqual(recordNames(values), ['e1009', 'open']);
 });
 
@@ -231,23 +231,23 @@ test('nodes that expire together do so in the order of their paths', () => {
   const store = opened();
   for (const path of ['/c', '/a', '/b']) store.set(write(path, { expiresMs: 1_800_000_000_500 }));
   finish(store.expire(1_800_000_000_500, new Budget()));
-  const ended = [7, 8, 9].map((index) => (store.pastEvent('', true, index) as V2Event).path);
+  const ended = [7, 8, 9].map((index) => (store.findPastEvent('', true, index) as V2Event).path);
   deepEqual(ended, ['/a', '/b', '/c']);
 });
 
 test('the history keeps a thousand events, and fewer if they are large', () => {
   const store = opened();
   for (let i = 0; i < 1500; i++) store.set(write('/a', { value: String(i) }));
-  deepEqual(store.pastEvent('/a', false, 503), {
+  deepEqual(store.findPastEvent('/a', false, 503), {
     error: 'eventIndexCleared',
     cause: 'the requested history has been cleared [504/503]',
     index: 1503,
   });
-  equal((store.pastEvent('/a', false, 504) as V2Event).index, 504);
+  equal((store.findPastEvent('/a', false, 504) as V2Event).index, 504);
   const value = 'x'.repeat(1_000_000);
   for (let i = 0; i < 40; i++) store.set(write('/a', { value }));
-  ok(isV2Error(store.pastEvent('/a', false, store.index - 20) ?? {}));
-  equal((store.pastEvent('/a', false, store.index) as V2Event).index, store.index);
+  ok(isV2Error(store.findPastEvent('/a', false, store.index - 20) ?? {}));
+  equal((store.findPastEvent('/a', false, store.index) as V2Event).index, store.index);
 });
 
 test('a store that is full refuses more, but still shrinks', () => {
@@ -263,7 +263,7 @@ test('records that a member of etcd has carried along are not trusted', () => {
   const values = new MemoryValues();
   const before = opened(values);
   before.set(write('/a'));
-  before.record();
+  before.flush();
   values.setRecord(buckets.v2, new TextEncoder().encode('taken'), new Uint8Array([0, 0, 0, 0, 0, 0, 0, 9]));
   // A snapshot that was taken at this index is up to date, also if its data go into a new cluster.
   const restored = new MemoryValues();

@@ -4,7 +4,7 @@
  *     request -> `Tree` changes -> event -> `History` and `Watchers`
  *
  * It is replicated state, so it changes only as entries are applied, and its clock is the time in the entry. A rejected
- * request changes nothing. All rules are etcd's, odd ones too.
+ * request changes nothing. The behavior matches etcd's, including its quirks.
  */
 import type { Bytes } from '../base/bytes.js';
 import type { Budget, Work } from '../base/tasks/work.js';
@@ -12,8 +12,8 @@ import type { ValueStore } from '../mvcc/value-store.js';
 import type { V2Error } from './errors.js';
 import { eventOf, type V2Event } from './event.js';
 import { firstIndex, History } from './history.js';
-import { type Escaped, emptyString, escaped, lengthOf } from './json-bytes.js';
-import { Listing, type Scope } from './listing.js';
+import { type Escaped, emptyString, escapeJson, lengthOf } from './json-bytes.js';
+import { Listing, type ListOptions } from './listing.js';
 import type { Listings } from './listings.js';
 import { type Content, expiryAtCreation, Node, nodeBytes, privateName } from './node.js';
 import type { Change } from './page-rows.js';
@@ -48,7 +48,7 @@ export interface Comparison {
   readonly prevIndex: bigint;
 }
 
-/** `lost`: this member got its data from one that did not have the v2 store. */
+/** `lost`: this member was restored from the snapshot of a member without the v2 store. */
 export type StoreState = 'closed' | 'open' | 'lost';
 
 export class V2Store {
@@ -74,14 +74,14 @@ export class V2Store {
     return this.#tree.expiries.next?.expiresMs ?? Number.POSITIVE_INFINITY;
   }
 
-  /** The cluster has a v2 store from now on. */
+  /** Marks the cluster as having a v2 store. */
   open(): void {
     if (this.state !== 'closed') return;
     this.state = 'open';
     this.#records.open();
   }
 
-  /** The cluster has no v2 store any more. Members that had lost theirs are like the others again. */
+  /** Deletes the v2 store. This also resets the `lost` state. */
   close(): void {
     this.clear();
     this.#records.dropAll(Number.POSITIVE_INFINITY);
@@ -118,13 +118,13 @@ export class V2Store {
     return true;
   }
 
-  /** Writes all changes to the records. No request may be partly applied. */
-  record(): void {
+  /** Writes all changes to the records. Must not be called while a request is partly applied. */
+  flush(): void {
     this.#records.write(this.#history, this.#tree.bytes);
   }
 
   /** Begins to read a node with its children. If that takes several turns, it must be opened in `listings`. */
-  read(path: string, scope: Scope, nowMs: number): Listing | V2Error {
+  read(path: string, scope: ListOptions, nowMs: number): Listing | V2Error {
     const node = this.#tree.find(path, this.index);
     return isV2Error(node) ? node : new Listing(node, scope, { listings: this.listings, index: this.index, nowMs });
   }
@@ -141,7 +141,7 @@ export class V2Store {
   }
 
   /** The index of a node's last change; 0 if there is no such node. */
-  modifiedOf(path: string): number {
+  modifiedIndexOf(path: string): number {
     const node = this.#tree.find(path, this.index);
     return isV2Error(node) ? 0 : node.modified;
   }
@@ -159,12 +159,12 @@ export class V2Store {
 
   /** Adds a node of another store, with its indexes. Its directory must have been added before. */
   importNode(node: Node): void {
-    this.#tree.add(node, this.#tree.nearest(node.path));
+    this.#tree.add(node, this.#tree.findNearest(node.path));
   }
 
   /** Creates a file or a directory that must not exist. */
   create(write: Write): V2Result {
-    return this.stats.count('create', this.#put('create', write, escaped(write.value)));
+    return this.stats.count('create', this.#put('create', write, escapeJson(write.value)));
   }
 
   /** Creates a file whose name is the next index, so that names are in the order of their creation. */
@@ -175,7 +175,7 @@ export class V2Store {
 
   /** Creates a file or a directory, or replaces a file. */
   set(write: Write): V2Result {
-    if (!write.isRefresh) return this.stats.count('sets', this.#put('set', write, escaped(write.value)));
+    if (!write.isRefresh) return this.stats.count('sets', this.#put('set', write, escapeJson(write.value)));
     const node = this.#tree.find(write.path, this.index);
     return this.stats.count('sets', isV2Error(node) ? node : this.#put('set', write, node.value));
   }
@@ -184,14 +184,14 @@ export class V2Store {
     const { path, nowMs, isRefresh } = write;
     const { index } = this;
     if (path === '') return { error: 'rootReadOnly', cause: '/', index };
-    const nearest = this.#tree.nearest(path);
+    const nearest = this.#tree.findNearest(path);
     const replaced = nearest.path.length === path.length ? nearest : undefined;
     if (replaced === undefined && nearest.children === undefined)
       return { error: 'notADirectory', cause: nearest.path, index };
     if (replaced !== undefined && action === 'create') return { error: 'keyExists', cause: path, index };
     if (replaced?.children !== undefined) return { error: 'notAFile', cause: path, index };
     const value = write.isDirectory ? emptyString : newValue;
-    if (this.#isFull(nodeBytes(path, lengthOf(value)))) return noSpace(index);
+    if (this.#wouldExceedLimit(nodeBytes(path, lengthOf(value)))) return noSpace(index);
     const before = replaced?.content;
     const now = { created: index + 1, modified: index + 1, expiresMs: expiryAtCreation(write.expiresMs), value };
     const node = this.#createNode(write, now, nearest);
@@ -202,12 +202,12 @@ export class V2Store {
   #createNode({ path, isDirectory }: Write, content: Content, nearest: Node): Node {
     const replaces = nearest.children === undefined;
     if (replaces && !isDirectory) {
-      this.#tree.change(nearest, content);
+      this.#tree.update(nearest, content);
       return nearest;
     }
     if (replaces) this.#tree.remove(nearest);
     const node = new Node(path, isDirectory, content);
-    this.#tree.add(node, replaces ? this.#tree.nearest(path) : nearest);
+    this.#tree.add(node, replaces ? this.#tree.findNearest(path) : nearest);
     return node;
   }
 
@@ -255,24 +255,24 @@ export class V2Store {
     const modified = this.index + 1;
     const before = node.content;
     const isFile = node.children === undefined;
-    const value = isFile && !isRefresh ? escaped(write.value) : before.value;
-    if (this.#isFull(lengthOf(value) - node.valueBytes)) return noSpace(this.index);
+    const value = isFile && !isRefresh ? escapeJson(write.value) : before.value;
+    if (this.#wouldExceedLimit(lengthOf(value) - node.valueBytes)) return noSpace(this.index);
     const now = { created: node.created, modified, expiresMs, value };
-    this.#tree.change(node, isFile ? now : { ...now, modified: node.modified });
+    this.#tree.update(node, isFile ? now : { ...now, modified: node.modified });
     return this.#emit(eventOf({ action, index: modified, node, now, before, nowMs, isRefresh }));
   }
 
-  delete(path: string, how: { readonly isDirectory: boolean; readonly recursive: boolean }, nowMs: number): V2Result {
-    return this.stats.count('delete', this.#delete(path, how, nowMs));
+  delete(path: string, mode: { readonly isDirectory: boolean; readonly recursive: boolean }, nowMs: number): V2Result {
+    return this.stats.count('delete', this.#delete(path, mode, nowMs));
   }
 
-  #delete(path: string, how: { readonly isDirectory: boolean; readonly recursive: boolean }, nowMs: number): V2Result {
+  #delete(path: string, mode: { readonly isDirectory: boolean; readonly recursive: boolean }, nowMs: number): V2Result {
     const { index } = this;
     if (path === '') return { error: 'rootReadOnly', cause: '/', index };
     const node = this.#tree.find(path, index);
     if (isV2Error(node)) return node;
-    if (node.children !== undefined && !how.recursive) {
-      if (!how.isDirectory) return { error: 'notAFile', cause: path, index };
+    if (node.children !== undefined && !mode.recursive) {
+      if (!mode.isDirectory) return { error: 'notAFile', cause: path, index };
       if (node.children.size > 0) return { error: 'directoryNotEmpty', cause: path, index };
     }
     return this.#remove('delete', node, nowMs);
@@ -284,7 +284,7 @@ export class V2Store {
     return this.stats.count('compareAndDelete', result);
   }
 
-  /** Removes the nodes that expire up to this time. Each takes an index. */
+  /** Removes the nodes that expire up to this time. Each removal increments the index. */
   *expire(untilMs: number, budget: Budget): Work<void> {
     for (let { next } = this.#tree.expiries; next !== undefined && next.expiresMs <= untilMs; ) {
       this.#remove('expire', next, untilMs);
@@ -320,12 +320,12 @@ export class V2Store {
     return this.#tree.find(path, this.index) instanceof Node;
   }
 
-  /** Objects in the heap need as much again for their garbage. */
+  /** Estimated memory use. The tree counts twice, to allow for uncollected garbage. */
   get memoryBytes(): number {
     return 2 * this.#tree.bytes + this.#history.bytes;
   }
 
-  #isFull(moreBytes: number): boolean {
+  #wouldExceedLimit(moreBytes: number): boolean {
     return moreBytes > 0 && this.#tree.bytes + moreBytes > this.#bytesMax;
   }
 
@@ -333,7 +333,7 @@ export class V2Store {
    * The first event since an index that a watcher of `path` would have received. Undefined if it must wait for one.
    * Index 0 means the next index.
    */
-  pastEvent(path: string, recursive: boolean, since: number): V2Event | V2Error | undefined {
+  findPastEvent(path: string, recursive: boolean, since: number): V2Event | V2Error | undefined {
     if (since === 0 || since > this.index) return undefined;
     const { start } = this.#history;
     if (since >= start) return this.#history.find(path, recursive, since);

@@ -9,9 +9,9 @@ const dayMs = 86_400_000;
 export function timeText(unixMs: number): string {
   const days = Math.floor(unixMs / dayMs);
   const ms = unixMs - days * dayMs;
-  const sinceMarch0 = days + 719_468;
-  const era = Math.floor(sinceMarch0 / 146_097);
-  const dayOfEra = sinceMarch0 - era * 146_097;
+  const daysSinceMarchOfYear0 = days + 719_468;
+  const era = Math.floor(daysSinceMarchOfYear0 / 146_097);
+  const dayOfEra = daysSinceMarchOfYear0 - era * 146_097;
   const yearOfEra = Math.floor(
     (dayOfEra - Math.floor(dayOfEra / 1460) + Math.floor(dayOfEra / 36_524) - Math.floor(dayOfEra / 146_096)) / 365,
   );

@@ -2,18 +2,18 @@
 import { check } from '../base/check.js';
 import { Budget, cost, finish, type Work } from '../base/tasks/work.js';
 import type { V2Error } from './errors.js';
-import { Expiries } from './expiries.js';
+import { ExpiryHeap } from './expiries.js';
 import type { Journal } from './journal.js';
 import { emptyString, lengthOf } from './json-bytes.js';
 import { Listings } from './listings.js';
-import { type Content, Node, noPage, parentOf, permanent } from './node.js';
+import { type Content, Node, noExpiry, noPage, parentOf } from './node.js';
 import type { Change } from './page-rows.js';
 
 export class Tree {
   readonly #journal: Journal;
-  readonly expiries = new Expiries();
+  readonly expiries = new ExpiryHeap();
   readonly listings = new Listings();
-  root = plainDirectory('', 0);
+  root = implicitDirectory('', 0);
   /** The memory of all nodes, roughly. It is the same on all members. */
   bytes = 0;
   /** Removed directories whose nodes have yet to be swept. */
@@ -25,7 +25,7 @@ export class Tree {
 
   clear(): void {
     this.listings.abortAll();
-    this.root = plainDirectory('', 0);
+    this.root = implicitDirectory('', 0);
     this.expiries.clear();
     this.bytes = 0;
     this.#removed = [];
@@ -33,14 +33,14 @@ export class Tree {
 
   /** Finds a node, or returns the error. */
   find(path: string, index: number): Node | V2Error {
-    const node = this.nearest(path);
+    const node = this.findNearest(path);
     if (node.path.length === path.length) return node;
     if (node.children === undefined) return { error: 'notADirectory', cause: node.path, index };
     return { error: 'keyNotFound', cause: path.slice(0, nameEnd(path, node.path.length + 1)), index };
   }
 
   /** The node at the longest prefix of `path` that exists. */
-  nearest(path: string): Node {
+  findNearest(path: string): Node {
     let node = this.root;
     for (let start = 1; start <= path.length; ) {
       const end = nameEnd(path, start);
@@ -60,20 +60,20 @@ export class Tree {
     }
   }
 
-  change(node: Node, content: Content): void {
+  update(node: Node, content: Content): void {
     this.#assign(node, content);
     this.#journal.append(node);
   }
 
-  /** Removes a node with everything in it. `sweep` does the rest if it is a directory. */
+  /** Removes a node with everything in it. For a directory, call `sweep` to free the descendants. */
   remove(node: Node): void {
     this.#detach(node);
     this.#journal.append(node.path);
   }
 
-  /** Repeats a change from the journal. The row of a directory may come after those of its nodes. */
+  /** Replays a change from the journal. A directory's row may come after those of its children. */
   replay(change: Change): Change {
-    let nearest = this.nearest(typeof change === 'string' ? change : change.path);
+    let nearest = this.findNearest(typeof change === 'string' ? change : change.path);
     if (typeof change === 'string') {
       if (nearest.path === change) this.#detach(nearest);
       finish(this.sweep(new Budget()));
@@ -89,11 +89,11 @@ export class Tree {
     check(parent.children !== undefined, 'nothing is added below a file');
     const start = parent.path.length + 1;
     const end = nameEnd(node.path, start);
-    const child = end === node.path.length ? node : plainDirectory(node.path.slice(0, end), node.created);
+    const child = end === node.path.length ? node : implicitDirectory(node.path.slice(0, end), node.created);
     this.listings.beforeChange(parent);
     parent.children.set(node.path.slice(start, end), child);
     this.bytes += child.bytes;
-    if (child.expiresMs !== permanent) this.expiries.add(child);
+    if (child.expiresMs !== noExpiry) this.expiries.add(child);
     return child;
   }
 
@@ -102,11 +102,11 @@ export class Tree {
     this.bytes += lengthOf(content.value) - node.valueBytes;
     this.expiries.remove(node);
     node.assign(content);
-    if (node.expiresMs !== permanent) this.expiries.add(node);
+    if (node.expiresMs !== noExpiry) this.expiries.add(node);
   }
 
   #detach(node: Node): void {
-    const parent = this.nearest(parentOf(node.path));
+    const parent = this.findNearest(parentOf(node.path));
     this.listings.beforeChange(parent);
     parent.children?.delete(node.name);
     this.#drop(node);
@@ -116,11 +116,11 @@ export class Tree {
     node.page = noPage;
     this.expiries.remove(node);
     this.bytes -= node.bytes;
-    this.listings.removed(node);
+    this.listings.onRemove(node);
     if (node.children !== undefined && node.children.size > 0) this.#removed.push(node);
   }
 
-  /** Drops what was in removed directories. No other request is applied before that is done. */
+  /** Frees the descendants of removed directories. No other request is applied before that is done. */
   *sweep(budget: Budget): Work<void> {
     for (let node = this.#removed.pop(); node !== undefined; node = this.#removed.pop()) {
       for (const child of node.children?.values() ?? []) {
@@ -136,8 +136,8 @@ export class Tree {
   }
 }
 
-const plainDirectory = (path: string, index: number): Node =>
-  new Node(path, true, { created: index, modified: index, expiresMs: permanent, value: emptyString });
+const implicitDirectory = (path: string, index: number): Node =>
+  new Node(path, true, { created: index, modified: index, expiresMs: noExpiry, value: emptyString });
 
 /** The offset after the name that begins at `start`. */
 function nameEnd(path: string, start: number): number {

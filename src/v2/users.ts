@@ -1,8 +1,8 @@
 /**
  * The users of the v2 API, and what their roles permit. They have nothing to do with those of the v3 API.
  *
- * All texts and rules are etcd's. A list that was never given is null, which differs from an empty one: etcd shows
- * both, and treats a switch between them as a change.
+ * All texts and rules are etcd's. An unset list is null, not empty: etcd returns the two differently, and treats a
+ * switch between them as a change.
  */
 import { jsonText } from '../base/text/json.js';
 import { privateRoot } from './node.js';
@@ -13,7 +13,7 @@ export type Permissions = { readonly kv: { readonly read: List; readonly write: 
 export type User = { readonly user: string; readonly password?: string | undefined; readonly roles: List };
 export type Role = { readonly role: string; readonly permissions: Permissions };
 
-/** What a request asks for. */
+/** The body of a request that updates a user or a role. */
 export type UserChange = User & { readonly grant: List; readonly revoke: List };
 export type RoleChange = Role & {
   readonly grant: Permissions | undefined;
@@ -47,7 +47,7 @@ export function withRootRole<Named extends User>(user: Named): Named {
 }
 
 /** Applies a change to a user. `password` is the hash of a new password, if there is one. */
-export function changedUser(old: User, change: UserChange, password = old.password): User | UserError {
+export function applyUserChange(old: User, change: UserChange, password = old.password): User | UserError {
   const { user } = old;
   const roles = new Set(old.roles);
   for (const role of change.grant ?? []) {
@@ -62,7 +62,7 @@ export function changedUser(old: User, change: UserChange, password = old.passwo
 }
 
 /** Applies a change to a role. Revoking what was not granted is ignored. */
-export function changedRole(old: Role, { grant, revoke }: RoleChange): Role | UserError {
+export function applyRoleChange(old: Role, { grant, revoke }: RoleChange): Role | UserError {
   const lists: Record<'read' | 'write', List> = { ...old.permissions.kv };
   for (const kind of ['read', 'write'] as const) {
     const list = new Set(lists[kind]);
@@ -85,7 +85,7 @@ export interface KeyAccess {
   readonly recursive: boolean;
 }
 
-/** A pattern that ends with `*` permits everything that begins with the rest. Only these allow recursion. */
+/** True if the role permits the access. A trailing `*` makes a prefix pattern, which recursive requests require. */
 export function permits({ role, permissions }: Role, { path, writes, recursive }: KeyAccess): boolean {
   if (role === rootName) return true;
   const patterns = (writes ? permissions.kv.write : permissions.kv.read) ?? [];

@@ -1,6 +1,6 @@
 /**
- * The clients that wait for changes, by the path that they watch. A change is looked up once for each directory above
- * it, however many clients wait.
+ * The clients that wait for changes, by the path that they watch. A change costs one lookup per ancestor directory,
+ * however many clients wait.
  */
 import type { V2Event } from './event.js';
 import type { Node } from './node.js';
@@ -14,9 +14,9 @@ export interface Watcher {
   readonly since: number;
   notify(event: V2Event): void;
   /** Called when the watcher is removed because the store was replaced. */
-  cleared(): void;
+  onClear(): void;
   /** Called at shutdown. */
-  stopping(): void;
+  onShutdown(): void;
 }
 
 export class Watchers {
@@ -63,11 +63,11 @@ export class Watchers {
     const all = [...this.#byPath.values()];
     this.#byPath.clear();
     this.size = 0;
-    for (const watchers of all) for (const watcher of watchers) watcher.cleared();
+    for (const watchers of all) for (const watcher of watchers) watcher.onClear();
   }
 
   stop(): void {
-    for (const watchers of [...this.#byPath.values()]) for (const watcher of [...watchers]) watcher.stopping();
+    for (const watchers of [...this.#byPath.values()]) for (const watcher of [...watchers]) watcher.onShutdown();
   }
 
   #notify(path: string, event: V2Event, isRemoved: boolean): void {

@@ -17,11 +17,11 @@ export function writeInteger(out: Writer, value: number): void {
   let high = value;
   while (high > int32Max) {
     const rest = Math.floor(high / 10);
-    // In another order, the largest numbers would lose their last digit.
+    // Subtract before adding `digitZero`, or the sum could exceed 2^53 and lose precision.
     bytes[--at] = digitZero + (high - rest * 10);
     high = rest;
   }
-  // Integers of 32 bits are divided faster.
+  // Switch to 32-bit division, which is faster.
   let low = high | 0;
   do {
     const rest = (low / 10) | 0;
@@ -37,7 +37,7 @@ export function writeAscii(out: Writer, text: string): void {
   out.at = at + text.length;
 }
 
-/** Text that hot code writes again and again. Its bytes are copied twice as fast as the characters of a string. */
+/** A pre-encoded string for hot paths. Copying its bytes is twice as fast as copying a string's characters. */
 export class AsciiLiteral {
   readonly #bytes: Bytes;
 
@@ -46,11 +46,11 @@ export class AsciiLiteral {
   }
 
   writeTo(out: Writer): void {
-    const own = this.#bytes;
-    out.reserve(own.length);
+    const literal = this.#bytes;
+    out.reserve(literal.length);
     const { bytes, at } = out;
-    for (let i = 0; i < own.length; i++) bytes[at + i] = own[i] as number;
-    out.at = at + own.length;
+    for (let i = 0; i < literal.length; i++) bytes[at + i] = literal[i] as number;
+    out.at = at + literal.length;
   }
 }
 

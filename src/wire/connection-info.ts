@@ -4,7 +4,7 @@ export interface ConnectionInfo {
   readonly peer: string;
   /** The server's own address. Undefined if it is not known, or a unix socket. */
   readonly local?: string | undefined;
-  /** Over TLS. */
+  /** True if the connection uses TLS. */
   readonly secure: boolean;
   /** The common name of the client certificate, if it was verified and serves as a user name (`--client-cert-auth`). */
   readonly commonName?: string | undefined;

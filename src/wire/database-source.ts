@@ -3,6 +3,6 @@ import type { Bytes } from '../base/bytes.js';
 
 export interface DatabaseSource {
   readonly sizeBytes: number;
-  /** Returns exactly these bytes, which lie within the file. They are valid until the next read. */
+  /** Reads exactly `length` bytes, which must lie within the file. The result is valid until the next read. */
   read(offset: number, length: number): Bytes;
 }

@@ -30,7 +30,7 @@ export const errors = {
     text: 'etcdserver: snapshot was given up for the disk space that it held back',
   },
   noSpace: { code: resourceExhausted, text: 'etcdserver: mvcc: database space exceeded' },
-  /** Not in etcd. A colon follows these two texts, and then the tenant, its usage and its limit. */
+  /** Not in etcd. The tenant, its usage and its limit are appended to these two messages. */
   quotaExceeded: { code: resourceExhausted, text: 'quorate: quota exceeded' },
   rateExceeded: { code: resourceExhausted, text: 'quorate: rate limit exceeded' },
   rangeStreamSorted: { code: unimplemented, text: 'RangeStream does not support custom sort orders' },
@@ -43,7 +43,7 @@ export const errors = {
   leaseTtlTooLarge: { code: outOfRange, text: 'etcdserver: too large lease TTL' },
   notPrimaryLessor: { code: unknown, text: 'not a primary lessor' },
 
-  // Watches. The last two are reasons of a canceled watch, never a status.
+  // Watches. `watchRangeEmpty` and `watchIdDuplicate` are only cancel reasons, never a gRPC status.
   watchCanceled: { code: canceled, text: 'etcdserver: watch canceled' },
   watchRangeEmpty: { code: unknown, text: 'mvcc: watcher range is empty' },
   sortExceedsMemory: {
@@ -98,7 +98,7 @@ export const errors = {
     text: 'auth: authentication failed, password was given for no password user',
   },
   passwordTooLong: { code: unknown, text: 'bcrypt: password length exceeds 72 bytes' },
-  /** Not in etcd: there, such a name stops the server. */
+  /** Not in etcd, which crashes on such a name. */
   nameTooLong: { code: invalidArgument, text: 'etcdserver: user or role name is longer than 32768 bytes' },
   /** Not in etcd. */
   tooManyGrants: {
@@ -151,7 +151,7 @@ export const errors = {
   downgradeInProcess: { code: failedPrecondition, text: 'etcdserver: cluster has a downgrade job in progress' },
   noDowngrade: { code: failedPrecondition, text: 'etcdserver: no inflight downgrade job' },
   unknownMethod: { code: unknown, text: 'etcdserver: unknown method' },
-  /** Not in etcd: there, an unknown alarm action stops the server. */
+  /** Not in etcd, which crashes on an unknown alarm action. */
   unknownAlarmAction: { code: invalidArgument, text: 'etcdserver: unknown alarm action' },
   unknownHealthService: { code: notFound, text: 'unknown service' },
 
@@ -164,13 +164,13 @@ export const errors = {
 
 export type ErrorName = keyof typeof errors;
 
-/** A server error as Lock and Election return it: their client inside the server keeps the text but loses the code, except that of a deadline. */
+/** Returns the error with code Unknown, unless it is a deadline. etcd's Lock and Election drop codes this way. */
 export function bareError(name: ErrorName): ApiError {
   return name === 'contextDeadlineExceeded' ? errors[name] : { code: unknown, text: errors[name].text };
 }
 
 /**
- * An error as etcd prints it with its code: the reason of a watch that is canceled because of missing permission.
+ * Formats an error like a gRPC status in Go. etcd uses this as the cancel reason of a watch without permission.
  * `permissionDenied` -> `rpc error: code = PermissionDenied desc = etcdserver: permission denied`
  */
 export function statusText(error: ApiError): string {

@@ -4,12 +4,12 @@
  *     sequence   token 1 | [more literals | pairs 1] | literals | [more length] | [distance]
  *     token      literals 4 bits | same distance as before 1 bit | match length less four 3 bits
  *
- * A count that fills its bits continues in a varint. Long literals may begin with pairs of hexadecimal digits, packed into
- * a byte each, because digests are most of what is unique in a pod. A distance is a varint. It reaches back through the
- * output into the dictionary, and no match spans both. The data ends as soon as the output is full.
+ * A count that saturates its bit field continues in a varint. Long literals may begin with pairs of hexadecimal digits,
+ * packed into a byte each, because digests are most of what is unique in a pod. A distance is a varint. It reaches back
+ * through the output into the dictionary, and no match spans both. The data ends as soon as the output is full.
  *
- * Rule: the output depends only on the dictionary and the input, so a repair can make a block again, byte for byte.
- * Slices do not change it, because they end only between two steps of the search.
+ * Rule: the output depends only on the dictionary and the input, so a repair can regenerate a block, byte for byte.
+ * Compressing in slices gives the same output, because it yields only between search steps.
  */
 import type { Bytes } from '../base/bytes.js';
 import type { Work } from '../base/tasks/work.js';
@@ -24,7 +24,7 @@ const filterHashBits = 20;
 const candidatesMax = 48;
 const goodLength = 32;
 const inputHashBits = 13;
-/** Up to here, a loop is faster than a call that copies. */
+/** Up to this size, a loop copies faster than `set` or `copyWithin`. */
 const loopBytesMax = 96;
 
 const hexDigits = '0123456789abcdef';
@@ -49,7 +49,7 @@ export const byteView = (bytes: Bytes): ByteView => ({
 const hashAt = (view: DataView, at: number): number =>
   Math.imul(view.getInt32(at, true) ^ Math.imul(view.getUint16(at + 4, true), 0x2c1b_3c6d), 0x9e37_79b1);
 
-/** How far the search moves on when it finds no match. Steps grow in data that does not compress. */
+/** Returns how many bytes to skip after a miss. The step grows in incompressible data. */
 const stepAfter = (literals: number): number => 1 + Math.min(12, literals >> 5);
 
 export class Compressor {
@@ -57,12 +57,12 @@ export class Compressor {
   #window = byteView(new Uint8Array(0));
   #start = 0;
   /** For each hash, a position in the dictionary plus 1, or 0. */
-  readonly #inDictionary: Uint16Array | Int32Array;
-  /** One bit for each hash, set if the dictionary has it. These hashes are longer, so few bits are set by chance. */
+  readonly #dictionaryTable: Uint16Array | Int32Array;
+  /** A one-hash Bloom filter of the dictionary. It uses more hash bits than the table, so false positives are rare. */
   readonly #filter = new Int32Array(1 << (filterHashBits - 5));
   /** For each hash, a position in the input plus `#base`, which invalidates those of earlier inputs. */
-  readonly #inInput = new Int32Array(1 << inputHashBits);
-  /** For each position of the dictionary, the previous one with its hash plus 1, or 0. */
+  readonly #inputTable = new Int32Array(1 << inputHashBits);
+  /** For each dictionary position, 1 + the previous position with the same hash, or 0 if there is none. */
   readonly #hashChain: Uint16Array | Int32Array;
   #base = 1;
   #output = byteView(new Uint8Array(0));
@@ -75,19 +75,19 @@ export class Compressor {
   constructor(dictionary: Bytes) {
     // The smaller tables stay in the processor's cache, and suffice for the dictionaries of value files.
     const Table = dictionary.length <= 1 << 16 ? Uint16Array : Int32Array;
-    this.#inDictionary = new Table(1 << dictionaryHashBits);
-    this.#start = this.#place(dictionary);
+    this.#dictionaryTable = new Table(1 << dictionaryHashBits);
+    this.#start = this.#loadInput(dictionary);
     this.#hashChain = new Table(this.#start);
     for (let at = 0; at + hashedBytes <= this.#start; at++) {
       const bit = hashAt(this.#window.view, at) >>> (32 - filterHashBits);
       this.#filter[bit >>> 5] = (this.#filter[bit >>> 5] as number) | (1 << bit);
       const hash = bit >>> (filterHashBits - dictionaryHashBits);
-      this.#hashChain[at] = this.#inDictionary[hash] as number;
-      this.#inDictionary[hash] = at + 1;
+      this.#hashChain[at] = this.#dictionaryTable[hash] as number;
+      this.#dictionaryTable[hash] = at + 1;
     }
   }
 
-  #place(input: Bytes): number {
+  #loadInput(input: Bytes): number {
     const end = this.#start + input.length;
     if (end > this.#window.bytes.length) {
       const dictionary = this.#window.bytes.subarray(0, this.#start);
@@ -99,7 +99,7 @@ export class Compressor {
     return end;
   }
 
-  /** The result is valid until the next call. */
+  /** Compresses `input`. The result is valid until the next call. */
   compress(input: Bytes): Bytes {
     const end = this.#reset(input);
     this.#writeMatches(end, input.length);
@@ -116,12 +116,12 @@ export class Compressor {
 
   #reset(input: Bytes): number {
     if (this.#base > 2 ** 29) {
-      this.#inInput.fill(0);
+      this.#inputTable.fill(0);
       this.#base = 1;
     }
     this.#at = this.#distance = 0;
     this.#searched = this.#written = this.#start;
-    return this.#place(input);
+    return this.#loadInput(input);
   }
 
   #finish(end: number): Bytes {
@@ -142,38 +142,38 @@ export class Compressor {
       at = this.#skipLiterals(at, last, written, distance);
       if (at > last) break;
       const hash = hashAt(view, at);
-      const own = (this.#inInput[hash >>> (32 - inputHashBits)] as number) - offset;
-      const preset = (this.#inDictionary[hash >>> (32 - dictionaryHashBits)] as number) - 1;
-      this.#inInput[hash >>> (32 - inputHashBits)] = at + offset;
+      const inputMatch = (this.#inputTable[hash >>> (32 - inputHashBits)] as number) - offset;
+      const dictionaryMatch = (this.#dictionaryTable[hash >>> (32 - dictionaryHashBits)] as number) - 1;
+      this.#inputTable[hash >>> (32 - inputHashBits)] = at + offset;
       let from = at - distance;
-      let length = distance > 0 && bytes[from] === bytes[at] ? this.#lengthOf(from, at, end) : 0;
+      let length = distance > 0 && bytes[from] === bytes[at] ? this.#matchLength(from, at, end) : 0;
       // A new distance takes up to three bytes.
       let lengthToBeat = Math.max(length, 2) + 3;
-      let other = own >= start ? own : preset;
+      let candidate = inputMatch >= start ? inputMatch : dictionaryMatch;
       for (
         let tries = length < goodLength ? candidatesMax : 0;
-        tries > 0 && other >= 0 && at + lengthToBeat < end;
+        tries > 0 && candidate >= 0 && at + lengthToBeat < end;
         tries--
       ) {
-        const mayBeLonger = view.getInt32(other + lengthToBeat - 3) === view.getInt32(at + lengthToBeat - 3);
-        const found = mayBeLonger ? this.#lengthOf(other, at, end) : 0;
+        const mayBeLonger = view.getInt32(candidate + lengthToBeat - 3) === view.getInt32(at + lengthToBeat - 3);
+        const found = mayBeLonger ? this.#matchLength(candidate, at, end) : 0;
         if (found > lengthToBeat) {
-          from = other;
+          from = candidate;
           length = lengthToBeat = found;
         }
-        other = other >= start ? preset : (this.#hashChain[other] as number) - 1;
+        candidate = candidate >= start ? dictionaryMatch : (this.#hashChain[candidate] as number) - 1;
       }
-      // Where a single byte differs, it is cheaper to go on at the same distance than to jump away and back.
+      // If only one byte differs, emitting a literal and keeping the distance is cheaper than changing it twice.
       const isDetour = distance > 0 && at - from !== distance && length < goodLength;
-      if (length < matchMin || (isDetour && this.#lengthOf(at + 1 - distance, at + 1, end) > length - 3)) {
+      if (length < matchMin || (isDetour && this.#matchLength(at + 1 - distance, at + 1, end) > length - 3)) {
         at += stepAfter(at - written);
         continue;
       }
       const next = at + length;
       for (; at > written && from > 0 && from !== start && bytes[from - 1] === bytes[at - 1]; at--) from--;
-      const more = next - at - matchMin;
-      this.#writeLiterals(written, at, (at - from === distance ? sameDistance : 0) | Math.min(more, lengthMask));
-      if (more >= lengthMask) this.#writeVarint(more - lengthMask);
+      const extraLength = next - at - matchMin;
+      this.#writeLiterals(written, at, (at - from === distance ? sameDistance : 0) | Math.min(extraLength, lengthMask));
+      if (extraLength >= lengthMask) this.#writeVarint(extraLength - lengthMask);
       if (at - from !== distance) this.#writeVarint(at - from);
       distance = at - from;
       written = at = next;
@@ -184,13 +184,13 @@ export class Compressor {
   }
 
   /**
-   * Takes the steps of `#writeMatches` that cannot find a match, which are most of them, and returns the next position.
-   * A match at a new distance has at least `hashedBytes`, and so the same hash as its source.
+   * The fast path of `#writeMatches`: skips positions that cannot start a match, and returns the first that might. A
+   * match at a new distance is at least `hashedBytes` long, so its hash equals that of its source.
    */
   #skipLiterals(from: number, last: number, written: number, distance: number): number {
     const { view } = this.#window;
     const filter = this.#filter;
-    const inInput = this.#inInput;
+    const inputTable = this.#inputTable;
     const offset = this.#base - this.#start;
     let at = from;
     for (; at <= last; at += stepAfter(at - written)) {
@@ -198,16 +198,16 @@ export class Compressor {
       const hash = hashAt(view, at);
       const bit = hash >>> (32 - filterHashBits);
       if (((filter[bit >>> 5] as number) & (1 << bit)) !== 0) break;
-      const own = (inInput[hash >>> (32 - inputHashBits)] as number) - offset;
+      const inputMatch = (inputTable[hash >>> (32 - inputHashBits)] as number) - offset;
       // An outdated position can be negative. The mask makes it 0 without a branch.
-      if (view.getInt32(own & ~(own >> 31), true) === word) break;
+      if (view.getInt32(inputMatch & ~(inputMatch >> 31), true) === word) break;
       if (view.getInt32(at - distance, true) === word && distance > 0) break;
-      inInput[hash >>> (32 - inputHashBits)] = at + offset;
+      inputTable[hash >>> (32 - inputHashBits)] = at + offset;
     }
     return at;
   }
 
-  #lengthOf(from: number, at: number, end: number): number {
+  #matchLength(from: number, at: number, end: number): number {
     const { view } = this.#window;
     const max = from < this.#start ? Math.min(this.#start - from, end - at) : end - at;
     let length = 0;
@@ -245,7 +245,7 @@ export class Compressor {
   }
 }
 
-/** The ranges must not overlap. */
+/** Copies `length` bytes. The ranges must not overlap. */
 function copy(source: ByteView, from: number, target: ByteView, to: number, length: number): void {
   if (length > loopBytesMax) target.bytes.set(source.bytes.subarray(from, from + length), to);
   else if (length < 4) for (let i = 0; i < length; i++) target.bytes[to + i] = source.bytes[from + i] as number;

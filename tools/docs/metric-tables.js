@@ -12,10 +12,10 @@ import { diagnosisFamilies, peeringFamilies } from '../../dist/http/metrics/diag
 import { etcdFamilies } from '../../dist/http/metrics/etcd-metrics.js';
 import { processFamilies } from '../../dist/http/metrics/process-metrics.js';
 import { quotaFamilies } from '../../dist/http/metrics/quota-metrics.js';
-import { Scrapes } from '../../dist/http/metrics/scrape.js';
+import { ScrapeCounters } from '../../dist/http/metrics/scrape.js';
 import { repairFamilies } from '../../dist/http/repair.js';
-import { KeyRequests, keyRequestFamilies, storeFamilies } from '../../dist/http/v2/metrics.js';
-import { rulesOf } from '../../dist/quotas/rules.js';
+import { KeyRequestMetrics, keyRequestFamilies, storeFamilies } from '../../dist/http/v2/metrics.js';
+import { rulesFromYaml } from '../../dist/quotas/rules.js';
 import { StoreStats } from '../../dist/v2/stats.js';
 
 /** @import { Member } from '../../dist/cluster/member.js' */
@@ -33,7 +33,7 @@ function usedCounters() {
   server.learnerPromoteFailures.set('reason', 1);
   client.requestsOf('unary', '3.7');
   methods.push(new MethodCounters('/etcdserverpb.KV/Put', 'unary'));
-  peers.failedReceive('address');
+  peers.countReceiveFailure('address');
   const peer = peers.of('2');
   peer.rejectedCertificate = 'peer';
   peer.clockOffsetMs = 1;
@@ -48,7 +48,7 @@ function v2Families() {
   const stats = new StoreStats();
   stats.count('gets', {});
   stats.count('sets', {});
-  const requests = new KeyRequests();
+  const requests = new KeyRequestMetrics();
   requests.received('PUT');
   for (const status of [200, 412]) requests.ended('PUT', status, 1);
   const watchers = /** @type {V2Store['watchers']} */ ({ size: 0 });
@@ -59,16 +59,18 @@ function runtimeFamilies() {
   /** @type {HistogramVec<string>} */
   const collectionSeconds = new HistogramVec([]);
   collectionSeconds.of('minor');
-  return processFamilies(/** @type {ProcessStats} */ ({ collectionSeconds, loopDelaySeconds: new Histogram([]) }));
+  return processFamilies(
+    /** @type {ProcessStats} */ ({ gcPauseSeconds: collectionSeconds, loopDelaySeconds: new Histogram([]) }),
+  );
 }
 
 function tenantFamilies() {
-  const parsed = rulesOf({ rules: [{ prefix: '/', keys: '1' }] });
+  const parsed = rulesFromYaml({ rules: [{ prefix: '/', keys: '1' }] });
   const rules = parsed.ok ? parsed.value : [];
   return quotaFamilies({
-    ...{ rules, checksum: 0, source: { rules, fault: undefined }, isCounting: false, excesses: new Map() },
+    ...{ rules, checksum: 0, source: { rules, fault: undefined }, isCounting: false, violations: new Map() },
     ...{ lacksUsers: false, bytesPerSecondMax: 0, unratedRule: 0, historySeconds: 0 },
-    *highestShares() {
+    *peakUsages() {
       for (const rule of rules) yield [rule, 'keys', 0];
     },
   });
@@ -99,7 +101,7 @@ function memberFamilies() {
     ...peeringFamilies(member, ['http://moved:2380'], counters.peers),
     ...tenantFamilies(),
     ...healthFamilies(health),
-    ...new Scrapes().families(),
+    ...new ScrapeCounters().families(),
   ];
 }
 

@@ -1,5 +1,5 @@
 /** Imports the keys of a file in order. It always reports how many were imported, even after a failure. */
-import { batchesOf, type ReadPair } from '../../src/cli/ctl/data/pair-file';
+import { batchesOf, type ParsedPair } from '../../src/cli/ctl/data/pair-file';
 import { shownKey } from '../api/bytes';
 import { ApiError, errorMessage } from '../api/errors';
 import { t } from '../app/texts';
@@ -15,10 +15,10 @@ const mayHaveApplied = /timed out|deadline exceeded|leader changed|server stoppe
 const aboutOneKey = /permission denied|too large|larger than max|too many operations/;
 
 /** Sends one transaction. Returns how many pairs were put; the others existed already. */
-export type PutBatch = (batch: readonly ReadPair[]) => Promise<number>;
+export type PutBatch = (batch: readonly ParsedPair[]) => Promise<number>;
 
 export class Import {
-  readonly #pairs: readonly ReadPair[];
+  readonly #pairs: readonly ParsedPair[];
   readonly #leased: number;
   readonly #putBatch: PutBatch;
   readonly #running: Operation;
@@ -27,7 +27,7 @@ export class Import {
   /** The number of pairs in a transaction whose outcome is unknown. */
   #uncertain = 0;
 
-  constructor(pairs: readonly ReadPair[], putBatch: PutBatch, running: Operation) {
+  constructor(pairs: readonly ParsedPair[], putBatch: PutBatch, running: Operation) {
     this.#pairs = pairs.filter(({ hasLease }) => !hasLease);
     this.#leased = pairs.length - this.#pairs.length;
     this.#putBatch = putBatch;
@@ -50,7 +50,7 @@ export class Import {
     }
   }
 
-  async #send(batch: readonly ReadPair[], attempt = 1): Promise<void> {
+  async #send(batch: readonly ParsedPair[], attempt = 1): Promise<void> {
     try {
       const put = await this.#putBatch(batch);
       this.#put += put;

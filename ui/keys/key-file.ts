@@ -2,7 +2,7 @@
 
 import { decodeTextFile } from '../../src/base/text/text-file';
 import { visibleJson } from '../../src/base/text/visible-text';
-import { InvalidRecord, PairReader, type ReadPair } from '../../src/cli/ctl/data/pair-file';
+import { InvalidRecord, PairReader, type ParsedPair } from '../../src/cli/ctl/data/pair-file';
 import { textOf, toBase64 } from '../api/bytes';
 import { hexOf } from '../api/ids';
 import { t } from '../app/texts';
@@ -20,7 +20,7 @@ function named(name: string, bytes: Uint8Array): object {
 }
 
 /** Parses the whole file, so that a syntax error is found before any key is written. */
-export function pairsIn(file: Uint8Array): readonly ReadPair[] {
+export function pairsIn(file: Uint8Array): readonly ParsedPair[] {
   const text = decodeTextFile(file);
   if (!text.ok) throw new Error(`${t('The file is not UTF-8. Nothing was imported.')} (${text.why})`);
   const reader = new PairReader();

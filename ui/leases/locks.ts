@@ -3,8 +3,8 @@
  */
 import { permitValue } from '../../src/base/keys/lock-keys';
 import { rangeEndOfPrefix } from '../../src/base/keys/range-ends';
-import { holdersIn, instanceOf, type LeaseHolder, type ServiceInstance } from '../../src/diagnosis/holders';
-import { type LeasedPair, type LockState, lockKeyIn, lockKeyOf, lockStatesOf } from '../../src/diagnosis/locks';
+import { holdersIn, type LeaseHolder, parseInstance, type ServiceInstance } from '../../src/diagnosis/holders';
+import { type LeasedPair, type LockState, lockKeyOf, lockKeyOfPair, lockStatesOf } from '../../src/diagnosis/locks';
 import type { LeaseClient, Locks, MemberReports } from '../../src/http/ui-api/views';
 import { encodingOf } from '../../src/kubernetes/encoding';
 import { isRoot } from '../api/access';
@@ -85,7 +85,7 @@ async function clientsOf(lists: readonly WaitList[]): Promise<ReadonlyMap<string
 async function readService(name: string): Promise<Service> {
   const { kvs = [], count = '0' } = await rangeOf(`${name}/`, { limit: instancesMax });
   const textIn = (encoded = '') => textOf(fromBase64(encoded)) ?? '';
-  const instances = kvs.flatMap(({ key, value }) => instanceOf(textIn(key), textIn(value)) ?? []);
+  const instances = kvs.flatMap(({ key, value }) => parseInstance(textIn(key), textIn(value)) ?? []);
   return { name, instances, more: Number(count) - kvs.length };
 }
 
@@ -104,7 +104,7 @@ async function readLock(name: string): Promise<WaitList> {
     const own = isFirst ? [] : fresh.filter((pair) => mayBeOf(name, pair));
     const whole = await inParallel(own.slice(0, contendersMax), withValue);
     // A semaphore's keys are recognized only by their values.
-    unrecognized += own.slice(contendersMax).filter((pair) => lockKeyIn(pair) === undefined).length;
+    unrecognized += own.slice(contendersMax).filter((pair) => lockKeyOfPair(pair) === undefined).length;
     for (const pair of [...fresh, ...whole]) pairs.set(toBase64(pair.key), pair);
     standings = lockStatesOf(bytesOf(name), [...pairs.values()]);
     unread = page.pairs.length < limit ? 0 : Math.max(0, page.count - pairs.size);

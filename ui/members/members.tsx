@@ -3,7 +3,7 @@
 import { useState } from 'preact/hooks';
 import { shellCommand } from '../../src/base/text/shell-word';
 import { visibleText } from '../../src/base/text/visible-text';
-import { checkLearnerLimit, limitForNewMember, withUnknownLimit } from '../../src/cluster/replica-limit';
+import { checkLearnerLimit, limitForNewMember, unknownLimitNames } from '../../src/cluster/replica-limit';
 import { type ThreadUse, threadUseOf } from '../../src/diagnosis/vitals';
 import type { Member } from '../../src/http/ui-api/views';
 import { canManage } from '../api/access';
@@ -217,7 +217,7 @@ function Adding() {
     if (fault !== undefined) throw new Error(visibleText(fault));
     const learnersMax = limitForNewMember(limits) ?? 1;
     await fetchJson('v3/cluster/member/add', { peerURLs: [url], isLearner: true });
-    setUnchecked(limits.some(({ isLearner }) => isLearner) ? visibleText(withUnknownLimit(limits).join(', ')) : '');
+    setUnchecked(limits.some(({ isLearner }) => isLearner) ? visibleText(unknownLimitNames(limits).join(', ')) : '');
     setAdded(
       shellCommand('quorate', {
         name,

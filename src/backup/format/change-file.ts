@@ -80,7 +80,7 @@ export function decodeChanges(path: string, file: Buffer): Changes {
   if (!createHash('sha256').update(content).digest().equals(file.subarray(-digestBytes)))
     throw new Damage(path, 'is damaged: checksum mismatch');
   if (Number(found[1]) > version) throw newerFormat(path, Number(found[1]));
-  const body = unpacked(path, content.subarray(magic.length));
+  const body = decompress(path, content.subarray(magic.length));
   const headEnd = body.indexOf('\n');
   const header = parseJson(body.toString('utf8', 0, Math.max(headEnd, 0)));
   if (!isHeader(header)) throw new Damage(path, 'is damaged: its header cannot be read');
@@ -90,7 +90,7 @@ export function decodeChanges(path: string, file: Buffer): Changes {
 
 export const isFormat1 = (file: Buffer): boolean => file.toString('latin1', 0, magic.length) === 'quorate-changes 1\n';
 
-function unpacked(path: string, packed: Buffer): Buffer {
+function decompress(path: string, packed: Buffer): Buffer {
   try {
     return brotliDecompressSync(packed, { maxOutputLength: bodyBytesMax });
   } catch {

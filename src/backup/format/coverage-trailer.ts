@@ -37,7 +37,7 @@ export function trailerAround(json: Uint8Array): Buffer {
   return Buffer.concat([json, createHash('sha256').update(json).digest(), length, magic]);
 }
 
-/** A file without a trailer has no `coverage`. */
+/** Splits a stored file into its body and its coverage. `coverage` is undefined if there is no trailer. */
 export function splitTrailer(path: string, file: Buffer): { readonly body: Buffer; readonly coverage?: Span[] } {
   const end = file.length - magic.length - lengthBytes - digestBytes;
   if (end < 0 || !file.subarray(-magic.length).equals(magic)) return { body: file };

@@ -3,9 +3,9 @@
  *
  *     "quorate-encrypted 1\n" | key id, 8 bytes | salt, 32 bytes | chunk, tag | chunk, tag | ...
  *
- * Each file has a key of its own, derived from the secret, the salt and the file's path. So a file cannot stand in for
- * another. The nonce is the number of the chunk and a flag for the last one, so chunks cannot be reordered or cut off.
- * All chunks but the last have 64 KiB. The last is shorter, and may be empty.
+ * Each file has a key of its own, derived from the secret, the salt and the file's path. So files cannot be swapped.
+ * The nonce is the number of the chunk and a flag for the last one, so chunks cannot be reordered or cut off. All
+ * chunks but the last have 64 KiB. The last is shorter, and may be empty.
  */
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from 'node:crypto';
 import { BackupError, Damage } from '../errors.js';

@@ -7,15 +7,15 @@ import type { Pieces } from '../store/object-store.js';
 
 const chunkSize = 256 << 10;
 /** After an incompressible piece, this many are stored uncompressed, because such data is the slowest to compress. */
-const storedPieces = 15;
+const piecesToSkip = 15;
 
-/** Runs on the calling thread, because the thread pool writes the WAL. */
+/** Compresses synchronously, so that it does not occupy the thread pool that writes the WAL. */
 export async function* gzip(pieces: Pieces): AsyncIterable<Uint8Array> {
-  let toStore = 0;
+  let skipsLeft = 0;
   for await (const piece of pieces) {
-    const member = gzipSync(piece, { level: toStore > 0 ? 0 : 2 });
-    if (toStore > 0) toStore--;
-    else if (member.length > 0.9 * piece.length) toStore = storedPieces;
+    const member = gzipSync(piece, { level: skipsLeft > 0 ? 0 : 2 });
+    if (skipsLeft > 0) skipsLeft--;
+    else if (member.length > 0.9 * piece.length) skipsLeft = piecesToSkip;
     yield member;
   }
 }

@@ -22,8 +22,8 @@ export interface HistoryMark {
 }
 
 /**
- * Identifies a history by its newest request up to some entry. A request ID includes the proposing member's start time,
- * so it distinguishes histories with the same cluster ID.
+ * The last request at or before a log entry, used to tell histories apart. A request ID includes the proposing member's
+ * start time, so it distinguishes histories with the same cluster ID.
  */
 export interface Anchor {
   readonly index: number;
@@ -40,14 +40,14 @@ export interface StoredFile extends HistoryMark {
 }
 
 /**
- * The entries from `first` to `index`. There are none in the first file of a chain, or in one that records idle time.
- * If pending entries are split across files, only the last file is exact. In the others, `revision` may be lower and
+ * The log entries in a change file: `first` to `index`. Empty in a chain's first file, and in idle-time files. If
+ * pending entries are split across files, only the last file is exact. In the others, `revision` may be lower and
  * `timeMs` later than those of entry `index`.
  */
 export interface ChangeSpan extends HistoryMark {
   readonly first: number;
   readonly anchor: Anchor;
-  /** Orders files that end at the same entry. 0 if the file has no timed marks, else they all end by `timeMs`. */
+  /** Tie-breaker for files with the same `index`. 0 means no timed marks. Otherwise no mark extends past `timeMs`. */
   readonly sequence: number;
 }
 
@@ -69,16 +69,16 @@ const changesPattern = new RegExp(
 );
 
 export const chainName = (timeMs: number, clusterId: string, random: string): string =>
-  `${stamp(timeMs)}-${clusterId}-${random}`;
+  `${formatTimestamp(timeMs)}-${clusterId}-${random}`;
 
 /** The cluster ID in hex, or undefined if this is not the name of a chain. */
 export const clusterOf = (chain: string): string | undefined => chainPattern.exec(chain)?.[2];
 
-export const startMsOf = (chain: string): number => timeOf(chainPattern.exec(chain)?.[1] ?? '');
+export const startMsOf = (chain: string): number => parseTimestamp(chainPattern.exec(chain)?.[1] ?? '');
 
 /** A snapshot's file name. Pass `unpackedBytes` if it is compressed. */
 export const snapshotName = ({ index, revision, timeMs }: HistoryMark, unpackedBytes?: number): string =>
-  `${padded(index)}-r${revision}-${stamp(timeMs)}${unpackedBytes === undefined ? '.db' : `-${unpackedBytes}.db.gz`}`;
+  `${paddedIndex(index)}-r${revision}-${formatTimestamp(timeMs)}${unpackedBytes === undefined ? '.db' : `-${unpackedBytes}.db.gz`}`;
 
 const compressedPattern = /-(\d+)\.db\.gz(?:\.enc)?$/;
 
@@ -90,12 +90,12 @@ export const databaseBytesOf = ({ path, sizeBytes }: StoredFile): number =>
 
 export function parseSnapshotName(name: string): HistoryMark | undefined {
   const [, index, revision, at = ''] = snapshotPattern.exec(name) ?? [];
-  const timeMs = timeOf(at);
+  const timeMs = parseTimestamp(at);
   return Number.isNaN(timeMs) ? undefined : { index: Number(index), revision: Number(revision), timeMs };
 }
 
 export const changesName = ({ index, first, revision, timeMs, anchor, sequence }: ChangeSpan): string =>
-  `${padded(index)}-${padded(first)}-r${revision}-${stamp(timeMs)}-${anchor.index}.${anchor.id}${sequence > 0 ? `-t${sequence}` : ''}.changes`;
+  `${paddedIndex(index)}-${paddedIndex(first)}-r${revision}-${formatTimestamp(timeMs)}-${anchor.index}.${anchor.id}${sequence > 0 ? `-t${sequence}` : ''}.changes`;
 
 /**
  * The subfolder of `changes/` for files that end at `index`, so that no folder grows with the retention. Each level is
@@ -103,12 +103,12 @@ export const changesName = ({ index, first, revision, timeMs, anchor, sequence }
  */
 export function subfolderOf(index: number): string {
   const starts = new Set([1e8, 1e5].map((entries) => index - (index % entries)));
-  return [...starts].map((start) => (start === 0 ? '' : `${padded(start)}/`)).join('');
+  return [...starts].map((start) => (start === 0 ? '' : `${paddedIndex(start)}/`)).join('');
 }
 
 export function parseChangesName(name: string): ChangeSpan | undefined {
   const [, index, first, revision, at = '', anchorIndex, id = '', sequence = 0] = changesPattern.exec(name) ?? [];
-  const timeMs = timeOf(at);
+  const timeMs = parseTimestamp(at);
   if (Number.isNaN(timeMs)) return undefined;
   const anchor = { index: Number(anchorIndex), id };
   return {
@@ -122,7 +122,7 @@ export function parseChangesName(name: string): ChangeSpan | undefined {
 }
 
 /** Zero-pads an index. The names of files that end at or after it sort after the result. */
-export const padded = (index: number): string => String(index).padStart(16, '0');
+export const paddedIndex = (index: number): string => String(index).padStart(16, '0');
 
 export const timeText = (timeMs: number): string => new Date(timeMs).toISOString();
 
@@ -132,11 +132,11 @@ export const isTime = (timeMs: number): boolean => Math.abs(timeMs) <= 8e15;
 export const markText = ({ revision, timeMs }: HistoryMark): string => `revision ${revision} (${timeText(timeMs)})`;
 
 /** Formats a time without colons, which Windows forbids in file names. */
-const stamp = (timeMs: number): string => timeText(timeMs).replace(/[-:]/g, '');
+const formatTimestamp = (timeMs: number): string => timeText(timeMs).replace(/[-:]/g, '');
 
-const timeOf = (text: string): number => Date.parse(text.replace(/^(....)(..)(..T..)(..)/, '$1-$2-$3:$4:'));
+const parseTimestamp = (text: string): number => Date.parse(text.replace(/^(....)(..)(..T..)(..)/, '$1-$2-$3:$4:'));
 
 /** The folder, next to the chains, that holds the records of `quorateutl backup restore-once`. */
 export const restoresFolder = 'restores';
-/** A file that exists only for a moment, unless the store forbids deletions. */
+/** The temporary file that tests read access. It remains if the store forbids deletions. */
 export const readCheckPath = 'read-check';

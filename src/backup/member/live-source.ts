@@ -31,9 +31,9 @@ export class LiveSource implements MemberSource {
   readonly #clocks = new PeerClocks();
   readonly #deps: BackedUpMember;
   readonly #beginTurn: () => void;
-  #marked = -1;
-  #markedRevision = 0;
-  #surveyedMs = 0;
+  #recordedIndex = -1;
+  #recordedRevision = 0;
+  #lastSurveyMs = 0;
   #isReading = false;
   #dump: DatabaseDump | undefined;
   #isStopping = false;
@@ -43,22 +43,22 @@ export class LiveSource implements MemberSource {
     this.#beginTurn = beginTurn;
   }
 
-  /** Called at the end of each turn, before its responses are sent. */
+  /** Adds the applied index to the timeline. Called at the end of each turn, before its responses are sent. */
   readonly mark = (): void => {
     const { member, mode } = this.#deps;
-    if (member.applied === this.#marked || mode.current !== 'running') return;
-    this.#marked = member.applied;
-    this.#markedRevision = member.revision;
-    this.timeline.applied(member.applied, member.revision, readClocks());
+    if (member.applied === this.#recordedIndex || mode.current !== 'running') return;
+    this.#recordedIndex = member.applied;
+    this.#recordedRevision = member.revision;
+    this.timeline.onApplied(member.applied, member.revision, readClocks());
   };
 
-  /** Keeps the timeline confirmed. The uploader thread cannot do that, because a hung store may block it. */
+  /** Confirms the timeline with a linearizable read. Runs here, because a hung store may block the uploader thread. */
   tick(): void {
     if (this.#unusableReason !== undefined) return;
-    if (performance.now() - this.#surveyedMs >= surveyEveryMs) void this.survey();
+    if (performance.now() - this.#lastSurveyMs >= surveyEveryMs) void this.survey();
     if (this.#isReading) return;
     this.#isReading = true;
-    this.#read(() => {
+    this.#linearizableRead(() => {
       this.#isReading = false;
     });
   }
@@ -72,22 +72,22 @@ export class LiveSource implements MemberSource {
     return members.list().every(({ id, isLearner }) => isLearner || id === member.memberId);
   }
 
-  /** The highest index at which a snapshot was requested from any member, once this member has applied it. */
+  /** The index of the latest snapshot request to any member, or 0 if this member has not applied that index yet. */
   get wantedIndex(): number {
     const index = this.#deps.counters.backup.wantedIndex;
-    return index <= this.#marked ? index : 0;
+    return index <= this.#recordedIndex ? index : 0;
   }
 
   async position(waitMs: number): Promise<Position> {
     const sentMs = Date.now();
     this.#requireUsable();
-    const isConfirmed = await this.#confirm(waitMs);
+    const isConfirmed = await this.#awaitReadIndex(waitMs);
     this.#requireUsable();
     this.mark();
-    const term = this.#deps.storage.term(this.#marked);
+    const term = this.#deps.storage.term(this.#recordedIndex);
     if (typeof term !== 'number') throw new BackupError(receivingText);
-    const mark = { index: this.#marked, revision: this.#markedRevision, timeMs: this.clock.latestMs };
-    if (this.#isOnlyVoter) this.timeline.clockChecked(mark.index, this.clock.isTrusted);
+    const mark = { index: this.#recordedIndex, revision: this.#recordedRevision, timeMs: this.clock.latestMs };
+    if (this.#isOnlyVoter) this.timeline.onClockChecked(mark.index, this.clock.isTrusted);
     // Wait only for the first response, because another member may hang.
     else
       await new Promise<void>((onResponse) => void Promise.all(this.#queryPeers(onResponse)).then(() => onResponse()));
@@ -95,7 +95,7 @@ export class LiveSource implements MemberSource {
   }
 
   async survey(): Promise<PeerSurvey> {
-    this.#surveyedMs = performance.now();
+    this.#lastSurveyMs = performance.now();
     this.peers = (await Promise.all(this.#queryPeers(() => {}))).filter((status) => status !== undefined);
     const { backup } = this.#deps.counters;
     backup.suspectIndex = Math.max(backup.suspectIndex, ...this.peers.map(({ suspectIndex }) => suspectIndex));
@@ -119,7 +119,7 @@ export class LiveSource implements MemberSource {
     sentMs: number,
     onResponse: () => void,
   ): Promise<PeerStatus | undefined> {
-    const index = this.#marked;
+    const index = this.#recordedIndex;
     return new Promise((resolve) =>
       this.#deps.peers.request(id, getRequest(backupStatusPath, peerTimeoutMs), (response) => {
         const { nowMs, wantedIndex, snapshotRequests } = parseCommonFields(response);
@@ -127,7 +127,7 @@ export class LiveSource implements MemberSource {
           this.#clocks.record(idToHex(id), sentMs, performance.now(), nowMs);
           // A response without a timestamp cannot reveal whether this machine was suspended since the last comparison.
           if (nowMs !== undefined || !this.#clocks.knowsAny(voterIds)) {
-            this.timeline.clockChecked(index, this.clock.isTrusted);
+            this.timeline.onClockChecked(index, this.clock.isTrusted);
             onResponse();
           }
         }
@@ -151,16 +151,16 @@ export class LiveSource implements MemberSource {
     this.#closeDump();
     const { dump, timeMs } = await this.#betweenEntries(() => {
       this.#dump = this.#deps.beginDump();
-      return { dump: this.#openDump(), timeMs: this.clock.latestMs };
+      return { dump: this.#requireDump(), timeMs: this.clock.latestMs };
     });
     dump.whenLost(() => this.#closeDump());
-    while (!this.#openDump().plan(planBytes)) await nextTurn();
+    while (!this.#requireDump().plan(planBytes)) await nextTurn();
     return { index: dump.index, revision: dump.revision, timeMs, sizeBytes: dump.sizeBytes };
   }
 
   async readSnapshot(): Promise<Uint8Array | undefined> {
     // Copy into a separate buffer, which is transferred to the worker.
-    return this.#openDump().next(pieceBytes)?.slice();
+    return this.#requireDump().next(pieceBytes)?.slice();
   }
 
   async closeSnapshot(): Promise<void> {
@@ -177,7 +177,7 @@ export class LiveSource implements MemberSource {
         if (store.resets !== resets) throw new BackupError(receivingText);
       }).catch((cause: unknown) => {
         // The hash reads all values, so it may be the first to find damage.
-        boundary.caught(cause);
+        boundary.handleError(cause);
         throw new BackupError(haltedText);
       });
       return { ...mark, fingerprint };
@@ -190,24 +190,24 @@ export class LiveSource implements MemberSource {
     this.#closeDump();
   }
 
-  #confirm(waitMs: number): Promise<boolean> {
+  #awaitReadIndex(waitMs: number): Promise<boolean> {
     return new Promise((resolve) => {
       const timer = setTimeout(resolve, waitMs, false).unref();
-      this.#read((isConfirmed) => {
+      this.#linearizableRead((isConfirmed) => {
         clearTimeout(timer);
         resolve(isConfirmed);
       });
     });
   }
 
-  /** Performs a linearizable read. */
-  #read(done: (isConfirmed: boolean) => void): void {
+  #linearizableRead(done: (isConfirmed: boolean) => void): void {
     const { member } = this.#deps;
     if (member.leader === noMember) return done(false);
     const sentMs = performance.now();
     const confirmed = () => {
       this.mark();
-      if (this.#marked === member.applied) this.timeline.confirmed(sentMs, readClocks(), this.clock.isTrusted);
+      if (this.#recordedIndex === member.applied)
+        this.timeline.onReadConfirmed(sentMs, readClocks(), this.clock.isTrusted);
       done(true);
     };
     member.readIndex({ context: backgroundContext, confirmed, failed: () => done(false) });
@@ -244,14 +244,14 @@ export class LiveSource implements MemberSource {
     return isCorrupt ? 'this member has a CORRUPT alarm, so its data is not backed up' : undefined;
   }
 
-  /** If no member has the store any more, the rest of the data still needs its backup. */
+  /** Whether this member lost the v2 store while a peer still has it. If all lost it, backups continue without it. */
   get #lacksV2(): boolean {
     const { v2, members, member, leases } = this.#deps;
     const hasStore = ({ id, name }: Member) => id !== member.memberId && name !== '' && leases.has(memberMarker(id));
     return v2.state === 'lost' && members.list().some(hasStore);
   }
 
-  #openDump(): DatabaseDump {
+  #requireDump(): DatabaseDump {
     if (this.#dump !== undefined) return this.#dump;
     this.#requireRunning();
     throw new BackupError('the snapshot was aborted to free disk space');

@@ -3,7 +3,7 @@ import { clockDifferenceMsMax, clockStepMsMax, roundTripMsMax } from '../coverag
 import type { ClockReading } from './source.js';
 
 export interface ClockStatus {
-  /** More than half of the known clocks, including this one, are close to this one. */
+  /** True if a majority of the known clocks, counting the local one, agree with the local clock. */
   readonly isTrusted: boolean;
   /** Bounds on the true time. If the local clock is trusted, both equal its reading. */
   readonly earliestMs: number;
@@ -27,16 +27,16 @@ export class PeerClocks {
     for (const id of this.#clocks.keys()) if (!ids.includes(id)) this.#clocks.delete(id);
   }
 
-  /** Records a peer's clock reading. `sentMs` and `heardMs` are monotonic. */
-  record(id: string, sentMs: number, heardMs: number, wallMs: number | undefined): void {
-    for (const [other, clock] of this.#clocks) if (heardMs - clock.sentMs > readingTtlMs) this.#clocks.delete(other);
+  /** Records a peer's clock reading. `sentMs` and `receivedMs` are monotonic. */
+  record(id: string, sentMs: number, receivedMs: number, wallMs: number | undefined): void {
+    for (const [other, clock] of this.#clocks) if (receivedMs - clock.sentMs > readingTtlMs) this.#clocks.delete(other);
     if (wallMs === undefined) this.#clocks.delete(id);
     else {
       // If a peer's clock jumps ahead, this machine may have been suspended, which invalidates all earlier offsets.
-      const hasJumped = wallMs - heardMs > (this.#clocks.get(id)?.offsetMs ?? Infinity) + clockStepMsMax;
+      const hasJumped = wallMs - receivedMs > (this.#clocks.get(id)?.offsetMs ?? Infinity) + clockStepMsMax;
       if (hasJumped) for (const [other, clock] of this.#clocks) if (clock.sentMs < sentMs) this.#clocks.delete(other);
-      if (heardMs - sentMs > roundTripMsMax && !hasJumped) return;
-      this.#clocks.set(id, { offsetMs: wallMs - (sentMs + heardMs) / 2, sentMs });
+      if (receivedMs - sentMs > roundTripMsMax && !hasJumped) return;
+      this.#clocks.set(id, { offsetMs: wallMs - (sentMs + receivedMs) / 2, sentMs });
     }
     this.#hasReadings = true;
   }

@@ -60,8 +60,8 @@ function isSettings(value: unknown): value is SharedSettings {
 }
 
 /**
- * Lists the backup flags that differ between members. Members on the same chain share a location, even if their mount
- * paths differ.
+ * Lists the backup flags that differ between members. `--backup-to` is ignored for peers on the same chain, whose mount
+ * paths may differ.
  */
 export function differingFlags(own: SharedSettings, chain: string, peers: readonly PeerStatus[]): string[] {
   const differs = (name: string, peer: PeerStatus) =>

@@ -35,7 +35,7 @@ import { confirmEveryMs } from './timeline.js';
 
 export interface MemberBackup extends BackupOptions {
   readonly dataDir: string;
-  /** Identifies a series of starts that all had `--force-new-cluster`. Empty without the flag. */
+  /** An ID shared by consecutive starts with `--force-new-cluster`. Empty without the flag. */
   readonly forcedId: string;
   /** Empty if the log is in the data directory. */
   readonly walDir: string;
@@ -44,8 +44,8 @@ export interface MemberBackup extends BackupOptions {
 }
 
 /** How long a stopping member waits for its last changes to be saved. */
-const finishMs = 3000;
-const restartMs = 10_000;
+const stopTimeoutMs = 3000;
+const restartDelayMs = 10_000;
 
 export type CreateBackups = (deps: BackedUpMember, turn: Turn) => BackupService;
 
@@ -79,7 +79,7 @@ function settingsOf(backup: MemberBackup, access: RepositoryConfig, { options, s
   };
 }
 
-function sharedOf({ schedule, keyId, access: { place, s3 } }: Settings): SharedSettings {
+function sharedSettingsOf({ schedule, keyId, access: { place, s3 } }: Settings): SharedSettings {
   const digest = (...texts: (string | undefined)[]) =>
     createHash('sha256').update(texts.join('\n')).digest('hex').slice(0, 16);
   return {
@@ -103,11 +103,11 @@ export class BackupService {
   #claimedUntilMs = 0;
   #wokenForIndex = 0;
   #snapshotRequest = '';
-  #ticks: NodeJS.Timeout | undefined;
+  #tickTimer: NodeJS.Timeout | undefined;
   #worker: Worker | undefined;
-  #restart: NodeJS.Timeout | undefined;
+  #restartTimer: NodeJS.Timeout | undefined;
   #isStopping = false;
-  #finished = () => {};
+  #onWorkerFinished = () => {};
 
   constructor(settings: Settings, deps: BackedUpMember, turn: Turn) {
     this.#settings = settings;
@@ -115,7 +115,7 @@ export class BackupService {
     this.#source = new LiveSource(deps, () => turn.begin());
     this.#log = deps.log.named('backup');
     this.#counters = deps.counters.backup;
-    this.#shared = sharedOf(settings);
+    this.#shared = sharedSettingsOf(settings);
     this.#counters.enabled = 1;
     this.#counters.place = settings.place;
     this.#counters.peerStatus = () => this.#peerStatus();
@@ -137,7 +137,7 @@ export class BackupService {
     const { member, repair } = this.#deps;
     if (repair.status?.cause === 'hash') this.#counters.suspectIndex = member.applied;
     if (this.#isStopping) return;
-    this.#ticks = setInterval(() => this.#tick(), confirmEveryMs).unref();
+    this.#tickTimer = setInterval(() => this.#tick(), confirmEveryMs).unref();
     this.#startWorker();
   }
 
@@ -205,15 +205,15 @@ export class BackupService {
    */
   async stop(): Promise<void> {
     this.#isStopping = true;
-    clearInterval(this.#ticks);
-    clearTimeout(this.#restart);
+    clearInterval(this.#tickTimer);
+    clearTimeout(this.#restartTimer);
     this.#source.stop();
     this.#turn.offEnd(this.#source.mark);
     const worker = this.#worker;
     if (worker === undefined) return;
     await new Promise<void>((done) => {
-      const timer = setTimeout(done, finishMs);
-      this.#finished = () => {
+      const timer = setTimeout(done, stopTimeoutMs);
+      this.#onWorkerFinished = () => {
         clearTimeout(timer);
         done();
       };
@@ -243,7 +243,7 @@ export class BackupService {
         this.#claimedUntilMs = performance.now() + message.forMs;
         return;
       case 'finished':
-        return this.#finished();
+        return this.#onWorkerFinished();
     }
   }
 
@@ -279,12 +279,12 @@ export class BackupService {
   #onCrash(cause: unknown): void {
     const error = errorText(cause);
     this.#worker = undefined;
-    this.#finished();
+    this.#onWorkerFinished();
     this.#countFailure(error);
     this.#claimedUntilMs = 0;
     this.#onReport({ ...this.#report, isActive: false, error, uploadFailures: this.#report.uploadFailures + 1 });
     this.#log.warn('backup failed', { task: 'worker', error });
     void this.#source.closeSnapshot();
-    this.#restart = setTimeout(() => this.#startWorker(), restartMs).unref();
+    this.#restartTimer = setTimeout(() => this.#startWorker(), restartDelayMs).unref();
   }
 }

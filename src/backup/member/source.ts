@@ -23,7 +23,7 @@ export interface UploaderSettings {
   /** Empty without encryption. */
   readonly keyId: string;
   readonly allowUnencrypted: boolean;
-  /** The cluster's chain from before a repair or a crash of the uploader thread, or empty if unknown. */
+  /** The chain to resume after a repair or an uploader thread crash. Empty if unknown. */
   readonly chain: string;
   /** How far the backup reached before that repair or crash, or 0 if unknown. */
   readonly savedMs: number;
@@ -35,7 +35,7 @@ export interface WorkerSettings extends UploaderSettings {
   readonly access: RepositoryConfig;
   readonly compressAboveBytes: number | undefined;
   readonly clusterId: string;
-  /** Identifies a series of starts that all had `--force-new-cluster`. Empty without the flag. */
+  /** An ID shared by consecutive starts with `--force-new-cluster`. Empty without the flag. */
   readonly forcedId: string;
   readonly logFolder: string;
   readonly scratch: string;
@@ -63,13 +63,13 @@ export interface Position extends HistoryMark {
 
 /** The backup progress that members exchange. A time of 0 means never. */
 export interface Progress {
-  /** The chain that this member writes, or last knew to be the cluster's. Empty if there is none. */
+  /** The cluster's current chain, as far as this member knows. Empty if there is none. */
   readonly chain: string;
   readonly savedIndex: number;
   /** A restore can reach every write up to this time. */
   readonly savedMs: number;
   readonly verifiedMs: number;
-  /** Where the stored coverage ends. */
+  /** The index and time up to which the backup supports restores by time. */
   readonly timedIndex: number;
   readonly timedMs: number;
   readonly isActive: boolean;
@@ -122,7 +122,7 @@ export interface MaintenanceInputs {
 }
 
 export interface MemberSource {
-  /** Waits up to `waitMs` for the leader's confirmation. */
+  /** Returns the applied position, after waiting up to `waitMs` for a linearizable read to confirm it. */
   position(waitMs: number): Promise<Position>;
   survey(): Promise<PeerSurvey>;
   /** Only one snapshot can be open at a time. */

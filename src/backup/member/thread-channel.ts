@@ -1,4 +1,4 @@
-/** The diagnostics channel that reports each uploader thread to the server program, which a hung mount can block. */
+/** The diagnostics channel that announces each uploader thread, because a hung mount can block that thread. */
 import type { Worker } from 'node:worker_threads';
 
 export const uploaderThreadChannel = 'quorate:uploader-thread';

@@ -3,15 +3,15 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { extendCoverage, isTimed, lagMsMax, mergeCoverage, repeatedTimes, type Span, skewMs } from '../coverage.js';
 import { PeerClocks } from './peer-clocks.js';
-import { marksIn, Timeline } from './timeline.js';
+import { decodeMarks, Timeline } from './timeline.js';
 
 function member(marksMax?: number) {
   const timeline = new Timeline(marksMax);
-  timeline.clockChecked(Infinity, true);
+  timeline.onClockChecked(Infinity, true);
   const clock = { wallMs: 100_000, monotonicMs: 0 };
   let index = 0;
   let stored: readonly Span[] = [];
-  const marks = () => marksIn(timeline.copy({ ...clock }));
+  const marks = () => decodeMarks(timeline.copy({ ...clock }));
   return {
     clock,
     marks,
@@ -19,8 +19,8 @@ function member(marksMax?: number) {
       for (let passed = 0; passed < ms; passed += 100) {
         clock.wallMs += 100;
         clock.monotonicMs += 100;
-        if (writes) timeline.applied(++index, index, { ...clock });
-        if (confirms) timeline.confirmed(clock.monotonicMs, { ...clock }, true);
+        if (writes) timeline.onApplied(++index, index, { ...clock });
+        if (confirms) timeline.onReadConfirmed(clock.monotonicMs, { ...clock }, true);
       }
     },
     save() {
@@ -96,19 +96,19 @@ test('the backlog of a frozen machine gets no times, even if only one member ans
   const [timeline, clocks] = [new Timeline(), new PeerClocks()];
   const at = (ms: number) => ({ wallMs: ms, monotonicMs: ms });
   const timed = (ms: number) =>
-    marksIn(timeline.copy(at(ms)))
+    decodeMarks(timeline.copy(at(ms)))
       .filter(isTimed)
       .map(({ index }) => index);
   for (const id of ['a', 'b']) clocks.record(id, 0, 0, 0);
-  timeline.applied(1, 1, at(0));
-  timeline.clockChecked(1, true);
-  timeline.confirmed(0, at(0), true);
+  timeline.onApplied(1, 1, at(0));
+  timeline.onClockChecked(1, true);
+  timeline.onReadConfirmed(0, at(0), true);
   // Ten minutes pass for the others.
-  timeline.applied(900, 900, at(100));
+  timeline.onApplied(900, 900, at(100));
   deepEqual(timed(200), [1]);
   clocks.record('a', 200, 900, 600_500);
-  timeline.clockChecked(900, clocks.status(at(900), false).isTrusted);
-  timeline.clockChecked(900, true);
+  timeline.onClockChecked(900, clocks.status(at(900), false).isTrusted);
+  timeline.onClockChecked(900, true);
   deepEqual(timed(950), [1]);
 });
 

@@ -58,11 +58,11 @@ export function eligibleHistories(all: readonly Chain[], { chain: part, cluster 
       [history, ...usable].some(isSeparateCluster) ||
       usable.every((other) => idOf(other) !== idOf(history)),
   );
-  const isSeries = candidates.every((history, i) => i === 0 || startsAfter(history, candidates[i - 1] ?? []));
-  return candidates.length === 1 || (isSeries && cluster === undefined) ? candidates : severalClustersText;
+  const areSequential = candidates.every((history, i) => i === 0 || startsAfter(history, candidates[i - 1] ?? []));
+  return candidates.length === 1 || (areSequential && cluster === undefined) ? candidates : severalClustersText;
 }
 
-/** Whether a history was started separately from that of another cluster with the same ID. */
+/** Whether the history's first chain records that it split from another cluster with the same ID. */
 const isSeparateCluster = ([first]: History): boolean =>
   [forkText, forcedText, otherClusterText, unprovenText].some((text) => first?.info?.reason.includes(text));
 
@@ -72,8 +72,8 @@ const startsAfter = ([first]: History, earlier: History): boolean =>
   earlier.every(({ head }) => (head?.timeMs ?? 0) <= startMsOf(first?.name ?? '') + skewMs);
 
 /**
- * Whether no other cluster can have had the revisions of `history`, because each one starts far above the last, as
- * after a restore. There is no such test for times.
+ * Whether the revisions of `history` cannot overlap those of another history. That holds if each history starts far
+ * above the previous one, as after a restore. Times have no such guarantee.
  */
 export function hasUniqueRevisions(history: History, all: readonly History[]): boolean {
   const at = all.indexOf(history);

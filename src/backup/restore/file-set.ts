@@ -24,8 +24,8 @@ export const distanceTo = (target: LogTarget, { index, revision }: Pick<HistoryM
   target.kind === 'index' ? target.index - index : target.revision - revision;
 
 /**
- * Whether the files give exactly the state at the target. A revision needs a replay of its write, because changes to
- * users, leases and v2 keys leave the revision as it is, so a snapshot at that revision may include later ones.
+ * Whether the files give exactly the state at the target. For a revision, the snapshot must be older. Changes to users,
+ * leases and v2 keys do not bump the revision, so a snapshot at that revision may be too new.
  */
 export const isExact = (target: LogTarget, { snapshot }: FileSet): boolean =>
   target.kind === 'index' || snapshot.revision < target.revision;
@@ -46,13 +46,13 @@ export async function bestFileSet(
   repository: Repository,
   chain: Chain,
   target: LogTarget,
-  agreed?: MatchingPairs,
+  matchingPairs?: MatchingPairs,
 ): Promise<FileSet | undefined> {
   const [best, ...others] = snapshotsFor(chain, target);
   if (best === undefined || distanceTo(target, chain.tail?.end ?? best) > 0) return undefined;
   const snapshot = others.find((other) => distanceTo(target, other) === 0);
   return (
-    (await fileSetFrom(repository, chain, { snapshot: best, target, agreed })) ??
+    (await fileSetFrom(repository, chain, { snapshot: best, target, matchingPairs })) ??
     (snapshot && { snapshot, changes: [] })
   );
 }
@@ -62,9 +62,9 @@ export const checkFork = (
   repository: Repository,
   chain: Chain,
   index: number,
-  agreed?: MatchingPairs,
+  matchingPairs?: MatchingPairs,
 ): Promise<ForkDamage | undefined> =>
-  bestFileSet(repository, chain, { kind: 'index', index }, agreed).then(
+  bestFileSet(repository, chain, { kind: 'index', index }, matchingPairs).then(
     () => undefined,
     (cause: unknown) => (cause instanceof ForkDamage ? cause : void catchDamage(cause)),
   );
@@ -72,10 +72,10 @@ export const checkFork = (
 interface FileSetQuery {
   readonly snapshot: StoredFile;
   readonly target: LogTarget;
-  readonly agreed?: MatchingPairs | undefined;
+  readonly matchingPairs?: MatchingPairs | undefined;
 }
 
-async function fileSetFrom(repository: Repository, chain: Chain, { snapshot, target, agreed }: FileSetQuery) {
+async function fileSetFrom(repository: Repository, chain: Chain, { snapshot, target, matchingPairs }: FileSetQuery) {
   const changes: StoredChanges[] = [];
   if (distanceTo(target, snapshot) === 0) return { snapshot, changes };
   const run = new RestoreRun(snapshot);
@@ -93,7 +93,7 @@ async function fileSetFrom(repository: Repository, chain: Chain, { snapshot, tar
     if (!isReached() || !(cause instanceof Damage)) throw cause;
   }
   if (!isReached()) return undefined;
-  const fork = await findFork(repository, { snapshot, files: listed, lastIndex: run.end.index, agreed });
+  const fork = await findFork(repository, { snapshot, files: listed, lastIndex: run.end.index, matchingPairs });
   if (fork !== undefined && distanceTo(target, { index: fork.index - 1, revision: fork.before?.revision ?? 0 }) > 0)
     throw new ForkDamage(fork);
   return { snapshot, changes };
@@ -136,7 +136,7 @@ export interface ReplayState extends HistoryMark {
   apply(entry: Entry): void;
 }
 
-/** Returns true when the target is reached. */
+/** Applies a change file's entries up to the target. Returns true if the target was reached. */
 export function applyChanges(
   state: ReplayState,
   file: StoredChanges,

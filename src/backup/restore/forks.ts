@@ -1,5 +1,5 @@
 /**
- * Keeps a restore from joining two histories.
+ * Detects forks, so that a restore never mixes two histories.
  *
  * Each writer continues from a file that matches its log, leaves no gap, and stores entries before any snapshot that
  * includes them. So wherever two histories have been written to one chain, their files overlap and disagree. Files of
@@ -26,22 +26,22 @@ export interface ForkSearch {
   /** Files with entries, ordered by their last index. */
   readonly files: readonly StoredChanges[];
   readonly lastIndex: number;
-  readonly agreed?: MatchingPairs | undefined;
+  readonly matchingPairs?: MatchingPairs | undefined;
 }
 
 /** Finds the earliest disagreement up to `lastIndex`. */
 export async function findFork(
   repository: Repository,
-  { snapshot, files, lastIndex, agreed }: ForkSearch,
+  { snapshot, files, lastIndex, matchingPairs }: ForkSearch,
 ): Promise<ForkPoint | undefined> {
   let fork: ForkPoint | undefined;
   for (const [at, later] of files.entries()) {
     for (let i = at - 1, earlier = files[i]; earlier && earlier.index >= later.first; earlier = files[--i]) {
       if (Math.max(earlier.first, later.first) > (fork?.index ?? lastIndex)) continue;
       const pair = `${earlier.path} ${later.path}`;
-      if (agreed?.has(pair)) continue;
+      if (matchingPairs?.has(pair)) continue;
       const { index, marks } = await firstDifference(repository, earlier, later);
-      if (index === Infinity && marks !== undefined) agreed?.add(pair);
+      if (index === Infinity && marks !== undefined) matchingPairs?.add(pair);
       if (index >= (fork?.index ?? lastIndex + 1)) continue;
       const before = [snapshot, ...files, ...(marks ?? [])]
         .filter((mark) => mark.index < index)
@@ -53,7 +53,7 @@ export async function findFork(
   return fork;
 }
 
-/** The index is `Infinity` if the files agree. There are no marks if only their names could be compared. */
+/** Returns the first index at which the files differ, or `Infinity`. Omits `marks` if it could compare only names. */
 async function firstDifference(repository: Repository, a: StoredChanges, b: StoredChanges) {
   const [ofA, ofB] = [
     await repository.readChanges(a).catch(catchDamage),

@@ -3,8 +3,8 @@
  *
  *     snapshot -> plain file -> value store -> entries of the change files applied, up to the target
  *
- * The result depends only on the files and the target. Each member of a new cluster restores independently, and the
- * members work together only if their results are equal. So the log's compactions are always complete at the end.
+ * The result depends only on the files and the target. Each member of a new cluster restores independently and must
+ * reach the same state, so pending compactions always finish before the replay returns.
  */
 import { closeSync, mkdirSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
@@ -29,11 +29,11 @@ export interface ReplayOptions {
   readonly onFallback?: (damage: Damage) => void;
 }
 
-const commitBytes = 16 << 20;
+const commitEveryBytes = 16 << 20;
 const cacheBytes = 8 << 20;
 /** Compacted data may stay on disk up to this size, or up to half of the data in use if that is more. */
 const slackBytesMin = 8 << 20;
-/** Space is freed by whole files, so a small database gets small ones. */
+/** The target number of value files. Space is freed a file at a time, so a small database needs small files. */
 const filesPerDatabase = 8;
 const slicesPerTurn = 32;
 /** How many files to prefetch. Change files are small, so round trips dominate a restore from S3. */
@@ -104,7 +104,7 @@ class Replay {
       state ??= this.#load(snapshot, changes);
       const isReached = applyChanges(state, file, changes, this.#target);
       for (const { data } of changes.entries) this.#uncommittedBytes += data.length + 100;
-      this.#advance(file.sizeBytes);
+      this.#reportProgress(file.sizeBytes);
       if (isReached) break;
       await this.#reclaimIfDue(state);
       await this.#commitIfDue(state);
@@ -126,13 +126,13 @@ class Replay {
     try {
       for await (const piece of this.#repository.readSnapshot(snapshot)) {
         for (let at = 0; at < piece.length; ) at += writeSync(file, piece, at);
-        this.#advance(piece.length);
+        this.#reportProgress(piece.length);
       }
     } finally {
       closeSync(file);
     }
     const downloaded = this.#doneBytes;
-    await importDatabase(path, this.#values, (done) => this.#advance(downloaded + done - this.#doneBytes));
+    await importDatabase(path, this.#values, (done) => this.#reportProgress(downloaded + done - this.#doneBytes));
     rmSync(path);
   }
 
@@ -143,8 +143,8 @@ class Replay {
   }
 
   /**
-   * Keeps the scratch files near the size that the database had. A compaction reads the entire database, so frequent
-   * ones are merged until the data has grown enough to pay for that.
+   * Compacts to keep the scratch files near the original database size. A compaction scans the entire database, so
+   * compactions are batched until the data has grown enough.
    */
   async #reclaimIfDue(state: RestoredState): Promise<void> {
     const values = this.#values;
@@ -155,7 +155,7 @@ class Replay {
     // The commit deletes the files that have no live rows left.
     await this.#beginCommit(state);
     await this.#committing;
-    // The others are copied in the background, which a replay can outrun. If a copy fails, only more space is used.
+    // Defragment now if background reclaiming has fallen behind the replay. A failure only wastes space.
     if (values.sparseBytes > 2 * slackBytes()) await new Promise((resolve) => values.defragment(resolve));
   }
 
@@ -163,7 +163,7 @@ class Replay {
     let slices = 0;
     for (const _ of state.compact()) {
       if (++slices % slicesPerTurn !== 0) continue;
-      this.#advance(0);
+      this.#reportProgress(0);
       await nextTurn();
     }
   }
@@ -171,7 +171,7 @@ class Replay {
   /** Commits in the background, while the next entries are applied. */
   async #commitIfDue(state: RestoredState): Promise<void> {
     await nextTurn();
-    if (this.#uncommittedBytes >= commitBytes) await this.#beginCommit(state);
+    if (this.#uncommittedBytes >= commitEveryBytes) await this.#beginCommit(state);
   }
 
   async #beginCommit(state: RestoredState): Promise<void> {
@@ -181,7 +181,7 @@ class Replay {
     this.#committing = committed(this.#values);
   }
 
-  #advance(bytes: number): void {
+  #reportProgress(bytes: number): void {
     this.#doneBytes += bytes;
     this.#options.progress?.(this.#doneBytes, this.#totalBytes);
   }

@@ -9,7 +9,7 @@
 
 export interface Volume {
   readonly hasData: boolean;
-  /** This request has been handled on the volume. */
+  /** True if the volume has the marker for this restore request. */
   readonly isMarked: boolean;
 }
 

@@ -1,6 +1,6 @@
 /** Resolves a requested restore target to one state of one cluster, or fails. */
 import { visibleText } from '../../base/text/visible-text.js';
-import { type Chain, differsText, gapText, hasForked } from '../chain.js';
+import { type Chain, gapText, hasForked, verifyFailedText } from '../chain.js';
 import { covers, repeatedTimes } from '../coverage.js';
 import { BackupError } from '../errors.js';
 import { newerFormat } from '../format/change-file.js';
@@ -16,7 +16,7 @@ import {
   severalClustersText,
 } from './cluster-choice.js';
 import { bestFileSet, type FileSet, isExact, type LogTarget } from './file-set.js';
-import { format1IndexAt, indexAt } from './time-lookup.js';
+import { format1IndexAt, indexAtTime } from './time-lookup.js';
 
 export type Target =
   | { readonly kind: 'latest' }
@@ -66,7 +66,7 @@ export async function choosePoint(
     if (typeof latest === 'string') throw await errorFor(latest);
     return withWarning(latest, all);
   }
-  if (target.kind === 'time' && isRepeated(chains, target.timeMs))
+  if (target.kind === 'time' && isAmbiguousTime(chains, target.timeMs))
     throw await errorFor(
       `the time ${timeText(target.timeMs)} is ambiguous, because a clock was set back: use --revision`,
     );
@@ -80,7 +80,7 @@ export async function choosePoint(
             repository,
             chain,
             target.timeMs,
-            chain === chains.at(-1) && !isFollowedBy(target.timeMs, chain, all),
+            chain === chains.at(-1) && !hasSuccessorAt(target.timeMs, chain, all),
           )
         : pointAt(repository, chain, target));
       if (point === undefined) continue;
@@ -112,7 +112,7 @@ function latestTimeText(chains: History): string {
 /** Whether we have the chain's key. This is assumed if `chain.json` is missing. */
 const hasKey = ({ key }: Repository, { info }: Chain): boolean => info === undefined || info.keyId === (key?.id ?? '');
 
-/** Prefers exact files, even from an older chain. */
+/** Replaces an inexact point (see `isExact`) with an exact one, if any chain of the history has one. */
 async function preferExact(repository: Repository, history: History, point: RestorePoint): Promise<RestorePoint> {
   const { target, files } = point;
   if (target.kind !== 'revision' || isExact(target, files)) return point;
@@ -125,14 +125,14 @@ async function preferExact(repository: Repository, history: History, point: Rest
   return point;
 }
 
-/** Whether a later chain was begun because of a snapshot of the point's chain, or one of its change files. */
+/** Whether a later chain's `reason` blames a snapshot of the point's chain, or a change file that the point needs. */
 const usesSuspectFiles = ({ chain, files }: RestorePoint, history: History): boolean =>
   history.some(({ info }) => [...chain.snapshots, ...files.changes].some(({ path }) => info?.reason.includes(path)));
 
 /** Adds a warning if the chain's successor records that it failed verification, or that it has forked. */
 function withWarning(point: RestorePoint, all: readonly Chain[]): RestorePoint {
-  const reason = all.find(({ info }) => info?.follows === point.chain.name && info.reason.includes(differsText))?.info
-    ?.reason;
+  const reason = all.find(({ info }) => info?.follows === point.chain.name && info.reason.includes(verifyFailedText))
+    ?.info?.reason;
   if (reason === undefined && !hasForked(point.chain.name, all)) return point;
   const warning =
     reason === undefined
@@ -141,7 +141,7 @@ function withWarning(point: RestorePoint, all: readonly Chain[]): RestorePoint {
   return { ...point, warning: point.warning === undefined ? warning : `${point.warning}. Also, ${warning}` };
 }
 
-const isRepeated = (chains: History, timeMs: number): boolean =>
+const isAmbiguousTime = (chains: History, timeMs: number): boolean =>
   repeatedTimes(chains.map(({ coverage = [] }) => coverage)).some(
     ({ fromMs, toMs }) => fromMs <= timeMs && timeMs <= toMs,
   );
@@ -185,23 +185,24 @@ async function latestPoint(
   );
 }
 
-const isFollowedBy = (timeMs: number, chain: Chain, all: readonly Chain[]): boolean =>
+const hasSuccessorAt = (timeMs: number, chain: Chain, all: readonly Chain[]): boolean =>
   all.some(({ name, info }) => info?.follows === chain.name && startMsOf(name) <= timeMs);
 
 /**
- * Finds the restore point for a time. `isOpen` means that no later chain is known, so a format 1 chain also covers
+ * Finds the restore point for a time. `isLastChain` means that no later chain is known, so a format 1 chain also covers
  * times after its end.
  */
-async function pointAtTime(repository: Repository, chain: Chain, timeMs: number, isOpen: boolean) {
+async function pointAtTime(repository: Repository, chain: Chain, timeMs: number, isLastChain: boolean) {
   const { name, coverage, snapshots, tail } = chain;
   const span = coverage?.find((each) => covers(each, timeMs));
   if (tail === undefined) return undefined;
   const isBeyond = timeMs > tail.end.timeMs;
-  if (coverage ? !span : snapshots.every((each) => each.timeMs > timeMs) || (isBeyond && !isOpen)) return undefined;
+  if (coverage ? !span : snapshots.every((each) => each.timeMs > timeMs) || (isBeyond && !isLastChain))
+    return undefined;
   requireReadable(repository, { chain });
   const index = await (span
-    ? indexAt(repository, chain, span, timeMs)
-    : format1IndexAt(repository, chain, timeMs, isOpen));
+    ? indexAtTime(repository, chain, span, timeMs)
+    : format1IndexAt(repository, chain, timeMs, isLastChain));
   const point = index === undefined ? undefined : await pointAt(repository, chain, { kind: 'index', index });
   if (point === undefined || span !== undefined) return point && { ...point, timeMs };
   const warning = isBeyond

@@ -1,4 +1,4 @@
-/** The state of a cluster in scratch files: a snapshot, to which the member's own state machine applies log entries. */
+/** A cluster's state in scratch files: a snapshot, plus log entries applied by the regular state machine. */
 
 import { recordMembership } from '../../apply/cluster-requests.js';
 import { noTokens } from '../../auth/tokens.js';
@@ -71,7 +71,7 @@ export class RestoredState {
     return this.parts.store.revision;
   }
 
-  /** A compaction is only scheduled. `compact` carries it out. */
+  /** Applies the next entry. A compaction entry is only scheduled here, and `compact` runs it. */
   apply(entry: Entry): void {
     check(entry.index === this.index + 1, 'entries are applied in order, exactly once');
     if (entry.type !== entryType.normal) this.#changeMembers(entry);
@@ -90,15 +90,15 @@ export class RestoredState {
     return !this.parts.store.compactor.idle;
   }
 
-  /** Carries out the scheduled compactions, and yields after each slice. What remains depends only on the last one. */
+  /** Runs the scheduled compactions, yielding after each slice. The result depends only on the last compaction. */
   *compact(): Generator<undefined, undefined> {
     for (const { compactor } = this.parts.store; !compactor.idle; yield) compactor.step(0);
   }
 
   /**
-   * Tracks the membership even though the restore replaces it, because the members that have started determine whether
-   * v2 writes are accepted. The log does not say which additions `--max-learners` has rejected, so all of them count,
-   * even with one URL. A rejected member never starts.
+   * Applies a membership change. The restore replaces the membership later, but the started members decide whether v2
+   * writes are accepted. The log does not show which additions `--max-learners` rejected, so all are applied, even with
+   * duplicate URLs. That is harmless, because a rejected member never starts.
    */
   #changeMembers(entry: Entry): void {
     const { members } = this.parts;
@@ -108,7 +108,7 @@ export class RestoredState {
     if (error === undefined || error === 'peerUrlExists') recordMembership(this.#values, members.apply(change));
   }
 
-  /** Alarms are left out. They describe the disks of the old members, and would keep the new cluster from writing. */
+  /** Dumps the database without its alarms, which concern the old members' disks and would block writes. */
   dump(): DatabaseDump {
     const { alarms } = this.parts;
     for (const { memberId, alarm } of alarms.list(AlarmType.NONE)) alarms.deactivate(memberId, alarm);

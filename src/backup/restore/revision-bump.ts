@@ -14,7 +14,7 @@ type Chain = Pick<FullChain, 'name' | 'snapshots' | 'head'>;
 /** The bump that Kubernetes recommends. */
 export const bumpStep = 1_000_000_000;
 
-/** Leave at least half a step above the newest chain, to cover writes that were never backed up. */
+/** Returns a bump that lands at least half a step above the newest chain, to cover writes that were never backed up. */
 export function bumpBeyond(chains: readonly Chain[], revision: number): number {
   const newest = Math.max(revision, ...chains.map(newestRevisionOf));
   return bumpStep * (1 + Math.round((newest - revision) / bumpStep));

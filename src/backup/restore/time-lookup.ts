@@ -8,7 +8,7 @@ import type { Repository } from '../repository.js';
 const readsMax = 16;
 
 /** Finds the log index for a time within `span`. Returns undefined if no stored mark covers it. */
-export async function indexAt(
+export async function indexAtTime(
   repository: Repository,
   chain: Chain,
   span: Span,
@@ -41,14 +41,14 @@ export async function indexAt(
 }
 
 /**
- * Format 1 records only when the uploader applied each entry, which may be long after it was acknowledged. It records
- * no idle time either, so the end of a chain covers later times if `isOpen`.
+ * Like `indexAtTime`, for format 1. That format stores only the uploader's apply times, which may be long after the
+ * acknowledgment. It omits idle time, so if `isLastChain`, the chain's end also covers later times.
  */
 export async function format1IndexAt(
   repository: Repository,
   chain: Chain,
   timeMs: number,
-  isOpen: boolean,
+  isLastChain: boolean,
 ): Promise<number | undefined> {
   const snapshot = chain.snapshots.findLast((each) => each.timeMs <= timeMs);
   if (snapshot === undefined) return undefined;
@@ -62,5 +62,5 @@ export async function format1IndexAt(
     if (run.endsBefore(file)) break;
   }
   const isAtEnd = run.gap === undefined && run.end.index === chain.tail?.end.index;
-  return timeMs === run.end.timeMs || (isOpen && isAtEnd) ? run.end.index : undefined;
+  return timeMs === run.end.timeMs || (isLastChain && isAtEnd) ? run.end.index : undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * Finds a bucket's address where AWS's tools do: in options, then in variables, then in the shared files. AWS's libraries
- * choose the configured endpoint, and know the host names of AWS itself.
+ * Resolves a bucket's address as the AWS CLI does: from options, then the environment, then the shared config files.
+ * The AWS SDK picks the configured endpoint, and supplies the default AWS host names.
  *
  * Invariant: AWS is the default only if no setting that could name another store was skipped.
  */
@@ -21,7 +21,7 @@ export interface Address {
 export interface AwsConfig {
   /** Undefined if none is configured. */
   readonly region: string | undefined;
-  /** The CA bundle of the variables or the profile. */
+  /** The CA bundle from `AWS_CA_BUNDLE` or the profile. */
   readonly caBundle: string | undefined;
   addressIn(region: string): Address;
 }
@@ -34,11 +34,13 @@ export async function awsConfig(bucket: string, options: S3Options): Promise<Aws
   const { env } = process;
   const files = await readAwsFiles(options.credentialsFile);
   const profile = files.sections[files.profileName] ?? {};
-  // The libraries do not know AWS_DEFAULT_REGION, and would ask the instance metadata service for a missing region.
+  // The SDK ignores AWS_DEFAULT_REGION, and would ask the instance metadata service for a missing region.
   const region = (options.region || env.AWS_REGION || env.AWS_DEFAULT_REGION || profile.region)?.trim() || undefined;
   if (region && !isRegion(region)) throw new BackupError(`${quote(region)} is not an S3 region`);
   const endpoint = options.endpoint || (await configuredEndpoint(files, profile));
-  const serviceIn = endpoint ? customStore(endpoint) : await awsStore(region ?? defaultRegion, profile);
+  const endpointFor = endpoint
+    ? customEndpointResolver(endpoint)
+    : await awsEndpointResolver(region ?? defaultRegion, profile);
   const styleOption = options.addressingStyle === 'auto' ? undefined : options.addressingStyle;
   const style = styleOption ?? profile['s3.addressing_style'] ?? profile.addressing_style ?? 'auto';
   // AWS's wildcard certificate does not cover bucket names with dots.
@@ -47,10 +49,10 @@ export async function awsConfig(bucket: string, options: S3Options): Promise<Aws
     region,
     caBundle: env.AWS_CA_BUNDLE || profile.ca_bundle,
     addressIn(bucketRegion) {
-      const { url: service, signingRegion } = serviceIn(bucketRegion);
+      const { url: service, signingRegion } = endpointFor(bucketRegion);
       const url = new URL(service);
       const host = `${bucket}.${url.hostname}`;
-      // The setter ignores an invalid name, such as one that ends in an IP address, and lowers the case of a valid one.
+      // The setter ignores an invalid name, such as one that ends in an IP address, and lowercases a valid one.
       if (prefersVirtual) url.hostname = host;
       const isVirtual = url.hostname === host;
       if (!isVirtual) url.hostname = service.hostname;
@@ -60,7 +62,7 @@ export async function awsConfig(bucket: string, options: S3Options): Promise<Aws
   };
 }
 
-/** Returns undefined for AWS itself. */
+/** Returns the custom endpoint from the environment or the profile, or undefined if the bucket is on AWS. */
 async function configuredEndpoint(files: AwsFiles, profile: Section): Promise<string | undefined> {
   const { env } = process;
   if ((env.AWS_IGNORE_CONFIGURED_ENDPOINT_URLS || profile.ignore_configured_endpoint_urls) === 'true') return undefined;
@@ -73,7 +75,7 @@ async function configuredEndpoint(files: AwsFiles, profile: Section): Promise<st
   return endpoint;
 }
 
-/** Explains why an endpoint setting may have been skipped. The libraries would then silently use AWS. */
+/** Explains why an endpoint setting may have been skipped. The SDK would then silently use AWS. */
 function checkSkippedSettings(
   { profileName, sections, text, skipped }: AwsFiles,
   { services }: Section,
@@ -87,19 +89,19 @@ function checkSkippedSettings(
   return section.endpoint_url && `endpoint_url in [services ${services}] must be indented under "s3 ="`;
 }
 
-/** An endpoint is used as it is given, so the settings for FIPS and dual-stack do not apply. */
-function customStore(endpoint: string): (region: string) => Address {
+/** Uses a custom endpoint verbatim. The FIPS and dual-stack settings do not apply. */
+function customEndpointResolver(endpoint: string): (region: string) => Address {
   const problem = validateEndpoint(endpoint);
   if (problem !== undefined) throw new BackupError(`the S3 endpoint is invalid: ${problem}`);
   return (signingRegion) => ({ url: new URL(endpoint), signingRegion });
 }
 
-async function awsStore(configured: string, profile: Section): Promise<(region: string) => Address> {
+async function awsEndpointResolver(configured: string, profile: Section): Promise<(region: string) => Address> {
   const throwNoEndpoint = (cause: unknown): never => {
     throw new BackupError(`AWS has no S3 endpoint for the region ${configured}: ${errorText(cause)}`);
   };
   const { config } = new (awsSdk().s3().S3Client)({ region: configured, defaultsMode: 'standard' });
-  // A name such as "fips-us-east-1" stands for a region and a setting.
+  // Resolve a pseudo-region such as "fips-us-east-1" to the real region and the FIPS setting.
   const real = await config.region().catch(throwNoEndpoint);
   const UseFIPS = await config.useFipsEndpoint();
   const nested = profile['s3.use_dualstack_endpoint'];

@@ -1,6 +1,6 @@
 /**
- * Finds the credentials for each request. Keys are read anew, because they are replaced while a member runs. AWS's
- * libraries fetch the credentials that a service or a program issues, and renew them before they expire.
+ * Finds the credentials for each request. Static keys are reread each time, because they can be rotated while a member
+ * runs. The AWS SDK fetches temporary credentials from a service or program, and renews them before they expire.
  */
 import { Readable } from 'node:stream';
 import { errorText } from '../../base/error-text.js';
@@ -22,7 +22,7 @@ interface ServiceRequest {
   readonly body?: string | Uint8Array;
 }
 
-const requestMs = 10_000;
+const requestTimeoutMs = 10_000;
 /** The total timeout for all credential sources. The library would wait forever for a `credential_process`. */
 const timeoutMs = 60_000;
 
@@ -54,7 +54,7 @@ export class AwsCredentials {
     this.#filesText = text;
     const keys = keysOf(profile.aws_access_key_id, profile.aws_secret_access_key, profile.aws_session_token);
     if (keys !== undefined && !hasRole(profile)) return keys;
-    if (file !== undefined && !namesSource(profile))
+    if (file !== undefined && !hasCredentialSource(profile))
       throw new BackupError(`${file} has no aws_access_key_id and aws_secret_access_key under [${profileName}]`);
     return this.#fromProvider(profile);
   }
@@ -69,10 +69,10 @@ export class AwsCredentials {
       return await Promise.race([this.#provider(), timeout]);
     } catch (cause) {
       const reasons = [...this.#reasons, serviceCodeOf(cause) + errorText(cause)].filter(
-        (reason) => namesSource(profile) || !notConfigured.test(reason),
+        (reason) => hasCredentialSource(profile) || !notConfigured.test(reason),
       );
       const details =
-        visibleText([...new Set(reasons.map(withoutCommand))].join('; ').slice(0, 600)) ||
+        visibleText([...new Set(reasons.map(redactCommand))].join('; ').slice(0, 600)) ||
         `${lastSource()} returned none`;
       this.invalidate();
       throw new BackupError(
@@ -104,7 +104,7 @@ export class AwsCredentials {
       parentClientConfig: { region: this.#region, requestHandler },
     };
     // If the profile's own source fails, the default chain would go on to another identity, such as the instance's.
-    if (!namesSource(profile)) return awsSdk().chain().defaultProvider(options);
+    if (!hasCredentialSource(profile)) return awsSdk().chain().defaultProvider(options);
     const { role_arn: roleArn, role_session_name: roleSessionName, web_identity_token_file: tokenFile } = profile;
     if (!roleArn || !tokenFile) return awsSdk().profile().fromIni(options);
     // `fromIni` would prefer the profile's keys to this role.
@@ -122,7 +122,7 @@ export class AwsCredentials {
       headers,
       body: body === undefined ? undefined : Buffer.from(body).toString(),
       dialing: this.#dialing,
-      timeoutMs: requestMs,
+      timeoutMs: requestTimeoutMs,
     });
     return {
       response: { statusCode: reply.status, headers: reply.headers, body: Readable.from([Buffer.from(reply.body)]) },
@@ -133,7 +133,7 @@ export class AwsCredentials {
 const hasRole = ({ role_arn, source_profile, credential_source, web_identity_token_file }: Section): boolean =>
   Boolean(role_arn && (source_profile || credential_source || web_identity_token_file));
 
-const namesSource = (profile: Section): boolean =>
+const hasCredentialSource = (profile: Section): boolean =>
   hasRole(profile) || Boolean(profile.credential_process || profile.sso_account_id || profile.login_session);
 
 function keysFromEnv(): Credentials | undefined {
@@ -144,7 +144,7 @@ function keysFromEnv(): Credentials | undefined {
   return keys;
 }
 
-/** A variable that was filled from a file often ends with a line break. */
+/** Builds credentials from trimmed keys, because a variable filled from a file often ends with a newline. */
 function keysOf(id = '', secret = '', token = ''): Credentials | undefined {
   const [accessKeyId, secretAccessKey, sessionToken] = [id.trim(), secret.trim(), token.trim()];
   if (accessKeyId === '' || secretAccessKey === '') return undefined;
@@ -164,7 +164,7 @@ function lastSource(): string {
 }
 
 /** Redacts a `credential_process` error, because the command line and its output may contain secrets. */
-const withoutCommand = (reason: string): string =>
+const redactCommand = (reason: string): string =>
   reason.replace(/Command failed:.*/s, "the profile's credential_process failed");
 
 const notConfigured =

@@ -1,8 +1,8 @@
 /**
- * Reads AWS's shared files, and hands their text to AWS's libraries.
+ * Reads the shared AWS config and credentials files, and passes their text to the AWS SDK.
  *
- * Left to themselves, the libraries read each file once and only as UTF-8, and silently skip what they cannot read or
- * parse. A skipped line may be the one that names a private store or a role.
+ * By default, the SDK reads each file once and only as UTF-8, and silently skips what it cannot read or parse. A
+ * skipped line may be the one that names a private store or a role.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,13 +10,13 @@ import { errorText } from '../../base/error-text.js';
 import { decodeTextFile } from '../../base/text/text-file.js';
 import { codeOf } from '../../disk/platform.js';
 import { BackupError } from '../errors.js';
-import { alignVariables, awsSdk, type Sections } from './aws-sdk.js';
+import { awsSdk, normalizeAwsEnv, type Sections } from './aws-sdk.js';
 
 export interface AwsFiles {
   readonly profileName: string;
   /** The sections of both files. The credentials file wins. */
   readonly sections: Sections;
-  /** Changes whenever a setting in either file does. */
+  /** The normalized text of both files, used to detect changed settings. */
   readonly text: string;
   /** Why the configuration file was skipped, if it exists or `AWS_CONFIG_FILE` names it. */
   readonly skipped: string | undefined;
@@ -30,11 +30,11 @@ interface FileText {
 }
 
 /**
- * `credentialsFile` takes the place of `~/.aws/credentials`. With `onlyFile`, the libraries read it alone. `region`
- * replaces the profile's, which the libraries would use for STS even if an option or a variable names another.
+ * Reads both files. `credentialsFile` replaces `~/.aws/credentials` (see also `onlyFile`). `region` overrides the
+ * profile's region, which the SDK would otherwise use for STS even if an option or a variable sets another.
  */
 export async function readAwsFiles(credentialsFile: string | undefined, region?: string): Promise<AwsFiles> {
-  alignVariables();
+  normalizeAwsEnv();
   const { env } = process;
   const { getHomeDir, getProfileName, parseKnownFiles, externalDataInterceptor } = awsSdk().config();
   const expanded = (path: string) => (path.startsWith('~/') ? join(getHomeDir(), path.slice(2)) : path);
@@ -49,7 +49,7 @@ export async function readAwsFiles(credentialsFile: string | undefined, region?:
 
   const profileName = getProfileName({});
   const own = keys.text + (region === undefined ? '' : `[profile.${profileName}]\nregion=${region}\n`);
-  // Both go in as the configuration file, the only one in which the libraries accept any name for a profile.
+  // Pass both texts to the SDK as the config file, because only there does it accept any profile name.
   const text = config.text + own;
   externalDataInterceptor.interceptFile(sharedPath, '');
   if (credentialsFile) externalDataInterceptor.interceptFile(aliasOf(credentialsFile), own);
@@ -62,24 +62,26 @@ export async function readAwsFiles(credentialsFile: string | undefined, region?:
   };
 }
 
-/** The same file may also be one of the shared files, so the libraries know it by another name. */
+/** The name under which the SDK sees `credentialsFile`. Its real path may be that of a shared file. */
 const aliasOf = (path: string): string => `only ${path}`;
 
-/** The options that limit a library to the credentials file given to `readAwsFiles`. */
+/** The options that limit the SDK to the credentials file given to `readAwsFiles`. */
 export const onlyFile = (path: string) => ({ configFilepath: aliasOf(path) });
 
 export function readIni(path: string, kind: 'config' | 'credentials'): FileText {
   try {
     const saved = decodeTextFile(readFileSync(path));
-    return saved.ok ? { text: strictIni(saved.value, kind) } : { text: '', error: `cannot read ${path}: ${saved.why}` };
+    return saved.ok
+      ? { text: normalizeIni(saved.value, kind) }
+      : { text: '', error: `cannot read ${path}: ${saved.why}` };
   } catch (cause) {
     const isAbsent = ['ENOENT', 'ENOTDIR', 'EACCES'].includes(codeOf(cause));
     return { text: '', error: `cannot read ${path}: ${errorText(cause).replace(/.*: /, '')}`, isAbsent };
   }
 }
 
-/** Rewrites the case, spacing, indentation, colons and quotes that people use into the one form that the libraries read. */
-function strictIni(text: string, kind: 'config' | 'credentials'): string {
+/** Normalizes case, spacing, indentation, colons and quotes to the only syntax that the SDK parses. */
+function normalizeIni(text: string, kind: 'config' | 'credentials'): string {
   // Lines before the first section must not join the last section of the other file.
   let strict = '[none]\n';
   let parentIndent = Number.POSITIVE_INFINITY;
@@ -91,7 +93,7 @@ function strictIni(text: string, kind: 'config' | 'credentials'): string {
       strict += `[${type}.${unquote(name)}]\n`;
       parentIndent = Number.POSITIVE_INFINITY;
     } else if (key !== undefined) {
-      const value = strictValue(key.toLowerCase(), rest.replace(/\s[#;].*/, '').trim());
+      const value = normalizeValue(key.toLowerCase(), rest.replace(/\s[#;].*/, '').trim());
       const isNested = indent.length > parentIndent;
       if (!isNested) parentIndent = value === '' ? indent.length : Number.POSITIVE_INFINITY;
       if (!isNested || value !== '') strict += `${isNested ? ' ' : ''}${key.toLowerCase()}=${value}\n`;
@@ -104,8 +106,8 @@ const typedTitle = /^(profile|services|sso-session)\s+(.*)$/s;
 
 const unquote = (value: string): string => value.replace(/^(["'])([^"']*)\1$/, '$2');
 
-/** The quotes of a command are for the shell. */
-function strictValue(key: string, value: string): string {
+/** Unquotes a value, and lowercases booleans. `credential_process` keeps its quotes for the shell. */
+function normalizeValue(key: string, value: string): string {
   if (key === 'credential_process') return value;
   return /^(use|ignore)_/.test(key) ? unquote(value).toLowerCase() : unquote(value);
 }

@@ -1,4 +1,4 @@
-/** Loads AWS's libraries, and declares the parts that are used. Their own types would add a thousand files to each build. */
+/** Loads the AWS SDK, and declares the parts in use. Its own typings would add a thousand files to each build. */
 import { createRequire } from 'node:module';
 import { homedir } from 'node:os';
 import { fileURLToPath } from 'node:url';
@@ -16,7 +16,7 @@ export type CredentialProvider = () => Promise<Credentials>;
 export type Section = Readonly<Record<string, string | undefined>>;
 export type Sections = Readonly<Record<string, Section | undefined>>;
 
-export interface S3Rules {
+export interface S3ClientConfig {
   region(): Promise<string>;
   useFipsEndpoint(): Promise<boolean>;
   useDualstackEndpoint(): Promise<boolean>;
@@ -36,7 +36,7 @@ interface AwsSdk {
   endpoints(): {
     resolveEndpointConfig(options: object): { serviceConfiguredEndpoint(): Promise<string | undefined> };
   };
-  s3(): { readonly S3Client: new (options: object) => { readonly config: S3Rules } };
+  s3(): { readonly S3Client: new (options: object) => { readonly config: S3ClientConfig } };
   chain(): { defaultProvider(options: object): CredentialProvider };
   profile(): { fromIni(options: object): CredentialProvider };
   webIdentity(): { fromTokenFile(options: object): CredentialProvider };
@@ -49,18 +49,18 @@ export function awsSdk(): AwsSdk {
   return sdk;
 }
 
-const switches = ['AWS_USE_FIPS_ENDPOINT', 'AWS_USE_DUALSTACK_ENDPOINT', 'AWS_IGNORE_CONFIGURED_ENDPOINT_URLS'];
+const booleanEnvVars = ['AWS_USE_FIPS_ENDPOINT', 'AWS_USE_DUALSTACK_ENDPOINT', 'AWS_IGNORE_CONFIGURED_ENDPOINT_URLS'];
 
 /**
- * Rewrites the variables that AWS's CLI understands and the libraries would ignore. In a member, this changes only the
+ * Rewrites environment variables that the AWS CLI accepts but the SDK ignores. In a member, this changes only the
  * uploader thread's copy of the environment.
  */
-export function alignVariables(): void {
+export function normalizeAwsEnv(): void {
   const { env } = process;
-  // The libraries' notice about versions of Node would end up in the member's log.
+  // Keep the SDK's Node version warning out of the member's log.
   env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED ??= 'true';
   if (!env.AWS_PROFILE && env.AWS_DEFAULT_PROFILE) env.AWS_PROFILE = env.AWS_DEFAULT_PROFILE;
-  for (const name of switches) if (env[name]) env[name] = env[name].toLowerCase();
+  for (const name of booleanEnvVars) if (env[name]) env[name] = env[name].toLowerCase();
   try {
     if (!env.HOME) homedir();
   } catch {

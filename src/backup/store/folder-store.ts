@@ -28,29 +28,29 @@ import { BackupError, Missing, Unreadable } from '../errors.js';
 import type { ListedObject, ObjectStore, Pieces } from './object-store.js';
 
 const readBytes = 256 << 10;
-/** A single sync of an entire snapshot would delay the member's log, if both are on one disk. */
-const syncBytes = 8 << 20;
+/** Sync after this many bytes, because one large sync of a snapshot would stall a WAL on the same disk. */
+const syncEveryBytes = 8 << 20;
 /**
  * How long to wait before recreating a missing folder. It is probably a mount that will return, and an empty folder
  * would start a new chain.
  */
 const recreateAfterMs = 120_000;
 /** The number of names per listing batch. A format 1 folder may hold millions, so it is reread for each batch. */
-const batchNames = 100_000;
+const namesPerBatch = 100_000;
 const tempFilePattern = /^\.quorate-[0-9a-f]{16}\.part$/;
 
 export class FolderStore implements ObjectStore {
   readonly name: string;
-  #creates = false;
-  #seenMs = Number.NEGATIVE_INFINITY;
+  #mayCreateRoot = false;
+  #rootSeenMs = Number.NEGATIVE_INFINITY;
 
   constructor(path: string) {
     this.name = path;
   }
 
   prepare(isInUse: boolean): void {
-    this.#creates = true;
-    if (isInUse) this.#seenMs = performance.now();
+    this.#mayCreateRoot = true;
+    if (isInUse) this.#rootSeenMs = performance.now();
     this.#requireRoot();
   }
 
@@ -70,7 +70,7 @@ export class FolderStore implements ObjectStore {
     }
   }
 
-  /** A subfolder that cannot be read is listed in place of its files, which then count as missing. */
+  /** Yields a subfolder's files. If it is unreadable, yields the subfolder itself, and its files count as missing. */
   *#filesInSubfolder(folder: string, name: string, after: string): Iterable<ListedObject> {
     try {
       for (const file of this.#filesBelow(`${folder}${name}/`, after)) yield { ...file, name: `${name}/${file.name}` };
@@ -168,7 +168,7 @@ export class FolderStore implements ObjectStore {
     for (let next: string | undefined = from; next !== undefined; ) {
       const lowest: string = next;
       const names = this.#read(folder, (path) => firstNames(path, lowest)) ?? [];
-      next = names.length === batchNames ? names.pop() : undefined;
+      next = names.length === namesPerBatch ? names.pop() : undefined;
       yield* names;
     }
   }
@@ -200,16 +200,16 @@ export class FolderStore implements ObjectStore {
     const found = statSync(this.name, { throwIfNoEntry: false });
     if (found?.isDirectory() === false) throw new BackupError(`${this.name} is not a folder`);
     if (found === undefined) {
-      if (!this.#creates || performance.now() - this.#seenMs < recreateAfterMs)
+      if (!this.#mayCreateRoot || performance.now() - this.#rootSeenMs < recreateAfterMs)
         throw new BackupError(`the folder ${this.name} does not exist`);
       makeSharedFolders(this.name);
     }
-    this.#seenMs = performance.now();
+    this.#rootSeenMs = performance.now();
     return found ?? statSync(this.name);
   }
 }
 
-/** NFS caches a failed lookup for up to a minute. Opening the folder makes it ask the server whether that has changed. */
+/** Opens the folder to refresh the NFS lookup cache, which remembers a missing file for up to a minute. */
 function revalidate(folder: string): void {
   try {
     opendirSync(folder).closeSync();
@@ -226,9 +226,9 @@ function firstNames(path: string, lowest: string): string[] {
     let beyond: string | undefined;
     for (let entry = folder.readSync(); entry !== null; entry = folder.readSync()) {
       if (entry.name < lowest || (beyond !== undefined && entry.name >= beyond)) continue;
-      if (names.push(entry.name) === 1.5 * batchNames) [beyond] = names.sort().splice(batchNames);
+      if (names.push(entry.name) === 1.5 * namesPerBatch) [beyond] = names.sort().splice(namesPerBatch);
     }
-    return names.sort().slice(0, batchNames);
+    return names.sort().slice(0, namesPerBatch);
   } finally {
     folder.closeSync();
   }
@@ -263,7 +263,7 @@ async function writeDurably(path: string, pieces: Pieces): Promise<void> {
     for await (const piece of pieces) {
       for (let at = 0; at < piece.length; ) at += writeSync(file, piece, at);
       unsynced += piece.length;
-      if (unsynced < syncBytes) continue;
+      if (unsynced < syncEveryBytes) continue;
       syncFileNow(file);
       unsynced = 0;
     }

@@ -16,8 +16,8 @@ export interface ObjectStore {
   /** The backup location, as shown in messages. */
   readonly name: string;
   /**
-   * Called once before a member writes. Creates a missing folder, but never a bucket. If `isInUse`, it waits first,
-   * because the folder is probably a temporarily unavailable mount.
+   * Called once before a member writes. Creates a missing folder, but never a bucket. If a peer already has a chain
+   * (`isInUse`), creation is delayed, because the folder is probably a temporarily unavailable mount.
    */
   prepare(isInUse: boolean): void;
   /**

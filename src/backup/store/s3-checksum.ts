@@ -1,15 +1,15 @@
 /**
- * The checksums of an upload, which a bucket with Object Lock requires. Every store knows MD5. In FIPS mode, Node lacks it,
- * and SHA-256 takes its place.
+ * The checksums of an upload, which a bucket with Object Lock requires. Uses MD5, which every store supports, or
+ * SHA-256 in FIPS mode, where Node lacks MD5.
  */
 import { createHash } from 'node:crypto';
 
 type Headers = Readonly<Record<string, string>>;
 
 export interface Checksum {
-  /** For the request that uploads an object or a part. */
+  /** The headers for PutObject or UploadPart. */
   readonly headers: Headers;
-  /** For a part's entry in the request that completes its upload. */
+  /** The XML for this part's entry in CompleteMultipartUpload. */
   readonly xml: string;
 }
 
@@ -33,5 +33,5 @@ export function checksumOf(body: Buffer): Checksum {
   };
 }
 
-/** For the request that begins a multipart upload. S3 rejects parts with a checksum that was not announced. */
+/** Headers for CreateMultipartUpload. They declare the checksum algorithm, or S3 would reject the parts. */
 export const multipartHeaders = (): Headers => (hasMd5() ? {} : { 'x-amz-checksum-algorithm': 'SHA256' });

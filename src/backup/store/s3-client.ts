@@ -5,9 +5,9 @@ import aws4 from 'aws4';
 import { exponentialMs } from '../../base/backoff.js';
 import { silentLogger } from '../../base/logger.js';
 import { visibleText } from '../../base/text/visible-text.js';
-import { HttpRoute } from '../../net/http-route.js';
+import { HttpDialer } from '../../net/http-route.js';
 import { peerAddress } from '../../net/peers/peer-url.js';
-import { RouteAgent } from '../../net/route-agent.js';
+import { DialerAgent } from '../../net/route-agent.js';
 import { SecureDialing } from '../../net/tls/secure-dialing.js';
 import { dialErrorText } from '../../net/tls/tls-errors.js';
 import { BackupError } from '../errors.js';
@@ -65,7 +65,7 @@ const expiredCodes = ['ExpiredToken', 'InvalidToken', 'TokenRefreshRequired', 'I
 const responseBytesMax = 8 << 20;
 const writeBytes = 64 << 10;
 
-/** What the settings resolve to. Only the address changes, if the store reports another region. */
+/** The resolved settings and credentials. Only `address` can change, when the store reports another region. */
 interface Connection {
   readonly config: AwsConfig;
   readonly dialing: SecureDialing;
@@ -73,7 +73,7 @@ interface Connection {
   address: Address;
 }
 
-async function connectionTo(bucket: string, options: S3Options): Promise<Connection> {
+async function resolveSettings(bucket: string, options: S3Options): Promise<Connection> {
   const config = await awsConfig(bucket, options);
   const region = config.region ?? defaultRegion;
   const dialerWith = (ca: string | undefined) => new SecureDialing({ ca }, silentLogger);
@@ -90,7 +90,7 @@ export class S3Client {
   readonly #bucket: string;
   readonly #options: S3Options;
   readonly #limits: S3Limits;
-  readonly #agent = new RouteAgent({ keepAlive: true });
+  readonly #agent = new DialerAgent({ keepAlive: true });
   #connection: Promise<Connection> | undefined;
   /** How far the store's clock is ahead of ours. */
   #clockOffsetMs = 0;
@@ -102,9 +102,9 @@ export class S3Client {
     this.#limits = limits;
   }
 
-  /** Resolves the settings until that succeeds once, so that a later change of a file cannot move the backup. */
+  /** Resolves the settings and caches the first success, so that editing a config file cannot redirect the backup. */
   #connect(): Promise<Connection> {
-    this.#connection ??= connectionTo(this.#bucket, this.#options).catch((cause: unknown) => {
+    this.#connection ??= resolveSettings(this.#bucket, this.#options).catch((cause: unknown) => {
       this.#connection = undefined;
       throw cause;
     });
@@ -114,7 +114,7 @@ export class S3Client {
   /** Sends a request whose response is XML or empty. */
   async call(request: S3Request): Promise<S3Response> {
     const conn = await this.#connect();
-    return this.#retried(conn, request, async () => {
+    return this.#withRetries(conn, request, async () => {
       const response = await this.#open(conn, request);
       const xml = await bodyOf(response);
       // A successful status can still carry an error, because S3 sends it before a slow request has finished.
@@ -134,7 +134,7 @@ export class S3Client {
       let response: IncomingMessage | undefined;
       try {
         response = await this.#open(conn, request);
-        let skip = received - startOf(response, received);
+        let skip = received - rangeStartOf(response, received);
         if (skip < 0) {
           response.destroy();
           throw new S3Error(`${describe(conn, request)}: the store sent another range than was requested`, '', false);
@@ -149,11 +149,11 @@ export class S3Client {
         }
         return;
       } catch (cause) {
-        // A store may send its status before it finds that it has lost the data. It can then only close the connection.
+        // A store that finds the data lost after sending a success status can only reset the connection.
         const isTruncated = response !== undefined && (cause as NodeJS.ErrnoException).code === 'ECONNRESET';
         const truncatedError = () =>
           new S3Error(`${describe(conn, request)}: the response ends early`, 'IncompleteBody', true);
-        await this.#beforeRetry(conn, request, isTruncated ? truncatedError() : cause, attempt);
+        await this.#backOffOrThrow(conn, request, isTruncated ? truncatedError() : cause, attempt);
       }
     }
   }
@@ -163,18 +163,18 @@ export class S3Client {
     this.#agent.destroy();
   }
 
-  async #retried<T>(conn: Connection, request: S3Request, send: () => Promise<T>): Promise<T> {
+  async #withRetries<T>(conn: Connection, request: S3Request, send: () => Promise<T>): Promise<T> {
     for (let attempt = 1; ; attempt++) {
       try {
         return await send();
       } catch (cause) {
-        await this.#beforeRetry(conn, request, cause, attempt);
+        await this.#backOffOrThrow(conn, request, cause, attempt);
       }
     }
   }
 
-  /** Throws unless the request should be sent again. */
-  async #beforeRetry(conn: Connection, request: S3Request, cause: unknown, attempt: number): Promise<void> {
+  /** Sleeps before the next attempt, or throws if the request must not be retried. */
+  async #backOffOrThrow(conn: Connection, request: S3Request, cause: unknown, attempt: number): Promise<void> {
     const { attempts, backoffMs } = this.#limits;
     const error =
       cause instanceof BackupError
@@ -184,7 +184,7 @@ export class S3Client {
     await sleep(exponentialMs(backoffMs, attempt - 1) * (0.5 + Math.random() / 2));
   }
 
-  /** Resolves when a successful response begins. */
+  /** Sends a request, and resolves once the headers of a 2xx response arrive. */
   async #open(conn: Connection, request: S3Request): Promise<IncomingMessage> {
     const response = await this.#send(conn, request);
     const { statusCode = 0 } = response;
@@ -195,7 +195,7 @@ export class S3Client {
   async #send(conn: Connection, { method, key, query = {}, headers, body }: S3Request): Promise<IncomingMessage> {
     const credentials = await conn.credentials.get();
     const { url, signingRegion } = conn.address;
-    const route = new HttpRoute(peerAddress(url.origin), { dialing: conn.dialing });
+    const route = new HttpDialer(peerAddress(url.origin), { dialing: conn.dialing });
     const search = Object.entries(query).map(([name, value]) => `${name}=${encodeURIComponent(value)}`);
     const object = key === '' ? url.pathname.replace(/(?<=.)\/$/, '') : url.pathname + encodeKey(key);
     const signed = aws4.sign(
@@ -259,9 +259,9 @@ export class S3Client {
         transientStatuses.includes(statusCode) || transientCodes.includes(code),
       );
     // If no region is configured, use the one that the store reports.
-    const follows = conn.config.region === undefined;
-    if (follows) conn.address = conn.config.addressIn(region);
-    return new S3Error(`${text} (the bucket is in the region ${region})`, code, follows);
+    const followsRedirect = conn.config.region === undefined;
+    if (followsRedirect) conn.address = conn.config.addressIn(region);
+    return new S3Error(`${text} (the bucket is in the region ${region})`, code, followsRedirect);
   }
 }
 
@@ -271,8 +271,8 @@ function sendBody(request: ClientRequest, body: Buffer | undefined): void {
   else request.write(body.subarray(0, writeBytes), (error) => error || sendBody(request, body.subarray(writeBytes)));
 }
 
-/** The offset in the object at which a response begins. rclone sends a range with status 200, and others ignore it. */
-function startOf({ statusCode, headers }: IncomingMessage, requested: number): number {
+/** The offset in the object at which a response begins. rclone sends ranges as 200. Some stores ignore `Range`. */
+function rangeStartOf({ statusCode, headers }: IncomingMessage, requested: number): number {
   const start = /^bytes (\d+)-/.exec(headers['content-range'] ?? '')?.[1];
   return start !== undefined ? Number(start) : statusCode === 206 ? requested : 0;
 }

@@ -62,7 +62,7 @@ export class S3Store implements ObjectStore {
   }
 
   async *#pages(prefix: string, after: string, grouping: Query): AsyncIterable<ListedObject[]> {
-    // Start just before `after`. If it names a folder, SeaweedFS skips that, and if it names a file, rclone skips others.
+    // Start just before `after`. Given an exact name, SeaweedFS skips that folder, and rclone skips unrelated files.
     let from: Query = after === '' ? {} : { 'start-after': prefix + after.slice(0, -1) };
     const nameOf = (key: string) => {
       if (!key.startsWith(prefix)) throw this.#listingError(`the key ${key} lacks the prefix ${prefix}`);
@@ -108,7 +108,7 @@ export class S3Store implements ObjectStore {
       } catch (cause) {
         if (isNoSuchKey(cause) && !isListed) throw new Missing(path);
         if (!(cause instanceof S3Error) || !objectErrorCodes.test(cause.s3Code)) throw cause;
-        // Under a policy that limits listings to a prefix, a missing key is also denied.
+        // Check by listing, because a policy that limits listings to a prefix turns a missing key into AccessDenied.
         if (!(await this.#exists(path))) throw new Missing(path);
         if (isNoSuchKey(cause)) {
           if (waitsMs.length === 0) throw new Unreadable(path, 'the store lists it, but may still be writing it');
@@ -130,7 +130,7 @@ export class S3Store implements ObjectStore {
   async put(path: string, pieces: Pieces, sizeBytes: number): Promise<void> {
     const key = this.#prefix + path;
     if (sizeBytes > this.#partBytes)
-      return this.#putInParts(key, partsOf(pieces, partBytesFor(sizeBytes, this.#partBytes)));
+      return this.#putInParts(key, splitIntoParts(pieces, partBytesFor(sizeBytes, this.#partBytes)));
     const body = await wholeOf(pieces);
     const headers = { ...this.#encryptionHeaders, ...checksumOf(body).headers };
     await this.#client.call({ method: 'PUT', key, headers, body });
@@ -146,7 +146,7 @@ export class S3Store implements ObjectStore {
 
   async removeFolder(): Promise<void> {}
 
-  /** The parts of an interrupted upload cost money until it is aborted. Each call handles one page of uploads. */
+  /** Aborts stale multipart uploads, whose parts are billed until then. Each call handles one page of uploads. */
   async removeUnfinished(folder: string, beforeMs: number): Promise<void> {
     const prefix = this.#prefix + folder;
     const { xml } = await this.#client.call({ method: 'GET', key: '', query: { uploads: '', prefix } });
@@ -159,7 +159,7 @@ export class S3Store implements ObjectStore {
     }
   }
 
-  /** When an upload last received a part. Without any, it counts as active now. */
+  /** When an upload last received a part, or the current time if it has no parts. */
   async #lastPartMs(key: string, uploadId: string): Promise<number> {
     const { xml } = await this.#client.call({ method: 'GET', key, query: { uploadId }, expects: 'ListPartsResult' });
     const times = elementsOf(xml, 'LastModified').map(Date.parse);
@@ -190,7 +190,7 @@ export class S3Store implements ObjectStore {
         listed.push(`<Part><PartNumber>${partNumber}</PartNumber><ETag>${etag}</ETag>${xml}</Part>`);
       }
       const body = Buffer.from(`<CompleteMultipartUpload>${listed.join('')}</CompleteMultipartUpload>`);
-      // A checksum header here would stand for the entire object. The signature covers the body.
+      // Send no checksum header, which S3 would apply to the entire object. The signature protects the body.
       await client.call({ method: 'POST', key, query: { uploadId }, body, expects: 'CompleteMultipartUploadResult' });
     } catch (cause) {
       // If this fails too, `removeUnfinished` does it later.
@@ -210,8 +210,8 @@ const objectErrorCodes =
 
 const isNoSuchKey = (cause: unknown): boolean => cause instanceof S3Error && cause.s3Code === 'NoSuchKey';
 
-/** Each part is valid until the next one is requested. */
-async function* partsOf(pieces: Pieces, partBytes: number): AsyncIterable<Buffer> {
+/** Regroups a stream into parts of `partBytes`. The buffer is reused, so each part is valid only until the next. */
+async function* splitIntoParts(pieces: Pieces, partBytes: number): AsyncIterable<Buffer> {
   const part = Buffer.allocUnsafe(partBytes);
   let filled = 0;
   for await (const piece of pieces) {

@@ -4,7 +4,7 @@
  */
 import type { ListedObject } from './object-store.js';
 
-/** Thrown if a file belongs before one that was already passed on. */
+/** Thrown if a file sorts before one that was already yielded. */
 export class UnsortedListing extends Error {}
 
 /**

@@ -10,16 +10,16 @@ import type { UploadDeps } from './deps.js';
 import { anchorAfter } from './log-reader.js';
 import { LogGap } from './segment-records.js';
 
-/** A file's ancestry is `unknown` if it has no anchor, or this member may lag. A `LogGap` says what the log lacks. */
+/** `unknown`: the file has no anchor, or this member may be behind. `LogGap`: the entries to compare are missing. */
 export type Ancestry = 'ours' | 'foreign' | 'unknown' | LogGap;
 
 const readBytes = 4 << 20;
 
-/** `position` must have been fetched after the file was listed, so that no file of this cluster is ahead of it. */
+/** Compares a file with the log. Fetch `position` after listing the file, so that our own files are never ahead. */
 export async function ancestryOf(deps: UploadDeps, position: Position, file: StoredChanges): Promise<Ancestry> {
   if (position.index < file.index) return position.confirmedMs === 0 ? 'unknown' : 'foreign';
   if (file.anchor.index === 0) return 'unknown';
-  // A clone of a running machine repeats even the request IDs. If the file cannot be read, only its anchor is compared.
+  // Compare the entries too, because a VM clone repeats request IDs. For an unreadable file, the anchor must do.
   const stored = file.first > file.index ? undefined : await deps.repository.readChanges(file).catch(() => undefined);
   let anchor = noAnchor;
   try {
@@ -35,22 +35,22 @@ export async function ancestryOf(deps: UploadDeps, position: Position, file: Sto
   return anchor.index === file.anchor.index && anchor.id === file.anchor.id ? 'ours' : 'foreign';
 }
 
-/** Logins and skipped entries are stored without their data. */
+/** Whether two entries conflict. Empty stored data matches anything, as logins and skipped entries are stripped. */
 const differs = (own: Entry, stored: Entry | undefined): boolean =>
   stored !== undefined && (own.term !== stored.term || (stored.data.length > 0 && !equalBytes(own.data, stored.data)));
 
-const confirmMs = 500;
+const confirmTimeoutMs = 500;
 
 /**
- * Compares files that have just been listed with this member's log. The result is `pending` if none contradicts it, but
- * one is ahead of it and no leader has confirmed its position. Those files must be compared again.
+ * Compares files that have just been listed with this member's log. Returns `pending` if there is no conflict, but a
+ * file is ahead of this member, whose position no leader has confirmed. The caller must then compare again.
  */
 export async function compareWithLog(
   deps: UploadDeps,
   files: readonly StoredChanges[],
 ): Promise<'foreign' | 'pending' | 'accepted'> {
   if (files.length === 0) return 'accepted';
-  const position = await deps.member.position(confirmMs);
+  const position = await deps.member.position(confirmTimeoutMs);
   for (const file of files) if ((await ancestryOf(deps, position, file)) === 'foreign') return 'foreign';
   return files.some(({ index }) => index > position.index) ? 'pending' : 'accepted';
 }

@@ -7,18 +7,18 @@ import { type Entry, entryType } from '../../wire/raftpb/types.js';
 import { extendCoverage, isTimed, type Span, type TimedMark, untimed } from '../coverage.js';
 import type { Anchor, ChangeSpan } from '../format/names.js';
 import type { Position } from '../member/source.js';
-import { marksIn } from '../member/timeline.js';
+import { decodeMarks } from '../member/timeline.js';
 import type { ChainInfo, NamedChain } from '../repository.js';
 import type { UploadResult } from '../uploader/protocol.js';
 import type { EntryReader, UploadDeps } from './deps.js';
 import { anchorAfter } from './log-reader.js';
 import { OtherWriters } from './other-writers.js';
 
-const fileBytes = 4 << 20;
-const pacedFileBytes = 512 << 10;
+const fileBytesMax = 4 << 20;
+const throttledFileBytesMax = 512 << 10;
 const sliceBytes = 64 << 10;
 /** How long to wait for the leader's confirmation. Applied entries are saved even without it. */
-const confirmMs = 500;
+const confirmTimeoutMs = 500;
 
 export class ChangeWriter {
   readonly chain: string;
@@ -31,7 +31,7 @@ export class ChangeWriter {
   #coverage: readonly Span[];
   /** The target position of a backlog that spans several files. */
   #backlog: { readonly position: Position; readonly marks: readonly TimedMark[] } | undefined;
-  /** The last call of `save`. */
+  /** The promise of the latest `save`, which the next one waits for. */
   #saving: Promise<unknown> = Promise.resolve();
   readonly #deps: UploadDeps;
   readonly #others: OtherWriters;
@@ -55,7 +55,7 @@ export class ChangeWriter {
     return this.#others.knows(file);
   }
 
-  /** Saves the next file. Calls run one after the other, and after a failure all later ones fail in the same way. */
+  /** Saves the next file. Calls are serialized. After one fails, all later calls fail with the same error. */
   save(evenIfIdle: boolean): Promise<UploadResult> {
     const saving = this.#saving.then(() => this.#save(evenIfIdle));
     this.#saving = saving;
@@ -63,8 +63,8 @@ export class ChangeWriter {
   }
 
   async #save(evenIfIdle: boolean): Promise<UploadResult> {
-    const position = this.#backlog?.position ?? (await this.#deps.member.position(confirmMs));
-    const marks = this.#backlog?.marks ?? marksIn(position.marks);
+    const position = this.#backlog?.position ?? (await this.#deps.member.position(confirmTimeoutMs));
+    const marks = this.#backlog?.marks ?? decodeMarks(position.marks);
     const { entries, anchor } = await this.#read(position);
     const hasWritten = (entries.length > 0 || evenIfIdle) && (await this.#write(entries, anchor, marks));
     const savedIndex = this.head.index;
@@ -82,14 +82,14 @@ export class ChangeWriter {
     };
   }
 
-  /** The entries of the next file, as they are stored. */
+  /** Reads the next file's entries from the log, and strips the data of those that are omitted. */
   async #read(position: Position): Promise<{ readonly entries: Entry[]; readonly anchor: Anchor }> {
-    const slicesPerFile = (this.#deps.hasTime() ? pacedFileBytes : fileBytes) / sliceBytes;
+    const slicesPerFile = (this.#deps.canThrottle() ? throttledFileBytesMax : fileBytesMax) / sliceBytes;
     const entries: Entry[] = [];
     let { anchor } = this.head;
     for (
       let slices = 0, bytes = 0;
-      slices < slicesPerFile && bytes < fileBytes && this.#reader.index < position.index;
+      slices < slicesPerFile && bytes < fileBytesMax && this.#reader.index < position.index;
       slices++
     ) {
       const slice = this.#reader.read(position, position.index, sliceBytes);
@@ -127,7 +127,7 @@ export class ChangeWriter {
       anchor,
       sequence: added.size === 0 ? 0 : Math.max(head.sequence, this.#others.sequence) + 1,
     };
-    // An upload that fails may still arrive.
+    // Record the file before the upload, because a failed upload may still reach the store.
     this.#others.recordWrite(span);
     await repository.putChanges(this.chain, span, { settings: settings.apply, entries, marks }, coverage);
     this.head = span;

@@ -14,7 +14,7 @@ export interface UploadDeps {
   /** Restores a chain up to an entry. */
   verify(chain: string, index: number): Promise<VerifyResult>;
   /** Whether this upload can still be throttled without missing its deadline. */
-  hasTime(): boolean;
+  canThrottle(): boolean;
   /** Called between slices of work. */
   pause(): Promise<void>;
   /** Four random hex digits. */

@@ -4,8 +4,8 @@
  *
  * The log also has entries that were replaced later. An entry is returned only when it is certain to be committed:
  *
- * - a hard state after it says so, or
- * - it leads up to an entry with the term of the applied one, because two logs that agree in an entry agree before it.
+ * - a later hard state commits it, or
+ * - it or a later entry has the applied entry's term, which suffices by Raft's Log Matching property.
  *
  * etcd's `--force-new-cluster` replaces entries within their term. The second rule still holds, because backups start
  * only after the member has published itself, which it does in a later term.
@@ -25,7 +25,7 @@ export interface AppliedEntry {
 }
 
 /** The memory overhead of an entry. */
-const entryBytes = 100;
+const entryOverheadBytes = 100;
 
 export class LogReader {
   /** The last entry that was returned. */
@@ -65,7 +65,7 @@ export class LogReader {
     let count = 0;
     for (let bytes = 0; bytes < bytesMax && this.index + count < lastIndex; count++) {
       while (!this.#isKnownCommitted(count, applied)) this.#readRecord(this.#records, applied);
-      bytes += entryBytes + (this.#pending[count]?.data.length ?? 0);
+      bytes += entryOverheadBytes + (this.#pending[count]?.data.length ?? 0);
     }
     this.index += count;
     return this.#pending.splice(0, count);

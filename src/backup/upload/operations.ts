@@ -24,7 +24,7 @@ import { compareWithLog } from './ancestry.js';
 import type { ChangeWriter } from './change-writer.js';
 import type { UploadDeps } from './deps.js';
 import { Retention, removeUnfinished } from './retention.js';
-import { beginChain, type Continuation, chainsOfCluster, findChain, keyIdBefore, linkChains } from './takeover.js';
+import { beginChain, type Continuation, chainsOfCluster, findChain, linkChains, previousKeyId } from './takeover.js';
 import type { VerifyResult } from './verification.js';
 
 const gapsShown = 10;
@@ -64,7 +64,7 @@ export class Operations {
         const found = await findChain(deps, { ...operation, writer: this.#writer });
         return 'writer' in found
           ? this.#opened(found)
-          : { kind: 'noChain', cause: found, end: found.end, keyId: await keyIdBefore(deps, found) };
+          : { kind: 'noChain', cause: found, end: found.end, keyId: await previousKeyId(deps, found) };
       }
       case 'begin':
         return this.#opened(await beginChain(deps, operation.cause));
@@ -82,7 +82,7 @@ export class Operations {
     const { repository } = this.#deps;
     const result = await this.#deps.verify(chain, index);
     if (result.kind !== 'damaged' || result.unreadablePath === undefined) return result;
-    await repository.requireReads();
+    await repository.checkReadAccess();
     try {
       for await (const _ of repository.store.get(result.unreadablePath));
       return { kind: 'failed', why: result.why };
@@ -147,12 +147,12 @@ export class Operations {
     const isSuperseded = others.some(({ info }) => info?.follows === name);
     const { head } = chain;
     const isChecked = head === undefined || (this.#writer?.chain === name && this.#writer.knows(head));
-    const forkError = await this.#forkIn(chain);
+    const forkError = await this.#findForkError(chain);
     const isForked =
       forkError !== undefined ||
       hasForked(name, others) ||
       (!isChecked && (await compareWithLog(this.#deps, [head])) === 'foreign');
-    // Only overlapping files show where a fork is. Without them, any of the last points may be a cloned cluster's.
+    // Only overlapping files locate a fork. Without them no point is trusted, as a clone may have written the latest.
     const restorable = isForked ? forkError?.fork.before : chain.tail?.end;
     return {
       chain,
@@ -166,7 +166,7 @@ export class Operations {
   }
 
   /** Returns the error if a fork would keep a restore from reaching the end of the chain. */
-  async #forkIn(chain: Chain): Promise<ForkDamage | undefined> {
+  async #findForkError(chain: Chain): Promise<ForkDamage | undefined> {
     const { tail } = chain;
     if (tail === undefined || tail.overlaps.length === 0) return undefined;
     if (this.#compared?.snapshot !== tail.snapshot.path)
@@ -205,8 +205,8 @@ export class Operations {
   }
 
   /**
-   * A snapshot does not say which history it belongs to. So the entries that lead to it are stored first, and a restore
-   * can compare them with those of any other writer.
+   * Uploads the entries up to `index`, ahead of the snapshot. A snapshot does not identify its history, so a restore
+   * needs these entries to detect a fork.
    */
   async #saveChanges(chain: string, index: number): Promise<void> {
     const writer = this.#writer;

@@ -5,7 +5,7 @@
  *   Readers use only the newest file's coverage, so it must include them.
  * - A copy of this cluster may have continued the chain, between any two uploads.
  */
-import { coverageIn, forkText, newestFiles } from '../chain.js';
+import { forkText, newestFiles, readFirstCoverage } from '../chain.js';
 import { mergeCoverage, type Span } from '../coverage.js';
 import { Fork } from '../errors.js';
 import { type ChangeSpan, changesName } from '../format/names.js';
@@ -13,8 +13,8 @@ import type { NamedChain } from '../repository.js';
 import { compareWithLog } from './ancestry.js';
 import type { UploadDeps } from './deps.js';
 
-/** How many of this member's files to look back, because another writer's upload may arrive late. */
-const watchedFiles = 8;
+/** Each check lists from this many of our own uploads ago, because another writer's upload may arrive late. */
+const lookbackFiles = 8;
 
 export class OtherWriters {
   /** The highest sequence number seen in any file. */
@@ -34,8 +34,8 @@ export class OtherWriters {
   }
 
   recordWrite(file: ChangeSpan): void {
-    this.#own = [...this.#own, file].slice(-watchedFiles);
-    this.#known = [...this.#known, file].slice(-watchedFiles * watchedFiles);
+    this.#own = [...this.#own, file].slice(-lookbackFiles);
+    this.#known = [...this.#known, file].slice(-lookbackFiles * lookbackFiles);
   }
 
   /** Merges other uploaders' coverage into `own`, or throws `Fork`. */
@@ -45,7 +45,7 @@ export class OtherWriters {
     const comparison = await compareWithLog(this.#deps, files);
     if (comparison === 'foreign') throw new Fork(`chain ${chain.name} has forked: ${forkText}`);
     for (const file of files) {
-      const theirs = await coverageIn(this.#deps.repository, [file]);
+      const theirs = await readFirstCoverage(this.#deps.repository, [file]);
       if (typeof theirs !== 'string') coverage = mergeCoverage(coverage, theirs);
       this.sequence = Math.max(this.sequence, file.sequence);
       if (comparison === 'accepted') this.#known.push(file);

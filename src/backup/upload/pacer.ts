@@ -25,12 +25,11 @@ export class Pacer {
   #untilMs = 0;
   #resumedMs = 0;
 
-  /** Allows throttling for the given time, starting now. */
-  allow(ms: number): void {
+  throttleFor(ms: number): void {
     this.#untilMs = performance.now() + ms;
   }
 
-  readonly hasTime = (): boolean => performance.now() < this.#untilMs;
+  readonly canThrottle = (): boolean => performance.now() < this.#untilMs;
 
   readonly pause = async (): Promise<void> => {
     const nowMs = performance.now();

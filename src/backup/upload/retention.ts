@@ -54,26 +54,26 @@ export class Retention {
     const isFirst = chain === lineage.find(({ snapshots }) => snapshots.length > 0) && base === chain.snapshots[0];
     // Keep the older snapshots unless the one that replaces them is intact.
     if (!isFirst && !(await this.#isIntact(chain, base))) return 0;
-    const removal = new Removal(repository);
+    const deleter = new BatchDeleter(repository);
     // Delete the oldest chain first, so that an interruption leaves the links intact.
     for (const older of lineage.slice(0, lineage.indexOf(chain)))
-      await removal.chain(older).catch((cause: unknown) => removal.failed(cause));
-    await removal.snapshots(chain.snapshots.slice(0, chain.snapshots.indexOf(base)));
+      await deleter.deleteChain(older).catch((cause: unknown) => deleter.recordFailure(cause));
+    await deleter.deleteSnapshots(chain.snapshots.slice(0, chain.snapshots.indexOf(base)));
     // On an idle cluster, each file supersedes the previous one.
-    const isOld = ({ index, timeMs }: StoredChanges) =>
+    const isExpired = ({ index, timeMs }: StoredChanges) =>
       index < base.index || (index === base.index && timeMs < period.keepFromMs - dayMs);
     const oldestIndex = chain.snapshots[0]?.index ?? 0;
-    await removal.changes(allButLast(repository.changes(chain, oldestIndex), isOld));
+    await deleter.deleteChanges(expiredFiles(repository.changes(chain, oldestIndex), isExpired));
     const sweptIndex = this.#swept.chain === chain.name ? this.#swept.index : 0;
     // Remove leftovers of an interrupted run. If the listing times out, they can wait until the next start.
     if (sweptIndex < oldestIndex)
-      await removal.changes(allButLast(repository.changes(chain, sweptIndex), isOld)).catch(() => {});
-    removal.throwFailure();
+      await deleter.deleteChanges(expiredFiles(repository.changes(chain, sweptIndex), isExpired)).catch(() => {});
+    deleter.throwIfFailed();
     this.#swept = { chain: chain.name, index: base.index };
-    return removal.files;
+    return deleter.files;
   }
 
-  /** Throws if the snapshot is damaged. An archived snapshot does not count as damaged. */
+  /** Verifies a snapshot. Returns false if it is missing or archived, and throws if it is damaged. */
   async #isIntact({ info }: NamedChain, snapshot: StoredFile): Promise<boolean> {
     const repository = this.#repository;
     const { path } = snapshot;
@@ -93,16 +93,16 @@ export class Retention {
  * Yields files up to the first one that has not expired. The newest file of a chain stays, because it has the anchor
  * and the coverage.
  */
-async function* allButLast(files: AsyncIterable<StoredChanges>, isOld: (file: StoredChanges) => boolean) {
+async function* expiredFiles(files: AsyncIterable<StoredChanges>, isExpired: (file: StoredChanges) => boolean) {
   let previous: StoredChanges | undefined;
   for await (const file of files) {
     if (previous !== undefined) yield previous;
-    if (!isOld(file)) return;
+    if (!isExpired(file)) return;
     previous = file;
   }
 }
 
-/** Never rejects, because this needs an optional permission, and stores reject it in many ways. */
+/** Removes abandoned uploads. Ignores errors, because the permission is optional and stores deny it in many ways. */
 export async function removeUnfinished(
   { store }: Repository,
   chain: string,
@@ -126,7 +126,7 @@ export async function lineageOf(repository: Repository, chain: string): Promise<
 }
 
 /** Deletes files, and continues if the store rejects a deletion. */
-export class Removal {
+export class BatchDeleter {
   files = 0;
   readonly #repository: Repository;
   #failure: unknown;
@@ -137,19 +137,19 @@ export class Removal {
     this.#repository = repository;
   }
 
-  async chain(chain: NamedChain): Promise<void> {
+  async deleteChain(chain: NamedChain): Promise<void> {
     const repository = this.#repository;
     const { store } = repository;
     const { name } = chain;
     const records: string[] = [];
     for await (const entry of store.list(`${name}/`)) records.push(`${name}/${entry.name}`);
-    // The oldest chain still links to a predecessor that was deleted.
+    // The chain may already be deleted, because its successor keeps linking to it.
     if (records.length === 0) return store.removeFolder(`${name}/`);
     const snapshots = await repository.snapshots(name);
-    await this.snapshots(snapshots);
+    await this.deleteSnapshots(snapshots);
     for (const index of new Set([snapshots[0]?.index ?? 0, 0]))
-      await this.changes(repository.changes(chain, index)).catch((cause: unknown) => this.failed(cause));
-    // Keep the links, so that the next attempt can find the remaining files.
+      await this.deleteChanges(repository.changes(chain, index)).catch((cause: unknown) => this.recordFailure(cause));
+    // After a failure, keep `chain.json`, whose link lets the next attempt find the remaining files.
     if (this.#failure !== undefined) return;
     await removeUnfinished(repository, name, 0, Infinity);
     for (const path of [...records.filter((each) => isSaveRequest(name, each)), verifiedPath(name), infoPath(name)])
@@ -157,14 +157,14 @@ export class Removal {
     for (const folder of [snapshotsFolder(name), changesFolder(name), `${name}/`]) await store.removeFolder(folder);
   }
 
-  async snapshots(snapshots: readonly StoredFile[]): Promise<void> {
+  async deleteSnapshots(snapshots: readonly StoredFile[]): Promise<void> {
     for (const { path } of snapshots) {
       if (!path.endsWith(encryptedSuffix)) await this.#remove(checksumPath(path));
       if (await this.#remove(path)) this.files++;
     }
   }
 
-  async changes(files: AsyncIterable<StoredFile>): Promise<void> {
+  async deleteChanges(files: AsyncIterable<StoredFile>): Promise<void> {
     const batch: string[] = [];
     const subfolders = new Set<string>();
     const flush = async () => {
@@ -177,16 +177,16 @@ export class Removal {
     }
     await flush();
     for (const folder of [...subfolders].reverse())
-      await this.#repository.store.removeFolder(folder).catch((cause: unknown) => this.failed(cause));
+      await this.#repository.store.removeFolder(folder).catch((cause: unknown) => this.recordFailure(cause));
   }
 
-  throwFailure(): void {
+  throwIfFailed(): void {
     if (this.#failure !== undefined) throw this.#failure;
   }
 
-  failed(cause: unknown): void {
+  recordFailure(cause: unknown): void {
     this.#failure ??= cause;
-    if (++this.#failures >= failuresMax) this.throwFailure();
+    if (++this.#failures >= failuresMax) this.throwIfFailed();
   }
 
   async #remove(path: string): Promise<boolean> {
@@ -199,7 +199,7 @@ export class Removal {
       return true;
     } catch (cause) {
       this.#consecutiveFailures.set(folder, failureCount() + 1);
-      this.failed(cause);
+      this.recordFailure(cause);
       return false;
     }
   }

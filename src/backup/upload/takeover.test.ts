@@ -6,7 +6,7 @@ import { forcedText, forkText, historiesOf, otherClusterText, readChains } from 
 import { MemoryStore, putChain } from '../fixtures/memory-store.js';
 import { EncryptionKey } from '../format/encryption.js';
 import { Repository } from '../repository.js';
-import { keyIdBefore, linkChains } from './takeover.js';
+import { linkChains, previousKeyId } from './takeover.js';
 
 test('the chain that goes on follows the one that was abandoned', async () => {
   const repository = new Repository(new MemoryStore(), undefined);
@@ -32,6 +32,6 @@ test('a plain chain of an earlier cluster with the same ID does not hide an encr
   const repository = new Repository(store, undefined);
   const previous = await putChain(repository, 'S1');
   await putChain(new Repository(store, key), 'S2', { cluster: 'c2' });
-  const keyIdIf = (isOurs: boolean) => keyIdBefore({ repository }, { previous, isOurs, reason: '', lacksLog: false });
+  const keyIdIf = (isOurs: boolean) => previousKeyId({ repository }, { previous, isOurs, reason: '', lacksLog: false });
   deepEqual([await keyIdIf(true), await keyIdIf(false)], ['', key.id]);
 });

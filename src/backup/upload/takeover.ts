@@ -26,26 +26,26 @@ import { BackupError, Unreadable } from '../errors.js';
 import { type Anchor, chainName, clusterOf, encryptedSuffix, noAnchor } from '../format/names.js';
 import type { Position } from '../member/source.js';
 import { backupFormat, type NamedChain, type Repository } from '../repository.js';
-import type { BrokenChain, KnownChain, NewChainCause, Restorable } from '../uploader/protocol.js';
+import type { BrokenChain, KnownChain, NewChainCause, RestorableEnd } from '../uploader/protocol.js';
 import { ancestryOf } from './ancestry.js';
 import { ChangeWriter } from './change-writer.js';
 import type { EntryReader, UploadDeps } from './deps.js';
 import { anchorAfter } from './log-reader.js';
-import { lineageOf, Removal } from './retention.js';
+import { BatchDeleter, lineageOf } from './retention.js';
 import { LogGap } from './segment-records.js';
 
-export interface Continuation extends Restorable {
+export interface Continuation extends RestorableEnd {
   readonly writer: ChangeWriter;
 }
 
-type SearchResult = Continuation | (NewChainCause & Restorable);
+type SearchResult = Continuation | (NewChainCause & RestorableEnd);
 
-/** What the running members know of the location. */
+/** What the running members know about the existing chains. */
 interface SearchHints {
   /** The chains that this cluster's members have written, starting with this member's. */
   readonly known: readonly KnownChain[];
   readonly broken: BrokenChain | undefined;
-  /** This member's last writer. */
+  /** The `ChangeWriter` that this member used last. */
   readonly writer: ChangeWriter | undefined;
 }
 
@@ -61,12 +61,12 @@ interface Candidate {
 
 interface Assessment {
   readonly found: SearchResult;
-  /** The index of the newest request that the chain shares with this member, or -1 if it is not of its history. */
-  readonly shared: number;
+  /** The index of the newest request that the chain shares with this member's log, or -1 if they are unrelated. */
+  readonly sharedIndex: number;
   readonly isKnown: boolean;
 }
 
-const confirmMs = 5000;
+const confirmTimeoutMs = 5000;
 const readBytes = 4 << 20;
 
 /** Finds a chain to continue. */
@@ -89,7 +89,9 @@ export async function findChain(deps: UploadDeps, hints: SearchHints): Promise<S
   for (const group of [preferred, others]) {
     for (const candidate of group.toReversed()) assessments.push(await assess(deps, candidate, hints));
     // Prefer the longest shared history: after a fork, one chain may end before the fork and another after it.
-    const [best] = assessments.filter(({ shared }) => shared >= 0).sort((a, b) => b.shared - a.shared);
+    const [best] = assessments
+      .filter(({ sharedIndex }) => sharedIndex >= 0)
+      .sort((a, b) => b.sharedIndex - a.sharedIndex);
     if (best !== undefined) return best.found;
   }
   const ownChain = assessments.find(({ isKnown }) => isKnown);
@@ -119,15 +121,15 @@ async function assess(
   const { name, isKnown, savedIndex, isClosed } = candidate;
   const chain = await readChain(deps.repository, name);
   const [head, end] = [chain.head, chain.tail?.end];
-  const shared = head?.anchor.index ?? 0;
+  const sharedIndex = head?.anchor.index ?? 0;
   const unusable = (reason: string, kin: 'ours' | 'ancestor' | 'unrelated', lacksLog = false): Assessment => ({
     found: { previous: name, isOurs: kin === 'ours', reason, lacksLog, end: kin === 'ours' ? end : undefined },
-    shared: kin === 'unrelated' ? -1 : shared,
+    sharedIndex: kin === 'unrelated' ? -1 : sharedIndex,
     isKnown,
   });
   if (head === undefined)
     return unusable(chain.unreadable ?? 'it has no change files', isKnown && !isClosed ? 'ours' : 'unrelated');
-  const position = await deps.member.position(confirmMs);
+  const position = await deps.member.position(confirmTimeoutMs);
   if (position.index < head.index && position.confirmedMs === 0) throw noLeader();
   const ancestry = await ancestryOf(deps, position, head);
   if (ancestry === 'foreign') return unusable(isKnown ? forkText : otherClusterText, 'unrelated');
@@ -153,10 +155,10 @@ async function assess(
   const problem = await checkContinuable(deps, chain);
   if (problem !== undefined) return unusable(problem, 'ours');
   const writer = new ChangeWriter(deps, chain, head, chain.coverage ?? []);
-  return { found: { end, writer }, shared, isKnown };
+  return { found: { end, writer }, sharedIndex, isKnown };
 }
 
-/** The flag may stay set across restarts. If it is used again later, perhaps on a copy, the ID differs. */
+/** The `reason` text for `--force-new-cluster`. Its ID survives restarts, but differs for each new use of the flag. */
 const forcedReason = ({ settings }: UploadDeps): string => settings.forcedId && `${forcedText} (${settings.forcedId})`;
 
 const noLeader = () => new BackupError('no leader has confirmed that this member is up to date');
@@ -168,8 +170,8 @@ async function checkContinuable(
   if (unreadable !== undefined) return unreadable;
   if (info === undefined) return noInfoText;
   if (info.format !== backupFormat) return `it has backup format ${info.format}`;
-  // `chain.json` may have been written again since the store lost the key of the other files.
-  // Any other error must not hold up the uploads, because the next snapshot may be what ends it.
+  // Probe the snapshot too: `chain.json` may have been rewritten after the store lost the other files' encryption key.
+  // Other errors must not block uploads, because the next snapshot may fix them.
   const failure = tail && (await repository.probe(tail.snapshot).catch((cause: unknown) => cause));
   if (isCoverageUnread || failure instanceof Unreadable) return unreadText;
   return info.keyId === (repository.key?.id ?? '') ? undefined : 'the encryption key has changed';
@@ -185,11 +187,11 @@ function readAnchor(reader: EntryReader, position: Position, lastIndex: number):
 export async function beginChain(deps: UploadDeps, { previous, isOurs, reason }: NewChainCause): Promise<Continuation> {
   const { member, repository, settings } = deps;
   if (mayBeOutage(reason)) {
-    await repository.requireReads();
+    await repository.checkReadAccess();
     if ((await checkContinuable(deps, await readChain(repository, previous))) === undefined)
       throw new BackupError(`chain ${previous} can be read again, and will be continued`);
   }
-  const position = await member.position(confirmMs);
+  const position = await member.position(confirmTimeoutMs);
   if (position.confirmedMs === 0) throw noLeader();
   const { index, revision, timeMs } = position;
   const name = chainName(timeMs, settings.clusterId, deps.chainSuffix());
@@ -203,16 +205,16 @@ export async function beginChain(deps: UploadDeps, { previous, isOurs, reason }:
     return { end: undefined, writer: new ChangeWriter(deps, { name, info }, head, []) };
   } catch (cause) {
     // Clean up, or every attempt on a full disk would leave folders behind.
-    await new Removal(repository).chain({ name, info: undefined }).catch(() => {});
+    await new BatchDeleter(repository).deleteChain({ name, info: undefined }).catch(() => {});
     throw cause;
   }
 }
 
 /**
- * The ID of the key with which the backup has been encrypted so far, or empty. A cluster without a chain may have been
- * restored from any other in the location.
+ * Returns the ID of the backup's previous encryption key, or an empty string. A cluster without its own chain checks
+ * all histories in the location, because it may have been restored from any of them.
  */
-export async function keyIdBefore(
+export async function previousKeyId(
   { repository }: Pick<UploadDeps, 'repository'>,
   { previous, isOurs }: NewChainCause,
 ): Promise<string> {
@@ -237,9 +239,9 @@ async function keyIdOf(repository: Repository, name: string): Promise<string | u
 }
 
 /**
- * Records that `current` has taken the place of `abandoned`, unless that is known already. Two members may each have begun
- * a chain. Without a link, these would look like the backups of two clusters, and retention would keep both. `last`
- * is this member's last writer, which may know a file that the other member could not attribute to this cluster.
+ * Links `current` to `abandoned` as its successor, unless already linked. Two members may each have begun a chain.
+ * Without a link, these would look like the backups of two clusters, and retention would keep both. `last` is this
+ * member's last writer, which may know a file that the other member could not attribute to this cluster.
  */
 export async function linkChains(
   repository: Repository,

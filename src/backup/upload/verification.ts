@@ -29,11 +29,11 @@ export type VerifyResult =
 
 const timeoutMs = 6 * 3_600_000;
 /** The memory to leave free for the member to grow, and the minimum that a verification needs. */
-const spareBytes = 64 << 20;
-const startBytes = 64 << 20;
+const headroomBytes = 64 << 20;
+const freeBytesMin = 64 << 20;
 const updateEveryMs = 50;
 
-export const lackOfMemory = (freeBytes: number): VerifyResult => ({
+export const outOfMemory = (freeBytes: number): VerifyResult => ({
   kind: 'failed',
   why: `not enough memory to verify: the limit leaves ${printBytes(Math.max(0, freeBytes))} after the member's own usage`,
 });
@@ -45,8 +45,8 @@ export const verifyInChild = (
   signal: AbortSignal,
 ): Promise<VerifyResult> =>
   new Promise<VerifyResult>((resolve) => {
-    const freeBytes = () => memoryLimitBytes - process.memoryUsage.rss() - spareBytes;
-    if (freeBytes() < startBytes) return resolve(lackOfMemory(freeBytes()));
+    const freeBytes = () => memoryLimitBytes - process.memoryUsage.rss() - headroomBytes;
+    if (freeBytes() < freeBytesMin) return resolve(outOfMemory(freeBytes()));
     const child = fork(fileURLToPath(verifierUrl()), {
       // The release executable accepts no Node flags.
       execArgv: [],

@@ -1,5 +1,5 @@
 /**
- * The part of the uploader that decides on slow work. Its steps run in sequence, in parallel with change uploads:
+ * Schedules the uploader's maintenance tasks. They run one at a time, concurrently with change uploads:
  *
  *     check that the chain is complete -> retention -> snapshot, if due -> verification, if due
  *
@@ -9,7 +9,7 @@
 
 import { check } from '../../base/check.js';
 import { printBytes, printDuration } from '../../base/text/go-text.js';
-import { type Chain, differsText, forkText, gapText, noInfoText } from '../chain.js';
+import { type Chain, forkText, gapText, noInfoText, verifyFailedText } from '../chain.js';
 import { clockStepMsMax } from '../coverage.js';
 import { differenceOf } from '../fingerprint.js';
 import { databaseBytesOf } from '../format/names.js';
@@ -44,7 +44,7 @@ type Step =
   | { readonly kind: 'inspection'; readonly savedIndex: number }
   | { readonly kind: 'retention' | 'snapshot'; readonly found: Inspection }
   | { readonly kind: 'fingerprint' }
-  /** `catchingUp` runs no operation. It waits until the uploaded changes reach `live`. */
+  /** `catchingUpSteps` runs no operation. It waits until the uploaded changes reach `live`. */
   | { readonly kind: 'catchingUp' | 'restoring' | 'marking'; readonly live: LiveState };
 
 interface Running {
@@ -56,25 +56,25 @@ interface Running {
 /** A snapshot is due when the changes exceed both this size and the last snapshot's. That bounds the restore time. */
 const replayBytesMin = 256 << 20;
 /** The cost of replaying one entry, expressed in bytes of snapshot import. */
-const entryBytes = 100;
+const entryCostBytes = 100;
 const retryMsMax = 3_600_000;
 /** A chain is inspected at least this often, or after each upload if those are rarer. */
 const inspectionMsMax = 30_000;
 
 export class Maintenance {
-  /** The last chain that passed an inspection. Uploads to any other prove nothing yet. */
+  /** The last chain that passed an inspection. A successful upload to another chain does not prove it restorable. */
   healthyChain = '';
   readonly #schedule: Schedule;
   readonly #status: Status;
   readonly #peers: Peers;
-  readonly #everyMs: number;
+  readonly #roundIntervalMs: number;
   readonly #retries = new Map<Task, { readonly delayMs: number; readonly atMs: number }>();
   #running: Running | undefined;
   #runsSoon = false;
   #freeSpaceAtMs = 0;
   #now: ClockReading | undefined;
   /** How far the clock has jumped ahead, and when it last did. Jumps do not count towards the age of files. */
-  #jumped = { byMs: 0, atMs: 0 };
+  #clockJump = { byMs: 0, atMs: 0 };
 
   constructor(schedule: Schedule, status: Status, peers: Peers) {
     this.#schedule = schedule;
@@ -82,7 +82,7 @@ export class Maintenance {
     this.#peers = peers;
     const { intervalMs, snapshotIntervalMs, verifyIntervalMs } = schedule;
     const everyMs = Math.min(Math.max(15 * intervalMs, 1000), inspectionMsMax);
-    this.#everyMs = Math.min(everyMs, snapshotIntervalMs, verifyIntervalMs || Infinity);
+    this.#roundIntervalMs = Math.min(everyMs, snapshotIntervalMs, verifyIntervalMs || Infinity);
   }
 
   get isBusy(): boolean {
@@ -99,15 +99,15 @@ export class Maintenance {
     this.#retries.delete('snapshot');
   }
 
-  observe(now: ClockReading): void {
+  trackClockJumps(now: ClockReading): void {
     const stepMs = clockStepMs(this.#now ?? now, now);
     this.#now = now;
     if (Math.abs(stepMs) > clockStepMsMax)
-      this.#jumped = { byMs: Math.max(0, this.#jumpedMs(now) + stepMs), atMs: now.monotonicMs };
+      this.#clockJump = { byMs: Math.max(0, this.#jumpedMs(now) + stepMs), atMs: now.monotonicMs };
   }
 
   #jumpedMs(now: ClockReading): number {
-    return now.monotonicMs - this.#jumped.atMs < this.#peers.retentionMs ? this.#jumped.byMs : 0;
+    return now.monotonicMs - this.#clockJump.atMs < this.#peers.retentionMs ? this.#clockJump.byMs : 0;
   }
 
   /** Starts the next task that is due. */
@@ -126,7 +126,7 @@ export class Maintenance {
     if (this.isBusy || session?.isSettled !== true || (now.monotonicMs < session.nextRoundMs && !this.#runsSoon))
       return;
     this.#runsSoon = false;
-    session.nextRoundMs = now.monotonicMs + this.#everyMs;
+    session.nextRoundMs = now.monotonicMs + this.#roundIntervalMs;
     this.#start(
       session,
       { kind: 'inspection', savedIndex: session.savedIndex },
@@ -138,7 +138,7 @@ export class Maintenance {
   /** Applies retention to a chain whose uploads are failing, in case the store is full. */
   freeSpace(chain: string, failingSinceMs: number, now: ClockReading): void {
     if (this.isBusy || now.monotonicMs < this.#freeSpaceAtMs) return;
-    this.#freeSpaceAtMs = now.monotonicMs + this.#everyMs;
+    this.#freeSpaceAtMs = now.monotonicMs + this.#roundIntervalMs;
     const session = {
       chain,
       savedIndex: 0,
@@ -151,33 +151,34 @@ export class Maintenance {
   }
 
   /** Handles a task's result. It is ignored unless it belongs to the `current` session. */
-  completed(result: MaintenanceResult, current: Session | undefined, now: ClockReading): SessionEnd | undefined {
+  onResult(result: MaintenanceResult, current: Session | undefined, now: ClockReading): SessionEnd | undefined {
     const running = this.#running;
     check(running !== undefined, 'a result arrives only while an operation is running');
     this.#running = undefined;
     const { session, step } = running;
     if (session.failingSinceMs !== undefined) {
-      if (result.kind === 'pruned') this.#succeeded('retention', running, result, now);
+      if (result.kind === 'pruned') this.#onSuccess('retention', running, result, now);
       else if (result.kind === 'inspected' && !result.isForked && checkChain(result.chain, 0, true) === undefined)
         this.#prune(session, result, now);
     }
     if (session !== current) return undefined;
     if (step.kind === 'inspection') {
       check(result.kind === 'inspected' || result.kind === 'failed', 'an inspection returns its result or fails');
-      return result.kind === 'failed' ? result : this.#inspected(session, result, step.savedIndex, now);
+      return result.kind === 'failed' ? result : this.#onInspected(session, result, step.savedIndex, now);
     }
-    if (result.kind === 'verified' && 'live' in step) return void this.#compare(running, step.live, result.result, now);
+    if (result.kind === 'verified' && 'live' in step)
+      return void this.#onVerified(running, step.live, result.result, now);
     const task = 'found' in step ? step.kind : 'verification';
-    if (result.kind === 'failed') this.#failed(task, result.error, now);
+    if (result.kind === 'failed') this.#onFailure(task, result.error, now);
     else if (result.kind === 'fingerprinted')
       this.#running = { ...running, step: { kind: 'catchingUp', live: result.live } };
-    else this.#succeeded(task, running, result, now);
+    else this.#onSuccess(task, running, result, now);
     if (step.kind === 'retention') this.#snapshotIfDue(session, step.found, now);
     if (step.kind === 'snapshot') this.#verifyIfDue(session, step.found, now);
     return undefined;
   }
 
-  #inspected(session: Session, found: Inspection, savedIndex: number, now: ClockReading): SessionEnd | undefined {
+  #onInspected(session: Session, found: Inspection, savedIndex: number, now: ClockReading): SessionEnd | undefined {
     const { chain, verifiedMs, contents } = found;
     if (found.isSuperseded && !found.isForked) return { kind: 'superseded' };
     const reason = found.isForked ? forkText : checkChain(chain, savedIndex, session.hasSnapshot);
@@ -189,7 +190,7 @@ export class Maintenance {
     return undefined;
   }
 
-  /** Returns false if retention cannot run now. */
+  /** Starts retention. Returns false if it cannot run now. */
   #prune(session: Session, found: Inspection, now: ClockReading): boolean {
     const { chain, inputs } = found;
     const keepFromMs = inputs.clock.earliestMs - this.#peers.retentionMs - this.#jumpedMs(now);
@@ -210,7 +211,7 @@ export class Maintenance {
   #snapshotIfDue(session: Session, found: Inspection, now: ClockReading): void {
     const isDue = isSnapshotDue(found, session.savedIndex, this.#schedule);
     // Clear any snapshot error, because an upload whose response was lost may have succeeded.
-    if (!isDue) this.#status.succeeded('snapshot');
+    if (!isDue) this.#status.recordSuccess('snapshot');
     if (!isDue || !this.#mayTry('snapshot', now)) return this.#verifyIfDue(session, found, now);
     this.#start(
       session,
@@ -227,15 +228,15 @@ export class Maintenance {
       this.#start(session, { kind: 'fingerprint' }, { kind: 'fingerprint' }, now);
   }
 
-  #compare({ session, startedMs }: Running, live: LiveState, result: VerifyResult, now: ClockReading): void {
+  #onVerified({ session, startedMs }: Running, live: LiveState, result: VerifyResult, now: ClockReading): void {
     const { chain } = session;
-    if (result.kind === 'failed') return this.#failed('verification', result.why, now);
+    if (result.kind === 'failed') return this.#onFailure('verification', result.why, now);
     if (result.kind !== 'restored') return this.#markBroken(chain, result.why, now);
     const difference = differenceOf(live.fingerprint, result.fingerprint);
     if (difference !== undefined)
       return this.#markBroken(
         chain,
-        `in a test restore to revision ${live.revision}, ${differsText}: ${difference}`,
+        `in a test restore to revision ${live.revision}, ${verifyFailedText}: ${difference}`,
         now,
       );
     const { revision, hash } = live.fingerprint;
@@ -245,15 +246,15 @@ export class Maintenance {
   }
 
   #markBroken(chain: string, reason: string, now: ClockReading): void {
-    // Even the last verified point may need the file that is damaged now.
+    // Report no restorable time, because even the last verified point may need the damaged file.
     this.#status.markBroken({ chain, reason }, 0);
     this.#backOff('verification', now);
   }
 
-  #succeeded(task: Task, { session, step, startedMs }: Running, result: MaintenanceResult, now: ClockReading): void {
+  #onSuccess(task: Task, { session, step, startedMs }: Running, result: MaintenanceResult, now: ClockReading): void {
     const status = this.#status;
     this.#retries.delete(task);
-    status.succeeded(task);
+    status.recordSuccess(task);
     if (step.kind === 'marking') status.update({ verifiedMs: step.live.timeMs });
     if (result.kind === 'pruned' && result.files > 0)
       status.log('info', 'deleted old backup files', { chain: session.chain, files: result.files });
@@ -269,14 +270,14 @@ export class Maintenance {
     });
   }
 
-  #failed(task: Task, error: string, now: ClockReading): void {
+  #onFailure(task: Task, error: string, now: ClockReading): void {
     this.#backOff(task, now);
-    this.#status.failed(task, error, now.monotonicMs);
+    this.#status.recordFailure(task, error, now.monotonicMs);
   }
 
   /** Backs off exponentially, because each attempt may transfer the entire database. */
   #backOff(task: Task, now: ClockReading): void {
-    const doubledMs = 2 * (this.#retries.get(task)?.delayMs ?? this.#everyMs / 4);
+    const doubledMs = 2 * (this.#retries.get(task)?.delayMs ?? this.#roundIntervalMs / 4);
     const delayMs = Math.min(doubledMs, task === 'verification' ? retryMsMax : retryMsMax / 6);
     this.#retries.set(task, { delayMs, atMs: now.monotonicMs + delayMs });
   }
@@ -314,7 +315,7 @@ function isSnapshotDue(found: Inspection, savedIndex: number, { snapshotInterval
   if (savedIndex <= index)
     return found.inputs.clock.earliestMs - timeMs >= Math.max(retentionMs || Infinity, snapshotIntervalMs);
   if (index < suspectIndex && suspectIndex <= savedIndex) return true;
-  const replayBytes = tail.sizeBytes + entryBytes * (savedIndex - index);
+  const replayBytes = tail.sizeBytes + entryCostBytes * (savedIndex - index);
   return (
     replayBytes > Math.max(replayBytesMin, databaseBytesOf(tail.snapshot)) || ageOf(timeMs, found) >= snapshotIntervalMs
   );

@@ -2,7 +2,7 @@
 import type { PeerStatus, PeerSurvey, UploaderSettings } from '../member/source.js';
 import type { Status } from './status.js';
 
-/** On NFS, a folder that another machine has created may be invisible for a minute. */
+/** How many polls to wait for a peer's chain to appear in our location. NFS may hide a new folder for a minute. */
 const invisiblePollsMax = 60;
 /** How long an unresponsive member's last known settings stay valid. */
 const settingsTtlMs = 3_600_000;
@@ -14,7 +14,7 @@ export class Peers {
   #recordsTimes = false;
   /** How many times each member's chain was not found in our location. Each member may have its own folder. */
   readonly #misses = new Map<string, number>();
-  readonly #known = new Map<
+  readonly #peerSettings = new Map<
     string,
     { readonly keyId: string; readonly retentionMs: number; readonly receivedMs: number }
   >();
@@ -27,9 +27,10 @@ export class Peers {
   update({ peers, recordsTimes }: PeerSurvey, visible: readonly string[], receivedMs: number): void {
     this.all = peers.toSorted((a, b) => compareIds(a.id, b.id));
     this.#recordsTimes = recordsTimes;
-    for (const [id, known] of this.#known) if (receivedMs - known.receivedMs > settingsTtlMs) this.#known.delete(id);
+    for (const [id, known] of this.#peerSettings)
+      if (receivedMs - known.receivedMs > settingsTtlMs) this.#peerSettings.delete(id);
     for (const { id, chain, isWorking, settings } of peers) {
-      if (settings !== undefined) this.#known.set(id, { ...settings, receivedMs });
+      if (settings !== undefined) this.#peerSettings.set(id, { ...settings, receivedMs });
       if (!isWorking || chain === '') continue;
       const misses = visible.includes(chain) ? 0 : (this.#misses.get(id) ?? 0) + 1;
       this.#misses.set(id, misses);
@@ -43,8 +44,8 @@ export class Peers {
   }
 
   /**
-   * Members that are uploading or are about to, unless they are known to use another location. A member that uploads to
-   * a chain that this member found broken does not count, so it cannot prevent a new chain.
+   * Peers that are uploading or about to. Excludes those known to use another location, and those uploading to a chain
+   * that this member found broken, so that they cannot prevent a new chain.
    */
   get working(): PeerStatus[] {
     const broken = this.#status.broken?.chain;
@@ -53,15 +54,15 @@ export class Peers {
     );
   }
 
-  isShared({ id, chain }: PeerStatus): boolean {
+  sharesLocation({ id, chain }: PeerStatus): boolean {
     return chain !== '' && this.#misses.get(id) === 0;
   }
 
-  /** Peers that report on this member's backup. Until it knows its chain, any idle peer with a chain counts. */
+  /** Peers that use the same backup as this member. While our chain is unknown, includes any idle peer with a chain. */
   get sharing(): PeerStatus[] {
     const own = this.#status.report.chain;
     return this.all.filter(
-      (peer) => this.isShared(peer) || (peer.chain !== '' && (own === '' ? !peer.isWorking : peer.chain === own)),
+      (peer) => this.sharesLocation(peer) || (peer.chain !== '' && (own === '' ? !peer.isWorking : peer.chain === own)),
     );
   }
 
@@ -91,10 +92,10 @@ export class Peers {
     return settings?.keyId === '' && this.#settings.keyId !== '';
   }
 
-  /** Explains why this member must not begin a chain, if the backup so far has the key `previousKeyId`. */
+  /** Returns an error if this member's encryption key rules out a new chain. `previousKeyId` is the backup's key. */
   checkKey(previousKeyId: string): string | undefined {
     const { keyId, allowUnencrypted } = this.#settings;
-    const othersEncrypt = [...this.#known].some(([id, known]) => known.keyId !== '' && this.#mayShare(id));
+    const othersEncrypt = [...this.#peerSettings].some(([id, known]) => known.keyId !== '' && this.#mayShare(id));
     if (keyId === '' && !allowUnencrypted && (previousKeyId !== '' || othersEncrypt))
       return 'the backup is encrypted, but this member has no key: set --backup-encryption-key-file, or --backup-allow-unencrypted to continue without encryption';
     if (previousKeyId === '' || previousKeyId === keyId) return undefined;
@@ -107,7 +108,7 @@ export class Peers {
 
   /** The longest retention of any member, so that one misconfigured member cannot delete backups. */
   get retentionMs(): number {
-    const others = [...this.#known].flatMap(([id, known]) => (this.#mayShare(id) ? [known] : []));
+    const others = [...this.#peerSettings].flatMap(([id, known]) => (this.#mayShare(id) ? [known] : []));
     return Math.max(...[this.#settings.schedule, ...others].map(({ retentionMs }) => retentionMs || Infinity));
   }
 
@@ -116,5 +117,5 @@ export class Peers {
   }
 }
 
-/** Compares IDs in hex. */
+/** Compares hexadecimal IDs numerically. */
 const compareIds = (a: string, b: string): number => a.length - b.length || Number(a > b) - Number(a < b);

@@ -25,11 +25,11 @@ export interface BrokenChain {
   readonly reason: string;
 }
 
-/** A chain that a running member has written, and up to which entry. */
+/** A chain that a running member has written to, and the last index saved in it. */
 export type KnownChain = Pick<Progress, 'chain' | 'savedIndex'>;
 
-export interface Restorable {
-  /** The newest state of this cluster that the chain's files lead to. Undefined if there is none, or it is not known. */
+export interface RestorableEnd {
+  /** The newest state of this cluster that can be restored from the chain. Undefined if none or unknown. */
   readonly end: HistoryMark | undefined;
 }
 
@@ -46,8 +46,8 @@ export type UploadOperation =
 
 export type UploadResult =
   /**
-   * `visible` lists the other uploaders' chains that exist in this member's location. With `isSuperseded`, the
-   * `chain.json` of one of them says that it has taken the place of this member's.
+   * `visible` lists the other uploaders' chains that exist in this member's location. `isSuperseded` is true if the
+   * `chain.json` of one of them says that it replaces this member's chain.
    */
   | {
       readonly kind: 'surveyed';
@@ -58,9 +58,9 @@ export type UploadResult =
   | { readonly kind: 'linked' }
   /** Nothing was saved, because a copy of this cluster has written to the chain. */
   | { readonly kind: 'forked' }
-  | ({ readonly kind: 'opened'; readonly chain: string; readonly index: number } & Restorable)
+  | ({ readonly kind: 'opened'; readonly chain: string; readonly index: number } & RestorableEnd)
   /** `keyId` identifies the existing backup's encryption key, or is empty. */
-  | ({ readonly kind: 'noChain'; readonly cause: NewChainCause; readonly keyId: string } & Restorable)
+  | ({ readonly kind: 'noChain'; readonly cause: NewChainCause; readonly keyId: string } & RestorableEnd)
   /** At most one file was saved. The chain has all writes up to `completeMs`, which is 0 if unknown. */
   | ({
       readonly kind: 'saved';
@@ -85,7 +85,7 @@ export interface Inspection {
   readonly isSuperseded: boolean;
   /** Two copies of this cluster have written to the chain. */
   readonly isForked: boolean;
-  /** The time of this cluster's last point that a restore accepts. It is 0 if there is none, or it is not known. */
+  /** The time of this cluster's latest restorable point, or 0 if none or unknown. */
   readonly restorableMs: number;
   readonly verifiedMs: number;
   readonly inputs: MaintenanceInputs;

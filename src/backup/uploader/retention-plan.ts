@@ -17,15 +17,15 @@ export interface RetentionPeriod {
   readonly coverage: readonly Span[];
 }
 
-/** The oldest snapshot to keep, or undefined to delete nothing. `snapshots` are those of one cluster, chain after chain. */
+/** Returns the oldest snapshot to keep, or undefined to keep all. `snapshots` are one cluster's, in chain order. */
 export function retentionBase(snapshots: readonly StoredFile[], period: RetentionPeriod): StoredFile | undefined {
   const { nowMs } = period;
-  const keepFromMs = extendedStart(snapshots, period);
+  const keepFromMs = extendedKeepFromMs(snapshots, period);
   let base: StoredFile | undefined;
   for (const snapshot of snapshots) {
     if (snapshot.timeMs <= keepFromMs) base = snapshot;
-    // Stop at the first snapshot within the period. Later ones that look older have wrong timestamps, as do future
-    // ones, which are skipped.
+    // Stop at the first snapshot within the period. Any later snapshot that looks older has a wrong timestamp.
+    // Snapshots dated in the future are wrong too, so skip them.
     else if (snapshot.timeMs <= nowMs + skewMs) break;
   }
   return base;
@@ -35,7 +35,7 @@ export function retentionBase(snapshots: readonly StoredFile[], period: Retentio
  * Extends the retention period by any time without coverage or snapshots. Either the cluster was down, or it has
  * started with a clock that is ahead, and neither is a reason to delete older backups.
  */
-function extendedStart(
+function extendedKeepFromMs(
   snapshots: readonly StoredFile[],
   { keepFromMs, nowMs, failedMs = 0, snapshotIntervalMs, coverage }: RetentionPeriod,
 ): number {
@@ -43,10 +43,10 @@ function extendedStart(
   for (const { timeMs } of snapshots.toReversed()) {
     if (laterMs <= startMs) break;
     if (timeMs > laterMs) continue;
-    let unknownMs = Math.min(laterMs, nowMs - failedMs) - timeMs - snapshotIntervalMs;
+    let uncoveredMs = Math.min(laterMs, nowMs - failedMs) - timeMs - snapshotIntervalMs;
     for (const { from, to } of coverage)
-      unknownMs -= Math.max(0, Math.min(to.timeMs, laterMs) - Math.max(from.timeMs, timeMs));
-    startMs -= Math.max(0, unknownMs);
+      uncoveredMs -= Math.max(0, Math.min(to.timeMs, laterMs) - Math.max(from.timeMs, timeMs));
+    startMs -= Math.max(0, uncoveredMs);
     laterMs = timeMs;
   }
   return startMs;

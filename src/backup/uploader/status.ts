@@ -5,11 +5,11 @@ import type { Action, BrokenChain } from './protocol.js';
 
 export type Task = 'changes' | 'snapshot' | 'verification' | 'retention';
 
-const repeatMs = 60_000;
+const logIntervalMs = 60_000;
 
 export class Status {
   report: Report;
-  /** The last chain that this member found broken. The others learn of it from the chain that takes its place. */
+  /** The last chain that this member found broken. Peers find out from the chain that replaces it. */
   broken: BrokenChain | undefined;
   readonly #place: string;
   readonly #failing = new Map<Task, { readonly error: string; readonly loggedMs: number }>();
@@ -42,7 +42,7 @@ export class Status {
     this.report = { ...this.report, ...changes, error };
   }
 
-  /** Records that the backup is good up to this time at most. */
+  /** Lowers the reported time of the last good backup to `restorableMs`, if it is later than that. */
   capSavedMs(restorableMs: number): void {
     if (restorableMs < this.report.savedMs) this.update({ savedMs: restorableMs });
   }
@@ -52,23 +52,23 @@ export class Status {
     this.capSavedMs(restorableMs);
   }
 
-  failed(task: Task, error: string, monotonicMs: number): void {
-    const before = this.#failing.get(task)?.loggedMs ?? -Infinity;
-    const isLogged = monotonicMs - before >= repeatMs;
-    if (isLogged) this.log('warn', 'backup failed', { task, place: this.#place, error });
-    this.#failing.set(task, { error, loggedMs: isLogged ? monotonicMs : before });
+  recordFailure(task: Task, error: string, monotonicMs: number): void {
+    const lastLoggedMs = this.#failing.get(task)?.loggedMs ?? -Infinity;
+    const shouldLog = monotonicMs - lastLoggedMs >= logIntervalMs;
+    if (shouldLog) this.log('warn', 'backup failed', { task, place: this.#place, error });
+    this.#failing.set(task, { error, loggedMs: shouldLog ? monotonicMs : lastLoggedMs });
     this.emit({ kind: 'failure', error });
     this.update({ uploadFailures: this.report.uploadFailures + Number(task === 'changes' || task === 'snapshot') });
   }
 
-  succeeded(task: Task): void {
+  recordSuccess(task: Task): void {
     if (!this.#failing.delete(task)) return;
     this.log('info', 'backup has recovered', { task });
     this.update({});
   }
 
   /** Called when another member becomes the uploader, and so takes over reporting. */
-  handedOver(): void {
+  clearFailures(): void {
     this.#failing.clear();
   }
 }

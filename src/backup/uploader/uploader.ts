@@ -21,7 +21,7 @@ import type {
   Action,
   BrokenChain,
   NewChainCause,
-  Restorable,
+  RestorableEnd,
   UploaderEvent,
   UploadOperation,
   UploadResult,
@@ -35,17 +35,17 @@ type Role =
   | { readonly kind: 'searching' }
   /** A member claims the role before polling its peers again, so of two claimants at least one sees the other. */
   | { readonly kind: 'claiming' | 'beginning'; readonly cause: NewChainCause }
-  | Active;
+  | ActiveRole;
 
 /** The state of the active uploader. Times are monotonic. */
-interface Active {
+interface ActiveRole {
   readonly kind: 'active';
   readonly session: Session;
   changedMs: number;
   writtenMs: number;
   /** Whether this session has advanced the time of the last good backup. */
   hasConfirmed: boolean;
-  /** Takes effect when no upload is in flight. */
+  /** Why the session must end. It ends once no upload is in flight. */
   ending: SessionEnd | undefined;
 }
 
@@ -54,7 +54,7 @@ type Round =
   | { readonly kind: 'paused' | 'over' }
   | { readonly kind: 'running'; readonly startedMs: number; readonly isLast: boolean; skipsPause: boolean };
 
-/** What has happened since the backup last made progress. */
+/** Retry state since the backup last made progress. */
 interface Attempts {
   /** How many polls this member has waited for another to take over. */
   vacantPolls: number;
@@ -70,7 +70,7 @@ const deferredPolls = 15;
 const replacePolls = 3;
 /** Extends the claim while a member starts a chain, so that a slow store does not make a peer start one too. */
 const newChainClaimMs = 30_000;
-/** An idle cluster writes a record whenever its idle period has grown by a quarter, and at least this often. */
+/** The cap on the interval between an idle cluster's time records, which is a quarter of the idle time. */
 const idleRecordMsMax = 300_000;
 
 export class Uploader {
@@ -94,7 +94,7 @@ export class Uploader {
 
   /** The first event is `wake`. */
   step(event: UploaderEvent, now: ClockReading): Action[] {
-    this.#maintenance.observe(now);
+    this.#maintenance.trackClockJumps(now);
     this.#handle(event, now);
     this.#maintenance.advance(this.#session, now);
     if (this.#round.kind === 'over' && !this.#maintenance.isBusy) this.#status.emit({ kind: 'finished' });
@@ -107,7 +107,7 @@ export class Uploader {
     return role.kind === 'active' && !this.#isEnding(role) && !this.#isFinishing ? role.session : undefined;
   }
 
-  #isEnding({ session, ending }: Active): boolean {
+  #isEnding({ session, ending }: ActiveRole): boolean {
     return ending !== undefined || this.#brokenChain(session.chain) !== undefined;
   }
 
@@ -119,10 +119,10 @@ export class Uploader {
   #handle(event: UploaderEvent, now: ClockReading): void {
     switch (event.kind) {
       case 'uploaded':
-        return this.#uploaded(event.result, now);
+        return this.#onUploadResult(event.result, now);
       case 'maintained': {
         const session = this.#session;
-        const ending = this.#maintenance.completed(event.result, session, now);
+        const ending = this.#maintenance.onResult(event.result, session, now);
         if (ending !== undefined && this.#role.kind === 'active') this.#role.ending = ending;
         if (event.result.kind === 'snapshotSaved' || (session && this.#brokenChain(session.chain))) this.#wake(now);
         return;
@@ -162,7 +162,7 @@ export class Uploader {
     if (!round.isLast) this.#status.emit({ kind: 'setTimer', afterMs });
   }
 
-  #uploaded(result: UploadResult, now: ClockReading): void {
+  #onUploadResult(result: UploadResult, now: ClockReading): void {
     const role = this.#role;
     switch (result.kind) {
       case 'surveyed':
@@ -172,17 +172,17 @@ export class Uploader {
         return role.kind === 'claiming' ? this.#beginIfAlone(role.cause, now) : this.#standBy(now);
       case 'linked':
         check(role.kind === 'linking', 'a link result arrives only while linking');
-        this.#adopt(role.uploader);
+        this.#adoptProgress(role.uploader);
         return this.#stepDown(now);
       case 'noChain':
-        this.#compareEnd(result);
+        this.#lowerSavedMs(result);
         return this.#claimNewChain(result.cause, result.keyId, now);
       case 'opened':
-        if (role.kind === 'searching') this.#compareEnd(result);
+        if (role.kind === 'searching') this.#lowerSavedMs(result);
         return this.#activate(result, now);
       case 'saved':
         check(role.kind === 'active', 'only the active uploader saves changes');
-        return this.#saved(role, result, now);
+        return this.#onSaved(role, result, now);
       case 'forked':
         check(role.kind === 'active', 'only the active uploader meets a fork');
         this.#status.markBroken({ chain: role.session.chain, reason: forkText }, 0);
@@ -194,26 +194,26 @@ export class Uploader {
   }
 
   /**
-   * Copies the uploader's time of the last good backup, even if it is earlier. While nobody uploads, the time can only
-   * go back, to the earliest that a member reports.
+   * Copies the uploader's time of the last good backup, even if it is earlier. Without an uploader, uses the earliest
+   * time that any member reports, so the time never advances.
    */
   #mirrorSavedMs(uploader: PeerStatus | undefined): void {
     const { report } = this.#status;
-    if (uploader?.isActive !== true || !this.#peers.isShared(uploader)) {
+    if (uploader?.isActive !== true || !this.#peers.sharesLocation(uploader)) {
       const times = [...this.#peers.sharing, ...(report.chain === '' ? [] : [report])].map(({ savedMs }) => savedMs);
       if (times.length > 0) this.#status.update({ savedMs: Math.min(...times) });
       return;
     }
     this.#maintenance.healthyChain = '';
     if (uploader.savedMs > report.savedMs) {
-      this.#status.handedOver();
+      this.#status.clearFailures();
       this.#attempts = { ...this.#attempts, failures: 0, hasDeferred: false };
     }
     this.#status.update({ savedMs: uploader.savedMs });
   }
 
-  /** Lowers `savedMs` if a search finds less than was saved. No inspection runs while uploads fail. */
-  #compareEnd({ end }: Restorable): void {
+  /** Lowers `savedMs` if the chain ends before the saved index. Inspections cannot: none runs while uploads fail. */
+  #lowerSavedMs({ end }: RestorableEnd): void {
     if (end !== undefined && end.index >= this.#status.report.savedIndex) return;
     this.#maintenance.healthyChain = '';
     this.#status.capSavedMs(end?.timeMs ?? 0);
@@ -249,17 +249,17 @@ export class Uploader {
   }
 
   #follow(uploader: PeerStatus, now: ClockReading): void {
-    if (!this.#peers.isShared(uploader)) return this.#stepDown(now);
+    if (!this.#peers.sharesLocation(uploader)) return this.#stepDown(now);
     const abandoned = this.#status.report.chain;
-    if (abandoned === '' || abandoned === uploader.chain) this.#adopt(uploader);
+    if (abandoned === '' || abandoned === uploader.chain) this.#adoptProgress(uploader);
     else if (uploader.isActive) {
-      this.#release({ kind: 'linking', uploader });
+      this.#releaseClaim({ kind: 'linking', uploader });
       return this.#start({ kind: 'link', abandoned, current: uploader.chain });
     }
     this.#stepDown(now);
   }
 
-  #adopt({ chain, savedIndex, verifiedMs, timedIndex, timedMs, isActive }: PeerStatus): void {
+  #adoptProgress({ chain, savedIndex, verifiedMs, timedIndex, timedMs, isActive }: PeerStatus): void {
     this.#status.update({
       chain,
       savedIndex,
@@ -295,16 +295,16 @@ export class Uploader {
     this.#start({ kind: 'begin', cause });
   }
 
-  #leave({ chain, reason }: BrokenChain, now: ClockReading): void {
+  #abandonChain({ chain, reason }: BrokenChain, now: ClockReading): void {
     this.#status.update({ isActive: false });
     if (reason !== forkText) {
       const error = `chain ${chain} is broken: ${reason}`;
       if (this.#isFinishing) return this.#fail(error, now);
-      this.#status.failed('changes', error, now.monotonicMs);
+      this.#status.recordFailure('changes', error, now.monotonicMs);
       // The location may now hold another chain of this cluster, as when a mount has returned.
       return this.#search();
     }
-    // Even a member that is stopping leaves a fork, because only the new chain shows readers that there is one.
+    // Abandon a forked chain even during shutdown, because readers detect the fork only through the new chain.
     const cause = { previous: chain, isOurs: false, reason, lacksLog: false };
     this.#role = { kind: 'beginning', cause };
     this.#claim(newChainClaimMs);
@@ -336,9 +336,9 @@ export class Uploader {
     this.#save(this.#role, now);
   }
 
-  #save({ session, ending, changedMs, writtenMs }: Active, now: ClockReading): void {
+  #save({ session, ending, changedMs, writtenMs }: ActiveRole, now: ClockReading): void {
     const broken = this.#brokenChain(session.chain);
-    if (broken !== undefined) return this.#leave(broken, now);
+    if (broken !== undefined) return this.#abandonChain(broken, now);
     if (ending?.kind === 'superseded') return this.#stepDown(now);
     if (ending?.kind === 'failed') return this.#fail(ending.error, now);
     const isDue = now.monotonicMs - writtenMs >= Math.min((writtenMs - changedMs) / 4, idleRecordMsMax);
@@ -346,7 +346,7 @@ export class Uploader {
     this.#isSaveWanted = false;
   }
 
-  #saved(role: Active, saved: Extract<UploadResult, { kind: 'saved' }>, now: ClockReading): void {
+  #onSaved(role: ActiveRole, saved: Extract<UploadResult, { kind: 'saved' }>, now: ClockReading): void {
     const { session } = role;
     const { savedIndex, timedIndex, timedMs, completeMs } = saved;
     const status = this.#status;
@@ -358,7 +358,7 @@ export class Uploader {
         place: this.#settings.place,
         chain: session.chain,
       });
-    status.succeeded('changes');
+    status.recordSuccess('changes');
     status.update({ isActive: true, savedIndex, timedIndex, timedMs });
     const isRestorable =
       this.#maintenance.healthyChain === session.chain && session.hasSnapshot && !this.#isEnding(role);
@@ -373,9 +373,9 @@ export class Uploader {
     else this.#survey();
   }
 
-  #yieldOrStay({ session }: Active, now: ClockReading): void {
+  #yieldOrStay({ session }: ActiveRole, now: ClockReading): void {
     const peers = this.#peers;
-    const rivals = peers.working.filter((peer) => peers.isShared(peer) && peers.precedes(peer));
+    const rivals = peers.working.filter((peer) => peers.sharesLocation(peer) && peers.precedes(peer));
     const uploader = rivals.find(({ isActive }) => isActive);
     if (uploader === undefined) {
       session.isSettled ||= rivals.length === 0;
@@ -389,16 +389,16 @@ export class Uploader {
 
   #fail(error: string, now: ClockReading): void {
     if (this.#attempts.failures++ === 0) this.#failingSinceMs = now.monotonicMs;
-    this.#status.failed('changes', error, now.monotonicMs);
+    this.#status.recordFailure('changes', error, now.monotonicMs);
     this.#stepDown(now);
   }
 
   #stepDown(now: ClockReading): void {
-    this.#release({ kind: 'standby' });
+    this.#releaseClaim({ kind: 'standby' });
     this.#endRound(now);
   }
 
-  #release(role: Role): void {
+  #releaseClaim(role: Role): void {
     if (this.#role.kind !== 'standby') this.#status.emit({ kind: 'claim', forMs: 0 });
     this.#role = role;
     this.#status.update({ isActive: false });

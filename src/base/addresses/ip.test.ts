@@ -2,7 +2,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { parsed, parseFailure } from '../text/go-text.js';
-import { canonicalHost, contains, isWildcard, parseIp, parseSubnet } from './ip.js';
+import { canonicalHost, isWildcard, parseIp, parseSubnet, subnetContains } from './ip.js';
 import { parseMemberUrl, urlAddress, urlOf } from './urls.js';
 
 test('each address has one printed form', () => {
@@ -38,7 +38,7 @@ test('wildcards', () => {
 test('a subnet contains addresses of its own family', () => {
   const isIn = (subnet: string, address: string) => {
     const [net, ip] = [parseSubnet(subnet), parseIp(address)];
-    return net && ip && contains(net, ip);
+    return net && ip && subnetContains(net, ip);
   };
   deepEqual(
     [isIn('10.9.9.9/8', '::ffff:10.1.2.3'), isIn('fd00::/8', 'FDAB::1'), isIn('0.0.0.0/0', '9.9.9.9')],

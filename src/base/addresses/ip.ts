@@ -12,11 +12,11 @@ export interface Ip {
   readonly zone: string;
 }
 
-const mapped = 0xffffn << 32n;
+const ipv4MappedPrefix = 0xffffn << 32n;
 
 export function parseIp(text: string): Ip | undefined {
   const ipv4 = ipv4Bits(text);
-  if (ipv4 !== undefined) return { bits: mapped | ipv4, zone: '' };
+  if (ipv4 !== undefined) return { bits: ipv4MappedPrefix | ipv4, zone: '' };
   const [, address = '', zone = ''] = /^([^%]*)(?:%(.+))?$/s.exec(text) ?? [];
   const bits = ipv6Bits(address);
   return bits === undefined ? undefined : { bits, zone };
@@ -58,14 +58,14 @@ export function printIp(ip: Ip): string {
   return ip.zone === '' ? short : `${short}%${ip.zone}`;
 }
 
-/** Returns an address in the form that Go prints, so that equal addresses are equal texts. A name stays as it is. */
+/** Returns an address in the form that Go prints, so that equal addresses compare equal. Host names are unchanged. */
 export function canonicalHost(host: string): string {
   const ip = host.includes(':') ? parseIp(host) : undefined;
   return ip === undefined ? host : printIp(ip);
 }
 
 export const isLoopback = ({ bits }: Ip): boolean => bits === 1n || bits >> 24n === 0xffff7fn;
-export const isUnspecified = ({ bits }: Ip): boolean => bits === 0n || bits === mapped;
+export const isUnspecified = ({ bits }: Ip): boolean => bits === 0n || bits === ipv4MappedPrefix;
 
 /** Whether a listener on this host takes connections to all addresses: `0.0.0.0`, `::`, or no host at all. */
 export function isWildcard(host: string): boolean {
@@ -87,8 +87,8 @@ export function parseSubnet(text: string): Subnet | undefined {
   return base === undefined || hostBits < 0n ? undefined : { base, hostBits };
 }
 
-/** A subnet of one family contains no address of the other, not even `::/0`. */
-export function contains({ base, hostBits }: Subnet, ip: Ip): boolean {
+/** Whether `ip` is in the subnet. The families must match: even `::/0` contains no IPv4 address. */
+export function subnetContains({ base, hostBits }: Subnet, ip: Ip): boolean {
   return (isIpv4(base) && hostBits <= 32n) === isIpv4(ip) && base.bits >> hostBits === ip.bits >> hostBits;
 }
 

@@ -89,7 +89,7 @@ function unescapeHost(host: string): string {
   }
 }
 
-/** Makes a URL of `host:port`. The `%` before the zone of an address must be escaped in it. */
+/** Builds a URL from `host:port`, escaping the `%` that precedes an IPv6 zone. */
 export const urlOf = (scheme: string, hostAndPort: string): string =>
   `${scheme}://${hostAndPort.replace(/^(\[[^%\]]*)%(?!25.+\])/, '$1%25')}`;
 

@@ -2,9 +2,9 @@
  * A map for in-flight requests: its keys are serial numbers, and thousands of entries are added and deleted each
  * second.
  *
- * A `Map` is bad at that. V8 replaces its table every few dozen changes, and the tables of an old map are only collected
- * with the old generation. Until then they keep all their entries alive, so every finished request is copied twice and
- * becomes old, too. Here a deleted value is unreachable at once.
+ * A `Map` handles this churn badly. V8 replaces its table every few dozen changes, and a long-lived map's discarded
+ * tables survive until a major GC. They keep their entries alive, so every finished request is promoted to the old
+ * generation. Here a deleted value is unreachable at once.
  */
 
 /** Fewer gaps than this are not worth closing. */
@@ -48,7 +48,7 @@ export class SerialMap<Value extends object> {
     return value;
   }
 
-  /** In the order of their keys. Entries may be added and deleted meanwhile. */
+  /** Iterates in key order. Entries may be added and deleted during the iteration. */
   *values(): Generator<Value, void, undefined> {
     for (let at = 0; at < this.#end; ) {
       const key = this.#keys[at] as number;

@@ -72,7 +72,7 @@ export class SlotTable {
   remove(at: number): void {
     check(this.#slots[at] !== empty, 'only an existing entry is removed');
     this.#size--;
-    // The entries behind the gap move up, unless that would put an entry before its home position.
+    // Shift later entries back into the gap, unless that would put an entry before its home position.
     let gap = at;
     for (let from = (at + 1) & this.#mask; this.#slots[from] !== empty; from = (from + 1) & this.#mask) {
       const home = (this.#hashes[from] as number) & this.#mask;

@@ -59,7 +59,7 @@ export function crc32c(bytes: Bytes, start = 0, end = bytes.length, previous = 0
 }
 
 /**
- * Returns the checksum of two pieces in a row, from the checksum of each. A checksum is a polynomial, and each byte that
+ * Returns the checksum of two concatenated pieces, from their checksums. A checksum is a polynomial, and each byte that
  * follows multiplies it by x^8.
  */
 export function combineCrc32c(first: number, second: number, secondBytes: number): number {

@@ -1,5 +1,5 @@
 /**
- * SHA-1 and SHA-256. This module is the core's only port to Node, and the one exception in `layers.test.ts`: a digest
+ * SHA-1 and SHA-256. This module is the core's only import of Node, and the one exception in `layers.test.ts`: a digest
  * depends only on its input, so the simulator stays deterministic. The dashboard's page must not import it.
  */
 import { createHash } from 'node:crypto';

@@ -8,20 +8,20 @@ export const childOf =
   (key) =>
     key.startsWith(prefix) && !key.includes('/', prefix.length);
 
-/** A lock, an election or a semaphore waits for older keys directly under its name. Others belong to a nested name. */
+/** A lock, an election or a semaphore waits for older keys directly under its name. Nested keys do not block it. */
 export const blockersOfLock = (name: string): KeyFilter => childOf(`${name}/`);
 
 export const blockersOfReader = (name: string): KeyFilter => childOf(`${name}/write/`);
 
 /** A writer also waits for a plain lock of the same name, as it does in Go. */
 export function blockersOfWriter(name: string): KeyFilter {
-  const tests = [childOf(`${name}/read/`), blockersOfReader(name), blockersOfLock(name)];
-  return (key) => tests.some((test) => test(key));
+  const filters = [childOf(`${name}/read/`), blockersOfReader(name), blockersOfLock(name)];
+  return (key) => filters.some((filter) => filter(key));
 }
 
 /**
- * The values of a semaphore's keys. A key's first value is the semaphore's size, because that is stored nowhere else.
- * Its owner writes `holds` to wake the next waiter. Up to 0.4.0, the first value was `waits`, even if the key got a
+ * The values of a semaphore's keys. A key's initial value is the semaphore's size, which is stored nowhere else. The
+ * key's owner writes `holds` to wake the next waiter. Up to 0.4.0, the first value was `waits`, even if the key got a
  * permit at once.
  */
 export const permitValue = { ofSize: (size: number) => `size ${size}`, holds: 'holds' } as const;

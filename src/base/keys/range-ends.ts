@@ -8,7 +8,7 @@ export function endOfKey(key: Bytes): Bytes {
   return end;
 }
 
-/** The end of the range of all keys that begin with `prefix`. Undefined if every key from `prefix` on does. */
+/** The end of the range of all keys that begin with `prefix`. Undefined if the range has no upper bound. */
 export function endOfPrefix(prefix: Bytes): Bytes | undefined {
   const last = prefix.findLastIndex((byte) => byte !== 0xff);
   if (last < 0) return undefined;

@@ -1,17 +1,17 @@
 import type { JsonOut } from '../text/json.js';
 
-type Point = { readonly index: number; readonly revision: number; readonly timeMs: number };
+type RestorePoint = { readonly index: number; readonly revision: number; readonly timeMs: number };
 
 /** What the current chain holds. */
 export type BackupContents = {
-  /** Its oldest snapshot, and its newest. */
-  readonly oldest: Point;
-  readonly snapshot: Point;
-  /** The latest periods that cannot be restored by time. */
+  /** The chain's oldest and newest snapshots. */
+  readonly oldest: RestorePoint;
+  readonly snapshot: RestorePoint;
+  /** The most recent periods for which a point-in-time restore is impossible. */
   readonly gaps: readonly { readonly fromMs: number; readonly toMs: number }[];
 };
 
-/** The state of the cluster's backup as this member knows it. Without `--backup-to`, it only passes on requests for a snapshot. */
+/** This member's view of the cluster's backup. A member without `--backup-to` only forwards snapshot requests. */
 export class BackupCounters {
   enabled = 0;
   /** 1 while this member is the uploader. */
@@ -40,9 +40,9 @@ export class BackupCounters {
   chain = '';
   /** Known only to the current or last uploader. */
   contents: BackupContents | undefined;
-  /** A member's data was wrong, and has been repaired at this entry. Its snapshots from before that may be wrong too. */
+  /** The log index at which a corrupt member was repaired. Its earlier snapshots may be corrupt too. */
   suspectIndex = 0;
-  /** An operator has asked some member for a snapshot that includes this entry. */
+  /** The log index that the next snapshot must include. An operator can request one on any member. */
   wantedIndex = 0;
   /** The last log entry that this cluster is known to have saved. */
   savedIndex = 0;

@@ -11,21 +11,21 @@ import { exponentialBuckets, Histogram, HistogramVec } from './histogram.js';
 import { Latency } from './latency.js';
 import { RecentTimes } from './recent-times.js';
 
-const fromMillisecond = exponentialBuckets(0.001, 14);
-const fromTenthMillisecond = exponentialBuckets(0.0001, 20);
+const bucketsFrom1Ms = exponentialBuckets(0.001, 14);
+const bucketsFrom100Us = exponentialBuckets(0.0001, 20);
 
 /** A request kind and whether the request succeeded: `"Put true"`. */
 export type RequestOutcome = `${string} ${boolean}`;
 
 export class ServerCounters {
-  /** Messages with log entries for followers, or from a leader. */
+  /** Append messages (`MsgApp`) sent to followers, and received from a leader. */
   appendsSent = 0;
   appendsReceived = 0;
   hasLeader = 0;
   isLeader = 0;
   isLearner = 0;
   isReplica = 0;
-  replicaVotes = 0;
+  replicaVotes = 0; // 1 if this member runs with `--replica` but is a voter.
   peerPortAcceptsClients = 0;
   hasOnlyV2Auth = 0;
   learnersMax = 0;
@@ -34,7 +34,7 @@ export class ServerCounters {
   learnerPromoteSuccesses = 0;
   /** Failures by reason. */
   readonly learnerPromoteFailures = new Map<string, number>();
-  /** 1 until a member without data has its vote, and how often this process has removed its predecessor. */
+  /** `replacing` is 1 until a member that lost its data votes again. `replacements` counts removals of its old ID. */
   replacing = 0;
   replacements = 0;
   proposalsCommitted = 0;
@@ -58,63 +58,63 @@ export class ServerCounters {
   rejectsGrowth = 0;
   /** Requests that were delayed or rejected, by the reasons of `member/proposals/admission.ts`. */
   readonly admissionDecisions = new Map<string, number>();
-  isCopy = 0;
+  isCopy = 0; // 1 while a database received from a peer is unconfirmed by a hash comparison.
   diskWaitSeconds = 0;
   /** The auth revision in the stored records; 1 if there has never been a user. */
   authRevision = 1;
   turns = 0;
-  /** The time of the member's thread by class of work, and each class's share of the last seconds. */
+  /** Main-thread time by work class, and each class's share of the last few seconds. */
   readonly threadMs = zeroByClass();
   readonly threadShares = zeroByClass();
   /** Proposals per batch, counted by the member that proposed them. */
   readonly batchProposals = new Histogram(exponentialBuckets(1, 14));
   /** Seconds from proposal to response, by request kind: `Put`, `Txn`, `Range`, ... */
-  readonly requestSeconds = new HistogramVec<RequestOutcome>(fromMillisecond);
+  readonly requestSeconds = new HistogramVec<RequestOutcome>(bucketsFrom1Ms);
   /** Seconds to apply one entry, by request kind. */
-  readonly applySeconds = new HistogramVec<RequestOutcome>(fromTenthMillisecond);
-  readonly rangeSeconds = new HistogramVec<'true' | 'false'>(fromTenthMillisecond);
-  /** Successful puts, deletes and transactions, and successful ranges and transactions that only read. */
+  readonly applySeconds = new HistogramVec<RequestOutcome>(bucketsFrom100Us);
+  readonly rangeSeconds = new HistogramVec<'true' | 'false'>(bucketsFrom100Us);
+  /** Latencies of successful writes (puts, deletes, transactions) and reads (ranges, read-only transactions). */
   readonly recentWrites = new RecentTimes();
   readonly recentReads = new RecentTimes();
   /** Seconds to write a transaction's events to all their watchers, in total and per event. */
-  readonly watchEventsSeconds = new Histogram(fromMillisecond);
-  readonly watchEventSeconds = new Histogram(fromMillisecond);
+  readonly watchEventsSeconds = new Histogram(bucketsFrom1Ms);
+  readonly watchEventSeconds = new Histogram(bucketsFrom1Ms);
   /** Seconds to write responses without events: watches created and canceled, and progress notifications. */
-  readonly watchControlSeconds = new Histogram(fromMillisecond);
-  readonly watchProgressSeconds = new Histogram(fromMillisecond);
+  readonly watchControlSeconds = new Histogram(bucketsFrom1Ms);
+  readonly watchProgressSeconds = new Histogram(bucketsFrom1Ms);
 }
 
 export class DiskCounters {
-  readonly walFsyncSeconds = new Histogram(fromMillisecond);
+  readonly walFsyncSeconds = new Histogram(bucketsFrom1Ms);
   readonly recentSyncs = new RecentTimes();
-  /** When the log last began to wait for the disk, by `World.nowMs`. Undefined while everything is durable. */
+  /** When the WAL began its current wait for the disk (`World.nowMs`). Undefined while everything is durable. */
   syncingSinceMs: number | undefined;
-  readonly walWriteSeconds = new Histogram(fromMillisecond);
+  readonly walWriteSeconds = new Histogram(bucketsFrom1Ms);
   walWriteBytes = 0;
-  readonly commitSeconds = new Histogram(fromMillisecond);
+  readonly commitSeconds = new Histogram(bucketsFrom1Ms);
   /** The phases of a commit: swapping in merged segments, adding records to the transaction, and syncing. */
-  readonly commitRebalanceSeconds = new Histogram(fromMillisecond);
-  readonly commitSpillSeconds = new Histogram(fromMillisecond);
-  readonly commitWriteSeconds = new Histogram(fromMillisecond);
+  readonly commitRebalanceSeconds = new Histogram(bucketsFrom1Ms);
+  readonly commitSpillSeconds = new Histogram(bucketsFrom1Ms);
+  readonly commitWriteSeconds = new Histogram(bucketsFrom1Ms);
   readonly snapshotSeconds = new Histogram(exponentialBuckets(0.01, 17));
   readonly defragSeconds = new Histogram(exponentialBuckets(0.1, 13));
   defragsRunning = 0;
   /** Snapshots that clients or followers are reading, and the bytes of replaced files that only they need. */
   openViews = 0;
   heldBytes = 0;
-  /** The file system with the least free space, of those that hold the values and the log. */
+  /** These describe the volume of the values or of the WAL, whichever has less free space. */
   volumeBytes = 0;
   availableBytes = 0;
   reservedBytes = 0;
-  setAsideBytes = 0;
+  setAsideBytes = 0; // The size of the quarantined files.
   scrubbedBytes = 0;
   damagedFiles = 0;
   /** Unix time in seconds, 0 for never. */
   lastScrubSeconds = 0;
-  readonly snapFsyncSeconds = new Histogram(fromMillisecond);
-  readonly snapMarshalSeconds = new Histogram(fromMillisecond);
-  readonly snapSaveSeconds = new Histogram(fromMillisecond);
-  readonly snapDbFsyncSeconds = new Histogram(fromMillisecond);
+  readonly snapFsyncSeconds = new Histogram(bucketsFrom1Ms);
+  readonly snapMarshalSeconds = new Histogram(bucketsFrom1Ms);
+  readonly snapSaveSeconds = new Histogram(bucketsFrom1Ms);
+  readonly snapDbFsyncSeconds = new Histogram(bucketsFrom1Ms);
   readonly snapDbSaveSeconds = new Histogram(exponentialBuckets(0.1, 10));
 }
 
@@ -169,7 +169,7 @@ export class RequestCount {
   ) {}
 }
 
-/** Clients report any version they like. Once this many are known, all new ones are counted as `other`. */
+/** Limits the label's cardinality, because clients can report any version. Further versions count as `other`. */
 const versionsMax = 100;
 
 export class ClientCounters {
@@ -190,7 +190,7 @@ export class ClientCounters {
   }
 }
 
-const fromTenthSecond = exponentialBuckets(0.1, 10);
+const bucketsFrom100Ms = exponentialBuckets(0.1, 10);
 
 /** The traffic between this member and one other member. */
 export class PeerCount {
@@ -212,8 +212,8 @@ export class PeerCount {
   snapshotsReceived = 0;
   snapshotRecvErrors = 0;
   snapshotsReceiving = 0;
-  readonly snapshotSendSeconds = new Histogram(fromTenthSecond);
-  readonly snapshotReceiveSeconds = new Histogram(fromTenthSecond);
+  readonly snapshotSendSeconds = new Histogram(bucketsFrom100Ms);
+  readonly snapshotReceiveSeconds = new Histogram(bucketsFrom100Ms);
   readonly roundTripSeconds = new Histogram(exponentialBuckets(0.0001, 16));
   readonly probes = new Latency();
 }
@@ -237,7 +237,7 @@ export class PeerCounters {
     return count;
   }
 
-  failedReceive(address: string): void {
+  countReceiveFailure(address: string): void {
     const label = this.receiveFailures.has(address) || this.receiveFailures.size < addressesMax ? address : 'other';
     this.receiveFailures.set(label, (this.receiveFailures.get(label) ?? 0) + 1);
   }

@@ -1,6 +1,6 @@
 /**
- * Durations since the last read, precise enough to show a median. `Histogram` keeps all of them since the start,
- * in the coarse buckets that etcd exports.
+ * A fine-grained latency histogram that resets on each read, for percentiles. `Histogram`, by contrast, is cumulative
+ * and has etcd's coarse buckets.
  *
  * Buckets are a microsecond wide at first. From 32 µs on, each doubling is divided into 16 of them. The middle of a
  * bucket stands for all of its values, so the error is at most 3 %:
@@ -33,7 +33,7 @@ export class RecentTimes {
     this.#count++;
   }
 
-  /** Returns what was observed since the last call, and starts again. */
+  /** Summarizes the observations since the last call, and resets the histogram. */
   take(): DurationSummary {
     const count = this.#count;
     if (count === 0) return { count, p50Ms: Number.NaN, p99Ms: Number.NaN };

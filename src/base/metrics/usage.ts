@@ -4,7 +4,7 @@ export interface UsageCounts {
   requests: number;
   receivedBytes: number;
   sentBytes: number;
-  /** Time on the main thread. The part of a write that is shared with its batch is estimated. */
+  /** Time on the main thread. A write's share of the work for its batch is estimated. */
   workMs: number;
   delayed: number;
   refused: number;
@@ -35,7 +35,7 @@ export class Usage implements UsageCounts {
   /** The last turn in which one of its requests began, and the last round in which its watchers caught up. */
   turn = -1;
   round = -1;
-  /** False once the table has dropped it. Whoever still has it must look it up again. */
+  /** False once `UsageTable` has evicted this record. Holders must then look it up again. */
   isTracked = true;
   /** The counts at the start of the previous period and of the current one. */
   baselines: readonly [UsageCounts, UsageCounts] = [zero, zero];
@@ -94,7 +94,7 @@ export class UsageTable {
 
 export const totalsOf = (usage: Usage): UsageCounts => countsFrom((name) => usage[name]);
 
-/** Work in milliseconds, with an allowance for what is not timed. */
+/** Estimates the load in milliseconds: measured work, plus a charge for requests, sent bytes and watchers. */
 export function loadOf({ workMs, requests, sentBytes, watchers = 0 }: UsageCounts & { watchers?: number }): number {
   return workMs + requests / 100 + sentBytes / 1e6 + watchers / 1000;
 }

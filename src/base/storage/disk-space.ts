@@ -2,7 +2,7 @@
 import type { Fields } from '../logger.js';
 
 export interface DiskSpace {
-  /** Describes the disk that is too full for more data, for the log. Undefined while there is enough space. */
+  /** Log fields that describe the disk that is too full for more data. Undefined while there is enough space. */
   readonly shortage: Fields | undefined;
   /** The space that is left before a shortage, as a multiple of the space reserved for updates. */
   readonly headroom: number;
@@ -10,7 +10,7 @@ export interface DiskSpace {
   readonly growthBytes: number;
   /** Whether the file system has rejected a write, so that the member is using its reserve. */
   readonly isExhausted: boolean;
-  /** Set while this member may use its margin. There is no `shortage` then, and every request is admitted. */
+  /** While true, the disk margin counts as free: there is no `shortage`, and every request is admitted. */
   mayUseReserve: boolean;
   /** Whether the member waits for space: the reserve is used up, or the leader's snapshot does not fit. */
   readonly isWaiting: boolean;

@@ -106,7 +106,7 @@ test('a generator begins at once, rests as long as it yields, and is told the ti
   runTasks(taskQueue, 600);
   deepEqual(seen, [0, 110, 111, 600]);
   task.wake();
-  equal(taskQueue.busy, false);
+  equal(taskQueue.hasActiveTasks, false);
 });
 
 for (const from of ['outside', 'its own slice']) {
@@ -128,6 +128,6 @@ for (const from of ['outside', 'its own slice']) {
     else runTasks(taskQueue, 0);
     deepEqual(seen, ['cleaned up']);
     task.wake();
-    equal(taskQueue.busy, false);
+    equal(taskQueue.hasActiveTasks, false);
   });
 }

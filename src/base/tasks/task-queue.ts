@@ -11,7 +11,7 @@ import type { Usage } from '../metrics/usage.js';
 import { type Budget, restartIfStale, type Work, withBudget } from './work.js';
 import { workSizes } from './work-sizes.js';
 
-/** A long task in slices of about 2 ms. It may yield a sleep in milliseconds, and is resumed with the time. */
+/** A long task in slices of about 2 ms. It may yield a sleep in milliseconds, and is resumed with the current time. */
 export type Slices<T = void> = Generator<number | undefined, T, number>;
 
 /** Yield this to sleep until `Task.wake`. */
@@ -44,7 +44,7 @@ export class Task {
     if (!this.#queue.has(this)) this.wake();
   }
 
-  /** Runs its `finally` blocks: now, or at its next `yield` if its own slice has caused this call. */
+  /** Stops the task and runs its `finally` blocks. If the task is running, that happens at its next `yield`. */
   cancel(): void {
     this.#hasEnded = true;
     this.#queue.remove(this);
@@ -62,11 +62,11 @@ export class Task {
   }
 }
 
-/** The tasks of one owner, with the time of each one's next step. The one that has waited longest is first. */
+/** Maps one owner's tasks to their due times. The task that has waited longest is first. */
 type Tasks = Map<Task, number>;
 
 export class TaskQueue {
-  /** How often the data that tasks work on was replaced. */
+  /** Counts calls to `pause`. A task compares it to detect that its data was replaced. */
   pauses = 0;
   readonly #nowMs: () => number;
   readonly #ownTasks: Tasks = new Map();
@@ -122,7 +122,7 @@ export class TaskQueue {
     this.#onWake();
   }
 
-  /** Whether the task is due, or will be without being woken. */
+  /** Whether the task is scheduled, rather than sleeping `untilWoken`. */
   has(task: Task): boolean {
     return this.#tasksOf(task.usage)?.has(task) === true;
   }
@@ -139,7 +139,7 @@ export class TaskQueue {
   }
 
   /** Whether there is any task, running or sleeping, and tasks are not paused. */
-  get busy(): boolean {
+  get hasActiveTasks(): boolean {
     return this.#ownTasks.size + this.#clientTasks.size > 0 && !this.#paused;
   }
 
@@ -187,10 +187,10 @@ export class TaskQueue {
     for (const [task, due] of tasks) {
       if (due > nowMs) continue;
       tasks.delete(task);
-      tasks.set(task, stepping);
+      tasks.set(task, runningSentinel);
       const sleepMs = task.step(nowMs);
       // The step may have removed or woken its own task. In that case the sleep that it requested no longer applies.
-      if (tasks.get(task) !== stepping) return true;
+      if (tasks.get(task) !== runningSentinel) return true;
       if (sleepMs === untilWoken) this.remove(task);
       else tasks.set(task, nowMs + sleepMs);
       return true;
@@ -210,7 +210,7 @@ export class TaskQueue {
   }
 }
 
-const stepping = -1;
+const runningSentinel = -1;
 
 const isAnyDue = (tasks: Tasks, nowMs: number): boolean => firstDueMs(tasks, nowMs) === nowMs;
 

@@ -23,7 +23,7 @@ export class ThreadTime {
   readonly #totalMs: Record<WorkClass, number>;
   #current: WorkClass = 'inline';
 
-  /** `busyMs` is `World.busyMs`. By default it stands still, so nothing yields by time. */
+  /** `busyMs` is `World.busyMs`. The default clock never advances, so no time limit expires. */
   constructor(
     readonly busyMs: () => number = () => 0,
     totalMs = zeroByClass(),

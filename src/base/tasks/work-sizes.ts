@@ -1,9 +1,9 @@
 /**
- * The sizes at which the core cuts its work into slices or takes the path for large inputs, and a few long intervals.
- * No stored data and no file format depends on them. A slice takes about 2 ms at most.
+ * Slice sizes, thresholds for the slow paths of large inputs, and a few long intervals. No stored data and no file
+ * format depends on them. A slice takes about 2 ms at most.
  *
- * Shipped code only reads this table. The simulator lowers its values for the length of a run, so that a few keys take
- * the paths of a million. Read a value where it is used, because a copy made at import time would miss that.
+ * Only the simulator modifies this table: it lowers the values during a run, so that small inputs exercise the paths
+ * for large ones. Read each value at its point of use, never at import time.
  */
 import { sliceCost } from './work.js';
 
@@ -15,20 +15,20 @@ export const workSizes = {
   /** A range is served within its turn if it exceeds neither of these limits. */
   inlineRangeKeys: 4000,
   inlineRangeBytes: 1 << 17,
-  /** Keys that a range remembers at a time, unless it needs all of them. */
+  /** Keys that a range buffers at a time, unless it needs all of them at once. */
   windowKeys: 1024,
-  /** Extra entries that may accumulate before the selection of a sorted range is sorted and cut. */
+  /** Extra entries that a sorted range may collect before it sorts and truncates its selection. */
   spareEntries: 1024,
   /** Keys in the first chunk of a `RangeStream`. */
   firstChunkKeys: 10,
 
-  /** A read-only transaction that costs no more than this runs within its call. The others share one slice per turn. */
+  /** A read-only transaction that costs no more than this runs inline. Larger ones share one slice per turn. */
   smallTxnCost: 200,
   /** A range in a transaction is served at once if its response is no longer than this. */
   smallTxnRangeBytes: 4096,
   /** A read-only transaction buffers this much of its response. Further ranges are read as the response is sent. */
   bufferedTxnBytes: 256 * 1024,
-  /** Operations of a transaction that are checked between two checks of the budget. */
+  /** Operations of a transaction that are validated between two budget checks. */
   checkedOps: 1000,
 
   /** Keys of a lease that are visited in one turn. */
@@ -49,7 +49,7 @@ export const workSizes = {
   /** Interval of automatic compactions in revision mode. */
   revisionCompactionMs: 300_000,
 
-  /** One read of the log's files. It takes two turns, and must return more than a busy leader appends meanwhile. */
+  /** The size of one WAL read. A read takes two turns, and must return more than a busy leader appends meanwhile. */
   logChunkBytes: 1 << 20,
   /** A response to a repairing member ends with the first row that exceeds this size. */
   repairPageBytes: 512 << 10,

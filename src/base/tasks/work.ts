@@ -8,7 +8,7 @@
  */
 export type Work<T> = Generator<undefined, T, unknown>;
 
-/** The cost of steps. 1 is one key read in the index, about a quarter of a microsecond. */
+/** The cost of each kind of step. The unit is one key read from the index, about a quarter of a microsecond. */
 export const cost = {
   key: 1,
   /** Putting or deleting a key. */
@@ -62,7 +62,7 @@ export function* withBudget<T>(slice: number, createWork: (budget: Budget) => Wo
   }
 }
 
-/** Returns undefined if `shouldAbandon` is true after a pause. The work must need no cleanup of its own. */
+/** Runs `work`, but returns undefined if `shouldAbandon` is true after a yield. Skips the work's `finally` blocks. */
 export function* abandonIf<T>(shouldAbandon: () => boolean, work: Work<T>): Work<T | undefined> {
   do {
     const step = work.next();

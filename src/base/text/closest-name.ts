@@ -8,7 +8,7 @@ export function closestName(name: string, candidates: Iterable<string>): string 
   let errorsMax = Math.floor(typed.length / 4) + 1;
   for (const candidate of candidates) {
     const other = normalize(candidate);
-    // The difference in length is a lower bound. The exact distance would take seconds for a very long name.
+    // Fast path: the edit distance is at least the length difference. Computing it takes seconds for a huge name.
     if (Math.abs(typed.length - other.length) >= errorsMax) continue;
     const errors = editDistance(typed, other);
     if (errors >= errorsMax) continue;

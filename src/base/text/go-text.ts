@@ -72,7 +72,7 @@ export function printDuration(ms: number): string {
   return minutes > 0 ? `${minutes}m${seconds}` : seconds;
 }
 
-const base0 = /^(?:0[xX](?:_?[0-9a-fA-F])+|0[bB](?:_?[01])+|0[oO](?:_?[0-7])+|0(?:_?[0-7])*|[1-9](?:_?[0-9])*)$/;
+const intLiteral = /^(?:0[xX](?:_?[0-9a-fA-F])+|0[bB](?:_?[01])+|0[oO](?:_?[0-7])+|0(?:_?[0-7])*|[1-9](?:_?[0-9])*)$/;
 
 /** Like `strconv.ParseInt(text, 0, 64)`: accepts `0x`, `0o`, `0b`, a leading 0 for octal, and `_` between digits. */
 export function parseInteger(text: string, range: { readonly min: bigint; readonly max: bigint }): Parsed<number> {
@@ -80,9 +80,9 @@ export function parseInteger(text: string, range: { readonly min: bigint; readon
   const signed = negative || text.startsWith('+');
   if (signed && range.min === 0n) return parseFailure('parse error');
   const digits = signed ? text.slice(1) : text;
-  if (!base0.test(digits)) return parseFailure('parse error');
-  const plain = digits.replaceAll('_', '');
-  const magnitude = BigInt(/^0[0-7]+$/.test(plain) ? `0o${plain.slice(1)}` : plain.toLowerCase());
+  if (!intLiteral.test(digits)) return parseFailure('parse error');
+  const bareDigits = digits.replaceAll('_', '');
+  const magnitude = BigInt(/^0[0-7]+$/.test(bareDigits) ? `0o${bareDigits.slice(1)}` : bareDigits.toLowerCase());
   const value = negative ? -magnitude : magnitude;
   if (value < range.min || value > range.max) return parseFailure('value out of range');
   return parsed(Number(value));
@@ -121,11 +121,11 @@ export const goEscapes: Readonly<Record<string, string>> = {
 };
 
 /** The characters that Go's `strconv.IsPrint` rejects, and those that need a backslash. */
-const escaped = /[^\p{L}\p{M}\p{N}\p{P}\p{S} ]|["\\]/gu;
+const charsToEscape = /[^\p{L}\p{M}\p{N}\p{P}\p{S} ]|["\\]/gu;
 
 /** Like Go's `%q`. */
 export function quote(text: string): string {
-  return `"${text.replace(escaped, escapeOf)}"`;
+  return `"${text.replace(charsToEscape, escapeOf)}"`;
 }
 
 /** Escapes one character as Go does: `\n`, `\x1b`, `\u202e`. */
@@ -144,7 +144,7 @@ let strictDecoder: InstanceType<typeof TextDecoder> | undefined;
 
 /** Like Go's `%q` for bytes, of which some may not be UTF-8: `"caf\xe9"`. */
 export function quoteBytes(bytes: Uint8Array): string {
-  return `"${withByteEscapes(bytes, (text) => text.replace(escaped, escapeOf))}"`;
+  return `"${withByteEscapes(bytes, (text) => text.replace(charsToEscape, escapeOf))}"`;
 }
 
 /** Passes valid UTF-8 through `show`, and writes every other byte as `\xe9`. */
@@ -162,7 +162,7 @@ export function withByteEscapes(bytes: Uint8Array, show: (text: string) => strin
 
 let lenientDecoder: InstanceType<typeof TextDecoder> | undefined;
 
-/** Decodes without exceptions, which would make a binary key of a megabyte take many seconds. */
+/** Decodes one character. Avoids exceptions, which would take many seconds for a 1 MB binary key. */
 function characterAt(bytes: Uint8Array, at: number): readonly [length: number, char: string | undefined] {
   const first = bytes[at] as number;
   if (first < 0x80) return [1, String.fromCharCode(first)];

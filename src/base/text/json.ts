@@ -29,11 +29,11 @@ export function jsonText(value: JsonOut): string {
   return `{${members.join(',')}}`;
 }
 
-/** Finds what may have to be escaped. Most strings are printable ASCII without any of it. */
-const special = /[^ !#-%'-;=?-[\]-~]/;
+/** Matches characters that may need escaping. Most strings have none. */
+const mayNeedEscape = /[^ !#-%'-;=?-[\]-~]/;
 
 /** Whether quotes around the text are enough to make it JSON. */
-export const needsNoEscapes = (text: string): boolean => !special.test(text);
+export const needsNoEscapes = (text: string): boolean => !mayNeedEscape.test(text);
 
 function jsonString(text: string): string {
   if (needsNoEscapes(text)) return `"${text}"`;
@@ -42,9 +42,9 @@ function jsonString(text: string): string {
   });
 }
 
-const digitsUnsafe = 16;
+const unsafeDigitsMin = 16;
 const quoteOrNumber = /"|-?\d[\d.eE+-]*/g;
-const longInteger = new RegExp(`^-?[1-9]\\d{${digitsUnsafe - 1}}\\d*$`);
+const longInteger = new RegExp(`^-?[1-9]\\d{${unsafeDigitsMin - 1}}\\d*$`);
 /** A number before a colon is not quoted, because that would make it a valid key. */
 const colon = /\s*:/y;
 
@@ -57,11 +57,11 @@ export function parseJson(text: string): unknown {
   }
 }
 
-/** The text of a parsed value, or `fallback` if it is missing, a list or an object. `String` may throw for those. */
+/** Stringifies a parsed scalar. Returns `fallback` for a missing value, list or object, as `String` may throw. */
 export const scalarText = (value: unknown, fallback = ''): string =>
   value === undefined || typeof value === 'object' ? fallback : String(value);
 
-/** Strings are skipped by a loop, because a regular expression runs out of stack on long ones. */
+/** Quotes long integers. Skips strings with a loop, because a regular expression overflows the stack on long ones. */
 function withQuotedIntegers(text: string): string {
   let quoted = '';
   let copied = 0;

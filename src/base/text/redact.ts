@@ -1,22 +1,22 @@
 /** Redacts passwords, tokens and URL credentials from the arguments, variables and messages in logs and pages. */
 export const redacted = '***';
 
-/** The name of a flag or a variable. It may be misspelled, or meant for another program. */
+/** Matches flags and variables that hold secrets. Loose, because a name may be misspelled or another program's. */
 const secretName = /pass|pwd|secret|credential|jwt|(?:^|[-_])(?:pw|user)$|[-_]auth[-_]token$/i;
 /** The server's `--auth-token` is not a secret: it selects the token type. */
-const tokenKind = /^(?:--?|ETCD_|QUORATE_)auth[-_]token$/i;
+const tokenTypeFlag = /^(?:--?|ETCD_|QUORATE_)auth[-_]token$/i;
 
-export const isSecretName = (name: string): boolean => secretName.test(name) && !tokenKind.test(name);
+export const isSecretName = (name: string): boolean => secretName.test(name) && !tokenTypeFlag.test(name);
 
 /**
- * Matches the text between `://` and `@`: a user with a password, or a token alone. People forget to escape passwords,
- * so one may have any character. But digits up to a slash or a comma are a port.
+ * Matches the text between `://` and `@`: a user with a password, or a token alone. A password may be unescaped, so it
+ * may contain any character. Digits followed by a slash or a comma are a port, however.
  */
-const userOfUrl = /(:\/\/)(?:([^\s/:@[,]*:)(?!\d+[/,\s])(?:(?!:\/\/)\S){0,8192}|[^\s/:,]+)@/g;
+const urlUserinfo = /(:\/\/)(?:([^\s/:@[,]*:)(?!\d+[/,\s])(?:(?!:\/\/)\S){0,8192}|[^\s/:,]+)@/g;
 
 /** Hides the credentials of all URLs in a message. */
 export function withoutCredentials(message: string): string {
-  return message.includes('@') ? message.replace(userOfUrl, `$1$2${redacted}@`) : message;
+  return message.includes('@') ? message.replace(urlUserinfo, `$1$2${redacted}@`) : message;
 }
 
 /** Hides the credentials in a single value. Its password may have spaces, and a proxy's address needs no scheme. */

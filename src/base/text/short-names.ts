@@ -2,8 +2,8 @@
 import { ellipsize, widthOf } from './text-width.js';
 
 /**
- * Returns names of at most `width` columns, in the same order. If one is too long, all lose the parts that they share:
- * first at the end, such as a domain, and then at the start. Different names stay different.
+ * Returns names of at most `width` columns, in the same order. If any is too long, strips their common suffix (such as
+ * a domain) and then their common prefix. Distinct names stay distinct.
  */
 export function shortNames(names: readonly string[], width: number): string[] {
   const allFit = (all: readonly string[][]) => all.every((parts) => widthOf(parts.join('')) <= width);

@@ -1,12 +1,12 @@
 /**
- * Makes text that others have stored safe to show. A terminal obeys control characters: they can clear the screen, forge
- * lines, or reverse the text that follows. Here they become escapes as Go writes them: `\n`, `\x1b`, `\u202e`.
+ * Escapes untrusted text for display. A terminal obeys control characters: they can clear the screen, forge lines, or
+ * reverse the text that follows. Here they become escapes as Go writes them: `\n`, `\x1b`, `\u202e`.
  *
  * Everything else stays as it is, including backslashes. So text that is already safe does not change.
  */
 import { escapeOf, unicodeEscape, withByteEscapes } from './go-text.js';
 
-/** C0, DEL and C1; the marks that change the direction of text; the separators of lines; halves of surrogate pairs. */
+/** Matches C0, DEL and C1 controls, bidi controls, line and paragraph separators, and lone surrogates. */
 const controls = /[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}\p{Cs}]/gu;
 
 /** Escapes a key, a value, a name or a URL, so that it takes one line. Bytes that are not UTF-8 become `\xe9`. */

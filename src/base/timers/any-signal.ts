@@ -1,7 +1,6 @@
 /**
- * `AbortSignal.any` refers to its sources weakly, and so does the timer of `AbortSignal.timeout`. On Node 20 a garbage
- * collection therefore can collect such a timeout, which then never fires. This map keeps the sources of each signal
- * alive.
+ * Keeps each combined signal's sources alive. `AbortSignal.any` and the timer of `AbortSignal.timeout` hold only weak
+ * references, so Node 20 can garbage-collect a timeout signal, which then never fires.
  */
 const sourcesOf = new WeakMap<AbortSignal, readonly AbortSignal[]>();
 

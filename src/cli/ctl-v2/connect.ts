@@ -10,7 +10,7 @@ import { Cluster } from './client/cluster.js';
 import { ClusterUnavailable, NoResponse } from './client/errors.js';
 import type { ApiRequest, ConnectOptions } from './client/exchange.js';
 import { listMembers } from './client/members.js';
-import { exitCode, Failure, failure, toFailure } from './failure.js';
+import { adminFailure, exitCode, Failure, toFailure } from './failure.js';
 import type { Session } from './session.js';
 
 const defaultEndpoints = 'http://127.0.0.1:2379,http://127.0.0.1:4001';
@@ -21,7 +21,7 @@ export async function openCluster(session: Session): Promise<Cluster> {
   const debug = debugPrinter(session);
   if (!session.isOn('no-sync')) {
     debug(`start to sync cluster using endpoints(${cluster.endpoints.join()})`);
-    await synchronize(session, cluster);
+    await syncEndpoints(session, cluster);
     debug(`got endpoints(${cluster.endpoints.join()}) after sync`);
   }
   debug(`Cluster-Endpoints: ${cluster.endpoints.join(', ')}`);
@@ -31,21 +31,21 @@ export async function openCluster(session: Session): Promise<Cluster> {
 /** Connects to the given endpoints only, without discovering other members. */
 export async function openGivenCluster(session: Session): Promise<Cluster> {
   const endpoints = await endpointsOf(session);
-  const access = {
+  const connectOptions = {
     ...connectOptionsOf(session),
-    login: await loginOf(session),
+    login: await credentialsOf(session),
     onRequest: session.isOn('debug')
       ? (apiRequest: ApiRequest, url: string) => session.output.err(curlCommand(apiRequest, url))
       : undefined,
   };
-  return new Cluster(endpoints, access, session.durationMs('timeout'));
+  return new Cluster(endpoints, connectOptions, session.durationMs('timeout'));
 }
 
 export function debugPrinter(session: Session): (line: string) => void {
   return session.isOn('debug') ? (line) => session.output.err(`${line}\n`) : () => {};
 }
 
-async function synchronize(session: Session, cluster: Cluster): Promise<void> {
+async function syncEndpoints(session: Session, cluster: Cluster): Promise<void> {
   try {
     const members = await listMembers(cluster, session.timeoutSignal());
     const urls = members.flatMap(({ clientURLs }) => clientURLs);
@@ -72,18 +72,19 @@ function isDisconnected(cause: unknown): boolean {
   return cause instanceof NoResponse && cause.isUnreachable;
 }
 
-const setting = (session: Session, flag: string): string =>
+const flagOrEnv = (session: Session, flag: string): string =>
   session.text(flag) || (process.env[`ETCDCTL_${flag.replaceAll('-', '_').toUpperCase()}`] ?? '');
 
 async function endpointsOf(session: Session): Promise<readonly string[]> {
   const found = await discoverEndpoints(session);
   const names = ['endpoints', 'endpoint', 'peers'];
-  const given = names.map((flag) => setting(session, flag)).find((list) => list !== '') ?? defaultEndpoints;
+  const given = names.map((flag) => flagOrEnv(session, flag)).find((list) => list !== '') ?? defaultEndpoints;
   const endpoints = found.length > 0 ? found : given.split(',');
   return endpoints.map((endpoint) => {
     const url = endpoint.includes('://') ? endpoint : urlOf('http', endpoint);
-    if (!/^https?:/i.test(url)) throw failure(`unsupported protocol scheme ${quote(url.split(':', 1)[0] ?? '')}`);
-    if (!urlAddress(url).ok || !/^https?:\/\/[^/]/i.test(url)) throw failure(`parse ${quote(endpoint)}: invalid URL`);
+    if (!/^https?:/i.test(url)) throw adminFailure(`unsupported protocol scheme ${quote(url.split(':', 1)[0] ?? '')}`);
+    if (!urlAddress(url).ok || !/^https?:\/\/[^/]/i.test(url))
+      throw adminFailure(`parse ${quote(endpoint)}: invalid URL`);
     return url;
   });
 }
@@ -92,11 +93,11 @@ const acceptsInsecure = (session: Session): boolean =>
   session.isOn('insecure-discovery') || (process.env.ETCDCTL_INSECURE_DISCOVERY ?? '') !== '';
 
 async function discoverEndpoints(session: Session): Promise<readonly string[]> {
-  const domain = setting(session, 'discovery-srv');
+  const domain = flagOrEnv(session, 'discovery-srv');
   if (domain === '') return [];
   const { srvEndpoints } = await import('../../client/srv-endpoints.js');
   const found = await srvEndpoints(domain, process.env.ETCDCTL_DISCOVERY_SRV_NAME).catch((cause: unknown) => {
-    throw failure(errorText(cause));
+    throw adminFailure(errorText(cause));
   });
   return found.flatMap(({ url }) => {
     if (acceptsInsecure(session) || !url.startsWith('http://')) return [url];
@@ -107,8 +108,8 @@ async function discoverEndpoints(session: Session): Promise<readonly string[]> {
 
 /** Returns the TLS settings, without login credentials. */
 export function connectOptionsOf(session: Session): ConnectOptions {
-  const [ca, cert, key] = ['ca-file', 'cert-file', 'key-file'].map((flag) => setting(session, flag) || undefined);
-  const domain = acceptsInsecure(session) ? '' : setting(session, 'discovery-srv');
+  const [ca, cert, key] = ['ca-file', 'cert-file', 'key-file'].map((flag) => flagOrEnv(session, flag) || undefined);
+  const domain = acceptsInsecure(session) ? '' : flagOrEnv(session, 'discovery-srv');
   return { dialing: dialingWith({ ca, cert, key }), domain: domain === '' ? undefined : domain };
 }
 
@@ -116,15 +117,15 @@ function dialingWith(files: Record<'ca' | 'cert' | 'key', string | undefined>): 
   try {
     return new SecureDialing(files, silentLogger);
   } catch (cause) {
-    throw failure(errorText(cause));
+    throw adminFailure(errorText(cause));
   }
 }
 
 const curlCommand = ({ method, body }: ApiRequest, url: string): string =>
   `cURL Command: curl -X ${method} ${url}${body === undefined ? '' : ` -d ${quote(body)}`}\n`;
 
-async function loginOf(session: Session): Promise<string | undefined> {
-  const user = setting(session, 'username');
+async function credentialsOf(session: Session): Promise<string | undefined> {
+  const user = flagOrEnv(session, 'username');
   if (user === '' || user.includes(':')) return user || undefined;
   return `${user}:${await promptPassword(session.output, 'Password: ')}`;
 }

@@ -27,7 +27,7 @@ export class Failure extends Error {
 export const badArguments = (text: string): Failure => new Failure(`Error:  ${text}\n`, exitCode.badArguments);
 
 /** An error of a member, user or role command, which is printed without the `Error:` prefix. */
-export const failure = (text: string): Failure => new Failure(`${text}\n`, exitCode.adminError);
+export const adminFailure = (text: string): Failure => new Failure(`${text}\n`, exitCode.adminError);
 
 /** Converts a client error to a `Failure` in the format of the key commands. Other errors are returned unchanged. */
 export function toFailure(cause: unknown, code: number): unknown {
@@ -49,6 +49,6 @@ export function keyAction<Session>(run: Run<Session>): Run<Session> {
 export function adminAction<Session>(run: Run<Session>): Run<Session> {
   return (session) =>
     run(session).catch((cause: unknown) => {
-      throw cause instanceof ClientError ? failure(cause.message) : cause;
+      throw cause instanceof ClientError ? adminFailure(cause.message) : cause;
     });
 }

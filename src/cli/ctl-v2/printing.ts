@@ -9,7 +9,7 @@ export function printEvent(session: Session, event: KeyEvent): void {
     case 'simple':
       return session.print(action === 'delete' ? `PrevNode.Value: ${prevNode?.value ?? ''}` : node.value);
     case 'extended':
-      return session.print(extended(event));
+      return session.print(formatExtended(event));
     case 'json':
       return session.print(jsonText(eventJson(event)));
     default:
@@ -18,12 +18,12 @@ export function printEvent(session: Session, event: KeyEvent): void {
   }
 }
 
-/** Directories have no value to print in the simple format. */
+/** Prints a directory event. Prints nothing in the simple format, because directories have no value. */
 export function printDirectory(session: Session, event: KeyEvent): void {
   if (session.format !== 'simple') printEvent(session, event);
 }
 
-function extended({ action, node, prevNode, index }: KeyEvent): string {
+function formatExtended({ action, node, prevNode, index }: KeyEvent): string {
   return [
     `Key: ${node.key}`,
     `Created-Index: ${node.createdIndex}`,

@@ -26,7 +26,7 @@ export class BatchWriter {
   #writesMax: number;
   #bytesMax: number;
 
-  /** By default, a server accepts 128 operations per transaction, and nesting uses up one of them. */
+  /** `writesMax` defaults to the server's limit of 128 operations per transaction, minus one for nesting. */
   constructor(
     caller: Pick<Caller, 'call'>,
     onResult: (write: Write, outcome: WriteOutcome) => void,

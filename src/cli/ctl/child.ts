@@ -24,12 +24,12 @@ export async function runChild(
   // Node would replace invalid UTF-8, so the argument could name another file.
   if (![program, ...args].every((word) => isUtf8(argumentBytes(word))))
     return { exitCode: 1, text: `exec: ${quote(program)}: an argument is not valid UTF-8` };
-  // The program's output must not land in the middle of ours.
+  // Flush stdout first, so that the child's output does not interleave with ours.
   if (process.stdout.writableLength > 0) await new Promise((resolve) => process.stdout.write('', resolve));
   const env = { ...process.env, ...variables };
-  // Node does not pass an ignored SIGHUP on to its children. `nohup` would turn a failure to start into an exit code.
-  const isNohup = outlivesHangup && canStart(nohup) && canStart(program);
-  const child = spawn(isNohup ? nohup : program, isNohup ? [program, ...args] : args, {
+  // Node resets an ignored SIGHUP in children, so use `nohup`, unless it would mask a spawn error as an exit code.
+  const usesNohup = outlivesHangup && canStart(nohup) && canStart(program);
+  const child = spawn(usesNohup ? nohup : program, usesNohup ? [program, ...args] : args, {
     env,
     stdio: childDescriptors(),
   });
@@ -80,14 +80,15 @@ export function childDescriptors(): StdioOptions {
 }
 
 /**
- * Node closes the descriptors 3 to 16 in its children, and does not say which of them it has opened itself. Its own are
- * anonymous, non-blocking, or the two ends of one pipe. This finds none without Linux's `/proc`.
+ * Finds which of descriptors 3 to 16 were inherited, because Node closes them in children. Skips those that look like
+ * Node's own: anonymous, non-blocking, or both ends of one pipe. Requires Linux's `/proc`.
  */
 function inheritedDescriptors(): ('ignore' | number)[] {
-  const open = Array.from({ length: 30 }, (_, at) => describe(3 + at));
+  const open = Array.from({ length: 30 }, (_, at) => descriptorInfo(3 + at));
   return open.slice(0, 14).map((file, at) => {
-    // A copy of our output, as with `3>&1`, shares the flags that Node has set on a socket.
-    if (file?.name.startsWith('socket:') && [1, 2].some((each) => describe(each)?.name === file.name)) return 3 + at;
+    // Keep duplicates of a stdout or stderr socket (`3>&1`). They are non-blocking only because Node set that flag.
+    if (file?.name.startsWith('socket:') && [1, 2].some((each) => descriptorInfo(each)?.name === file.name))
+      return 3 + at;
     if (file === undefined || file.name.startsWith('anon_inode:') || file.flags & constants.O_NONBLOCK) return 'ignore';
     const hasOtherEnd = open.some(
       (other) => other?.name === file.name && (other.flags ^ file.flags) & constants.O_WRONLY,
@@ -96,7 +97,7 @@ function inheritedDescriptors(): ('ignore' | number)[] {
   });
 }
 
-function describe(descriptor: number): { readonly name: string; readonly flags: number } | undefined {
+function descriptorInfo(descriptor: number): { readonly name: string; readonly flags: number } | undefined {
   try {
     const [, flags = ''] = /^flags:\s*(\d+)/m.exec(readFileSync(`/proc/self/fdinfo/${descriptor}`, 'latin1')) ?? [];
     return { name: readlinkSync(`/proc/self/fd/${descriptor}`), flags: Number.parseInt(flags, 8) };

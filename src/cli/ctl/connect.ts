@@ -7,7 +7,7 @@ import { checkedPassword, readPasswordFile } from './passwords.js';
 import { promptPassword } from './prompt-password.js';
 import type { Session } from './session.js';
 
-// The dashboard's console replaces this module, and has no contexts.
+// Re-exported here so that the dashboard's console, which replaces this module, can stub out contexts.
 export { contextSettings } from './context/selection.js';
 
 export type Identity = Pick<ChannelOptions, 'user' | 'password' | 'authToken'>;
@@ -36,7 +36,7 @@ export async function openChannel(
   }
 }
 
-/** As in etcdctl, discovery wins over endpoints. But a variable never overrides `--endpoints`. */
+/** Whether to use SRV discovery. It wins, as in etcdctl, but `--endpoints` beats an environment variable. */
 export function usesDiscovery(session: Session): boolean {
   const { given } = session.line;
   return session.text('discovery-srv') !== '' && (given.has('discovery-srv') || !given.has('endpoints'));
@@ -52,27 +52,27 @@ export async function endpointsOf(session: Session): Promise<readonly string[]> 
   });
   const urls = found.map(({ url }) => url);
   if (session.isOn('insecure-discovery')) return urls;
-  for (const url of urls.filter(isPlain)) session.output.err(`ignoring discovered insecure endpoint "${url}"\n`);
-  return urls.filter((url) => !isPlain(url));
+  for (const url of urls.filter(isPlaintext)) session.output.err(`ignoring discovered insecure endpoint "${url}"\n`);
+  return urls.filter((url) => !isPlaintext(url));
 }
 
-const isPlain = (url: string) => url.startsWith('http://');
+const isPlaintext = (url: string) => url.startsWith('http://');
 
 /** Returns the TLS settings. Any certificate flag enables TLS for endpoints without a scheme. */
 export function securityOf(session: Session): Pick<ChannelOptions, 'tls' | 'serverName'> {
-  const file = (name: string) => {
+  const pathFlag = (name: string) => {
     const path = session.text(name);
     if (path === '' && session.isGiven(name)) throw badArguments(`empty string is passed to --${name} option`);
     return path === '' ? undefined : path;
   };
-  const [cert, key, ca] = [file('cert'), file('key'), file('cacert')];
+  const [cert, key, ca] = [pathFlag('cert'), pathFlag('key'), pathFlag('cacert')];
   const isSelfSigned = session.isOn('insecure-skip-tls-verify');
-  const skipsCheck = isSelfSigned && (usesDiscovery(session) || /(https|unixs):/.test(session.text('endpoints')));
-  const isPlain =
-    session.isOn('insecure-transport') && !skipsCheck && [cert, key, ca].every((path) => path === undefined);
+  const skipsVerify = isSelfSigned && (usesDiscovery(session) || /(https|unixs):/.test(session.text('endpoints')));
+  const isPlaintext =
+    session.isOn('insecure-transport') && !skipsVerify && [cert, key, ca].every((path) => path === undefined);
   const domain = session.isOn('insecure-discovery') ? '' : session.text('discovery-srv');
   return {
-    ...(!isPlain && { tls: { cert, key, ca, isSelfSigned } }),
+    ...(!isPlaintext && { tls: { cert, key, ca, isSelfSigned } }),
     ...(domain !== '' && { serverName: domain }),
   };
 }

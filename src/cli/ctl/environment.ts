@@ -17,7 +17,7 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 
 const keyOf = (flag: string): string => flag.replaceAll('-', '_').toUpperCase();
 
-/** The variables of a flag that are set. The last one takes precedence. */
+/** Returns the names of the environment variables that are set for `flag`. The last one takes precedence. */
 export const variablesOf = (environment: Environment, flag: string): readonly string[] =>
   prefixes
     .map((prefix) => prefix + keyOf(flag))
@@ -27,13 +27,13 @@ export const variablesOf = (environment: Environment, flag: string): readonly st
 /**
  * Returns the flag values set by environment variables, and calls `warn` for variables that have no effect.
  *
- * A flag and its variable must not differ, because a stale exported variable may point at the wrong cluster. `given` has
- * the values of the flags on the command line.
+ * Throws if a variable differs from its flag in `explicitValues` (the command line), because a stale exported variable
+ * may point at the wrong cluster.
  */
 export function readVariables(
   environment: Environment,
   flags: readonly CommandFlag[],
-  given: FlagValues,
+  explicitValues: FlagValues,
   warn: (text: string, variable: string) => void,
 ): FlagValues {
   const values = new Map<string, string>();
@@ -47,9 +47,9 @@ export function readVariables(
     if (flag === undefined) {
       if (!watchVariables.includes(key) && !isObsolete(name, value))
         warn('unrecognized environment variable', `${name}=${value && redacted}`);
-    } else if (given.has(flag.name)) {
+    } else if (explicitValues.has(flag.name)) {
       // Equal values are allowed, because suggested commands repeat the flags that variables may already set.
-      if (given.get(flag.name) === (environment[`QUORATECTL_${key}`] || value)) continue;
+      if (explicitValues.get(flag.name) === (environment[`QUORATECTL_${key}`] || value)) continue;
       throw new Failure(
         `environment variable ${name} conflicts with --${flag.name}: unset one of them`,
         exitCode.error,

@@ -14,8 +14,8 @@ import { type LoginOptions as CallTarget, SlowLogin, waitWhileResponsive } from 
 
 const localLogin = { ...authService.authenticate, path: localLoginPath };
 
-/** A local login's result. Without a token, the regular login follows: the member's password may be stale. */
-type Login = { readonly token?: string; readonly error?: EtcdError };
+/** A local login's result. With no token, callers fall back to a regular login, as the local password may be stale. */
+type LoginResult = { readonly token?: string; readonly error?: EtcdError };
 
 export const isServedLocally = ({ path }: { readonly path: string }, request: object): boolean =>
   localLoginMethods.has(path) && !('linearizable' in request && request.linearizable === true);
@@ -25,7 +25,7 @@ export class MemberCalls {
   /** Undefined if the user has no password. */
   readonly #account: { readonly name: string; readonly password: string } | undefined;
   /** Cached logins, keyed by endpoint. */
-  readonly #logins = new Map<string, Promise<Login>>();
+  readonly #logins = new Map<string, Promise<LoginResult>>();
 
   constructor(channel: Channel, { user: name, password }: Identity) {
     this.#channel = channel;
@@ -41,7 +41,7 @@ export class MemberCalls {
     if (this.#account === undefined) return this.#channel.call(method, request, options);
     const endpoints = options.endpoint === undefined ? this.#channel.endpoints : [options.endpoint];
     const calls = endpoints.map((endpoint) =>
-      this.#callAt({ ...options, endpoint }, (via) => this.#channel.call(method, request, via)),
+      this.#callAt({ ...options, endpoint }, (target) => this.#channel.call(method, request, target)),
     );
     return Promise.any(calls).catch(({ errors }: AggregateError) => {
       throw errors.find((cause) => !isNoResponse(cause)) ?? errors[0];
@@ -49,40 +49,40 @@ export class MemberCalls {
   }
 
   async #callAt<Response>(
-    via: CallTarget,
-    call: (via: CallTarget) => Promise<Response>,
+    target: CallTarget,
+    call: (target: CallTarget) => Promise<Response>,
     isRetry = false,
   ): Promise<Response> {
-    const { token, error } = await waitWhileResponsive(this.#channel, via, { requireLeader: false }, (each) =>
+    const { token, error } = await waitWhileResponsive(this.#channel, target, { requireLeader: false }, (each) =>
       this.#logIn(each),
     );
     try {
-      if (token === undefined) return await waitWhileResponsive(this.#channel, via, { requireLeader: true }, call);
-      return await call({ ...via, token });
+      if (token === undefined) return await waitWhileResponsive(this.#channel, target, { requireLeader: true }, call);
+      return await call({ ...target, token });
     } catch (cause) {
       if (error !== undefined && (isNoResponse(cause) || cause instanceof SlowLogin)) throw error;
       // The token becomes invalid if the member restarts or auth is enabled.
       const isStale = token !== undefined && cause instanceof EtcdError && cause.is('invalidAuthToken', 'userEmpty');
       if (!isStale) throw cause;
-      this.#logins.delete(via.endpoint);
-      // Behind a load balancer, each connection may reach another member.
-      if (isRetry) return waitWhileResponsive(this.#channel, via, { requireLeader: true }, call);
-      return this.#callAt(via, call, true);
+      this.#logins.delete(target.endpoint);
+      // After one retry, fall back to a regular login: a load balancer may route each connection to a different member.
+      if (isRetry) return waitWhileResponsive(this.#channel, target, { requireLeader: true }, call);
+      return this.#callAt(target, call, true);
     }
   }
 
   /** Logs in at an endpoint and caches the result. Rejects if the member does not respond. */
-  #logIn(via: CallTarget): Promise<Login> {
-    const login = this.#logins.get(via.endpoint) ?? this.#authenticate(via);
-    this.#logins.set(via.endpoint, login);
+  #logIn(target: CallTarget): Promise<LoginResult> {
+    const login = this.#logins.get(target.endpoint) ?? this.#authenticate(target);
+    this.#logins.set(target.endpoint, login);
     return login;
   }
 
-  async #authenticate(via: CallTarget): Promise<Login> {
+  async #authenticate(target: CallTarget): Promise<LoginResult> {
     if (this.#account === undefined) return {};
     try {
       const { token } = await this.#channel.call(localLogin, this.#account, {
-        ...via,
+        ...target,
         token: '',
         requireLeader: false,
       });
@@ -91,7 +91,7 @@ export class MemberCalls {
       if (cause instanceof EtcdError && cause.is('authNotEnabled')) return { token: '' };
       if (cause instanceof EtcdError && cause.is('authFailed', 'noPasswordUser')) return { error: cause };
       if (cause instanceof EtcdError && !isNoResponse(cause)) return {};
-      this.#logins.delete(via.endpoint);
+      this.#logins.delete(target.endpoint);
       throw cause;
     }
   }

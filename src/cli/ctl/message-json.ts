@@ -4,33 +4,33 @@ import type { Table } from '../../base/message-table.js';
 import type { JsonOut } from '../../base/text/json.js';
 
 /** Fields that `proto/` spells in camel case. All others are in snake case there. */
-const camelCase = new Set(
+const camelCaseFields = new Set(
   `peerURLs clientURLs isLearner memberID dbSize raftIndex raftAppliedIndex dbSizeInUse storageVersion dbSizeQuota
   downgradeInfo targetVersion permType authRevision`.split(/\s+/),
 );
 
 function protoName(table: string, name: string): string {
-  const isCamelCase = camelCase.has(name) || (table === 'etcdserverpb.StatusResponse' && name === 'raftTerm');
+  const isCamelCase = camelCaseFields.has(name) || (table === 'etcdserverpb.StatusResponse' && name === 'raftTerm');
   return isCamelCase || /^[A-Z]/.test(name) ? name : name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
 }
 
 export function messageJson<T>(table: Table<T>, message: T): { readonly [key: string]: JsonOut } {
   const values = message as Readonly<Record<string, unknown>>;
   return Object.fromEntries(
-    table.fields().map(([name, , , , of]) => [protoName(table.name, name), valueJson(values[name], of)]),
+    table.fields().map(([name, , , , nested]) => [protoName(table.name, name), valueJson(values[name], nested)]),
   );
 }
 
 /** Converts a field's value. Returns undefined for a zero value, which is omitted. */
-function valueJson(value: unknown, of: Table<unknown> | undefined): JsonOut {
-  if (Array.isArray(value)) return value.length === 0 ? undefined : value.map((item) => itemJson(item, of));
+function valueJson(value: unknown, nested: Table<unknown> | undefined): JsonOut {
+  if (Array.isArray(value)) return value.length === 0 ? undefined : value.map((item) => itemJson(item, nested));
   const isZero = value === 0 || value === 0n || value === false || value === '';
   if (value === undefined || isZero || (value instanceof Uint8Array && value.length === 0)) return undefined;
-  return itemJson(value, of);
+  return itemJson(value, nested);
 }
 
-function itemJson(value: unknown, of: Table<unknown> | undefined): JsonOut {
-  if (of !== undefined) return messageJson(of, value);
+function itemJson(value: unknown, nested: Table<unknown> | undefined): JsonOut {
+  if (nested !== undefined) return messageJson(nested, value);
   return value instanceof Uint8Array ? base64(value) : (value as JsonOut);
 }
 

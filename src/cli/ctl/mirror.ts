@@ -25,7 +25,7 @@ import { inSession, type Session } from './session.js';
 import { cancellationOf, ResponseWatch, readAheadBytes } from './watch/response-watch.js';
 
 const reportIntervalMs = 30_000;
-/** On a slow link, a keepalive ping would time out behind a larger batch. */
+/** Keeps batches small, so that a keepalive ping does not time out behind one on a slow link. */
 const batchBytesMax = 64 << 10;
 
 export const makeMirrorCommand: Command = {
@@ -57,7 +57,7 @@ export const makeMirrorCommand: Command = {
     session.output.becomeLog?.();
     const report = setInterval(() => session.print(`${mirror.total}\n`), reportIntervalMs);
     try {
-      await mirror.forecast(target, get);
+      await mirror.warnIfOverQuota(target, get);
       await mirror.run();
     } finally {
       clearInterval(report);
@@ -69,12 +69,12 @@ export const makeMirrorCommand: Command = {
 };
 
 /** Fetches one of the destination's `/quorate/` pages. */
-type Get = (path: string) => Promise<unknown>;
+type FetchPage = (path: string) => Promise<unknown>;
 
-async function openTarget(session: Session, endpoint: string): Promise<{ target: Channel; get: Get }> {
+async function openTarget(session: Session, endpoint: string): Promise<{ target: Channel; get: FetchPage }> {
   const file = (name: string) => session.text(name) || undefined;
   const [cert, key, ca, user] = ['dest-cert', 'dest-key', 'dest-cacert', 'dest-user'].map(file);
-  const isPlain = session.isOn('dest-insecure-transport') && (cert ?? key ?? ca) === undefined;
+  const isPlaintext = session.isOn('dest-insecure-transport') && (cert ?? key ?? ca) === undefined;
   const prompt = 'Destination Password: ';
   const login = user && (await userAndPassword(session, user, session.text('dest-password'), prompt));
   try {
@@ -82,21 +82,21 @@ async function openTarget(session: Session, endpoint: string): Promise<{ target:
       endpoints: endpoint,
       dialTimeoutMs: session.connectTimeoutMs,
       keepaliveTimeMs: session.durationMs('keepalive-time'),
-      // There is no other endpoint to fail over to, so this also adds the idle time that etcdctl allows before a ping.
+      // With no endpoint to fail over to, wait longer: add the idle time that etcdctl allows before a ping.
       keepaliveTimeoutMs:
         Math.max(10_000, session.durationMs('keepalive-time') || Number.POSITIVE_INFINITY) +
         session.durationMs('keepalive-timeout'),
-      ...(!isPlain && { tls: { cert, key, ca } }),
+      ...(!isPlaintext && { tls: { cert, key, ca } }),
       ...(login || {}),
     });
-    const get: Get = async (path) => {
+    const get: FetchPage = async (path) => {
       const timeoutMs = forecastTimeoutMs;
-      const send = (more = {}) =>
-        requestWith(isPlain ? undefined : { cert, key, ca }, endpoint, {
+      const send = (extraHeaders = {}) =>
+        requestWith(isPlaintext ? undefined : { cert, key, ca }, endpoint, {
           method: 'GET',
           path,
           timeoutMs,
-          headers: { [dashboardHeader]: 'quoratectl', ...more },
+          headers: { [dashboardHeader]: 'quoratectl', ...extraHeaders },
         });
       const reply = await send();
       if (!login || ![401, 403].includes(reply.status)) return parseJson(reply.body);
@@ -120,7 +120,6 @@ class Mirror {
   readonly #prefix: Bytes;
   readonly #range: Span;
   readonly #targetPrefix: Bytes;
-  /** The number of changes that were copied. */
   total = 0;
   #isWatching = false;
 
@@ -131,8 +130,8 @@ class Mirror {
     this.#prefix = argumentBytes(session.text('prefix'));
     this.#range = spanOf({ prefix: this.#prefix }, noBytes);
     const destPrefix = session.text('dest-prefix');
-    const isSame = destPrefix === '' && !session.isOn('no-dest-prefix');
-    this.#targetPrefix = isSame ? this.#prefix : argumentBytes(destPrefix);
+    const keepsPrefix = destPrefix === '' && !session.isOn('no-dest-prefix');
+    this.#targetPrefix = keepsPrefix ? this.#prefix : argumentBytes(destPrefix);
   }
 
   /**
@@ -156,13 +155,13 @@ class Mirror {
   }
 
   /** Warns if the first copy does not fit the destination's quotas. */
-  async forecast(target: Channel, get: Get): Promise<void> {
+  async warnIfOverQuota(target: Channel, get: FetchPage): Promise<void> {
     if (this.#session.number('rev') > 1) return;
-    const writes = () => this.#firstCopy();
+    const writes = () => this.#initialWrites();
     await warnOfQuotas(this.#session, { under: this.#targetPrefix, writes, target: { cluster: paced(target), get } });
   }
 
-  async *#firstCopy(): AsyncGenerator<Write> {
+  async *#initialWrites(): AsyncGenerator<Write> {
     for await (const pair of pairsUnder(this.#session.bulkCaller(), this.#prefix)) yield this.#put(pair);
   }
 
@@ -213,7 +212,7 @@ class Mirror {
   }
 
   async #commit(changes: readonly Write[]): Promise<void> {
-    // One revision can change a key twice, which a transaction of single keys may not.
+    // Keep only the last change per key. A revision can change a key twice, but a txn rejects duplicate keys.
     const operations = [
       ...new Map(changes.map((change) => [Buffer.from(change.key).toString('latin1'), change])).values(),
     ];

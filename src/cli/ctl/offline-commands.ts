@@ -1,6 +1,6 @@
 /**
- * Until 3.5, `etcdctl` also had the commands that work on files: `snapshot restore`, `snapshot status` and
- * `defrag --data-dir`. Runbooks still use them, so `quorateutl` runs them.
+ * Until 3.5, `etcdctl` also had the commands that work on files: `snapshot restore`, `snapshot status` and `defrag
+ * --data-dir`. Runbooks still use them, so they are forwarded to `quorateutl`.
  */
 import { readFlags } from '../command-flags.js';
 import { nameOf } from '../command-help.js';

@@ -7,7 +7,7 @@ import type { Session } from './session.js';
 
 export type HasOutput = Pick<Session, 'output'>;
 
-/** Returns the password unchanged, but warns of a space at its end, which is easy to paste and hard to see. */
+/** Returns the password unchanged, but warns about trailing whitespace, which is easy to paste and hard to see. */
 export function checkedPassword({ output }: HasOutput, password: string, subject = 'the password'): string {
   if (/\s$/.test(password)) output.err(`Warning: ${subject} ends with white space, which counts as part of it.\n`);
   return password;

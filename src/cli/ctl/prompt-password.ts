@@ -12,7 +12,7 @@ const endOfInput = '\u0004';
 export async function promptPassword(output: Output, prompt: string): Promise<string> {
   if (process.stdin.isTTY && hasReadInput())
     throw badArguments('cannot ask for a password after typed input: pass one of them as an argument');
-  // The prompt must reach the user, and stay out of a file such as an export.
+  // Prompt on stderr if stdout is redirected, so that the prompt is visible and does not end up in an export file.
   const stream = process.stdin.isTTY && !process.stdout.isTTY ? 'err' : 'out';
   // Turn off the echo before printing the prompt.
   const line = process.stdin.isTTY ? readHiddenLine() : readLine();

@@ -1,6 +1,6 @@
 /**
- * Warns before a bulk write that a quota will stop. It only warns, because other clients change the usage meanwhile,
- * and it is silent if the endpoint does not report its quotas.
+ * Warns before a bulk write that is expected to exceed a quota. It never blocks the write, because other clients change
+ * the usage concurrently. It stays silent if the endpoint does not report quotas.
  */
 import { type Bytes, noBytes, utf8 } from '../../base/bytes.js';
 import { visibleText } from '../../base/text/visible-text.js';
@@ -18,39 +18,39 @@ import type { Session } from './session.js';
 
 export const forecastTimeoutMs = 2000;
 /** The approximate overhead of a stored key-value pair. */
-const pairBytes = 12;
-const lookUpsMax = 64;
+const pairOverheadBytes = 12;
+const lookupBatchSize = 64;
 const warningsMax = 10;
-const warningStart = 'Warning: a quota is expected to stop this:';
+const warningPrefix = 'Warning: a quota is expected to stop this:';
 
 export interface PlannedWrite extends Write {
-  /** A key that the transaction deletes or, if it is small, requires. That key's tenants allow their margin. */
+  /** A key that the same txn deletes or (in a small txn) requires. Its tenants may then use their quota margin. */
   readonly source?: { readonly key: Bytes; readonly isDeleted: boolean } | undefined;
 }
 
 type Limit = Headroom['limits'][number];
-type Sizes = { keys: number; liveBytes: number };
+type Usage = { keys: number; liveBytes: number };
 type Cluster = Parameters<typeof pagesOf>[0];
 
-/** Keys and prefixes have one character for each byte here. */
-const chars = (key: Bytes): string => Buffer.from(key).toString('latin1');
+/** Decodes a key to one character per byte, so that string prefix tests match byte prefixes. */
+const latin1Of = (key: Bytes): string => Buffer.from(key).toString('latin1');
 export const sizeOf = (key: Bytes, pair: { readonly value: Bytes } | undefined): number =>
-  pair === undefined ? 0 : pairBytes + key.length + pair.value.length;
+  pair === undefined ? 0 : pairOverheadBytes + key.length + pair.value.length;
 
-/** What the tenants would use after some writes, and the limits that would reject one of them. */
+/** Projects each tenant's usage after a series of writes, and records the limits that would be exceeded. */
 class Projection {
   readonly #limits: readonly Limit[];
-  readonly #used = new Map<string, Sizes>();
-  readonly #initial: ReadonlyMap<string, Sizes>;
+  readonly #used = new Map<string, Usage>();
+  readonly #initial: ReadonlyMap<string, Usage>;
   readonly #exceeded = new Map<string, { tenant: string; limit: Limit; needed: number }>();
 
   constructor({ limits, tenants }: Headroom) {
-    const charsOf = (text: string) => chars(utf8(text));
+    const charsOf = (text: string) => latin1Of(utf8(text));
     this.#limits = limits.map((each) => ({ ...each, prefix: charsOf(each.prefix), except: each.except.map(charsOf) }));
     this.#initial = new Map(tenants.map(([name, keys, liveBytes]) => [atob(name), { keys, liveBytes }]));
   }
 
-  add(key: string, growth: Sizes, bytesPerSecond = 0, source?: PlannedWrite['source']): void {
+  add(key: string, growth: Usage, bytesPerSecond = 0, source?: PlannedWrite['source']): void {
     const grown = new Set<string>();
     for (const limit of this.#limits) {
       const tenant = tenantOf(key, limit);
@@ -67,16 +67,16 @@ class Projection {
       const needed = name === 'bytesPerSecond' ? bytesPerSecond : used[name];
       let allowed = max;
       if (name !== 'bytesPerSecond') {
-        const isWithin = source !== undefined && chars(source.key).startsWith(tenant);
+        const isWithin = source !== undefined && latin1Of(source.key).startsWith(tenant);
         if (isWithin || growth.keys === 0) allowed += marginOf(name, max);
-        // A move that adds nothing passes at any usage.
+        // A move within a tenant is allowed even over quota, as long as usage does not grow.
         if (isWithin && source.isDeleted) allowed = Math.max(allowed, this.#initial.get(tenant)?.[name] ?? 0);
       }
       if (needed > allowed) this.#exceeded.set(`${rule} ${name} ${tenant}`, { tenant, limit, needed });
     }
   }
 
-  /** A size of 0 means that the key does not exist. */
+  /** Records a change in a key's size. A size of 0 means that the key does not exist. */
   resize(key: string, before: number, after: number, source?: PlannedWrite['source']): void {
     this.add(key, { keys: Math.sign(after) - Math.sign(before), liveBytes: after - before }, 0, source);
   }
@@ -84,7 +84,7 @@ class Projection {
   get warnings(): string[] {
     return [...this.#exceeded.values()].slice(0, warningsMax).map(({ tenant, needed, limit: { limit, max, rule } }) => {
       const name = visibleText(Buffer.from(tenant, 'latin1')) || '""';
-      return `${warningStart} prefix ${name} needs ${amountText(limit, needed)}, but may use ${amountText(limit, max)} (${limit}, rule ${rule}).\n`;
+      return `${warningPrefix} prefix ${name} needs ${amountText(limit, needed)}, but may use ${amountText(limit, max)} (${limit}, rule ${rule}).\n`;
     });
   }
 }
@@ -97,11 +97,11 @@ function tenantOf(key: string, { prefix, eachChild, except }: Limit): string | u
 }
 
 export interface BulkWrite {
-  /** The prefix of all keys that it puts. */
+  /** The common prefix of the written keys. */
   readonly under: Bytes;
   /** Lists the writes in order. It is called only if there is a quota, and then up to twice. */
   writes(): AsyncIterable<PlannedWrite>;
-  /** By default, the session's cluster. */
+  /** The destination. Defaults to the session's cluster. */
   readonly target?: { readonly cluster: Cluster; get(path: string): Promise<unknown> };
 }
 
@@ -116,9 +116,9 @@ export async function warnOfQuotas(session: Session, bulk: BulkWrite): Promise<v
   const quotas = await fetchQuotas(session, bulk);
   if (quotas.limits.every(({ limit }) => limit === 'bytesPerSecond')) return;
   try {
-    // If it fits even with every key new, the destination need not be read.
+    // Fast path: skip reading the destination if the writes fit even when every key is new.
     const worstCase = new Projection(quotas);
-    for await (const { key, put } of bulk.writes()) worstCase.resize(chars(key), 0, sizeOf(key, put));
+    for await (const { key, put } of bulk.writes()) worstCase.resize(latin1Of(key), 0, sizeOf(key, put));
     if (worstCase.warnings.length === 0) return;
     const { warnings } = await project(quotas, bulk.writes(), bulk.target?.cluster ?? session.bulkCaller());
     for (const warning of warnings) session.output.err(warning);
@@ -134,15 +134,15 @@ async function project(quotas: Headroom, writes: AsyncIterable<PlannedWrite>, cl
     const existing = await runSteps(lookUp(batch.map(({ key }) => key)), (txn) => cluster.call(kvService.txn, txn));
     for (const [at, { key, put, modRevision, source }] of batch.entries())
       if (modRevision !== 0 || existing[at] === undefined)
-        projection.resize(chars(key), sizeOf(key, existing[at]), sizeOf(key, put), source);
+        projection.resize(latin1Of(key), sizeOf(key, existing[at]), sizeOf(key, put), source);
   };
   const batch: PlannedWrite[] = [];
-  for await (const write of writes) if (batch.push(write) === lookUpsMax) await add(batch.splice(0));
+  for await (const write of writes) if (batch.push(write) === lookupBatchSize) await add(batch.splice(0));
   await add(batch);
   return projection;
 }
 
-/** Warns before a load test, which puts new keys under a prefix and does not slow down to a rate. */
+/** Warns if a load test would exceed a quota. Load tests put new keys under `prefix` and do not throttle themselves. */
 export async function warnOfLoad(
   session: Session,
   prefix: string,
@@ -153,11 +153,11 @@ export async function warnOfLoad(
   for (const { rule, max } of quotas.rates)
     if (load.perSecond > max)
       session.output.err(
-        `${warningStart} your user needs ${load.perSecond}, but may use ${max} (requestsPerSecond, rule ${rule}).\n`,
+        `${warningPrefix} your user needs ${load.perSecond}, but may use ${max} (requestsPerSecond, rule ${rule}).\n`,
       );
   const projection = new Projection(quotas);
-  const bytes = pairBytes + under.length + load.bytesEach;
-  projection.add(chars(under), { keys: load.keys, liveBytes: load.keys * bytes }, load.perSecond * bytes);
+  const bytes = pairOverheadBytes + under.length + load.bytesEach;
+  projection.add(latin1Of(under), { keys: load.keys, liveBytes: load.keys * bytes }, load.perSecond * bytes);
   for (const warning of projection.warnings) session.output.err(warning);
 }
 

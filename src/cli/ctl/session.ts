@@ -35,10 +35,10 @@ export class Session {
   readonly args: readonly string[];
   readonly line: CommandLine;
   readonly output: Output;
-  /** The user's endpoints that have listed members, by the ID of their cluster. `findMembers` fills it in. */
+  /** The configured endpoints that responded to MemberList, keyed by cluster ID. Filled by `findMembers`. */
   readonly endpointsByCluster = new Map<bigint, readonly string[]>();
   readonly #flags: Map<string, string>;
-  #given: ReadonlySet<string>;
+  #explicitFlags: ReadonlySet<string>;
   #channel: Promise<Channel> | undefined;
   #identity: Promise<Identity> | undefined;
   #etcd: Etcd | undefined;
@@ -51,7 +51,7 @@ export class Session {
     this.line = line;
     this.output = output;
     this.#flags = new Map(flags);
-    this.#given = line.given;
+    this.#explicitFlags = line.given;
   }
 
   /** The argument of a command that takes exactly one. */
@@ -77,14 +77,14 @@ export class Session {
     return parseDurationMs(this.text(flag)) ?? 0;
   }
 
-  /** The time to connect and log in. It is at least `--command-timeout`, because the cluster may just be restarting. */
+  /** The timeout for connecting and logging in. At least `--command-timeout`, because the cluster may be restarting. */
   get connectTimeoutMs(): number {
     return Math.max(this.durationMs('dial-timeout'), this.durationMs('command-timeout'));
   }
 
   /** Whether the flag was set on the command line, in the environment or by the context. */
   isGiven(flag: string): boolean {
-    return this.#given.has(flag);
+    return this.#explicitFlags.has(flag);
   }
 
   get flags(): FlagValues {
@@ -100,13 +100,13 @@ export class Session {
     return this.isOn('hex');
   }
 
-  /** Applies variables and the context, and checks global flags. It is lazy, so that argument errors come first. */
+  /** Applies the environment and the saved context, and checks global flags. Lazy, so argument errors come first. */
   configure(): void {
     if (this.#isConfigured) return;
     this.#isConfigured = true;
     const inherited = this.line.path.slice(0, -1).flatMap(({ flags }) => flags);
-    const typed = new Map([...this.#flags].filter(([flag]) => this.line.given.has(flag)));
-    const fromEnv = readVariables(process.env, inherited, typed, (text, variable) =>
+    const explicitValues = new Map([...this.#flags].filter(([flag]) => this.line.given.has(flag)));
+    const fromEnv = readVariables(process.env, inherited, explicitValues, (text, variable) =>
       this.warn(text, { 'environment-variable': variable }),
     );
     this.#setFlags(fromEnv);
@@ -118,7 +118,7 @@ export class Session {
 
   #setFlags(values: FlagValues): void {
     for (const [flag, value] of values) this.#flags.set(flag, value);
-    this.#given = new Set([...this.#given, ...values.keys()]);
+    this.#explicitFlags = new Set([...this.#explicitFlags, ...values.keys()]);
   }
 
   /** Warns if `--write-out` was given to a command that has only one format. Call this when the command has run. */
@@ -137,7 +137,7 @@ export class Session {
   at(endpoint: string): Session {
     this.configure();
     const session = new Session(this.args, this.#flags, this.output, this.line);
-    session.#given = this.#given;
+    session.#explicitFlags = this.#explicitFlags;
     session.#isConfigured = true;
     session.#channel = openChannel(this, undefined, [endpoint]);
     return session;
@@ -162,7 +162,7 @@ export class Session {
     return this.#etcd;
   }
 
-  /** As in etcdctl, checking the password does not use up `--command-timeout`. */
+  /** Logs in first, so that password verification does not count against `--command-timeout`, as in etcdctl. */
   async #logIn(): Promise<void> {
     await (await this.channel()).logIn(this.connectTimeoutMs);
   }
@@ -178,7 +178,7 @@ export class Session {
     const caller = await (isLocal ? this.memberCalls() : this.channel());
     checkSize('trying to send', encode(method.request, request), this.number('max-request-bytes') || defaultBytesMax);
     const timeoutMs = this.durationMs('command-timeout');
-    // `MemberCalls` logs in by itself, within `timeoutMs` unless it is given longer.
+    // `MemberCalls` does its own login, within `timeoutMs` by default. Pass the connect timeout if that is longer.
     const login = isLocal && this.connectTimeoutMs > timeoutMs && { loginMs: this.connectTimeoutMs };
     try {
       if (!isLocal && traitsOf(method.path).needsToken) await this.#logIn();
@@ -206,7 +206,7 @@ export class Session {
     const channel = await this.channel();
     await this.#logIn();
     let { timeoutMs = this.durationMs('command-timeout') } = options;
-    const endMs = performance.now() + timeoutMs;
+    const deadlineMs = performance.now() + timeoutMs;
     for (let hasStarted = false; ; await sleep(retryDelayMs)) {
       try {
         for await (const response of responsesTo(channel, method, request, { ...options, timeoutMs })) {
@@ -217,7 +217,7 @@ export class Session {
       } catch (cause) {
         if (hasStarted || !(cause instanceof EtcdError && isLeaderless(cause))) throw cause;
         if (timeoutMs === 0) continue;
-        timeoutMs = Math.floor(endMs - performance.now()) - retryDelayMs;
+        timeoutMs = Math.floor(deadlineMs - performance.now()) - retryDelayMs;
         if (timeoutMs < retryDelayMs) throw cause;
       }
     }
@@ -261,14 +261,14 @@ export function inSession(action: Action): NonNullable<Command['run']> {
       session.warnOfUnusedFormat();
       return 0;
     } catch (cause) {
-      return report(cause, output);
+      return reportError(cause, output);
     } finally {
       await session.close();
     }
   };
 }
 
-function report(cause: unknown, output: Output): number {
+function reportError(cause: unknown, output: Output): number {
   if (!isExpected(cause)) throw cause;
   const text = goErrorText(cause);
   if (text !== '') output.err(`Error: ${text}\n`);

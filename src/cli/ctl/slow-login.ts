@@ -9,7 +9,7 @@ import { exitCode, Failure, isNoResponse } from './failure.js';
 
 export interface LoginOptions extends CallOptions {
   readonly endpoint: string;
-  /** The login timeout, as long as the member responds to other calls within `timeoutMs`. Default: `timeoutMs`. */
+  /** The login timeout. Applies only while the member responds to probes within `timeoutMs`. Default: `timeoutMs`. */
   readonly loginMs?: number;
 }
 
@@ -48,12 +48,12 @@ export async function waitWhileResponsive<T>(
       hasResponded = true;
     }
   }
-  const attempted = attempt({ ...via, timeoutMs: via.loginMs }).catch((cause: unknown) => {
+  const result = attempt({ ...via, timeoutMs: via.loginMs }).catch((cause: unknown) => {
     const isTimeout = cause instanceof EtcdError && cause.code === grpcCode.deadlineExceeded;
     throw isTimeout && hasResponded ? new SlowLogin(via.endpoint) : cause;
   });
   try {
-    return await Promise.race([attempted, probe()]);
+    return await Promise.race([result, probe()]);
   } finally {
     controller.abort();
   }

@@ -6,18 +6,18 @@ import { invalidInput } from './failure.js';
 let input: AsyncIterator<Buffer> | undefined;
 let unread: Buffer = Buffer.alloc(0);
 let lineNumber = 0;
-let prompt = async (): Promise<unknown> => undefined;
+let beforeFirstRead = async (): Promise<unknown> => undefined;
 
 /** Runs `callback` before the first read from a terminal, because a password prompt no longer works after that. */
 export function promptBeforeTyping(callback: () => Promise<unknown>): void {
-  prompt = callback;
+  beforeFirstRead = callback;
 }
 
 export const hasReadInput = (): boolean => input !== undefined;
 
 /** Returns the next chunk, or undefined at the end of the input. */
 async function nextChunk(): Promise<Buffer | undefined> {
-  if (input === undefined && process.stdin.isTTY) await prompt();
+  if (input === undefined && process.stdin.isTTY) await beforeFirstRead();
   input ??= process.stdin[Symbol.asyncIterator]() as AsyncIterator<Buffer>;
   const { value, done } = await input.next();
   return done ? undefined : value;

@@ -2,8 +2,8 @@
  * The process of one member of `quorate dev`. It runs the program `quorate` and shuts down cleanly when its parent
  * exits.
  *
- * The IPC channel to the parent closes however the parent ends, which is how the member notices. The parent also closes
- * it to stop the member, because Windows has no signal for that.
+ * The member detects any exit of its parent by the closing of the IPC channel. The parent also closes the channel to
+ * request a shutdown, because Windows has no SIGTERM.
  */
 import { subscribe } from 'node:diagnostics_channel';
 import { raise } from '../../host/process/signals.js';

@@ -8,7 +8,7 @@ import { leaderAmong, type MemberStatus, statusesOf } from './status.js';
 
 export const clusterToken = 'quorate-dev';
 /** Members that have not stopped within this time are killed, which only slows their next start. */
-const allStopTimeoutMs = 3000;
+const stopAllTimeoutMs = 3000;
 
 export function memberConfigsOf(
   { members, basePort, auth: hasUsers }: DevOptions,
@@ -52,7 +52,7 @@ export class DevCluster {
 
   /** Stops all members concurrently, with a short timeout because the last one has no peer to transfer leadership to. */
   async stop(): Promise<void> {
-    await Promise.all(this.members.map((member) => member.stop(allStopTimeoutMs)));
+    await Promise.all(this.members.map((member) => member.stop(stopAllTimeoutMs)));
   }
 
   async kill(): Promise<void> {

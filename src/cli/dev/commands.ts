@@ -9,7 +9,7 @@ export type Print = (text: string) => void;
 interface Command {
   readonly usage: string;
   readonly about: string;
-  run(cluster: DevCluster, word: string | undefined, print: Print): Promise<void>;
+  run(cluster: DevCluster, target: string | undefined, print: Print): Promise<void>;
 }
 
 /** Runs `act` on each selected member, one after the other, and reports what was done. */
@@ -17,8 +17,8 @@ function eachMember(usage: string, about: string, act: (member: MemberProcess) =
   const command: Command = {
     usage,
     about,
-    async run(cluster, word, print) {
-      const selected = await cluster.select(word);
+    async run(cluster, target, print) {
+      const selected = await cluster.select(target);
       if (typeof selected === 'string') return print(selected);
       for (const member of selected) print(`${member.name} ${await act(member)}`);
     },
@@ -37,15 +37,15 @@ export const commands: Readonly<Record<string, Command>> = {
   leader: {
     usage: 'leader [N]',
     about: 'show the leader, or transfer leadership to member N',
-    async run(cluster, word, print) {
+    async run(cluster, target, print) {
       const statuses = await cluster.statuses();
       const leader = await leaderAmong(statuses);
       if (leader === undefined) return print('there is no leader');
-      if (word === undefined) return print(`${leader.name} is the leader`);
-      const selected = await cluster.select(word);
+      if (target === undefined) return print(`${leader.name} is the leader`);
+      const selected = await cluster.select(target);
       if (typeof selected === 'string') return print(selected);
-      const target = statuses.find(({ member }) => member === selected[0]);
-      const error = target === undefined ? 'there is no such member' : await moveLeader(leader, target);
+      const transferee = statuses.find(({ member }) => member === selected[0]);
+      const error = transferee === undefined ? 'there is no such member' : await moveLeader(leader, transferee);
       print(error === undefined ? `${selected[0]?.name} is now the leader` : `leadership transfer failed: ${error}`);
     },
   },
@@ -95,10 +95,10 @@ export function helpLines(): readonly string[] {
 
 /** Runs one typed line. The caller handles `quit`. */
 export async function runCommand(line: string, cluster: DevCluster, print: Print): Promise<void> {
-  const [name = '', word, ...more] = line.trim().split(/\s+/);
+  const [name = '', target, ...more] = line.trim().split(/\s+/);
   if (name === '') return;
   const command = Object.hasOwn(commands, name) ? commands[name] : undefined;
   if (command === undefined) return print(`'${name}' is not a command; type help for a list`);
   if (more.length > 0) return print(`too many arguments; ${command.usage}`);
-  await command.run(cluster, word, print);
+  await command.run(cluster, target, print);
 }

@@ -20,7 +20,7 @@ const configuration = {
   'config/features': { newCart: true, darkMode: false },
 };
 /** Orders overwrite each other, so that the number of keys stays small. */
-const orderKeys = 50;
+const orderKeyCount = 50;
 const retryMs = 1000;
 /** A client needs an endpoint, and nothing can listen on port 0. */
 const noEndpoint = '127.0.0.1:0';
@@ -62,7 +62,7 @@ export class Demo {
     await Promise.all(Object.entries(services).map(([name, count], at) => this.#register(name, count, at + 1)));
     for (const worker of [1, 2, 3]) void this.#repeat(() => this.#holdLock(worker));
     for (const _ of [1, 2]) void this.#repeat(() => this.#lead());
-    for (const _ of [1, 2, 3]) void this.#repeat(() => this.#order());
+    for (const _ of [1, 2, 3]) void this.#repeat(() => this.#placeOrder());
     void this.#repeat(() => this.#scale());
     void this.#repeat(() => this.#watchOrders());
   }
@@ -90,16 +90,16 @@ export class Demo {
     );
   }
 
-  /** One write and two reads. The rate rises and falls once a minute. */
-  async #order(): Promise<void> {
-    const key = `orders/${1000 + Math.floor(Math.random() * orderKeys)}`;
+  /** Simulates an order with one write and two reads. The rate oscillates with a period of about a minute. */
+  async #placeOrder(): Promise<void> {
+    const key = `orders/${1000 + Math.floor(Math.random() * orderKeyCount)}`;
     await this.#etcd.get('config/checkout/limits');
     await this.#etcd.put(key, JSON.stringify({ cents: Math.ceil(Math.random() * 20_000), placedAt: new Date() }));
     await this.#etcd.get(key);
     await this.#sleep(Math.random() * (300 + 150 * Math.sin(Date.now() / 10_000)));
   }
 
-  /** An instance comes and goes, and the configuration changes. */
+  /** Registers an extra API instance for a while, and updates the configuration. */
   async #scale(): Promise<void> {
     await this.#sleep(10_000);
     await using _instance = await service(this.#etcd, 'services/api').register('10.0.1.9:8080');
@@ -108,7 +108,7 @@ export class Demo {
     await this.#sleep(10_000);
   }
 
-  /** Compacts as it goes, so that a demo that is left running does not grow. */
+  /** Watches the orders and compacts periodically, to bound the history of a long-running demo. */
   async #watchOrders(): Promise<void> {
     const keptRevisions = 10_000;
     let compacted = 0;
@@ -123,7 +123,7 @@ export class Demo {
     while (!this.#stopping.signal.aborted) await activity().catch(() => this.#sleep(retryMs));
   }
 
-  /** Ends early when the demo stops. */
+  /** Sleeps for `ms`, or until the demo stops. */
   #sleep(ms: number): Promise<void> {
     return setTimeout(ms, undefined, { signal: this.#stopping.signal }).catch(() => {});
   }

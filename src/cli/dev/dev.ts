@@ -50,7 +50,7 @@ export async function runDev(argv: readonly string[]): Promise<void> {
   }
 }
 
-/** The members remember each other's URLs, so `--tls` can be neither added nor removed later. */
+/** Throws if `--tls` differs from the first run, because the stored peer URLs include the scheme. */
 function checkTls(dir: string, tls: boolean): void {
   if (!existsSync(join(dir, 'm1')) || existsSync(join(dir, certificatesDir)) === tls) return;
   throw new Error(
@@ -72,7 +72,7 @@ class Session {
   readonly #ready = new Set<string>();
   /** Member names, keyed by hex ID. */
   readonly #names: Map<string, string>;
-  /** The demo's timers for killed members. */
+  /** The timers that restart killed members in demo mode. */
   readonly #restarts = new Map<MemberProcess, NodeJS.Timeout>();
   #demo: Demo | undefined;
   #input: Interface | undefined;
@@ -91,14 +91,14 @@ class Session {
       this.#configs.map(({ name, peerUrl }) => [idToHex(memberIdOf([peerUrl], clusterToken, undefined)), name]),
     );
     this.#cluster = new DevCluster(this.#configs, options, {
-      line: (member, line) => this.#memberLine(member, line),
+      line: (member, line) => this.#onLogLine(member, line),
       servingChanged: (member) => {
         this.#demo?.updateEndpoints();
-        if (member.isServing) void this.#memberReady(member);
+        if (member.isServing) void this.#onMemberReady(member);
       },
       killed: (member) => this.#restartInDemo(member),
       exited: (member, how) =>
-        this.#status(`${member.name} exited ${how}; type "restart ${member.name}" to bring it back`),
+        this.#report(`${member.name} exited ${how}; type "restart ${member.name}" to bring it back`),
     });
     const isTerminal = process.stdout.isTTY === true;
     this.#view = {
@@ -116,11 +116,11 @@ class Session {
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => this.#close());
     for (const line of introduction(this.#options, this.#configs, this.#dir)) this.#print(line);
     this.#cluster.start();
-    this.#listen();
+    this.#readCommands();
     await closed;
   }
 
-  #listen(): void {
+  #readCommands(): void {
     const isInteractive = process.stdin.isTTY === true && process.stdout.isTTY === true;
     const input = createInterface({ input: process.stdin, ...(isInteractive && { output: process.stdout, prompt }) });
     this.#input = input;
@@ -139,14 +139,14 @@ class Session {
     if (this.#closing !== undefined) return;
     if (line.trim() === 'quit' || line.trim() === 'exit') return this.#close();
     try {
-      await runCommand(line, this.#cluster, (text) => this.#status(text));
+      await runCommand(line, this.#cluster, (text) => this.#report(text));
     } catch (cause) {
-      this.#status(errorText(cause));
+      this.#report(errorText(cause));
     }
     this.#input?.prompt(true);
   }
 
-  #memberLine(member: MemberProcess, line: string): void {
+  #onLogLine(member: MemberProcess, line: string): void {
     const index = this.#configs.indexOf(member.config);
     const id = memberIdIn(line);
     if (id !== undefined) this.#names.set(id, member.name);
@@ -154,8 +154,8 @@ class Session {
     else if (isNotable(line)) this.#print(memberLine(member.name, index, withNames(line, this.#names), this.#view));
   }
 
-  /** Reports once, when all members are ready. */
-  async #memberReady({ name }: MemberProcess): Promise<void> {
+  /** Once all members are ready, enables auth and starts the demo if requested, and prints a summary. */
+  async #onMemberReady({ name }: MemberProcess): Promise<void> {
     const wasComplete = this.#ready.size === this.#configs.length;
     this.#ready.add(name);
     if (wasComplete || this.#ready.size < this.#configs.length) return;
@@ -163,17 +163,17 @@ class Session {
     if (this.#options.auth && first !== undefined) await enableAuth(first);
     if (this.#options.demo) await this.#startDemo();
     const leader = await leaderAmong(await this.#cluster.statuses());
-    this.#status(
+    this.#report(
       `all ${this.#configs.length} members serve${leader === undefined ? '' : `, ${leader.name} leads`}; type help`,
     );
     if (this.#options.demo)
-      this.#status(`open ${first?.clientUrl}/ui/, then type "kill leader" here to watch an election`);
+      this.#report(`open ${first?.clientUrl}/ui/, then type "kill leader" here to watch an election`);
   }
 
   async #startDemo(): Promise<void> {
     if (this.#closing !== undefined) return;
     this.#demo = new Demo(this.#cluster.members);
-    await this.#demo.start().catch((cause) => this.#status(`the demo did not start: ${errorText(cause)}`));
+    await this.#demo.start().catch((cause) => this.#report(`the demo did not start: ${errorText(cause)}`));
   }
 
   /** Restarts a killed member like a supervisor, so that its dashboard comes back and shows the new leader. */
@@ -181,18 +181,18 @@ class Session {
     if (!this.#options.demo || this.#closing !== undefined) return;
     const other = this.#cluster.members.find(({ state }) => state === 'running');
     const meanwhile = other === undefined ? '' : `; meanwhile, ${other.config.clientUrl}/ui/ shows the cluster`;
-    // This follows the response to the command.
-    setImmediate(() => this.#status(`${member.name} restarts in ${demoRestartSeconds} s${meanwhile}`));
+    // Defer the message, so that it prints after the output of the `kill` command.
+    setImmediate(() => this.#report(`${member.name} restarts in ${demoRestartSeconds} s${meanwhile}`));
     const restart = () => {
       if (member.state !== 'killed' || this.#closing !== undefined) return;
       member.start();
-      this.#status(`${member.name} started`);
+      this.#report(`${member.name} started`);
     };
     clearTimeout(this.#restarts.get(member));
     this.#restarts.set(member, setTimeout(restart, demoRestartSeconds * 1000).unref());
   }
 
-  #status(text: string): void {
+  #report(text: string): void {
     this.#print(statusLine(text, this.#view));
   }
 
@@ -208,7 +208,7 @@ class Session {
   }
 
   async #stop(): Promise<void> {
-    this.#status('stopping all members');
+    this.#report('stopping all members');
     await this.#demo?.stop();
     // A temporary data directory is deleted anyway, so its members need no clean shutdown.
     if (this.#options.dataDir === undefined) await this.#cluster.kill();

@@ -41,7 +41,7 @@ export class MemberProcess {
   readonly #flags: readonly string[];
   readonly #listener: MemberListener;
   #child: ChildProcess | undefined;
-  /** Resumes a paused member if this process ends. */
+  /** A helper process that resumes the paused member if `quorate dev` exits. */
   #waker: ChildProcess | undefined;
   #exited: Promise<unknown> = Promise.resolve();
   #isReady = false;
@@ -124,11 +124,11 @@ export class MemberProcess {
     if (this.state !== 'paused') return;
     this.state = 'running';
     this.#child?.kill('SIGCONT');
-    this.#dismissWaker();
+    this.#stopWaker();
   }
 
   /** Disconnecting makes the waker send SIGCONT. That has no effect on a member that already runs. */
-  #dismissWaker(): void {
+  #stopWaker(): void {
     if (this.#waker?.connected === true) this.#waker.disconnect();
     this.#waker = undefined;
   }
@@ -137,7 +137,7 @@ export class MemberProcess {
     if (child !== this.#child) return;
     this.#child = undefined;
     this.#setReady(false);
-    this.#dismissWaker();
+    this.#stopWaker();
     if (this.state === 'killed') this.#listener.killed(this);
     if (!this.isAlive) return;
     this.state = 'ended';

@@ -13,8 +13,8 @@ export interface DevOptions {
   readonly auth: boolean;
   /** A sample application runs, and killed members restart by themselves. */
   readonly demo: boolean;
-  /** `brief` shows warnings and changes in the cluster. */
-  readonly logs: Logs;
+  /** The log level to display. `brief` shows only warnings and cluster changes. */
+  readonly logs: DevLogLevel;
   readonly serverFlags: readonly string[];
 }
 
@@ -27,7 +27,7 @@ export const demoRestartSeconds = 10;
 const membersMax = 9;
 const portMax = 65_535;
 export const logsShown = ['brief', 'debug', 'info', 'warn', 'error'] as const;
-export type Logs = (typeof logsShown)[number];
+export type DevLogLevel = (typeof logsShown)[number];
 
 export const devHelp = `Usage:
 
@@ -61,9 +61,9 @@ export function parseDevArguments(argv: readonly string[]): DevArguments {
   const dashes = argv.indexOf('--');
   const own = dashes < 0 ? argv : argv.slice(0, dashes);
   const serverFlags = dashes < 0 ? [] : argv.slice(dashes + 1);
-  let values: ReturnType<typeof read>;
+  let values: ReturnType<typeof parseFlags>;
   try {
-    values = read(own);
+    values = parseFlags(own);
   } catch (cause) {
     return { kind: 'invalid', reason: cause instanceof Error ? (cause.message.split('. ')[0] ?? '') : String(cause) };
   }
@@ -92,7 +92,7 @@ export function parseDevArguments(argv: readonly string[]): DevArguments {
 }
 
 /** Throws if a flag is unknown or has no value. */
-function read(args: readonly string[]) {
+function parseFlags(args: readonly string[]) {
   return parseArgs({
     args: [...args],
     options: {

@@ -22,13 +22,13 @@ export function clientOf({ clientUrl, certificates, hasUsers }: MemberConfig): C
 /** Creates the root user and enables auth. It is safe to repeat on existing data. */
 export async function enableAuth(config: MemberConfig): Promise<void> {
   using client = clientOf(config);
-  await client.call(authService.userAdd, { name, password }, longTimeouts).catch(unless('userExists'));
+  await client.call(authService.userAdd, { name, password }, longTimeouts).catch(ignoreError('userExists'));
   await client.call(authService.userGrantRole, { user: name, role: name }, longTimeouts);
   await client.call(authService.authEnable, {}, longTimeouts);
 }
 
 /** Returns an error handler that ignores one specific server error. */
-function unless(ignored: ErrorName) {
+function ignoreError(ignored: ErrorName) {
   return (cause: unknown) => {
     if (!(cause instanceof EtcdError) || !cause.is(ignored)) throw cause;
   };

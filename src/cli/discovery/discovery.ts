@@ -24,8 +24,8 @@ const newCommand: Command = {
   flags: [uint('size', 'Number of members of the new cluster', '3')],
   async run(args, flags, output) {
     const size = Number(flags.get('size'));
-    if (args.length > 0) return failed(output, 'discovery new takes no arguments');
-    if (size === 0 || !Number.isSafeInteger(size)) return failed(output, `invalid cluster size ${size}`);
+    if (args.length > 0) return fail(output, 'discovery new takes no arguments');
+    if (size === 0 || !Number.isSafeInteger(size)) return fail(output, `invalid cluster size ${size}`);
     const token = randomUUID();
     return withRegistry(token, flags, output, async (registry) => {
       await registry.setSize(size);
@@ -39,7 +39,7 @@ const statusCommand: Command = {
   short: 'Shows which members have registered with a token',
   flags: [],
   async run([token, ...rest], flags, output) {
-    if (token === undefined || rest.length > 0) return failed(output, 'discovery status takes one argument: the token');
+    if (token === undefined || rest.length > 0) return fail(output, 'discovery status takes one argument: the token');
     return withRegistry(token, flags, output, async (registry) => {
       const { size, registrants } = await registry.read();
       if (size === undefined) throw new Error(`there is no token ${token}`);
@@ -82,11 +82,11 @@ async function withRegistry(
     output.out(await use(registry));
     return 0;
   } catch (cause) {
-    return failed(output, errorText(cause));
+    return fail(output, errorText(cause));
   }
 }
 
-function failed(output: Output, reason: string): number {
+function fail(output: Output, reason: string): number {
   output.err(`Error: ${reason}\n`);
   return 1;
 }

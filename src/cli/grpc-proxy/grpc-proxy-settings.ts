@@ -35,7 +35,7 @@ export interface GrpcProxySettings {
   };
   /** TLS settings for connections to members. If undefined, only `https` endpoints use TLS. */
   readonly upstreamTls: TlsSettings | undefined;
-  /** Undefined if the proxy has no certificate. */
+  /** TLS settings for the listener, or undefined if the proxy has no certificate. */
   readonly listenTls: TlsSettings | undefined;
   /** Set if the proxy should generate a self-signed certificate. */
   readonly autoTls: { readonly dataDir: string; readonly validityYears: number } | undefined;
@@ -93,10 +93,10 @@ export function readGrpcProxySettings(flags: FlagValues): Parsed<GrpcProxySettin
       timeoutMs: ms('grpc-keepalive-timeout') || Number.POSITIVE_INFINITY,
       streamsMax: Number(value('max-concurrent-streams')),
     },
-    upstreamTls: isSelfSigned || isGiven(upstream) ? { ...upstream, isSelfSigned } : undefined,
-    listenTls: isGiven(listen) ? { ...listen, ...versions } : undefined,
+    upstreamTls: isSelfSigned || hasFiles(upstream) ? { ...upstream, isSelfSigned } : undefined,
+    listenTls: hasFiles(listen) ? { ...listen, ...versions } : undefined,
     autoTls:
-      isOn('auto-tls') && !isGiven(listen)
+      isOn('auto-tls') && !hasFiles(listen)
         ? { dataDir: value('data-dir'), validityYears: Number(value('self-signed-cert-validity')) }
         : undefined,
     isOrdered: isOn('experimental-serializable-ordering'),
@@ -105,7 +105,7 @@ export function readGrpcProxySettings(flags: FlagValues): Parsed<GrpcProxySettin
   });
 }
 
-const isGiven = (files: TlsSettings): boolean => Object.values(files).some((file) => file !== undefined);
+const hasFiles = (files: TlsSettings): boolean => Object.values(files).some((file) => file !== undefined);
 
 /** Returns the first validation error, checking in the same order as etcd. */
 function validateFlags(value: (name: string) => string, ciphers: readonly string[]): string | undefined {

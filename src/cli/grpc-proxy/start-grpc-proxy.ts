@@ -107,12 +107,19 @@ async function pprofRoutes({ argv, gzip }: ProcessWatch, channel: Channel): Prom
   const { V8Profiler } = await import('../../host/process/profiler.js');
   const profiler = new V8Profiler(({ url, lineNumber }) => ({ url, lineNumber }));
   // Heap profiles expose clients' credentials, so only root may fetch them. Listing users tests for that role.
-  const askCluster: DebugDeps['askCluster'] = (token = '', done) =>
+  const askCluster: DebugDeps['verifyRoot'] = (token = '', done) =>
     void channel.call(authService.userList, {}, { token }).then(
       () => done(undefined),
       (cause: unknown) => done(errorText(cause)),
     );
-  return debugRoutes({ profiler, gzip, argv, askCluster, guard: allowAllGuard, beforePause: (ready) => ready() });
+  return debugRoutes({
+    profiler,
+    gzip,
+    argv,
+    verifyRoot: askCluster,
+    guard: allowAllGuard,
+    beforePause: (ready) => ready(),
+  });
 }
 
 function listenTlsOf({ listenTls, autoTls, listenAddr }: GrpcProxySettings, log: Logger): TlsSettings | undefined {
@@ -138,7 +145,7 @@ function rejectCommonName(path: string): void {
 }
 
 /** Limits DNS lookups, so that one hanging name does not block startup. */
-const lookupMsMax = 1000;
+const lookupTimeoutMs = 1000;
 
 /** Rejects an endpoint that is the proxy's own address, which would forward calls in a loop. */
 async function rejectLoop(endpoint: string, listenAddr: string): Promise<void> {
@@ -146,9 +153,9 @@ async function rejectLoop(endpoint: string, listenAddr: string): Promise<void> {
   if (port !== listening.port) return;
   const ownAddress = new OwnAddress((await resolveAddress(listening)).host, port);
   const found = await resolver()
-    .addressesOf(host, AbortSignal.timeout(lookupMsMax))
+    .addressesOf(host, AbortSignal.timeout(lookupTimeoutMs))
     .catch(() => []);
-  if (found.some((address) => ownAddress.isAt(address, port)))
+  if (found.some((address) => ownAddress.matches(address, port)))
     throw new Error(`endpoint ${endpoint} is the address of this proxy (${listenAddr})`);
 }
 

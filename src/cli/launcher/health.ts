@@ -10,7 +10,7 @@ const response = 'ok\n';
 /** Shorter than the image's health check timeout, so that the failure reason is recorded. */
 const timeoutMs = 4000;
 
-/** An abstract socket needs no writable directory. The mount namespace separates containers on one network. */
+/** Names an abstract socket, which needs no writable directory. The name is unique to the mount namespace. */
 function socketName(): string {
   try {
     return `\0quorate-health-${readlinkSync('/proc/self/ns/mnt')}`;

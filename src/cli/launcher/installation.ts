@@ -1,14 +1,14 @@
 /**
  * Finds the installation that a release executable runs from.
  *
- * Installers of etcd copy the executable and leave its `lib` folder behind. Such a copy uses the archive of its own
- * release in `/opt`. The user did not name that folder, so it is used only if nobody but root can change it.
+ * Installers written for etcd copy the executable without its `lib` folder. Such a copy falls back to the same release,
+ * unpacked in `/opt`. The user did not choose that folder, so it is trusted only if root alone can modify it.
  */
 import { existsSync, lstatSync, readdirSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { productVersion } from '../../base/version.js';
 
-/** `executable` has the `lib` folder next to it. */
+/** On success, `executable` is a path that has the `lib` folder next to it. */
 export type Installation = { ok: true; executable: string } | { ok: false; error: string };
 
 const archiveParent = '/opt';
@@ -17,7 +17,7 @@ const writableByOthers = 0o022;
 
 export function findInstallation(executable: string): Installation {
   if (hasLib(dirname(executable))) return { ok: true, executable };
-  // The RPM has the file in a subfolder, where SELinux labels it as a program, and a link to it next to `lib`.
+  // The RPM installs the executable in a subfolder, for its SELinux label, and puts a symlink next to `lib`.
   const link = join(dirname(dirname(executable)), 'quorate');
   if (hasLib(dirname(link)) && existsSync(link) && realpathSync(link) === executable)
     return { ok: true, executable: link };
@@ -39,12 +39,12 @@ function hasLib(folder: string): boolean {
   return existsSync(join(folder, 'lib', 'bin', 'quorate.js'));
 }
 
-/** Parents come first, so that nobody can replace an entry after it has been checked. */
+/** Returns `path` and its ancestors, root first, so that an entry cannot be replaced after it is checked. */
 function pathsDownTo(path: string): string[] {
   return dirname(path) === path ? [path] : [...pathsDownTo(dirname(path)), path];
 }
 
-/** Links count as unsafe, because Linux gives them the mode 0777. A missing file is safe if its folder is. */
+/** Whether a non-root user could modify `path`. True for symlinks (mode 0777), and false for a missing file. */
 function isUnsafe(path: string): boolean {
   const stats = lstatSync(path, { throwIfNoEntry: false });
   return stats !== undefined && (stats.uid !== 0 || (stats.mode & writableByOthers) !== 0);

@@ -2,7 +2,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { resolve } from 'node:path';
 import { test } from 'node:test';
-import { entryPointName, invocationOf, nameOf } from './invocation.js';
+import { entryPointName, invocationOf, programNameOf } from './invocation.js';
 
 test('the first known name along the links counts', () => {
   const links = new Map([
@@ -10,7 +10,7 @@ test('the first known name along the links counts', () => {
     [resolve('/opt/etcdctl'), 'quorate'],
     [resolve('/bin/loop'), 'loop'],
   ]);
-  const named = (path: string) => nameOf(resolve(path), (link) => links.get(link));
+  const named = (path: string) => programNameOf(resolve(path), (link) => links.get(link));
   equal(named('/bin/e'), 'etcdctl');
   equal(named('/opt/etcdutl'), 'etcdutl');
   equal(named('/opt/renamed'), 'quorate');

@@ -23,7 +23,7 @@ const linksMax = 40;
  * Follows symbolic links from `path` until it reaches a known program name, so that users can name their own links
  * freely. `readLink` returns undefined if a path is not a link.
  */
-export function nameOf(path: string, readLink: (path: string) => string | undefined): string {
+export function programNameOf(path: string, readLink: (path: string) => string | undefined): string {
   let current = path;
   for (let i = 0; i < linksMax; i++) {
     const name = basename(current);

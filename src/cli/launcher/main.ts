@@ -1,6 +1,6 @@
 /**
- * The script inside the executable of a release, which is Node itself: see `tools/release/executable.js`. It runs one
- * of the programs from the folder `lib` of its installation, in this same process.
+ * The entry script embedded in the release executable, a Node binary (see `tools/release/executable.js`). It runs one
+ * of the programs in the installation's `lib` folder, in this process.
  */
 
 import { subscribe } from 'node:diagnostics_channel';
@@ -11,13 +11,13 @@ import { trackMemoryLimit } from '../../host/process/memory-limit.js';
 import { readyChannel } from '../../host/process/ready-channel.js';
 import type { ImageDefaults } from '../server/sources/image-defaults.js';
 import { findInstallation } from './installation.js';
-import { healthCheckName, type Invocation, invocationOf, nameOf, programs } from './invocation.js';
+import { healthCheckName, type Invocation, invocationOf, programNameOf, programs } from './invocation.js';
 
 const imageDataDir = '/var/lib/quorate';
 const etcdWorkDir = '/var/lib/etcd';
 const mountTable = '/proc/self/mounts';
 
-// etcd ignores this signal.
+// Ignore SIGUSR1, as etcd does.
 process.on('SIGUSR1', () => {});
 // PID 1 ignores signals that it has no handler for, so emulate the default action.
 if (process.pid === 1) {
@@ -25,7 +25,7 @@ if (process.pid === 1) {
     process.on(signal, () => process.listenerCount(signal) === 1 && process.exit(code));
 }
 
-const invokedPath = onPath(process.argv0);
+const invokedPath = lookPath(process.argv0);
 // Without /proc, Node knows only the name that it was called by.
 const installation = findInstallation(realpathSync(isAbsolute(process.execPath) ? process.execPath : invokedPath));
 if (!installation.ok) {
@@ -33,18 +33,18 @@ if (!installation.ok) {
   process.exit(1);
 }
 process.execPath = installation.executable;
-// `fork` would pass the executable's own flags to it again, as arguments.
+// Clear the Node flags, because `fork` would pass them to the child as program arguments.
 process.execArgv = [];
 const lib = join(dirname(process.execPath), 'lib');
 const load = createRequire(join(lib, 'package.json'));
 
-void main(nameOf(invokedPath, linkTarget), process.argv.slice(2));
+void main(programNameOf(invokedPath, linkTarget), process.argv.slice(2));
 
 async function main(name: string, args: readonly string[]): Promise<void> {
   if (name === healthCheckName) return (await import('./health.js')).checkHealth();
   const [script = ''] = args;
-  // Our code starts its child processes with `process.execPath` and a script, as it would with Node. In a worker
-  // thread, that is still the path of a copy, which may be named `etcd`.
+  // Act as `node SCRIPT`, because our code spawns child processes that way. In a worker thread, `process.execPath` may
+  // still name a copy of the executable, such as `etcd`.
   if (programs.get(name) === 'quorate' && resolve(script) === script && script.startsWith(join(lib, 'dist') + sep)) {
     process.argv = [process.execPath, ...args];
     return void load('node:module').runMain(script);
@@ -58,7 +58,7 @@ async function run({ name, args, hasImageDefaults }: Invocation, originalArgs: r
   // Worker threads would still read NODE_OPTIONS. quoratectl has no workers, and keeps it for its child processes.
   if (program !== 'quoratectl') delete process.env.NODE_OPTIONS;
   const isMember = program === 'quorate' && (args[0] ?? '-').startsWith('-');
-  // Members set up their own garbage limit. Others defer it, so that short commands never load it.
+  // Members call `limitGarbage` themselves. Defer it for other programs, so that short commands never load it.
   if (!isMember) setTimeout(() => void limitOwnGarbage(), 100).unref();
   // Only the container's main process serves health checks, not a tool run by `docker exec`.
   const isMainProgram = program === 'quorate' || args.length < originalArgs.length;
@@ -87,7 +87,7 @@ function setProcessName(name: string): void {
   }
 }
 
-/** Picks the image's default data directory. A volume mounted at the etcd image's working directory continues to be used. */
+/** Picks the image's default data directory. Keeps using a volume or data in the etcd image's working directory. */
 function imageDefaults(): ImageDefaults {
   const isMounted = existsSync(mountTable) && readFileSync(mountTable, 'utf8').includes(` ${etcdWorkDir} `);
   const isInUse =
@@ -96,7 +96,7 @@ function imageDefaults(): ImageDefaults {
 }
 
 /** Resolves a command through `PATH`, as a shell does. */
-function onPath(command: string): string {
+function lookPath(command: string): string {
   if (command !== basename(command)) return resolve(command);
   const paths = (process.env.PATH ?? '').split(delimiter).map((folder) => resolve(folder, command));
   return paths.find((path) => existsSync(path)) ?? resolve(command);

@@ -1,6 +1,6 @@
 /**
- * Lets the server exit while its backup's mount hangs. Node's exit waits for every thread, so a supervisor would never
- * get to restart the member. An embedded member does not use this, because the process is not its own.
+ * Sends SIGKILL if a hung backup mount blocks the exit. Node joins every thread on exit, so a supervisor could
+ * otherwise never restart the member. Embedded members do not use this, because they do not own the process.
  */
 import { subscribe } from 'node:diagnostics_channel';
 import { existsSync } from 'node:fs';
@@ -20,7 +20,7 @@ export function killIfExitBlocks(log: LineLogger): void {
     process.off('exit', onExit).on('exit', onExit);
   });
 
-  /** Waits without the event loop, because a member that has failed must not run again. */
+  /** Waits for the uploader threads. It blocks the event loop, so that a failed member runs no more code. */
   function onExit(code: number): void {
     for (const { worker } of threads) void worker.terminate();
     const deadlineMs = performance.now() + graceMs;

@@ -31,10 +31,10 @@ import { optionsAdvice, startAdvice } from './start-advice.js';
 import { type Note, noteText } from './validation/note.js';
 import { failedToVerify, type StartDecision } from './validation/server-config.js';
 
-/** The exit delay after the data directory has vanished. etcd exits at its next purge, within this time. */
+/** The exit delay after the data directory is deleted. It matches etcd, which exits at its next file purge. */
 const restoreWaitMs = 30_000;
 const restorePollMs = 100;
-/** A member logs a few more lines just after it is ready, and the summary should follow them. */
+/** Delays the summary until after the log lines that a member writes just after it becomes ready. */
 const summaryDelayMs = 500;
 
 /** A handle on a started member. */
@@ -48,7 +48,7 @@ export interface RunningMember {
   stop(): Promise<void>;
 }
 
-type Running = Pick<Extract<StartDecision, { readonly kind: 'run' }>, 'config' | 'origins'>;
+type LaunchConfig = Pick<Extract<StartDecision, { readonly kind: 'run' }>, 'config' | 'origins'>;
 
 /** Resolves once the sockets listen. Rejects with the reason if the member cannot start. */
 export type StartMember = (config: Config, log: Logger, origins: Origins) => Promise<RunningMember>;
@@ -103,7 +103,7 @@ function failureOf(cause: unknown, config: Config, log: LineLogger): Failure {
 
 /** Runs the member, or falls back to a proxy if the discovered cluster is full and `--discovery-fallback` allows it. */
 async function runMember(
-  { config, origins }: Running,
+  { config, origins }: LaunchConfig,
   log: LineLogger,
   startMember: StartMember,
   startProxy: StartMember,
@@ -131,7 +131,7 @@ async function runMember(
   });
 }
 
-async function run({ config, origins }: Running, log: LineLogger, startMember: StartMember): Promise<void> {
+async function run({ config, origins }: LaunchConfig, log: LineLogger, startMember: StartMember): Promise<void> {
   let member: RunningMember | undefined;
   // Handle signals before starting, because startup can wait for peers indefinitely. Exiting during startup is safe.
   stopOnSignals(log, async () => {
@@ -229,13 +229,13 @@ function modeOf(config: Config, log: LineLogger): 'member' | 'proxy' | undefined
     log.info('server has already been initialized', { 'data-dir': dir, 'dir-type': mode });
     return mode;
   }
-  // Fail before anything is created, because a wrapper script may take any file for a member's data.
+  // Fail before creating any file, because a wrapper script may mistake it for existing member data.
   if (config.requireData) throw missingDataError(dir);
   log.info('Initialize and start etcd server', { 'data-dir': dir, 'dir-type': 'empty' });
   return config.proxy === 'off' ? 'member' : 'proxy';
 }
 
-/** `names` is empty if the directory does not exist yet. */
+/** Lists a directory. A missing directory counts as empty. */
 function listDir(path: string): { readonly names: readonly string[]; readonly error?: string } {
   try {
     return { names: readdirSync(path) };

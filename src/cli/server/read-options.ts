@@ -27,7 +27,7 @@ export function readOptions(argv: readonly string[], imageDefaults?: ImageDefaul
   if (start.kind !== 'print') return start;
   process.stdout.write(start.stdout);
   process.stderr.write(withoutCredentials(start.stderr));
-  // The usage would otherwise push the cause off the screen.
+  // Repeat the error after the usage text, which may have scrolled it off the screen.
   if (start.exitCode !== 0 && start.stderr.endsWith(usage))
     printFailure(start.stderr.slice(0, -usage.length).trimEnd(), optionsAdvice);
   process.exitCode = start.exitCode;

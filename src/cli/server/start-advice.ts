@@ -11,7 +11,7 @@ export const optionsAdvice =
  * The first match wins. Errors that name members precede the keywords of TLS, which a name may contain. Permission errors
  * for ports and certificates precede those for the data directory.
  */
-const rows = (dataDir: string): readonly (readonly [cause: RegExp, whatToDo: string])[] => [
+const adviceRules = (dataDir: string): readonly (readonly [cause: RegExp, whatToDo: string])[] => [
   [
     /address already in use/,
     'stop the program that uses this port, or choose other ports with --listen-client-urls and --listen-peer-urls',
@@ -75,7 +75,7 @@ export function startAdvice(error: string, dataDir: string, walDir = ''): string
   const dirs = [dataDir, walDir].filter((dir) => dir !== '').flatMap((dir) => [resolve(dir), dir]);
   // A directory's name, such as `etcd-tls`, says nothing about the cause.
   const text = dirs.reduce((rest, dir) => rest.replaceAll(`${dir}/`, '/').replaceAll(` ${dir}:`, ' /:'), error);
-  const found = rows(dataDir).find(([cause]) => cause.test(text));
+  const found = adviceRules(dataDir).find(([cause]) => cause.test(text));
   return (
     found?.[1] ??
     `correct what the error names, and start again; --check-config tests the flags; see ${troubleshooting}`

@@ -51,13 +51,13 @@ export function readGatewaySettings(flags: FlagValues): Parsed<GatewaySettings> 
  * Parses `10.0.0.1:2379` or `https://10.0.0.1:2379`. With `--trusted-ca-file`, the endpoint must present a valid
  * certificate. etcd ignores that flag here (CVE-2020-15136).
  */
-function endpointOf(text: string, hasCas: boolean): Parsed<Endpoint> {
+function endpointOf(text: string, hasCaFile: boolean): Parsed<Endpoint> {
   const [, scheme, address = text] = /^([a-z]+):\/\/([^/]*)/i.exec(text.trim()) ?? [];
   const target = hostAndPort(address.trim());
   if (target === undefined || target.port === 0) return parseFailure(`error parsing endpoint ${quote(address)}`);
-  if (hasCas && scheme === 'http')
+  if (hasCaFile && scheme === 'http')
     return parseFailure(`${quote(text)} is insecure, and --trusted-ca-file requires a certificate`);
-  return parsed({ ...target, priority: 0, weight: 0, mustVerify: hasCas });
+  return parsed({ ...target, priority: 0, weight: 0, mustVerify: hasCaFile });
 }
 
 /** Splits an address. Returns undefined for a non-numeric port, which Go would read as 0. */

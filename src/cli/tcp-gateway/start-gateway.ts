@@ -59,12 +59,12 @@ async function run(settings: GatewaySettings, log: Logger): Promise<void> {
     descriptorsMax: fdLimit(),
     connectionBytes: trackConnectionBytes(),
   });
-  const srvTimer = srv?.follow(retryDelayMs, (changed) => void gateway.use(changed));
+  const srvTimer = srv?.poll(retryDelayMs, (changed) => void gateway.setEndpoints(changed));
   stopOnSignals(log, () => {
     clearInterval(srvTimer);
     return gateway.close();
   });
-  await gateway.retry();
+  await gateway.probeInactive();
   notifyReady(log, process.env);
   log.info('ready to proxy client requests', { endpoints: gateway.endpoints });
 }
@@ -72,15 +72,15 @@ async function run(settings: GatewaySettings, log: Logger): Promise<void> {
 /** Fails at startup if an endpoint is the gateway's own address. Each connection is checked again later. */
 async function rejectLoop(endpoint: Endpoint, own: OwnAddress, { listenAddr }: GatewaySettings): Promise<void> {
   const found = endpoint.host === '' ? [''] : await addressesOf(endpoint.host);
-  const loop = found.find((address) => own.isAt(address, endpoint.port));
+  const loop = found.find((address) => own.matches(address, endpoint.port));
   if (loop !== undefined) throw new StartupError(loopText(endpoint, loop, listenAddr));
 }
 
 /** Limits DNS lookups, so that one hanging name does not block startup. */
-const lookupMsMax = 1000;
+const lookupTimeoutMs = 1000;
 
 async function addressesOf(host: string): Promise<readonly string[]> {
-  const signal = AbortSignal.timeout(lookupMsMax);
+  const signal = AbortSignal.timeout(lookupTimeoutMs);
   try {
     return await resolver().addressesOf(host, signal);
   } catch {

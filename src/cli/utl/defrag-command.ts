@@ -12,7 +12,7 @@ import { defragment } from '../../disk/values/defragmentation.js';
 import type { Command } from '../command-tree.js';
 import { text } from '../flags.js';
 import { withRequirements } from './arguments.js';
-import { exitCode, failed } from './failure.js';
+import { exitCode, fail } from './failure.js';
 import { ProgressLine } from './progress-line.js';
 import { withDataDir } from './stopped-directory.js';
 
@@ -26,7 +26,7 @@ export const defragCommand: Command = {
       await withDataDir(dataDir, flags.get('timeout') ?? '', defragmentStopped);
       return 0;
     } catch (cause) {
-      return failed(output, exitCode.failed, `Failed to defragment etcd data[${dataDir}] (${errorText(cause)})`);
+      return fail(output, exitCode.failed, `Failed to defragment etcd data[${dataDir}] (${errorText(cause)})`);
     }
   }),
 };

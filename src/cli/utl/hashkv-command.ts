@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { errorText } from '../../base/error-text.js';
 import { databaseIn, rejectDatabasePlaceholder } from '../../disk/data-dir/go-data-dir.js';
 import { databaseHash, hashErrorText } from '../../disk/offline/database-hash.js';
-import { stoppedHash } from '../../disk/offline/rescue.js';
+import { hashStoppedMember } from '../../disk/offline/rescue.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import type { ErrorName } from '../../wire/errors.js';
 import type { Command } from '../command-tree.js';
@@ -12,7 +12,7 @@ import { int } from '../flags.js';
 import { isFormat } from '../formats.js';
 import { table } from '../table.js';
 import { withRequirements } from './arguments.js';
-import { exitCode, failed } from './failure.js';
+import { exitCode, fail } from './failure.js';
 import { dataDirError } from './stopped-directory.js';
 
 export const hashkvCommand: Command = {
@@ -21,29 +21,29 @@ export const hashkvCommand: Command = {
   flags: [int('rev', 'maximum revision to hash (default: latest revision)')],
   run: withRequirements({ args: 1 }, async ([path = ''], flags, output) => {
     const format = flags.get('write-out') ?? '';
-    if (!isFormat(format)) return failed(output, exitCode.badFeature, 'unsupported output format');
+    if (!isFormat(format)) return fail(output, exitCode.badFeature, 'unsupported output format');
     let hash: KvHash | ErrorName;
     try {
       const revision = Number(flags.get('rev'));
       rejectDatabasePlaceholder(path);
-      if (!isDirectory(path)) hash = databaseHash(path, revision);
+      if (!isDataDir(path)) hash = databaseHash(path, revision);
       else {
         const error = await dataDirError(path);
-        if (error !== undefined) return failed(output, exitCode.failed, error);
-        hash = await stoppedHash(path, revision);
+        if (error !== undefined) return fail(output, exitCode.failed, error);
+        hash = await hashStoppedMember(path, revision);
       }
     } catch (cause) {
-      return failed(output, exitCode.failed, errorText(cause));
+      return fail(output, exitCode.failed, errorText(cause));
     }
-    if (typeof hash === 'string') return failed(output, exitCode.failed, hashErrorText(hash));
-    if (format === 'protobuf') return failed(output, exitCode.badFeature, 'protobuf not supported as output format');
+    if (typeof hash === 'string') return fail(output, exitCode.failed, hashErrorText(hash));
+    if (format === 'protobuf') return fail(output, exitCode.badFeature, 'protobuf not supported as output format');
     output.out(hashText(hash, format));
     return 0;
   }),
 };
 
 /** Whether `path` is a data directory. Throws if it does not exist. */
-function isDirectory(path: string): boolean {
+function isDataDir(path: string): boolean {
   return statSync(path).isDirectory() && (existsSync(join(path, 'member')) || existsSync(databaseIn(path)));
 }
 

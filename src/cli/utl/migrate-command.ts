@@ -6,7 +6,7 @@ import { migrateStorage, oldestStorage } from '../../disk/offline/storage-versio
 import type { Command } from '../command-tree.js';
 import { bool, text } from '../flags.js';
 import { withRequirements } from './arguments.js';
-import { exitCode, failed } from './failure.js';
+import { exitCode, fail } from './failure.js';
 import { withDataDir } from './stopped-directory.js';
 
 export const migrateCommand: Command = {
@@ -22,15 +22,15 @@ export const migrateCommand: Command = {
   ],
   run: withRequirements({ flags: ['data-dir', 'target-version'] }, async (_args, flags, output) => {
     const target = targetOf(flags.get('target-version') ?? '');
-    if (!target.ok) return failed(output, exitCode.badArguments, target.why);
+    if (!target.ok) return fail(output, exitCode.badArguments, target.why);
     const force = flags.get('force') === 'true';
     try {
       const error = await withDataDir(flags.get('data-dir') ?? '', flags.get('timeout') ?? '', (dataDir, log) =>
         migrateStorage({ dataDir, target: target.value, force, log }),
       );
-      return error === undefined ? 0 : failed(output, exitCode.failed, error);
+      return error === undefined ? 0 : fail(output, exitCode.failed, error);
     } catch (cause) {
-      return failed(output, exitCode.failed, errorText(cause));
+      return fail(output, exitCode.failed, errorText(cause));
     }
   }),
 };
@@ -39,9 +39,9 @@ function targetOf(text: string): Parsed<Version> {
   if (text.split('.').length !== 2)
     return parseFailure(`wrong target version format, expected "X.Y", got ${quote(text)}`);
   // Strip any pre-release or build suffix.
-  const [plain = ''] = `${text}.0`.split(/[+-]/);
-  const parts = plain.split('.');
-  if (parts.length < 3) return parseFailure(`failed to parse target version: ${plain} is not in dotted-tri format`);
+  const [core = ''] = `${text}.0`.split(/[+-]/);
+  const parts = core.split('.');
+  if (parts.length < 3) return parseFailure(`failed to parse target version: ${core} is not in dotted-tri format`);
   const wrong = parts.find((part) => !/^\d+$/.test(part));
   if (wrong !== undefined)
     return parseFailure(`failed to parse target version: strconv.ParseInt: parsing ${quote(wrong)}: invalid syntax`);

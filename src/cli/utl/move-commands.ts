@@ -15,36 +15,36 @@ import {
 } from '../../disk/offline/converted-directory.js';
 import type { Command, CommandFlag } from '../command-tree.js';
 import { bool, text } from '../flags.js';
-import { exitCode, failed } from './failure.js';
+import { exitCode, fail } from './failure.js';
 import { ProgressLine } from './progress-line.js';
 import { dataDirError, walDirFlag } from './stopped-directory.js';
 
-export const adoptCommand = moveCommand({
+export const adoptCommand = convertCommand({
   name: 'adopt',
   short: 'Converts the data directory of a stopped Go etcd for Quorate',
   program: 'quorate',
-  move: adopt,
+  convert: adopt,
   flags: [bool('enable-v2', 'Keep the keys and users of the v2 API')],
 });
 
-export const exportCommand = moveCommand({
+export const exportCommand = convertCommand({
   name: 'export',
   short: 'Converts the data directory of a stopped Quorate member for Go etcd',
   program: 'etcd',
-  move: exportDirectory,
+  convert: exportDirectory,
   flags: [],
 });
 
-interface Move {
+interface Conversion {
   readonly name: string;
   readonly short: string;
   /** The program that can run on the converted directory. */
   readonly program: string;
   readonly flags: readonly CommandFlag[];
-  readonly move: (options: ConvertOptions) => Promise<ConvertedDirectory>;
+  readonly convert: (options: ConvertOptions) => Promise<ConvertedDirectory>;
 }
 
-function moveCommand({ name, short, program, move, flags }: Move): Command {
+function convertCommand({ name, short, program, convert, flags }: Conversion): Command {
   return {
     use: `${name} <data dir> --data-dir {output dir}`,
     short,
@@ -53,18 +53,17 @@ function moveCommand({ name, short, program, move, flags }: Move): Command {
       const [from] = args;
       const to = flags.get('data-dir') ?? '';
       if (from === undefined || args.length > 1)
-        return failed(
+        return fail(
           output,
           exitCode.badArguments,
           `${name} requires exactly one argument, the data directory of a stopped member`,
         );
-      if (to === '')
-        return failed(output, exitCode.badArguments, `${name} requires --data-dir, the directory to create`);
+      if (to === '') return fail(output, exitCode.badArguments, `${name} requires --data-dir, the directory to create`);
       const error = await dataDirError(from);
-      if (error !== undefined) return failed(output, exitCode.failed, error);
+      if (error !== undefined) return fail(output, exitCode.failed, error);
       const line = new ProgressLine(`writing ${to}`);
       try {
-        const { identity, applied, last, clusterVersion, hasV2Store, sizeBytes } = await move({
+        const { identity, applied, last, clusterVersion, hasV2Store, sizeBytes } = await convert({
           from,
           walDir: flags.get('wal-dir') ?? '',
           to,
@@ -72,14 +71,14 @@ function moveCommand({ name, short, program, move, flags }: Move): Command {
           servesV2: flags.get('enable-v2') === 'true',
         });
         line.end();
-        const isV2Left = program === 'etcd' && hasV2Store;
+        const omitsV2 = program === 'etcd' && hasV2Store;
         const rest = last > applied ? `, and applies log entries ${applied + 1} to ${last} when it starts` : '';
         output.out(
-          `${to} now contains member ${idToHex(identity.memberId)} with ${isV2Left ? 'its v3' : 'all its'} data${rest}\n`,
+          `${to} now contains member ${idToHex(identity.memberId)} with ${omitsV2 ? 'its v3' : 'all its'} data${rest}\n`,
         );
         // Allow 50% extra, because etcd's file has partly empty pages.
         if (program === 'etcd') output.out(quotaAdvice(1.5 * sizeBytes));
-        if (isV2Left)
+        if (omitsV2)
           output.out(
             'etcd cannot read the Quorate v2 store: copy its keys while this member is running. See docs/reference/v2.md.\n',
           );
@@ -94,7 +93,7 @@ function moveCommand({ name, short, program, move, flags }: Move): Command {
       } catch (cause) {
         line.end();
         const advice = cause instanceof Unservable ? `; ${cause.whatToDo}` : '';
-        return failed(output, exitCode.failed, errorText(cause) + advice);
+        return fail(output, exitCode.failed, errorText(cause) + advice);
       }
     },
   };

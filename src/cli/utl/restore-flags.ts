@@ -35,7 +35,7 @@ export const restoreFlags: readonly CommandFlag[] = [
 
 export async function restoreTarget(flags: FlagValues): Promise<Parsed<Omit<RestoreOptions, 'file' | 'bumpRevision'>>> {
   const log = openLogger({ level: 'info', format: 'console', outputs: ['stderr'] });
-  const bootstrap = await foundersOf(flags, log);
+  const bootstrap = await initialClusterOf(flags, log);
   if (!bootstrap.ok) return bootstrap;
   const dataDir = stringFlag(flags, 'data-dir') || `${stringFlag(flags, 'name')}.etcd`;
   const walDir = stringFlag(flags, 'wal-dir') || `${dataDir}/member/wal`;
@@ -52,7 +52,7 @@ export async function restoreTarget(flags: FlagValues): Promise<Parsed<Omit<Rest
   });
 }
 
-async function foundersOf(flags: FlagValues, log: Logger): Promise<Parsed<InitialCluster>> {
+async function initialClusterOf(flags: FlagValues, log: Logger): Promise<Parsed<InitialCluster>> {
   const urls = parseMemberUrls(stringFlag(flags, 'initial-advertise-peer-urls').split(','));
   if (!urls.ok) return urls;
   const local = {

@@ -7,16 +7,16 @@ import { type OlderFormat, rollBack, rollBackPlaceholder } from '../../disk/offl
 import type { Command } from '../command-tree.js';
 import { text } from '../flags.js';
 import { withRequirements } from './arguments.js';
-import { exitCode, failed } from './failure.js';
+import { exitCode, fail } from './failure.js';
 import { ProgressLine } from './progress-line.js';
 import { dataDirError, dataDirFlag, walDirFlag, withDataDir } from './stopped-directory.js';
 
-/** The newest release that writes each format. Version 0.1.0 was released twice, and its first commit ignores users. */
+/** The newest release that writes each format. 0.1.0 names a commit, because its earlier build ignores users. */
 export const releaseWithFormat: Readonly<Record<OlderFormat, string>> = {
   2: '0.1.0 at commit 9825c776',
   3: '0.2.0',
 };
-/** Scripts rely on this default, so it does not follow the releases. */
+/** The default of `--to-format`. Do not raise it in new releases, because scripts rely on it. */
 const defaultFormat = 2;
 
 export const rollbackCommand: Command = {
@@ -35,9 +35,9 @@ export const rollbackCommand: Command = {
     const [dataDir, walDir] = [flags.get('data-dir') ?? '', flags.get('wal-dir') ?? ''];
     const format = Number(flags.get('to-format') ?? defaultFormat);
     if (format !== 2 && format !== 3 && format !== 4)
-      return failed(output, exitCode.failed, '--to-format must be 2, 3 or 4');
+      return fail(output, exitCode.failed, '--to-format must be 2, 3 or 4');
     const error = await dataDirError(dataDir);
-    if (error !== undefined) return failed(output, exitCode.failed, error);
+    if (error !== undefined) return fail(output, exitCode.failed, error);
     const line = new ProgressLine(`reading ${dataDir}`);
     try {
       if (format === 4) {
@@ -58,7 +58,7 @@ export const rollbackCommand: Command = {
       return 0;
     } catch (cause) {
       const advice = cause instanceof Unservable ? `; ${cause.whatToDo}` : '';
-      return failed(output, exitCode.failed, errorText(cause) + advice);
+      return fail(output, exitCode.failed, errorText(cause) + advice);
     }
   }),
 };

@@ -6,10 +6,10 @@ import { errorText } from '../../base/error-text.js';
 import { printBytes } from '../../base/text/go-text.js';
 import { shellCommand } from '../../base/text/shell-word.js';
 import { type RescueResult, rescue } from '../../disk/offline/rescue.js';
-import { writeFailure } from '../../disk/offline/tool-failure.js';
+import { diskWriteErrorOf } from '../../disk/offline/tool-failure.js';
 import type { Command } from '../command-tree.js';
 import { bool } from '../flags.js';
-import { exitCode, failed } from './failure.js';
+import { exitCode, fail } from './failure.js';
 import { ProgressLine } from './progress-line.js';
 import { dataDirError, dataDirFlag, directoryFlags, walDirFlag } from './stopped-directory.js';
 
@@ -25,17 +25,17 @@ export const saveCommand: Command = {
     const [file] = args;
     const dataDir = flags.get('data-dir') ?? '';
     if (file === undefined || args.length > 1)
-      return failed(output, exitCode.badArguments, 'snapshot save requires exactly one argument');
+      return fail(output, exitCode.badArguments, 'snapshot save requires exactly one argument');
     if (dataDir === '')
-      return failed(
+      return fail(
         output,
         exitCode.badArguments,
         'snapshot save requires --data-dir: it works on a stopped member. Use quoratectl snapshot save for a running one',
       );
     const error = await dataDirError(dataDir);
-    if (error !== undefined) return failed(output, exitCode.failed, error);
+    if (error !== undefined) return fail(output, exitCode.failed, error);
     if (existsSync(file) && statSync(file).isDirectory())
-      return failed(
+      return fail(
         output,
         exitCode.failed,
         `${file} is a directory: specify a file, such as ${join(file, 'backup.db')}`,
@@ -55,15 +55,15 @@ export const saveCommand: Command = {
       return 0;
     } catch (cause) {
       line.end();
-      const writeError = writeFailure(file, cause);
-      if (writeError !== undefined) return failed(output, exitCode.failed, writeError.message);
+      const writeError = diskWriteErrorOf(file, cause);
+      if (writeError !== undefined) return fail(output, exitCode.failed, writeError.message);
       // System errors other than EIO do not indicate damage, so they get no advice.
       const isSystemError = cause instanceof Error && 'syscall' in cause && !cause.message.startsWith('EIO');
       const advice =
         despiteDamage || isSystemError
           ? ''
           : `\n${shellCommand('quorateutl verify', directoryFlags(flags))} lists all damage. --despite-damage saves what can be read.`;
-      return failed(output, exitCode.failed, `${errorText(cause)}${advice}`);
+      return fail(output, exitCode.failed, `${errorText(cause)}${advice}`);
     }
   },
 };

@@ -10,7 +10,7 @@ import { BoltError } from '../../wire/bolt/format.js';
 import type { Command, FlagValues, Output } from '../command-tree.js';
 import { isFormat } from '../formats.js';
 import { table } from '../table.js';
-import { exitCode, failed } from './failure.js';
+import { exitCode, fail } from './failure.js';
 import { restoreFlags, restoreTarget } from './restore-flags.js';
 import { saveCommand } from './save-command.js';
 
@@ -21,23 +21,23 @@ const statusCommand: Command = {
   async run(args, flags, output) {
     const [file] = args;
     if (file === undefined || args.length > 1) {
-      return failed(output, exitCode.badArguments, 'snapshot status requires exactly one argument');
+      return fail(output, exitCode.badArguments, 'snapshot status requires exactly one argument');
     }
     try {
       rejectDatabasePlaceholder(file);
       statSync(file);
     } catch (cause) {
-      return failed(output, exitCode.failed, errorText(cause));
+      return fail(output, exitCode.failed, errorText(cause));
     }
     let status: DatabaseStatus;
     const format = flags.get('write-out') ?? '';
-    if (!isFormat(format)) return failed(output, exitCode.badFeature, 'unsupported output format');
+    if (!isFormat(format)) return fail(output, exitCode.badFeature, 'unsupported output format');
     try {
       status = databaseStatus(file);
     } catch (cause) {
-      return failed(output, exitCode.failed, damageText(cause));
+      return fail(output, exitCode.failed, damageText(cause));
     }
-    if (format === 'protobuf') return failed(output, exitCode.badFeature, 'protobuf not supported as output format');
+    if (format === 'protobuf') return fail(output, exitCode.badFeature, 'protobuf not supported as output format');
     output.out(printDatabaseStatus(status, format));
     return 0;
   },
@@ -50,14 +50,14 @@ const restoreCommand: Command = {
   async run(args, flags, output) {
     const [file] = args;
     if (file === undefined || args.length > 1) {
-      return failed(output, exitCode.badArguments, 'snapshot restore requires exactly one argument');
+      return fail(output, exitCode.badArguments, 'snapshot restore requires exactly one argument');
     }
     const bumpRevision = Number(stringFlag(flags, 'bump-revision'));
     if (bumpRevision > 0 !== (stringFlag(flags, 'mark-compacted') === 'true')) {
-      return failed(output, exitCode.badArguments, '--mark-compacted required if --revision-bump > 0');
+      return fail(output, exitCode.badArguments, '--mark-compacted required if --revision-bump > 0');
     }
     if (!Number.isSafeInteger(bumpRevision))
-      return failed(output, exitCode.badArguments, '--bump-revision is out of range');
+      return fail(output, exitCode.badArguments, '--bump-revision is out of range');
     return restore(file, flags, bumpRevision, output);
   },
 };
@@ -71,19 +71,19 @@ export const snapshotCommand: Command = {
 
 async function restore(file: string, flags: FlagValues, bumpRevision: number, output: Output): Promise<number> {
   const target = await restoreTarget(flags);
-  if (!target.ok) return failed(output, exitCode.failed, target.why);
+  if (!target.ok) return fail(output, exitCode.failed, target.why);
   try {
     rejectDatabasePlaceholder(file);
     const error = await restoreDirectory({ ...target.value, file, bumpRevision });
-    return error === undefined ? 0 : failed(output, exitCode.failed, error);
+    return error === undefined ? 0 : fail(output, exitCode.failed, error);
   } catch (cause) {
-    return failed(output, exitCode.failed, cause instanceof BoltError ? damageText(cause) : errorText(cause));
+    return fail(output, exitCode.failed, cause instanceof BoltError ? damageText(cause) : errorText(cause));
   }
 }
 
 const stringFlag = (flags: FlagValues, name: string): string => flags.get(name) ?? '';
 
-/** Reports a single error, because what follows a damaged page cannot be checked. */
+/** Formats an integrity error. The count is always 1, because the check stops at the first damaged page. */
 function damageText(cause: unknown): string {
   if (!(cause instanceof BoltError)) return errorText(cause);
   if (cause.page === undefined) return cause.message;

@@ -7,7 +7,7 @@ import type { Finding } from '../../disk/offline/verify/findings.js';
 import { type VerifyReport, verify } from '../../disk/offline/verify/verify.js';
 import { catalogIn } from '../../disk/values/catalog-entries.js';
 import type { Command } from '../command-tree.js';
-import { exitCode, failed } from './failure.js';
+import { exitCode, fail } from './failure.js';
 import { ProgressLine } from './progress-line.js';
 import { dataDirError, dataDirFlag, directoryFlags, walDirFlag } from './stopped-directory.js';
 
@@ -18,12 +18,12 @@ export const verifyCommand: Command = {
   async run(args, flags, output) {
     const dataDir = flags.get('data-dir') ?? '';
     const format = flags.get('write-out') ?? '';
-    if (args.length > 0) return failed(output, exitCode.badArguments, 'verify takes no arguments, only --data-dir');
-    if (dataDir === '') return failed(output, exitCode.badArguments, 'verify requires --data-dir');
+    if (args.length > 0) return fail(output, exitCode.badArguments, 'verify takes no arguments, only --data-dir');
+    if (dataDir === '') return fail(output, exitCode.badArguments, 'verify requires --data-dir');
     if (format !== 'simple' && format !== 'json')
-      return failed(output, exitCode.badFeature, 'verify supports the output formats simple and json');
+      return fail(output, exitCode.badFeature, 'verify supports the output formats simple and json');
     const error = await dataDirError(dataDir);
-    if (error !== undefined) return failed(output, exitCode.failed, error);
+    if (error !== undefined) return fail(output, exitCode.failed, error);
     const line = new ProgressLine(`reading ${dataDir}`);
     const report = verify({ dataDir, walDir: flags.get('wal-dir') ?? '', progress: line.report });
     line.end();
@@ -59,7 +59,7 @@ function reportText(report: VerifyReport, directories: ShellFlags): string {
   return `${lines.map(visibleText).join('\n')}\n`;
 }
 
-/** The advice depends on which files are intact. */
+/** Returns recovery advice, based on which files are damaged. */
 function adviceFor(damages: readonly Finding[], directories: ShellFlags): string[] {
   const [log, values] = (['log', 'values'] as const).map((part) => damages.some((each) => each.part === part));
   const rescued =

@@ -7,7 +7,7 @@ import { recordType } from '../../wire/wal/format.js';
 import type { SegmentEnd, SegmentReader } from '../../wire/wal/segment-reader.js';
 import type { Command, Output } from '../command-tree.js';
 import { uint } from '../flags.js';
-import { exitCode, failed } from './failure.js';
+import { exitCode, fail } from './failure.js';
 import { recordText } from './record-text.js';
 import { dataDirError, dataDirFlag, walDirFlag } from './stopped-directory.js';
 
@@ -23,16 +23,16 @@ const dumpCommand: Command = {
   async run(args, flags, output) {
     const dataDir = flags.get('data-dir') ?? '';
     if (args.length > 0 || dataDir === '')
-      return failed(output, exitCode.badArguments, 'wal dump requires --data-dir and takes no arguments');
+      return fail(output, exitCode.badArguments, 'wal dump requires --data-dir and takes no arguments');
     const error = await dataDirError(dataDir);
-    if (error !== undefined) return failed(output, exitCode.failed, error);
+    if (error !== undefined) return fail(output, exitCode.failed, error);
     const directory = logFolderOf({ dataDir, walDir: flags.get('wal-dir') ?? '' });
     const to = Number(flags.get('to')) || Number.POSITIVE_INFINITY;
     try {
       readLogRecords(directory, new Printer(output, Number(flags.get('from')), to));
       return 0;
     } catch (cause) {
-      return failed(output, exitCode.failed, errorText(cause));
+      return fail(output, exitCode.failed, errorText(cause));
     }
   },
 };

@@ -7,7 +7,7 @@ test('beats per second', () => {
   mock.timers.enable({ apis: ['setTimeout'] });
   let beats = 0;
   const quickened: boolean[] = [];
-  const callTimer = new CallTimer({ tick: () => beats++, spedUp: (hadStopped) => void quickened.push(hadStopped) });
+  const callTimer = new CallTimer({ tick: () => beats++, onSpeedUp: (hadStopped) => void quickened.push(hadStopped) });
   const perSecond = () => {
     beats = 0;
     for (let i = 0; i < 40; i++) mock.timers.tick(25);

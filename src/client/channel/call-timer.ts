@@ -15,8 +15,8 @@ const idleTicksMax = 40;
 export interface CallTimerEvents {
   tick(): void;
   /** Called when the timer returns to its fast rate. Cached clock readings are stale by then. */
-  spedUp(wasStopped: boolean): void;
-  /** The timer has stopped, because there have been no calls for a while. */
+  onSpeedUp(wasStopped: boolean): void;
+  /** Called when the timer stops after an idle period. */
   stopped?(): void;
 }
 
@@ -55,7 +55,7 @@ export class CallTimer {
     const wasStopped = this.#intervalMs === 0;
     clearTimeout(this.#timer);
     this.#schedule(fastMs);
-    this.#events.spedUp(wasStopped);
+    this.#events.onSpeedUp(wasStopped);
   }
 
   #schedule(intervalMs: number): void {

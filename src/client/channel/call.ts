@@ -24,7 +24,7 @@ export interface CallSettings {
   readonly timeoutMs: number;
   /** Marks an internal call, which does not keep the process alive. */
   readonly isBackground?: boolean;
-  /** Marks a call that the restore check makes, and therefore does not hold back. */
+  /** Marks one of the restore check's own calls, which do not wait for that check. */
   readonly isRestoreCheck?: boolean;
   /** Marks a health probe. A probe's failure is expected, so it is neither retried nor reported. */
   readonly isProbe?: boolean;
@@ -50,7 +50,7 @@ export abstract class Call implements ClientEvents {
   /** The link and the token of the last attempt. */
   link: Link | undefined = undefined;
   token = '';
-  /** The epoch and revision of `History` when the call was sent. */
+  /** The `RestoreDetector`'s epoch and revision when the call was sent. */
   epoch = 0;
   seenRevision = 0;
   lastError: EtcdError | undefined = undefined;
@@ -92,7 +92,7 @@ export abstract class Call implements ClientEvents {
     return this.current?.ended === false;
   }
 
-  /** Whether only a part of a message has arrived. */
+  /** Whether a response message is partially received. */
   get isReceiving(): boolean {
     const { current } = this;
     if (current?.paused !== false) return false;

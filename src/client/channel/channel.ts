@@ -23,7 +23,7 @@ import type { Call, CallSettings } from './call.js';
 import { Credentials } from './credentials.js';
 import { Dispatcher } from './dispatcher.js';
 import { type Endpoint, endpointsOf } from './endpoint.js';
-import { type CallHeaders, headersFrom, headersOf } from './headers.js';
+import { type CallHeaders, callHeadersCallback, headersOf } from './headers.js';
 import { Links } from './links.js';
 import { type MethodTraits, needsLeader, traitsOf } from './method-traits.js';
 import { Monitor } from './monitor.js';
@@ -100,7 +100,7 @@ export class Channel implements Caller, Disposable {
     return this.#links.all.map(({ endpoint }) => endpoint.url);
   }
 
-  /** The URL of the endpoint that gets reads and streams now. */
+  /** The URL of the endpoint that reads and streams are currently routed to. */
   get currentEndpoint(): string | undefined {
     return this.#dispatcher.currentLink?.endpoint.url;
   }
@@ -114,7 +114,7 @@ export class Channel implements Caller, Disposable {
     return new Channel({ ...options, endpoints: this.endpoints, prefer: [endpoint] }, limits, this.#tls);
   }
 
-  /** Uses other endpoints from now on. Open streams are not disturbed. */
+  /** Replaces the endpoint list. Open streams are not affected. */
   useEndpoints(endpoints: string | readonly string[]): void {
     this.#configured = this.#endpointsOf(endpoints);
     this.#links.replace(this.#configured);
@@ -181,7 +181,7 @@ export class Channel implements Caller, Disposable {
     try {
       settings = this.#settingsOf(traits, { ...options, timeoutMs: options.timeoutMs ?? 0 }, !traits.isLocal);
     } catch (cause) {
-      // Watches and leases open their streams from timers, where an exception would end the process.
+      // Report the error on the stream. Watches and leases call this from timers, where a throw would crash.
       if (!(cause instanceof EtcdError)) throw cause;
       const failed = new DeferredStream<Request, Response>(events);
       queueMicrotask(() => failed.abandon(cause));
@@ -199,7 +199,7 @@ export class Channel implements Caller, Disposable {
 
   #settingsOf(traits: MethodTraits, options: CallOptions, needsLeaderByDefault: boolean): CallSettings {
     const { signal, endpoint, token, requireLeader = needsLeaderByDefault } = options;
-    const { timeoutMs = traits.isLong ? 0 : this.#dispatcher.defaultTimeoutMs } = options;
+    const { timeoutMs = traits.isLongRunning ? 0 : this.#dispatcher.defaultTimeoutMs } = options;
     checkMilliseconds('timeoutMs', timeoutMs);
     const link = endpoint === undefined ? undefined : this.#links.at(this.#endpointsOf(endpoint)[0] as Endpoint);
     return {
@@ -213,10 +213,10 @@ export class Channel implements Caller, Disposable {
     };
   }
 
-  #headersOf(own: CallHeaders | undefined): CallSettings['headers'] {
+  #headersOf(callHeaders: CallHeaders | undefined): CallSettings['headers'] {
     const { headers } = this.#options;
-    if (headers === undefined && own === undefined) return undefined;
-    const all = headersOf(typeof headers === 'function' ? headersFrom(headers) : headers, own);
+    if (headers === undefined && callHeaders === undefined) return undefined;
+    const all = headersOf(typeof headers === 'function' ? callHeadersCallback(headers) : headers, callHeaders);
     return all.length === 0 ? undefined : all;
   }
 

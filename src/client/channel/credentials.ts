@@ -15,11 +15,11 @@ import type { ClientChannelOptions } from './options.js';
 /** A user with a password, or a token that was obtained elsewhere. */
 export type AuthCredentials = { readonly user: string; readonly password: string } | { readonly token: string };
 
-/** Timeouts cause a login at most this often, because checking a password adds to the load of a busy cluster. */
+/** The minimum interval between logins triggered by timeouts. Password checks add load to a busy cluster. */
 const timeoutLoginIntervalMs = 5_000;
 
 export class Credentials {
-  /** Like etcd's clients, this ignores a user without a password. */
+  /** Whether there are credentials to log in with. As in etcd's clients, a user without a password is ignored. */
   readonly canLogIn: boolean;
   /** The current auth token, or an empty string. */
   token: string;
@@ -40,7 +40,7 @@ export class Credentials {
     this.isReady = !this.canLogIn;
   }
 
-  /** Whether a rejected password may be due to a rotation: it came from a callback that has worked before. */
+  /** Whether a rejected password may be due to a rotation: the credentials callback has worked before. */
   get mayBeRotating(): boolean {
     return this.#callback !== undefined && this.#hasLoggedIn;
   }

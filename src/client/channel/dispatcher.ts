@@ -64,7 +64,7 @@ export class Dispatcher {
   readonly #resume: (nowMs: number) => void;
   readonly #callTimer = new CallTimer({
     tick: () => this.#onTick(),
-    spedUp: (wasStopped) => (wasStopped ? this.#resume : this.#tick)(this.nowMs()),
+    onSpeedUp: (wasStopped) => (wasStopped ? this.#resume : this.#tick)(this.nowMs()),
     stopped: () => this.monitor.rested(),
   });
   readonly #calls = new SerialMap<Call>();
@@ -130,27 +130,27 @@ export class Dispatcher {
     if (wasOpen && call.settings.isBackground !== true) this.#callTimer.release(call.isStream);
   }
 
-  /** Called with the bytes of a unary call's response, also in the proxy. */
+  /** Passes a unary call's raw response to the failover logic. The proxy calls this too. */
   received(call: RequestCall, response: Bytes): void {
     this.#failover.received(call, response);
   }
 
-  /** Called with each response. */
-  responded(call: Call, request: Bytes, response: WithHeader): void {
+  /** Handles a decoded response: clears the last error, and tracks the revision and the Raft term. */
+  onResponse(call: Call, request: Bytes, response: WithHeader): void {
     if (call.settings.isProbe !== true) this.monitor.lastError = undefined;
     if (call.settings.traits.path === leaseService.leaseGrant.path) grantSentMs.set(response, call.sentMs);
     if (response.header === undefined) return;
-    // An endpoint that the user has named for one call may belong to another cluster.
+    // Skip restore detection for calls pinned to an endpoint, which may belong to another cluster.
     if (call.settings.link === undefined) this.history?.observe(call, call.settings.traits.path, request, response);
     this.#router.observeTerm(response.header.raftTerm);
   }
 
   /** Called when a call that was sent has timed out, or its caller has given up. */
-  gaveUp(call: Call): void {
-    this.#failover.gaveUp(call, this.nowMs());
+  onAbandoned(call: Call): void {
+    this.#failover.onAbandoned(call, this.nowMs());
   }
 
-  /** Called when the member of the call's last attempt has shown that it cannot serve. */
+  /** Tells the router that the member that received the call's last attempt cannot serve requests. */
   rejected({ link }: Call): void {
     if (link !== undefined) this.#router.rejected(link, this.nowMs());
   }
@@ -198,7 +198,7 @@ export class Dispatcher {
       case 'loggedIn':
         if (settings.token !== undefined) return false;
         if (++call.logins > loginsMax) return false;
-        // A member that has just started may have forgotten tokens that others know.
+        // After repeated failures, avoid this member. It may have restarted and lost tokens that others still accept.
         if (call.logins > 1) this.rejected(call);
         // A token was sent, so the empty user name is in the request itself. A login would not help.
         if (error.is('userEmpty') && call.token !== '') return false;
@@ -230,8 +230,8 @@ export class Dispatcher {
       if (call.waitingSinceMs === 0) call.waitingSinceMs = this.nowMs();
       return false;
     }
-    const awaitsCheck = this.history?.isBlocking === true && waitsForCheck(call.settings);
-    if (awaitsCheck || (pinned === undefined && this.#failover.holdsBack(call, link, nowMs))) {
+    const awaitsCheck = this.history?.isBlocking === true && needsRestoreCheck(call.settings);
+    if (awaitsCheck || (pinned === undefined && this.#failover.shouldDelay(call, link, nowMs))) {
       call.waitingSinceMs = 0;
       return false;
     }
@@ -289,7 +289,7 @@ export class Dispatcher {
     const nowMs = this.nowMs();
     this.#tick(nowMs);
     this.#failover.tick(this.#calls.values(), nowMs);
-    if (this.#router.isSearching) this.#callTimer.speedUp();
+    if (this.#router.isProbingAll) this.#callTimer.speedUp();
     if (this.#waiting.size > 0) this.processQueue();
   }
 
@@ -368,5 +368,5 @@ export class Dispatcher {
   }
 }
 
-const waitsForCheck = ({ needsLeader, traits, link, isRestoreCheck }: CallSettings): boolean =>
+const needsRestoreCheck = ({ needsLeader, traits, link, isRestoreCheck }: CallSettings): boolean =>
   needsLeader && traits.needsToken && link === undefined && isRestoreCheck !== true;

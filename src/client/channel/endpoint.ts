@@ -1,6 +1,6 @@
 /**
- * Reads endpoints as users write them: `http://10.0.0.1:2379`, `10.0.0.1:2379`, `unix:///run/etcd.sock`. It accepts what
- * etcd's client accepts, except as docs/reference/compatibility.md says.
+ * Parses endpoints such as `http://10.0.0.1:2379`, `10.0.0.1:2379`, `unix:///run/etcd.sock`. It accepts what etcd's
+ * client accepts, except as docs/reference/compatibility.md says.
  */
 import { basename } from 'node:path';
 import { canonicalHost, joinHostPort } from '../../base/addresses/ip.js';
@@ -49,7 +49,7 @@ function endpointOf(text: string, isSecureByDefault: boolean): Endpoint {
   if (scheme !== undefined && scheme !== 'http' && scheme !== 'https')
     throw new Error(`invalid endpoint ${quote(text)}: its scheme must be http, https, unix or unixs`);
   const rest = scheme === undefined ? text : text.slice(`${scheme}://`.length);
-  // A URL may name a user, which is ignored.
+  // Reject embedded credentials. Only a URL with a user name and no password is allowed, and the name is ignored.
   if ((scheme === undefined ? /^[^/?#]*@/ : /:.*@/).test(rest))
     throw new Error(
       `invalid endpoint ${quote(text.replace(/^.*@|\/$/g, ''))}: pass the user and password as separate options`,
@@ -61,7 +61,7 @@ function endpointOf(text: string, isSecureByDefault: boolean): Endpoint {
 
 function unixEndpoint(scheme: string, name: string): Endpoint {
   const [url, file] = [`${scheme}://${name}`, basename(name)];
-  // The socket may not exist yet, so each attempt to connect looks for it.
+  // Resolve the path on every dial, because the socket may not exist yet.
   const addr = {
     get path() {
       return socketPathOf(name);
@@ -84,7 +84,7 @@ function tcpEndpoint(scheme: string, rest: string, text: string): Endpoint {
   if (!address.ok || /^(?:$|\/)/.test(rest))
     throw new Error(`invalid endpoint ${quote(text)}: it must have the form "host:port"`);
   if (/[/?#]./.test(rest)) throw new Error(`invalid endpoint ${quote(text)}: it must not have a path`);
-  // `:2379` is this machine, as in Go.
+  // An empty host, as in `:2379`, means localhost, as in Go.
   const name = address.value.host || '127.0.0.1';
   const host = name.includes(':') ? canonicalHost(name) : asciiName(name).toLowerCase();
   const { port = defaultPort } = address.value;

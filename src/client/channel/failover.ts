@@ -2,7 +2,7 @@
  * Connects the `Router` to the open calls. It reports how long they have waited, sends the router's probes, and moves
  * calls away from failed endpoints.
  *
- * A read is hedged, and the first response wins. A write is not, because it may have been applied, unless it revokes
+ * A read is hedged, and the first response wins. A write may have been applied, so it is not hedged, except to revoke
  * one of the `FreshLeases`. A stream's owner is notified, because only it knows where to resume.
  */
 import type { Bytes } from '../../base/bytes.js';
@@ -24,18 +24,18 @@ const stallMs = 2_000;
 /** A tick ignores calls younger than this. */
 const callAgeMsMin = 200;
 /**
- * A longer gap between two ticks means that this process was paused, and may have unread responses. Only the first of
- * several such ticks is skipped, because a program may block its event loop all the time.
+ * A longer gap between ticks means that the process was paused and may have unread responses, so the tick is skipped.
+ * Further late ticks in a row are not skipped, because some programs block their event loop constantly.
  */
 const pauseGapMs = 1_000;
 /** How long a call may wait for an endpoint to prove healthy. It waits at most a third of its own timeout. */
-const proofWaitMs = 1_500;
+const probeWaitMsMax = 1_500;
 /** Probes trigger a login at most this often, because logins are costly and an endpoint may reject every token. */
 const loginIntervalMs = 30_000;
 
 const probeSettings = { timeoutMs: 10_000, isBackground: true, isProbe: true } as const;
 /** In order of precedence, lowest first. An endpoint gets the highest value among its calls. */
-const waits: readonly Wait[] = ['none', 'quiet', 'slow', 'overdue', 'receiving'];
+const waitPrecedence: readonly Wait[] = ['none', 'quiet', 'slow', 'overdue', 'receiving'];
 
 export interface FailoverHost {
   call<Request, Response>(
@@ -67,7 +67,7 @@ export class Failover {
   }
 
   /** Whether a call should wait until `link` is known to be healthy, because the call cannot move once it is sent. */
-  holdsBack(call: Call, link: Link, nowMs: number): boolean {
+  shouldDelay(call: Call, link: Link, nowMs: number): boolean {
     if (link.health.state !== 'unproven') return false;
     const { traits, needsLeader, timeoutMs } = call.settings;
     const isPinned =
@@ -76,7 +76,7 @@ export class Failover {
     return (
       isPinned &&
       nowMs - call.createdMs < shareMs &&
-      this.router.awaitsProof(link, Math.min(shareMs, proofWaitMs), nowMs)
+      this.router.shouldAwaitProbe(link, Math.min(shareMs, probeWaitMsMax), nowMs)
     );
   }
 
@@ -84,21 +84,21 @@ export class Failover {
     const { path } = settings.traits;
     this.#freshLeases.observe(path, request, response);
     if (link === undefined || isHedged || settings.link !== undefined) return;
-    if (settings.isBackground !== true) link.respondedMs = link.heardMs;
-    if (!link.health.needsProof || !provesHealth(path, request)) return;
+    if (settings.isBackground !== true) link.respondedMs = link.lastReceivedMs;
+    if (!link.health.needsProbe || !provesHealth(path, request)) return;
     this.router.served(link, performance.now());
     this.#host.changed();
   }
 
   /** Called when a call that was sent has timed out, or its caller has given up. */
-  gaveUp({ link, settings, createdMs }: Call, nowMs: number): void {
+  onAbandoned({ link, settings, createdMs }: Call, nowMs: number): void {
     if (link?.isOpen !== true || settings.link !== undefined) return;
     // In an idle cluster, an etcd member can respond to probes while its stalled disk blocks all logins.
     if (settings.traits.path === loginPath) this.router.failed(link, nowMs);
     else this.router.timedOut(link, nowMs - createdMs, nowMs);
   }
 
-  /** `calls` must be ordered oldest first. */
+  /** Reports wait times to the router, hedges stuck calls and notifies stalled streams. `calls` is oldest first. */
   tick(calls: Iterable<Call>, nowMs: number): void {
     const isLate = nowMs - this.#tickedMs > pauseGapMs;
     const wasPaused = isLate && !this.#wasLate;
@@ -112,8 +112,8 @@ export class Failover {
       const { link, settings } = call;
       if (link === undefined || !call.isInFlight || settings.link !== undefined) continue;
       const wait = waitOf(call, link, nowMs);
-      if (waits.indexOf(wait) > waits.indexOf(waitAt(link))) waitsAt.set(link, wait);
-      if (settings.traits.isRenewal) link.renewingMs = nowMs;
+      if (waitPrecedence.indexOf(wait) > waitPrecedence.indexOf(waitAt(link))) waitsAt.set(link, wait);
+      if (settings.traits.isRenewal) link.lastRenewingMs = nowMs;
       if (wait === 'overdue') link.connection?.http2.suspect();
       waiting.set(call, link);
     }
@@ -129,7 +129,7 @@ export class Failover {
   #hedgeIfDue(call: RequestCall, link: Link, nowMs: number): void {
     if (nowMs - call.sentMs < Math.min(stallMs, call.settings.timeoutMs / 2 || stallMs)) return;
     if (link.health.state !== 'failed' && nowMs - Math.max(link.respondedMs, call.sentMs) < stallMs) return;
-    if (!call.expectsPromptReply || call.hasEarlierAttempt) return;
+    if (!call.expectsPromptReply || call.hasPendingEarlierAttempt) return;
     const other = this.router.route(false, nowMs);
     if (other === undefined || other === link || other.health.isUnresponsive(nowMs)) return;
     if (this.#canHedge(call)) this.#host.hedge(call, other);
@@ -141,10 +141,10 @@ export class Failover {
     if (link.health.state !== 'failed') return;
     const isAlive = link.pingWaitMs(nowMs) < stallMs;
     const isAbandoned =
-      call.settings.needsLeader && nowMs - link.streamedMs >= stallMs && this.router.isAbandoned(link, nowMs);
+      call.settings.needsLeader && nowMs - link.streamedMs >= stallMs && this.router.shouldMoveStreams(link, nowMs);
     if (isAlive && !isAbandoned && call.overdueMs === undefined) return;
     const other = this.router.route(call.settings.traits.isWrite, nowMs);
-    if (other !== link && other?.health.needsProof === false) call.notifyStalled(isAlive);
+    if (other !== link && other?.health.needsProbe === false) call.notifyStalled(isAlive);
   }
 
   #canHedge({ settings: { traits }, request }: RequestCall): boolean {
@@ -161,7 +161,7 @@ export class Failover {
       () => 'served' as const,
       (cause: unknown) => this.#resultOf(cause, link, needsToken),
     );
-    this.router.probed(link, result, performance.now());
+    this.router.onProbeResult(link, result, performance.now());
     this.#host.changed();
   }
 
@@ -185,7 +185,7 @@ export class Failover {
   }
 }
 
-/** Borrows an accepted token for a proxy, which has none. etcd may hang on a token that it has not accepted before. */
+/** Returns a token from a working stream, for a proxy, which has none of its own. etcd may hang on an untried token. */
 function tokenOfStreams(calls: Iterable<Call>): string {
   let newest = '';
   for (const call of calls) if (call instanceof StreamCall && call.hasResponded) newest = call.token || newest;
@@ -202,8 +202,8 @@ const unhealthyCodes: ReadonlySet<number> = new Set([unavailable, deadlineExceed
 function waitOf(call: Call, link: Link, nowMs: number): Wait {
   const { sentMs, settings } = call;
   const { failedMs } = link.health;
-  if (call.isReceiving && nowMs - link.heardMs < stallMs) return 'receiving';
-  if (call instanceof RequestCall && call.expectsPromptReply && !settings.traits.isLong) {
+  if (call.isReceiving && nowMs - link.lastReceivedMs < stallMs) return 'receiving';
+  if (call instanceof RequestCall && call.expectsPromptReply && !settings.traits.isLongRunning) {
     if (sentMs > failedMs && nowMs - Math.max(sentMs, link.respondedMs) >= stallMs) return 'overdue';
     return nowMs - sentMs >= slowMs ? 'slow' : 'none';
   }

@@ -10,7 +10,7 @@ import { leaseService } from '../../gen/api.js';
 import { decode } from '../../wire/proto/table-codec.js';
 
 const { leaseGrant, leaseRevoke } = leaseService;
-/** Leases expire unnoticed, so the older half is forgotten at this count. */
+/** At this size, the older half of the IDs is evicted. The client is not told when a lease expires. */
 const leasesMax = 20_000;
 
 export class FreshLeases {

@@ -1,4 +1,4 @@
-/** Headers that the user adds to calls: gRPC's metadata. */
+/** Validates and merges user-supplied call headers (gRPC metadata). */
 import type { Header } from '../../wire/http2/hpack-encoder.js';
 import { callbackFailed } from '../errors.js';
 
@@ -39,7 +39,7 @@ export function headersOf(...all: readonly (CallHeaders | undefined)[]): readonl
 }
 
 /** Calls the `headers` callback. If it fails, the error is `unavailable`, so that watches and leases try again. */
-export function headersFrom(callback: () => CallHeaders): CallHeaders {
+export function callHeadersCallback(callback: () => CallHeaders): CallHeaders {
   try {
     const headers = callback();
     headersOf(headers);

@@ -1,8 +1,8 @@
 /**
- * The latest change of a key that a client has seen, in any response.
+ * Tracks the most recent write that the client has seen in any response, to detect a restore.
  *
- * History never changes, so the cluster must still know of this change. If a restore has lost any change that the client
- * has seen, it has lost this one. That reveals a restored cluster even after its revision has passed the old one.
+ * A restore that lost any write the client has seen also lost this one. Reading it back therefore detects the restore,
+ * even after the cluster's revision has passed the old one.
  */
 import { type Bytes, equalBytes, noBytes } from '../../base/bytes.js';
 import {
@@ -20,7 +20,7 @@ import { decode } from '../../wire/proto/table-codec.js';
 /** A change to a key. As in a watch event, version 0 means a deletion. `value` is empty if it was not recorded. */
 export type Write = Pick<KeyValue, 'key' | 'value' | 'modRevision' | 'version'>;
 
-/** Copying a longer value would slow reads down. */
+/** The longest value that is recorded. Copying longer ones would slow reads down. */
 const copiedBytesMax = 64;
 
 export class LastWrite {
@@ -31,7 +31,7 @@ export class LastWrite {
   /** The branch that ran, if the request was a transaction. */
   #branch: 'success' | 'failure' | undefined = undefined;
 
-  /** `revision` is the one in the header of the response. */
+  /** Records the newest write in a response. `revision` is the response header's revision. */
   observe(path: string, request: Bytes, response: object, revision: number): void {
     if (revision <= this.#revision) return;
     if (path === kvService.put.path) this.#recordWrite(revision, request, undefined);
@@ -60,7 +60,7 @@ export class LastWrite {
     }
   }
 
-  /** The bytes are copied, because the application may overwrite them, and the response may be large. */
+  /** Records a copy of `pair`, because the application may overwrite its bytes, and the response may be large. */
   #recordPair(pair: KeyValue | undefined): void {
     if (pair === undefined || pair.modRevision <= this.#revision) return;
     const { key, value, modRevision, version } = pair;
@@ -74,7 +74,7 @@ export class LastWrite {
     };
   }
 
-  /** Undefined if the client has seen no change. */
+  /** The most recent write, or undefined if the client has seen none. */
   get write(): Write | undefined {
     if (this.#revision === 0 || this.#write !== undefined) return this.#write;
     const put =

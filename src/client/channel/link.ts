@@ -10,7 +10,7 @@ import { backoffMs } from './backoff.js';
 import type { Endpoint } from './endpoint.js';
 import { Health } from './router.js';
 
-/** Makes connections. `lost` is called once when a connection takes no more calls. */
+/** Dials an endpoint. `lost` is called once, when the connection stops accepting calls. */
 export type Connect = (endpoint: Endpoint, lost: (reason: string) => void) => Promise<ClientConnection>;
 
 export interface LinkEvents {
@@ -40,7 +40,7 @@ export class Link {
   /** When the member last responded to a caller's request, and when it last sent data, such as events, on a stream. */
   respondedMs = 0;
   streamedMs = 0;
-  renewingMs = Number.NEGATIVE_INFINITY;
+  lastRenewingMs = Number.NEGATIVE_INFINITY;
   #isDialing = false;
   #dialedMs = Number.NEGATIVE_INFINITY;
   #nextDialMs = Number.NEGATIVE_INFINITY;
@@ -55,7 +55,7 @@ export class Link {
     readonly events: LinkEvents,
   ) {}
 
-  /** Why there is no connection, with a guess if `http` and `https` may be mixed up. */
+  /** Explains why there is no connection, with a hint if the endpoint may need `http` instead of `https`. */
   get errorText(): string {
     const { error, endpoint } = this;
     if (!endpoint.isSecure) return error || 'no answer';
@@ -107,7 +107,7 @@ export class Link {
   }
 
   #connected(connection: ClientConnection): void {
-    // The old connection may have acknowledged its ping while this one was being made.
+    // Keep the old connection if it acknowledged its ping while the new one was being dialed.
     if (this.isOpen && this.connection?.http2.pingSentMs === -1) return connection.drain();
     this.#dropUnresponsive();
     this.connection = connection;
@@ -130,7 +130,7 @@ export class Link {
   }
 
   /** When the member last sent anything but window updates. */
-  get heardMs(): number {
+  get lastReceivedMs(): number {
     return this.connection?.http2.lastReceivedMs ?? 0;
   }
 
@@ -146,7 +146,7 @@ export class Link {
    */
   checkPing(timeoutMs: number, nowMs: number): void {
     if (!this.isOpen || this.pingWaitMs(nowMs) < timeoutMs) return;
-    if (nowMs - this.renewingMs > renewingMsMax) this.#dropUnresponsive();
+    if (nowMs - this.lastRenewingMs > renewingMsMax) this.#dropUnresponsive();
     else if (!this.#isDialing && nowMs >= this.#nextDialMs) this.dial(nowMs);
   }
 
@@ -186,10 +186,10 @@ export class Link {
   /** Returns `head` plus the caller's headers. The result is not cached, because they may differ for each call. */
   headWith({ path, headers, timeoutMs }: CallHead, added: readonly Header[]): CallHead {
     const { authority, isSecure } = this.endpoint;
-    const own = headers.filter(({ name }) => name === 'token' || name === 'hasleader');
+    const builtIn = headers.filter(({ name }) => name === 'token' || name === 'hasleader');
     return new CallHead(path, authority, {
       scheme: isSecure ? 'https' : 'http',
-      metadata: [...own, ...added],
+      metadata: [...builtIn, ...added],
       timeoutMs,
     });
   }

@@ -6,7 +6,7 @@ import type { SrvSource } from './srv-source.js';
 export class Links {
   #links: readonly Link[] = [];
   /** Links to endpoints outside the configured list, by URL. */
-  readonly #others = new Map<string, Link>();
+  readonly #unlisted = new Map<string, Link>();
   #preferred: readonly Endpoint[] = [];
   readonly #connect: Connect;
   readonly #events: LinkEvents;
@@ -23,7 +23,7 @@ export class Links {
     return this.#links;
   }
 
-  /** Sets endpoints that come first, and that `replace` keeps. */
+  /** Sets the preferred endpoints. They are ordered first, and `replace` does not remove them. */
   prefer(endpoints: readonly Endpoint[]): void {
     this.#preferred = endpoints;
     this.replace([]);
@@ -45,8 +45,8 @@ export class Links {
   at(endpoint: Endpoint): Link {
     const configured = this.#links.find(({ endpoint: { url } }) => url === endpoint.url);
     if (configured !== undefined) return configured;
-    const link = this.#others.get(endpoint.url) ?? new Link(endpoint, this.#connect, this.#events);
-    this.#others.set(endpoint.url, link);
+    const link = this.#unlisted.get(endpoint.url) ?? new Link(endpoint, this.#connect, this.#events);
+    this.#unlisted.set(endpoint.url, link);
     return link;
   }
 
@@ -66,6 +66,6 @@ export class Links {
   }
 
   checkPings(timeoutMs: number, nowMs: number): void {
-    for (const link of [...this.#links, ...this.#others.values()]) link.checkPing(timeoutMs, nowMs);
+    for (const link of [...this.#links, ...this.#unlisted.values()]) link.checkPing(timeoutMs, nowMs);
   }
 }

@@ -29,37 +29,37 @@ export class Login {
   /** Resolves once the client is logged in, or needs no login. */
   run(timeoutMs: number): Promise<void> {
     if (this.#credentials.isReady && !this.#credentials.mayBeStale) return Promise.resolve();
-    this.#running ??= this.#tokenOf(timeoutMs).then(
+    this.#running ??= this.#fetchToken(timeoutMs).then(
       ({ user, token }) => this.#succeeded(user, token),
       (cause: unknown) => this.#failed(cause),
     );
     return this.#running;
   }
 
-  /** Replaces a token that still works. No call waits for this, and a failure changes nothing. */
+  /** Refreshes the token in the background. Calls keep using the old token, and errors are ignored. */
   async renew(timeoutMs: number): Promise<void> {
     const credentials = this.#credentials;
     const before = credentials.token;
     if (!credentials.canLogIn) return;
-    const renewed = await this.#tokenOf(timeoutMs).catch(() => undefined);
+    const renewed = await this.#fetchToken(timeoutMs).catch(() => undefined);
     const isUnchanged = credentials.token === before && credentials.isReady && !credentials.mayBeStale;
     if (renewed !== undefined && isUnchanged) this.#succeeded(renewed.user, renewed.token);
   }
 
-  async #tokenOf(timeoutMs: number) {
+  async #fetchToken(timeoutMs: number) {
     const auth = await this.#credentials.current(timeoutMs);
     try {
-      return await this.#tokenFor(auth, timeoutMs);
+      return await this.#authenticate(auth, timeoutMs);
     } catch (cause) {
       if (!(cause instanceof EtcdError && cause.is('authFailed'))) throw cause;
       // The password may have been rotated during this login, so retry if the credentials have changed.
       const latest = await this.#credentials.current(timeoutMs);
       if (isDeepStrictEqual(latest, auth)) throw cause;
-      return this.#tokenFor(latest, timeoutMs);
+      return this.#authenticate(latest, timeoutMs);
     }
   }
 
-  async #tokenFor(auth: AuthCredentials, timeoutMs: number) {
+  async #authenticate(auth: AuthCredentials, timeoutMs: number) {
     if ('token' in auth) return { user: undefined, token: auth.token };
     return { user: auth.user, token: await this.#host.authenticate(auth.user, auth.password, timeoutMs) };
   }
@@ -74,7 +74,7 @@ export class Login {
   #failed(thrown: unknown): void {
     this.#running = undefined;
     const cause = thrown instanceof EtcdError ? thrown : new EtcdError(grpcCode.unknown, errorText(thrown));
-    // Like etcd's clients, this ignores a login that the cluster does not need.
+    // If auth is disabled, continue without a token, as etcd's clients do.
     if (cause.is('authNotEnabled')) return this.#succeeded(undefined, '');
     // Report a transient error during a password rotation, so that watches and waits retry instead of failing.
     const isRotating = cause.is('authFailed') && this.#credentials.mayBeRotating;

@@ -33,7 +33,7 @@ export const loginPath = '/etcdserverpb.Auth/Authenticate';
 
 export interface MethodTraits {
   readonly path: string;
-  readonly isLong: boolean;
+  readonly isLongRunning: boolean;
   readonly isWrite: boolean;
   readonly isLocal: boolean;
   readonly isRenewal: boolean;
@@ -48,7 +48,7 @@ export function traitsOf(path: string): MethodTraits {
   if (traits === undefined) {
     traits = {
       path,
-      isLong: longRunning.has(path),
+      isLongRunning: longRunning.has(path),
       isWrite: writes.has(path),
       isLocal: local.has(path),
       isRenewal: path === '/etcdserverpb.Lease/LeaseKeepAlive',

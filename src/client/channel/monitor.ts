@@ -84,26 +84,26 @@ export class Monitor {
   }
 
   dialing(): void {
-    if (this.#connections === 0) this.#enter(this.#hasConnected ? 'reconnecting' : 'connecting');
+    if (this.#connections === 0) this.#setState(this.#hasConnected ? 'reconnecting' : 'connecting');
   }
 
   connected(endpoint: string): void {
     this.#connections++;
     this.#hasConnected = true;
-    this.#enter('connected');
+    this.#setState('connected');
     this.emit('connect', { endpoint });
   }
 
   disconnected(endpoint: string, reason: string, hasCalls: boolean): void {
-    // The connection's streams have already failed, and are waiting to retry.
+    // Streams that failed with the connection are no longer open calls, but `lastError` shows that they will retry.
     const isNeeded = hasCalls || this.lastError !== undefined;
-    if (--this.#connections === 0) this.#enter(isNeeded ? 'reconnecting' : 'idle');
+    if (--this.#connections === 0) this.#setState(isNeeded ? 'reconnecting' : 'idle');
     this.emit('disconnect', { endpoint, reason });
   }
 
   /** Called when the client has been idle for a while, and so has stopped trying to connect. */
   rested(): void {
-    if (this.#connections === 0) this.#enter('idle');
+    if (this.#connections === 0) this.#setState('idle');
   }
 
   retrying(error: EtcdError, delayMs: number): void {
@@ -113,11 +113,11 @@ export class Monitor {
 
   closed(): void {
     if (this.#state === 'closed') return;
-    this.#enter('closed');
+    this.#setState('closed');
     this.emit('close');
   }
 
-  #enter(state: ConnectionState): void {
+  #setState(state: ConnectionState): void {
     if (this.#state === state || this.#state === 'closed') return;
     this.#state = state;
     this.emit('state', state);

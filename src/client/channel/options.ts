@@ -1,4 +1,4 @@
-/** How a client reaches its cluster. */
+/** Connection options for a client. */
 
 import type { Logger } from '../../base/logger.js';
 import { checkMilliseconds } from '../../base/option-checks.js';
@@ -10,9 +10,9 @@ import type { CallHeaders } from './headers.js';
 
 export interface ChannelOptions {
   /**
-   * Any of the members: `http://10.0.0.1:2379`, `https://...`, `unix:///run/etcd.sock`, `unixs://...`, or
-   * `10.0.0.1:2379`, which uses TLS if `tls` is set. A string may hold several, separated by commas. Default
-   * `127.0.0.1:2379`.
+   * The addresses of one or more members: `http://10.0.0.1:2379`, `https://...`, `unix:///run/etcd.sock`,
+   * `unixs://...`, or `10.0.0.1:2379`, which uses TLS if `tls` is set. A string may hold several, separated by commas.
+   * Default `127.0.0.1:2379`.
    */
   readonly endpoints?: string | readonly string[] | undefined;
   /**

@@ -26,7 +26,7 @@ export abstract class RequestCall extends Call {
     return this.earlierAttempts.length > 0;
   }
 
-  get hasEarlierAttempt(): boolean {
+  get hasPendingEarlierAttempt(): boolean {
     return this.earlierAttempts.some(({ ended }) => !ended);
   }
 

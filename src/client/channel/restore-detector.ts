@@ -54,9 +54,9 @@ export class RestoreDetector {
   isBlocking = false;
   readonly #host: RestoreDetectorHost;
   #clusterId = 0n;
-  #term: ResponseHeader | undefined = undefined;
+  #termHeader: ResponseHeader | undefined = undefined;
   #lastWrite = new LastWrite();
-  #unchecked: HistoryState | undefined = undefined;
+  #stateToVerify: HistoryState | undefined = undefined;
   #isChecking = false;
   #timer: NodeJS.Timeout | undefined = undefined;
 
@@ -72,13 +72,13 @@ export class RestoreDetector {
     const { clusterId, revision } = header;
     if (clusterId !== this.#clusterId) this.#observeCluster(header);
     else if (revision < call.seenRevision && revision > 0) {
-      if (showsCurrentRevision(path, request)) this.#reset(regressionText(call.seenRevision, revision), header);
-      else this.#unchecked ??= this.#state();
+      if (guaranteesCurrentRevision(path, request)) this.#reset(regressionText(call.seenRevision, revision), header);
+      else this.#stateToVerify ??= this.#historyState();
     }
     if (revision > this.revision) this.revision = revision;
-    if (header.raftTerm > (this.#term?.raftTerm ?? 0)) this.#term = header;
+    if (header.raftTerm > (this.#termHeader?.raftTerm ?? 0)) this.#termHeader = header;
     this.#lastWrite.observe(path, request, reply, revision);
-    if (this.#unchecked !== undefined) this.#checkSoon();
+    if (this.#stateToVerify !== undefined) this.#checkSoon();
   }
 
   #observeCluster(header: ResponseHeader): void {
@@ -90,13 +90,13 @@ export class RestoreDetector {
   /** Called for each new connection. `isOnly` means that no other connection is open, as after a restore. */
   connected(isOnly: boolean): void {
     if (this.revision === 0) return;
-    this.#unchecked ??= this.#state();
+    this.#stateToVerify ??= this.#historyState();
     this.isBlocking ||= isOnly;
     void this.#check();
   }
 
-  #state(): HistoryState {
-    return { revision: this.revision, write: this.#lastWrite.write, term: this.#term };
+  #historyState(): HistoryState {
+    return { revision: this.revision, write: this.#lastWrite.write, term: this.#termHeader };
   }
 
   #checkSoon(): void {
@@ -104,19 +104,19 @@ export class RestoreDetector {
   }
 
   async #check(): Promise<void> {
-    const seen = this.#unchecked;
+    const seen = this.#stateToVerify;
     if (this.#isChecking || seen === undefined) return;
     const { epoch } = this;
     this.#isChecking = true;
-    this.#unchecked = undefined;
+    this.#stateToVerify = undefined;
     let isDone = true;
     try {
       const { header, difference } = await this.#compare(seen);
       if (difference !== undefined && epoch === this.epoch) this.#reset(difference, header);
     } catch {
-      // The next connection or response repeats the check.
+      // Retry the check on the next connection or response.
       isDone = false;
-      if (epoch === this.epoch) this.#unchecked = seen;
+      if (epoch === this.epoch) this.#stateToVerify = seen;
     }
     this.#isChecking = false;
     this.isBlocking = false;
@@ -185,9 +185,9 @@ export class RestoreDetector {
     const error = new HistoryResetError(detail, this.revision, header?.revision ?? 0);
     this.epoch++;
     this.revision = error.revision;
-    this.#term = header;
+    this.#termHeader = header;
     this.#lastWrite = new LastWrite();
-    this.#unchecked = undefined;
+    this.#stateToVerify = undefined;
     this.#host.reset(error);
   }
 }
@@ -202,7 +202,7 @@ const isDenied = (cause: unknown) => cause instanceof EtcdError && cause.is('per
  * Whether the response must have the current revision. A leasing proxy serves reads of single keys, and transactions of
  * such reads, from its cache: the value is current, but the header is old.
  */
-function showsCurrentRevision(path: string, request: Bytes): boolean {
+function guaranteesCurrentRevision(path: string, request: Bytes): boolean {
   if (path === kvService.range.path) {
     const { serializable, rangeEnd } = decode(RangeRequest, request);
     return !serializable && rangeEnd.length > 0;

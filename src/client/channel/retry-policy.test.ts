@@ -9,7 +9,7 @@ import { grpcCode } from '../../wire/grpc/service.js';
 import { encode } from '../../wire/proto/table-codec.js';
 import { canHedge, retryDecisionOf } from './retry-policy.js';
 
-const lost = { code: grpcCode.unavailable, text: 'connection lost', isUntouched: false };
+const lost = { code: grpcCode.unavailable, text: 'connection lost', isUnprocessed: false };
 const { put, range, txn } = kvService;
 const txnRepeat = (request: Init<TxnRequest>) => retryDecisionOf(txn.path, encode(TxnRequest, request), lost);
 const read = { requestRange: {} };
@@ -19,7 +19,7 @@ test('after a lost connection', () => {
   equal(retryDecisionOf(range.path, noBytes, lost), 'later');
   equal(retryDecisionOf(leaseService.leaseGrant.path, noBytes, lost), 'later');
   equal(retryDecisionOf(put.path, noBytes, lost), 'never');
-  equal(retryDecisionOf(put.path, noBytes, { ...lost, isUntouched: true }), 'later');
+  equal(retryDecisionOf(put.path, noBytes, { ...lost, isUnprocessed: true }), 'later');
 });
 
 test('a transaction is a read if all of its operations are, on both sides and at any depth', () => {
@@ -49,7 +49,7 @@ test('a malformed transaction, which the proxy may forward, counts as a write', 
 
 test('after an answer of the cluster', () => {
   const repeat = (path: string, name: ErrorName) =>
-    retryDecisionOf(path, noBytes, { ...errors[name], isUntouched: false });
+    retryDecisionOf(path, noBytes, { ...errors[name], isUnprocessed: false });
   equal(repeat(put.path, 'noLeader'), 'later');
   equal(repeat(put.path, 'notSupportedForLearner'), 'elsewhere');
   equal(repeat(put.path, 'invalidAuthToken'), 'loggedIn');
@@ -63,6 +63,6 @@ test('after an answer of the cluster', () => {
 
 test("after the server's own deadline, only a read is repeated", () => {
   const after = ({ path }: { path: string }, hasTimeLeft: boolean) =>
-    retryDecisionOf(path, noBytes, { ...errors.contextDeadlineExceeded, isUntouched: false, hasTimeLeft });
+    retryDecisionOf(path, noBytes, { ...errors.contextDeadlineExceeded, isUnprocessed: false, hasTimeLeft });
   deepEqual([after(range, true), after(range, false), after(put, true)], ['later', 'never', 'never']);
 });

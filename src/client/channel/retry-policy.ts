@@ -26,7 +26,7 @@ export interface Failure {
   readonly code: GrpcCode;
   readonly text: string;
   /** True if the server is known not to have processed the call. */
-  readonly isUntouched: boolean;
+  readonly isUnprocessed: boolean;
   /** True if the call's own deadline is not near, so that a deadline error must come from a timeout in the server. */
   readonly hasTimeLeft?: boolean;
 }
@@ -40,7 +40,7 @@ const rawAuthErrors = {
   authOldRevision: 'auth: revision in header is old',
 };
 
-/** How to retry errors that guarantee that the request was not applied. `userEmpty` means that it had no token. */
+/** Retry decisions for errors that prove the request was not applied. `userEmpty` means that it had no token. */
 const decisions: ReadonlyMap<string, RetryDecision> = new Map<string, RetryDecision>([
   [errors.noLeader.text, 'later'],
   [errors.notSupportedForLearner.text, 'elsewhere'],
@@ -54,12 +54,12 @@ const decisions: ReadonlyMap<string, RetryDecision> = new Map<string, RetryDecis
 export function retryDecisionOf(
   path: string,
   message: Bytes,
-  { code, text, isUntouched, hasTimeLeft }: Failure,
+  { code, text, isUnprocessed, hasTimeLeft }: Failure,
 ): RetryDecision {
   const decision = decisions.get(text);
   if (decision !== undefined) return decision;
   if (code !== grpcCode.unavailable && !(hasTimeLeft && text === errors.contextDeadlineExceeded.text)) return 'never';
-  return isUntouched || !isUnsafeToRetry(path, message) ? 'later' : 'never';
+  return isUnprocessed || !isUnsafeToRetry(path, message) ? 'later' : 'never';
 }
 
 /** Status codes that leave it unknown whether the call was applied. */
@@ -72,8 +72,8 @@ const ambiguousCodes: ReadonlySet<number> = new Set([
 ]);
 
 /** Whether a failed attempt may still have been applied. */
-export const mayHaveApplied = ({ code, text, isUntouched }: Failure): boolean =>
-  ambiguousCodes.has(code) && !isUntouched && !decisions.has(text);
+export const mayHaveApplied = ({ code, text, isUnprocessed }: Failure): boolean =>
+  ambiguousCodes.has(code) && !isUnprocessed && !decisions.has(text);
 
 export const isUnsafeToRetry = (path: string, message: Bytes): boolean =>
   !retryableMethods.has(path) && !(path === txn && isReadOnly(message));
@@ -105,7 +105,7 @@ function isReadOnly(message: Bytes): boolean {
     const { success, failure } = decode(TxnRequest, message);
     return [...success, ...failure].every(isRead);
   } catch {
-    // The proxy leaves it to the member to reject a malformed request.
+    // Treat a malformed request as a write. The proxy forwards it, and the member rejects it.
     return false;
   }
 }

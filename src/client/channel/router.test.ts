@@ -56,8 +56,8 @@ for (const [laterMs, expected] of [
   test(`if its member answers ${laterMs} ms after another, a client uses ${expected}`, () => {
     const { router, pass, at, chosen } = routing('abc');
     router.timedOut(at('a'), 200, 0);
-    router.probed(at('c'), 'served', pass(800));
-    router.probed(at('a'), 'served', pass(laterMs));
+    router.onProbeResult(at('c'), 'served', pass(800));
+    router.onProbeResult(at('a'), 'served', pass(laterMs));
     pass(1000);
     equal(chosen(), expected);
   });

@@ -11,19 +11,19 @@
  * A failed endpoint serves again once a probe succeeds. The client returns to it only if it leads or is preferred.
  */
 
-/** How long a probe may take before the other endpoints are probed too. Calls with short timeouts lower it. */
+/** How long a probe may take before the other endpoints are probed too. Shorter for calls with short timeouts. */
 const graceMsMax = 500;
 const graceMsMin = 100;
 /** When a stall of the whole cluster ends, all members respond within about this time of each other. */
 const slackMsMax = 100;
-/** After this long under suspicion, an endpoint is overtaken even by one that rejects probes but serves local calls. */
+/** After an endpoint has been suspected this long, even another endpoint's rejection of a probe overtakes it. */
 const rejectGraceMs = 1_000;
 /** How long an endpoint counts as healthy, without another probe, after it has served a request. */
-const proofMs = 1_000;
+const healthTtlMs = 1_000;
 /** Probe intervals: for an endpoint with a quiet stream, and for a failed endpoint that leads or is preferred. */
 const quietProbeMs = 10_000;
 const returnProbeMs = 2_000;
-/** Resuming a stream is costly, so it leaves an endpoint only after this long. */
+/** How long an outage must last before streams move to another endpoint. Resuming a stream is costly. */
 const streamMoveMs = 2_000;
 /** How long an endpoint has to connect and respond before the next one is tried too. */
 const headStartMs = 250;
@@ -36,7 +36,7 @@ const never = Number.NEGATIVE_INFINITY;
  *
  *     quiet      a stream has had no message for a while
  *     slow       a response is late
- *     overdue    a response is so late that only the response itself, and no probe, can clear the endpoint
+ *     overdue    a response is so late that the endpoint stays suspected until it arrives, even if probes succeed
  *     receiving  a large message is arriving, and all others queue behind it
  */
 export type Wait = 'none' | 'quiet' | 'slow' | 'overdue' | 'receiving';
@@ -64,9 +64,9 @@ export class Health {
   servedMs = never;
   failedMs = never;
   /** When a failed endpoint's outage started, including the time during which it was only suspected. */
-  outageMs = never;
+  outageStartMs = never;
 
-  get needsProof(): boolean {
+  get needsProbe(): boolean {
     return this.state !== 'serving' || this.suspicion !== undefined;
   }
 
@@ -89,15 +89,15 @@ export interface Routable {
 }
 
 export interface RouterPorts<Target> {
-  /** Sends a probe. The result arrives through `probed`. */
+  /** Sends a probe. The result arrives through `onProbeResult`. */
   probe(target: Target): void;
-  /** The result arrives through `observeRole`. */
+  /** Asks whether `target` is the leader. The result arrives through `observeRole`. */
   checkIfLeader(target: Target): void;
 }
 
 export class Router<Target extends Routable> {
   /** True while all endpoints are being probed. Ticks must be frequent then. */
-  isSearching = false;
+  isProbingAll = false;
   readonly #ports: RouterPorts<Target>;
   #all: readonly Target[] = [];
   #current: Target | undefined = undefined;
@@ -107,7 +107,7 @@ export class Router<Target extends Routable> {
   #term = 0;
   #leader: Target | undefined = undefined;
   /** The endpoints that the search for the leader has not checked yet. */
-  #unchecked: Target[] = [];
+  #leaderCandidates: Target[] = [];
   #checkedMs = never;
   #leaderSearchedMs = never;
 
@@ -118,7 +118,7 @@ export class Router<Target extends Routable> {
   /** Sets the endpoints, in the order in which they are first tried. */
   setEndpoints(all: readonly Target[]): void {
     this.#all = all;
-    this.#unchecked = this.#unchecked.filter((target) => all.includes(target));
+    this.#leaderCandidates = this.#leaderCandidates.filter((target) => all.includes(target));
     if (this.#current === undefined || !all.includes(this.#current)) this.#current = all[0];
     if (this.#leader === undefined || !all.includes(this.#leader)) this.#forgetLeader();
   }
@@ -139,22 +139,22 @@ export class Router<Target extends Routable> {
       else if (leader.isOpen && leader.health.state === 'serving' && !leader.health.isPastGrace(nowMs)) return leader;
     }
     const current = this.#current;
-    return current?.isOpen === true && current.health.state !== 'failed' ? current : this.#move(nowMs);
+    return current?.isOpen === true && current.health.state !== 'failed' ? current : this.#switchEndpoint(nowMs);
   }
 
-  #move(nowMs: number): Target | undefined {
+  #switchEndpoint(nowMs: number): Target | undefined {
     const mayServeSoon = (target: Target) => target.health.state !== 'failed' && target.mayConnectSoon(nowMs);
     const next = this.ranked(nowMs).find((target) => target.isOpen || mayServeSoon(target));
     if (next?.isOpen !== true) return undefined;
     this.#current = next;
-    this.#expireProof(next, nowMs);
+    this.#expireHealth(next, nowMs);
     if (next.health.state === 'unproven') this.#suspect(next, graceMsMax, nowMs);
     return next;
   }
 
   /** All endpoints, best first. Each penalty outweighs all later ones, and the oldest failure breaks a tie. */
   ranked(nowMs: number): Target[] {
-    const recentMs = Math.max(nowMs - proofMs, this.#current?.health.outageMs ?? never);
+    const recentMs = Math.max(nowMs - healthTtlMs, this.#current?.health.outageStartMs ?? never);
     const penaltyOf = ({ health, isPreferred, isOpen }: Target) => {
       const hasFailed = health.state === 'failed';
       const others = hasFailed ? [] : [!isPreferred, health.servedMs < recentMs, !isOpen];
@@ -170,18 +170,18 @@ export class Router<Target extends Routable> {
    * Whether a call that cannot be sent twice should wait, for at most `waitMs`, until `target` has responded to a probe
    * or has been overtaken.
    */
-  awaitsProof(target: Target, waitMs: number, nowMs: number): boolean {
+  shouldAwaitProbe(target: Target, waitMs: number, nowMs: number): boolean {
     const { health } = target;
     if (health.state !== 'unproven') return false;
     this.#suspect(target, waitMs / 3, nowMs);
     return health.suspicion !== undefined && nowMs - health.suspicion.sinceMs < waitMs;
   }
 
-  /** Whether streams should leave `target`, although they wait for no particular response. */
-  isAbandoned({ health }: Target, nowMs: number): boolean {
+  /** Whether even idle streams should move from this endpoint to another. */
+  shouldMoveStreams({ health }: Target, nowMs: number): boolean {
     // After an election, each member first gets time to respond to its next probe.
-    const isSettled = nowMs - this.#unsettledMs >= proofMs;
-    return health.state === 'failed' && nowMs - health.outageMs >= streamMoveMs && isSettled;
+    const isSettled = nowMs - this.#unsettledMs >= healthTtlMs;
+    return health.state === 'failed' && nowMs - health.outageStartMs >= streamMoveMs && isSettled;
   }
 
   // Evidence
@@ -203,9 +203,9 @@ export class Router<Target extends Routable> {
     this.failed(target, nowMs);
   }
 
-  /** `target` cannot be reached, or was overtaken. */
+  /** Marks an endpoint as failed, because it is unreachable or was overtaken. */
   failed({ health }: Target, nowMs: number): void {
-    if (health.state !== 'failed') health.outageMs = health.suspicion?.sinceMs ?? nowMs;
+    if (health.state !== 'failed') health.outageStartMs = health.suspicion?.sinceMs ?? nowMs;
     health.state = 'failed';
     health.failedMs = nowMs;
     health.suspicion = undefined;
@@ -217,12 +217,12 @@ export class Router<Target extends Routable> {
     health.probeTimedOut = false;
   }
 
-  /** A caller has given up after `waitedMs`. */
+  /** Records a timeout after `waitedMs`. Suspects `target` unless it has served a request recently. */
   timedOut(target: Target, waitedMs: number, nowMs: number): void {
     if (nowMs - target.health.servedMs >= graceMsMax) this.#suspect(target, waitedMs / 2, nowMs);
   }
 
-  probed(target: Target, result: ProbeResult, nowMs: number): void {
+  onProbeResult(target: Target, result: ProbeResult, nowMs: number): void {
     const { health } = target;
     const { probeSentMs: sentMs = nowMs } = health;
     health.probeSentMs = undefined;
@@ -243,8 +243,8 @@ export class Router<Target extends Routable> {
     }
   }
 
-  #expireProof({ health }: Target, nowMs: number): void {
-    if (health.state === 'serving' && nowMs - health.servedMs >= proofMs) health.state = 'unproven';
+  #expireHealth({ health }: Target, nowMs: number): void {
+    if (health.state === 'serving' && nowMs - health.servedMs >= healthTtlMs) health.state = 'unproven';
   }
 
   #suspect(target: Target, graceMs: number, nowMs: number): void {
@@ -254,7 +254,7 @@ export class Router<Target extends Routable> {
     this.#probe(target, 0, nowMs);
   }
 
-  /** Each endpoint has at most one probe outstanding, however many calls wait. */
+  /** Probes `target`, unless a probe is in flight or the last one ended less than `pauseMs` ago. */
   #probe(target: Target, pauseMs: number, nowMs: number): void {
     const { health } = target;
     if (health.probeSentMs !== undefined || nowMs - health.probeEndedMs < pauseMs) return;
@@ -265,28 +265,28 @@ export class Router<Target extends Routable> {
   // Time
 
   tick(waitAt: (target: Target) => Wait, nowMs: number): void {
-    this.isSearching = false;
+    this.isProbingAll = false;
     if (this.#all.length < 2) return;
     for (const target of this.#all) this.#evaluate(target, waitAt(target), nowMs);
-    if (this.#current?.health.state === 'failed') this.#move(nowMs);
+    if (this.#current?.health.state === 'failed') this.#switchEndpoint(nowMs);
     if (this.#current?.health.state !== 'serving') this.#unsettledMs = nowMs;
     const isBusy = nowMs - this.#routedMs < returnProbeMs;
     for (const target of this.#all) {
-      const { state, suspicion, outageMs, failedMs } = target.health;
+      const { state, suspicion, outageStartMs, failedMs } = target.health;
       const isUsed = waitAt(target) !== 'none' || (isBusy && target === this.#current);
       const isDesired = target === this.#leader || (target.isPreferred && this.#current?.isPreferred === false);
       if (suspicion !== undefined && target.health.isPastGrace(nowMs))
-        this.#search(probeIntervalMs(nowMs - suspicion.sinceMs), nowMs);
+        this.#probeAll(probeIntervalMs(nowMs - suspicion.sinceMs), nowMs);
       else if (state === 'failed' && isUsed) {
         // A rejected call finds another member through its own retries, so only stuck calls need frequent probes.
         const isStuck = ['slow', 'overdue'].includes(waitAt(target));
-        const pauseMs = probeIntervalMs(nowMs - outageMs);
+        const pauseMs = probeIntervalMs(nowMs - outageStartMs);
         if (this.#current?.health.state !== 'failed') this.#probe(target, pauseMs, nowMs);
-        else this.#search(isStuck ? pauseMs : returnProbeMs, nowMs);
+        else this.#probeAll(isStuck ? pauseMs : returnProbeMs, nowMs);
       } else if (state !== 'serving' && isDesired && isBusy && nowMs - failedMs >= graceMsMax)
         this.#probe(target, state === 'failed' ? returnProbeMs : 0, nowMs);
     }
-    this.#checkNext(nowMs);
+    this.#checkNextCandidate(nowMs);
   }
 
   #evaluate(target: Target, wait: Wait, nowMs: number): void {
@@ -296,7 +296,7 @@ export class Router<Target extends Routable> {
       health.suspicion ??= suspicionOf(nowMs, 0);
       health.suspicion.isOverdue = true;
     } else if (wait === 'receiving' || health.suspicion?.isOverdue === true) health.suspicion = undefined;
-    else if (wait === 'slow' && nowMs - health.servedMs >= proofMs) this.#suspect(target, graceMsMax, nowMs);
+    else if (wait === 'slow' && nowMs - health.servedMs >= healthTtlMs) this.#suspect(target, graceMsMax, nowMs);
     else if (wait === 'quiet' && nowMs - health.quietProbedMs >= quietProbeMs) {
       health.quietProbedMs = nowMs;
       this.#suspect(target, graceMsMax, nowMs);
@@ -304,8 +304,8 @@ export class Router<Target extends Routable> {
     if (health.suspicion !== undefined && nowMs >= health.suspicion.failsAtMs) this.failed(target, nowMs);
   }
 
-  #search(pauseMs: number, nowMs: number): void {
-    this.isSearching = true;
+  #probeAll(pauseMs: number, nowMs: number): void {
+    this.isProbingAll = true;
     for (const target of this.#all) {
       // An endpoint may serve probes but reject other calls, so the others get a head start.
       const hasJustFailed = target === this.#current && nowMs - target.health.failedMs < headStartMs;
@@ -322,7 +322,7 @@ export class Router<Target extends Routable> {
     this.#forgetLeader();
   }
 
-  /** Terms start over in a restored cluster. */
+  /** Forgets the term and the leader, because terms start over in a restored cluster. */
   restored(): void {
     this.#term = 0;
     this.#forgetLeader();
@@ -332,8 +332,8 @@ export class Router<Target extends Routable> {
     this.#checkedMs = never;
     if (!isLeader || !this.#all.includes(target)) return;
     this.#leader = target;
-    this.#unchecked = [];
-    if (target !== this.#current) this.#expireProof(target, nowMs);
+    this.#leaderCandidates = [];
+    if (target !== this.#current) this.#expireHealth(target, nowMs);
   }
 
   #forgetLeader(): void {
@@ -344,12 +344,12 @@ export class Router<Target extends Routable> {
   #searchLeader(nowMs: number): void {
     if (this.#term === 0 || nowMs - this.#leaderSearchedMs < leaderSearchMs) return;
     this.#leaderSearchedMs = nowMs;
-    this.#unchecked = this.ranked(nowMs);
+    this.#leaderCandidates = this.ranked(nowMs);
   }
 
-  /** Checks one endpoint at a time, so that the client opens no more connections than it needs. */
-  #checkNext(nowMs: number): void {
-    const next = nowMs - this.#checkedMs >= headStartMs ? this.#unchecked.shift() : undefined;
+  /** Asks the next candidate whether it is the leader. Asking one at a time avoids unneeded connections. */
+  #checkNextCandidate(nowMs: number): void {
+    const next = nowMs - this.#checkedMs >= headStartMs ? this.#leaderCandidates.shift() : undefined;
     if (next === undefined) return;
     this.#checkedMs = nowMs;
     this.#ports.checkIfLeader(next);

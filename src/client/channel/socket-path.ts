@@ -1,7 +1,7 @@
 /** Finds the socket that a `unix:` endpoint names. */
 import { existsSync } from 'node:fs';
 
-/** Prefers a file with the name as it is written, and otherwise reads the name as etcd's client does. */
+/** Returns `name` if that file exists. Otherwise interprets `name` as etcd's Go client does. */
 export function socketPathOf(name: string): string {
   const goPath = goPathOf(name);
   return goPath === name || existsSync(name) ? name : goPath;

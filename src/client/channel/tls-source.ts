@@ -1,4 +1,4 @@
-/** The TLS settings for each new connection: fixed ones, or those that a callback returns at that moment. */
+/** Provides the TLS settings for each new connection, from static options or from a callback. */
 import type { ConnectionOptions } from 'node:tls';
 import { SecureDialing } from '../../net/tls/secure-dialing.js';
 import type { TlsSettings } from '../../net/tls/tls-settings.js';

@@ -13,10 +13,10 @@ import type { Link } from './link.js';
 import { RequestCall } from './request-call.js';
 import { canHedge, mayHaveApplied, retryDecisionOf } from './retry-policy.js';
 
-/** The slab is small, because retaining one value of a response keeps the whole slab in memory. */
+/** Allocates response buffers. It is small, because retaining one value keeps the whole slab in memory. */
 const responseSlab = new Slab(16 * 1024);
 
-/** Nearly all responses have a header. */
+/** A response with etcd's `ResponseHeader`, which nearly all have. */
 export interface WithHeader {
   readonly header?: ResponseHeader | undefined;
 }
@@ -35,7 +35,7 @@ export class UnaryCall<Response> extends RequestCall {
     dispatcher: Dispatcher,
     settings: CallSettings,
     request: Bytes,
-    readonly table: Table<Response>,
+    readonly responseTable: Table<Response>,
     readonly resolve: (response: Response) => void,
     readonly reject: (cause: unknown) => void,
   ) {
@@ -52,7 +52,7 @@ export class UnaryCall<Response> extends RequestCall {
     const response = responseSlab.copy(bytes, start, end);
     this.dispatcher.received(this, response);
     try {
-      this.#response = decode(this.table, response);
+      this.#response = decode(this.responseTable, response);
     } catch (cause) {
       this.#errorText = String(cause);
     }
@@ -63,14 +63,14 @@ export class UnaryCall<Response> extends RequestCall {
     if (code === grpcCode.ok && this.#response !== undefined) {
       this.finish();
       if (this.isHedged) this.cancelAttempts();
-      this.dispatcher.responded(this, this.request, this.#response as WithHeader);
+      this.dispatcher.onResponse(this, this.request, this.#response as WithHeader);
       this.resolve(this.#response);
       return;
     }
     if (code === grpcCode.ok) return this.fail(this.errorOf(grpcCode.internal, this.#errorText));
     if (this.earlierAttempts.includes(call)) return;
     const hasTimeLeft = this.deadlineMs - this.dispatcher.nowMs() > 1000;
-    const failure = { code, text, isUntouched: call.isUnprocessed, hasTimeLeft };
+    const failure = { code, text, isUnprocessed: call.isUnprocessed, hasTimeLeft };
     this.#mayApply = mayHaveApplied(failure);
     const decision = retryDecisionOf(this.settings.traits.path, this.request, failure);
     this.dispatcher.failed(this, decision, this.errorOf(code, text));
@@ -83,13 +83,13 @@ export class UnaryCall<Response> extends RequestCall {
   }
 
   protected override failed(error: EtcdError): void {
-    if (this.#mayApply) this.dispatcher.gaveUp(this);
+    if (this.#mayApply) this.dispatcher.onAbandoned(this);
     if (this.isHedged) this.cancelAttempts();
     this.reject(error);
   }
 
   protected override aborted(reason: unknown): void {
-    if (this.#mayApply) this.dispatcher.gaveUp(this);
+    if (this.#mayApply) this.dispatcher.onAbandoned(this);
     this.reject(reason);
   }
 }

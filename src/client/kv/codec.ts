@@ -9,7 +9,7 @@ export interface Codec<Written, Read> {
   decode(bytes: Bytes): Read;
 }
 
-export const plainCodec: Codec<string | Uint8Array, Uint8Array> = {
+export const bytesCodec: Codec<string | Uint8Array, Uint8Array> = {
   encode: (value) => bytesOf(value, 'a value'),
   decode: (bytes) => bytes,
 };
@@ -52,7 +52,7 @@ export class InvalidValueError extends Error {
 const keyPrefixText = (key: string | undefined): string =>
   key === undefined ? '' : `the value of '${visibleText(key)}': `;
 
-/** Returns a decoding error that names its key, and has the same class. @internal */
+/** Returns a copy of a decoding error, of the same class, with `key` added to its message. @internal */
 export function withKey(cause: unknown, key: string): unknown {
   if (cause instanceof InvalidValueError) return new InvalidValueError(cause.issues, key);
   return cause instanceof SyntaxError ? new SyntaxError(keyPrefixText(key) + cause.message, { cause }) : cause;

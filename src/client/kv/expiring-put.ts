@@ -5,7 +5,7 @@ import { kvService, leaseService, type PutRequest, type PutResponse } from '../.
 import type { Caller, CallOptions } from '../caller.js';
 import { EtcdError } from '../errors.js';
 import { disposalMsMax } from '../lease/lease.js';
-import { sharedLimit } from '../time-limit.js';
+import { sharedDeadline } from '../time-limit.js';
 
 export async function expiringPut(
   caller: Caller,
@@ -17,12 +17,12 @@ export async function expiringPut(
     throw new TypeError(`ttlSeconds must be a positive number, not ${inspect(ttlSeconds)}`);
   if (request.lease !== undefined || request.ignoreLease)
     throw new TypeError('ttlSeconds cannot be combined with lease or ignoreLease');
-  const remaining = sharedLimit(options);
-  const { ID } = await caller.call(leaseService.leaseGrant, { TTL: Math.ceil(ttlSeconds) }, remaining());
+  const nextOptions = sharedDeadline(options);
+  const { ID } = await caller.call(leaseService.leaseGrant, { TTL: Math.ceil(ttlSeconds) }, nextOptions());
   try {
-    return await caller.call(kvService.put, { ...request, lease: ID }, remaining());
+    return await caller.call(kvService.put, { ...request, lease: ID }, nextOptions());
   } catch (cause) {
-    // If the put may have been applied, revoking its lease would delete the key.
+    // Revoke the unused lease, unless the put may have been applied. Revoking would then delete the key.
     if (cause instanceof EtcdError && cause !== options.signal?.reason && !cause.is('outcomeUnknown'))
       caller.call(leaseService.leaseRevoke, { ID }, { ...options, timeoutMs: disposalMsMax }).catch(() => {});
     throw cause;

@@ -83,7 +83,7 @@ export class KeyRef<Written, Read> extends Ref<Written, Read> {
   }
 
   /**
-   * What a read returns after `value` was written.
+   * Round-trips `value` through the codec, to return what a later read would see.
    * @internal
    */
   readBack(value: Written): Read {

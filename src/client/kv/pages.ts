@@ -8,7 +8,7 @@ import { isTooLarge } from '../errors.js';
 import { paced } from '../paced-caller.js';
 
 /** The target size of a page. The number of keys per page adapts to the size of the values. */
-const pageBytes = 1 << 20;
+const pageBytesTarget = 1 << 20;
 const firstLimit = 128;
 const limitMax = 16_384;
 
@@ -20,14 +20,14 @@ export async function* pagesOf(
 ): AsyncGenerator<RangeResponse & { readonly revision: number }> {
   let { key, revision = 0 } = request;
   let limit = firstLimit;
-  // Later pages wait out a rate limit. Otherwise readers that start over could use up the rate, and none would finish.
+  // Retry rate-limit errors after the first page. Otherwise restarting readers could starve each other forever.
   for (let reader = caller; ; ) {
     let page: RangeResponse;
     try {
       page = await reader.call(kvService.range, { ...request, key, revision, limit }, options);
     } catch (cause) {
       if (limit === 1 || !isTooLarge(cause)) throw cause;
-      // These values are much larger than the previous page's.
+      // The page exceeded the message size limit, so retry with far fewer keys.
       limit = Math.ceil(limit / 64);
       continue;
     }
@@ -53,7 +53,7 @@ function successorOf(key: Bytes): Bytes {
 function nextLimit(pairs: readonly KeyValue[]): number {
   let bytes = 0;
   for (const { key, value } of pairs) bytes += key.length + value.length;
-  const keysPerPage = Math.floor((pairs.length * pageBytes) / Math.max(bytes, 1));
+  const keysPerPage = Math.floor((pairs.length * pageBytesTarget) / Math.max(bytes, 1));
   // Larger values may follow, so pages grow slowly.
   return Math.max(1, Math.min(keysPerPage, pairs.length * 4, limitMax));
 }

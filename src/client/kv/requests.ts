@@ -142,7 +142,7 @@ export function rangeRequest({ key, rangeEnd }: Span, options: ListOptions): Ini
   // Ascending key order is the default, and requesting it explicitly makes the read more expensive.
   const isSorted = sortBy !== 'key' || order === 'descending';
   const sortOrder = order === 'ascending' ? RangeRequestSortOrder.ASCEND : RangeRequestSortOrder.DESCEND;
-  // All requests have the same properties in the same order, because that is several times faster.
+  // Always set every property, in the same order. A single object shape is several times faster.
   return {
     key,
     rangeEnd,

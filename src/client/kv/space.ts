@@ -1,7 +1,7 @@
 /** The key prefix and the value codec of a namespace or collection. */
 import { type Bytes, concatBytes, equalBytes, noBytes } from '../../base/bytes.js';
 import type { KeyValue } from '../../gen/api.js';
-import { type Codec, plainCodec } from './codec.js';
+import { bytesCodec, type Codec } from './codec.js';
 import { bytesOf, type Key, type Keys, type Span, spanOf } from './keys.js';
 import { Pair } from './pair.js';
 
@@ -32,4 +32,4 @@ export class Space<Written, Read> {
   }
 }
 
-export const rootSpace = new Space(noBytes, plainCodec);
+export const rootSpace = new Space(noBytes, bytesCodec);

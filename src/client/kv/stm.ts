@@ -1,7 +1,7 @@
 /** Software transactional memory: optimistic transactions that are retried on conflict. */
 import type { CallOptions } from '../caller.js';
 import { EtcdError } from '../errors.js';
-import { sharedLimit } from '../time-limit.js';
+import { sharedDeadline } from '../time-limit.js';
 import type { Comparison } from './comparison.js';
 import type { KeyRef, Operation } from './operation.js';
 import type { Pair } from './pair.js';
@@ -36,17 +36,17 @@ interface Write {
  * collection's `at`.
  */
 export class Stm {
-  readonly #txn: () => Txn;
+  readonly #newTxn: () => Txn;
   /** The options for the next call. */
   readonly #options: () => StmOptions;
   readonly #isSerializable: boolean;
   readonly #reads = new Map<string, { readonly pair: Pair<unknown> | undefined; readonly unchanged: Comparison }>();
   readonly #writes = new Map<string, Write>();
   /** The revision of the first read. With `serializable`, later reads wait for it and use the same revision. */
-  #first: Promise<number> | undefined;
+  #firstRevision: Promise<number> | undefined;
 
   constructor(txn: () => Txn, options: () => StmOptions) {
-    this.#txn = txn;
+    this.#newTxn = txn;
     this.#options = options;
     this.#isSerializable = options().isolation !== 'repeatableReads';
   }
@@ -61,12 +61,12 @@ export class Stm {
   }
 
   async #read(ref: AnyRef) {
-    const revision = this.#isSerializable && this.#first !== undefined ? await this.#first : undefined;
-    const reading = this.#txn().then(ref.get({ revision })).commit(this.#options());
-    if (this.#first === undefined) {
-      this.#first = reading.then((done) => done.revision);
-      // The read itself reports its failure.
-      this.#first.catch(() => {});
+    const revision = this.#isSerializable && this.#firstRevision !== undefined ? await this.#firstRevision : undefined;
+    const reading = this.#newTxn().then(ref.get({ revision })).commit(this.#options());
+    if (this.#firstRevision === undefined) {
+      this.#firstRevision = reading.then((done) => done.revision);
+      // Avoid an unhandled rejection. The `await` below throws the same error.
+      this.#firstRevision.catch(() => {});
     }
     const [pair] = (await reading).results;
     // If reads of one key overlap, keep the first result, because the callback may have used its value.
@@ -87,11 +87,11 @@ export class Stm {
   async commit(): Promise<boolean> {
     const conditions = [...this.#reads.values()].map(({ unchanged }) => unchanged);
     const writes = [...this.#writes.values()];
-    const first = await this.#first;
+    const first = await this.#firstRevision;
     if (this.#isSerializable && first !== undefined)
       for (const { ref } of writes) conditions.push(ref.modRevision.lessThan(first + 1));
     const operations = writes.map(({ operation }) => operation);
-    const { succeeded } = await this.#txn()
+    const { succeeded } = await this.#newTxn()
       .if(...conditions)
       .then(...operations)
       .commit(this.#options());
@@ -105,9 +105,9 @@ export async function runStm<Result>(
   change: (stm: Stm) => Promise<Result> | Result,
   options: StmOptions,
 ): Promise<Result> {
-  const remaining = sharedLimit(options);
+  const nextOptions = sharedDeadline(options);
   for (;;) {
-    const stm = new Stm(txn, remaining);
+    const stm = new Stm(txn, nextOptions);
     try {
       const result = await change(stm);
       if (await stm.commit()) return result;

@@ -7,7 +7,7 @@ import type { HistoryResetError } from '../history-reset-error.js';
 import { isTransient } from '../retry.js';
 import { signalOf } from '../time-limit.js';
 import { disposalMsMax, expired, type Lease, LeaseEndedError, notRenewed } from './lease.js';
-import { intervalMsOf, type RenewalWaiter, Renewer } from './renewer.js';
+import { type RenewalWaiter, Renewer, renewalIntervalMs } from './renewer.js';
 
 /** Tracks background deletions of keys and leases, so that closing the client can wait for them. */
 export class Removals {
@@ -39,12 +39,12 @@ const retryDelayMs = 500;
 const shortTtlSeconds = 3;
 
 /**
- * Returns when to renew next. A late response postpones that: etcd's gRPC proxy holds our request until its own
- * renewal, just over one interval after its last response. The TTL counts from our request, so it should be sent just
- * before that. Half of the TTL always remains for the response, in case the member itself is slow.
+ * Returns when to send the next renewal: later than usual if the last response was late. etcd's gRPC proxy holds a
+ * request until its own renewal, just over one interval after its last response. Our TTL counts from the send time, so
+ * it is best to send just before then. At least half the TTL is always left for the response, in case of delay.
  */
 function nextRenewalMs(ttlSeconds: number, sentMs: number, respondedMs: number): number {
-  const intervalMs = intervalMsOf(ttlSeconds);
+  const intervalMs = renewalIntervalMs(ttlSeconds);
   if (ttlSeconds <= shortTtlSeconds) return sentMs + intervalMs;
   return Math.min(Math.max(sentMs + intervalMs, respondedMs + 0.9 * intervalMs), sentMs + 1.5 * intervalMs);
 }
@@ -83,7 +83,7 @@ export class LeaseKeeper {
       failed: () => this.#schedule(entry, 'waiting', performance.now() + retryDelayMs),
     };
     this.#entries.set(lease.id, entry);
-    this.#schedule(entry, 'waiting', requestedMs + intervalMsOf(lease.ttlSeconds));
+    this.#schedule(entry, 'waiting', requestedMs + renewalIntervalMs(lease.ttlSeconds));
   }
 
   find(id: bigint): Lease | undefined {
@@ -115,7 +115,7 @@ export class LeaseKeeper {
   #onTimer(entry: LeaseEntry): void {
     const { lease, state } = entry;
     if (performance.now() >= lease.endMs) return this.release(lease, notRenewed(this.#monitor.lastError));
-    this.#schedule(entry, 'renewing', performance.now() + intervalMsOf(lease.ttlSeconds));
+    this.#schedule(entry, 'renewing', performance.now() + renewalIntervalMs(lease.ttlSeconds));
     if (state === 'renewing' && lease.ttlSeconds > shortTtlSeconds) return;
     entry.requestedMs = performance.now();
     this.#renewer.renew(lease.id, entry, lease.ttlSeconds);

@@ -50,7 +50,7 @@ export class Lease implements AsyncDisposable {
   readonly queuedKeys = new QueuedKeys();
   /** True if this client granted the lease, and false if it only keeps an existing one alive. @internal */
   isGranted = false;
-  /** True once this client has granted the ID again. @internal */
+  /** True once this client has granted a new lease with the same ID. @internal */
   isSuperseded = false;
 
   /** `requestedMs` is when the lease was requested. */

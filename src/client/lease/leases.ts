@@ -59,7 +59,7 @@ export class Leases implements LeaseHost {
     const requestedMs = performance.now();
     const response = await this.#caller.call(leaseService.leaseGrant, request, options);
     const { ID: id, TTL } = response;
-    // The cluster grants an ID only if its former lease has ended.
+    // A successful grant proves that any earlier lease with this ID has ended.
     const former = this.#keeper.find(id);
     if (former !== undefined) {
       former.isSuperseded = true;
@@ -117,7 +117,7 @@ export class Leases implements LeaseHost {
     if (lease instanceof Lease) this.#keeper.release(lease, new LeaseEndedError('revoked', 'the lease was revoked'));
     const ID = lease instanceof Lease ? lease.id : lease;
     const tracked = this.#keeper.find(ID);
-    // The ID belongs to a later lease.
+    // Skip the revocation if the ID has been reused for a newer lease.
     if (lease instanceof Lease && (lease.isSuperseded || tracked?.isGranted === true)) return;
     try {
       await this.#caller.call(leaseService.leaseRevoke, { ID }, options);

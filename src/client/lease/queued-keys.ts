@@ -1,8 +1,8 @@
 /**
- * The keys with which one lease waits for locks and elections.
+ * Tracks the keys that one lease has in the wait queues of locks and elections.
  *
- * Rule: the lease joins a queue only after its earlier keys have left it. Otherwise the cluster might apply a deletion
- * last, or the lease might count its own old key as that of another waiter.
+ * Rule: a lease rejoins a queue only after its earlier keys there are deleted. Otherwise a late deletion could remove
+ * the new key, or the old key could be mistaken for another waiter's.
  */
 export class QueuedKeys {
   readonly #keys = new Set<string>();

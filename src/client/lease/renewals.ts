@@ -13,9 +13,9 @@ import type { Stream } from '../caller.js';
 import type { EtcdError } from '../errors.js';
 import { isTransient } from '../retry.js';
 
-/** No stream is given longer than this before another member is tried. */
+/** The longest wait for a response before another member is tried. */
 const overdueMsMax = 2_000;
-/** The limits when the TTL is unknown. They abandon a stalled stream in time for the shortest lease, 2 seconds. */
+/** Timeouts for an unknown TTL. They are short enough to fail over before the shortest lease (2 seconds) expires. */
 const unknownTtl = { promptMs: 400, backlogMs: overdueMsMax };
 
 export interface RenewalWaiter {
@@ -23,7 +23,7 @@ export interface RenewalWaiter {
   readonly isCanceled: boolean;
   /** `sentMs` is when the request was sent. */
   renewed(response: LeaseKeepAliveResponse, sentMs: number): void;
-  /** Called with an error that another attempt would not change. */
+  /** Called with a non-retryable error. */
   failed(error: EtcdError): void;
 }
 
@@ -43,7 +43,7 @@ interface Renewal {
   readonly id: bigint;
   waiters: RenewalWaiter[];
   /** Waiters that arrived after the request was sent. They share the next request. */
-  later: RenewalWaiter[];
+  nextWaiters: RenewalWaiter[];
 }
 
 interface RenewalStream {
@@ -65,7 +65,7 @@ export class Renewals {
   #previous: RenewalStream | undefined;
   /** When the main stream was last seen stalled. Renewals that pile up during a stall get time to drain. */
   #stalledMs = Number.NEGATIVE_INFINITY;
-  /** A response within `#promptMs` is prompt. A responsive stream is overdue once a renewal has waited `#backlogMs`. */
+  /** Thresholds: the latency of a fast response, and the wait at which even a responsive stream is overdue. */
   #promptMs = overdueMsMax;
   #backlogMs = overdueMsMax;
   /** The latency of the last response. */
@@ -93,9 +93,10 @@ export class Renewals {
     this.#promptMs = Math.min(this.#promptMs, sixthMs ?? unknownTtl.promptMs);
     this.#backlogMs = Math.min(this.#backlogMs, sixthMs ?? unknownTtl.backlogMs);
     const existing = this.#pending.get(id);
-    if (existing?.waiters.some((each) => each !== waiter && isActive(each))) return void existing.later.push(waiter);
+    if (existing?.waiters.some((each) => each !== waiter && isActive(each)))
+      return void existing.nextWaiters.push(waiter);
     this.#pending.delete(id);
-    this.#start({ id, waiters: [...(existing?.later ?? []), waiter], later: [] }, nowMs);
+    this.#start({ id, waiters: [...(existing?.nextWaiters ?? []), waiter], nextWaiters: [] }, nowMs);
   }
 
   #start(renewal: Renewal, nowMs: number): void {
@@ -131,8 +132,8 @@ export class Renewals {
     if (hasWon) this.#promote(from, nowMs);
     else if (from === this.#trial || this.#trial?.sent.get(ID)?.[0]?.renewal === renewal) this.#cancel(this.#trial);
     if (from.sent.size === 0) from.stream.overdue?.(false);
-    const later = isLatest ? renewal.later.filter(isActive) : [];
-    if (later.length > 0) this.#start({ id: ID, waiters: later, later: [] }, nowMs);
+    const nextWaiters = isLatest ? renewal.nextWaiters.filter(isActive) : [];
+    if (nextWaiters.length > 0) this.#start({ id: ID, waiters: nextWaiters, nextWaiters: [] }, nowMs);
     for (const waiter of renewal.waiters.splice(0)) if (isActive(waiter)) waiter.renewed(response, sentMs);
   }
 
@@ -152,8 +153,8 @@ export class Renewals {
 
   #dropCanceled(): void {
     for (const renewal of this.#pending.values()) {
-      [renewal.waiters, renewal.later] = [renewal.waiters.filter(isActive), renewal.later.filter(isActive)];
-      if (renewal.waiters.length + renewal.later.length === 0) this.#pending.delete(renewal.id);
+      [renewal.waiters, renewal.nextWaiters] = [renewal.waiters.filter(isActive), renewal.nextWaiters.filter(isActive)];
+      if (renewal.waiters.length + renewal.nextWaiters.length === 0) this.#pending.delete(renewal.id);
     }
   }
 
@@ -169,14 +170,14 @@ export class Renewals {
     const hasBacklog = !isIdle && nowMs - Math.max(this.#waitingSinceMs(), this.#stalledMs) >= this.#backlogMs;
     main.stream.overdue?.(stallMs >= this.#overdueMs || hasBacklog);
     this.#trial?.stream.overdue?.(nowMs - this.#trialMs >= this.#overdueMs);
-    // The channel knows no better endpoint, but behind a load balancer a new stream may reach another member. In etcd,
-    // a stream can also stay stuck on a former leader, so trials slow down only after an election's duration.
+    // Start a trial even though no better endpoint is known: a load balancer may route it to another member. An etcd
+    // stream can also be stuck on a former leader, so back off only after an election has had time to finish.
     const pauseMs = this.#overdueMs * (this.#trials < 3 ? 1.5 : 16);
     if (stallMs >= 2 * this.#overdueMs && Math.min(stallMs, nowMs - this.#trialMs) >= pauseMs)
       this.#startTrial(nowMs, true);
   }
 
-  /** Called while the stream's member has failed, and a new stream would reach one that serves. */
+  /** Called repeatedly while the stream's member is marked as failed and a healthy member is available. */
   stalled(stream: KeepAliveStream, nowMs: number): void {
     const from = this.#find(stream);
     if (from === undefined) return;
@@ -215,19 +216,19 @@ export class Renewals {
 
   /** Fails the oldest renewal, because a member responds in order. Errors about the shared token fail all renewals. */
   #reject(error: EtcdError, oldestId: bigint | undefined): void {
-    const concernsAll = error.is('invalidAuthToken', 'authOldRevision', 'userEmpty', 'clientClosed');
-    for (const { id, waiters, later } of [...this.#pending.values()]) {
-      if (!concernsAll && id !== oldestId) continue;
+    const affectsAll = error.is('invalidAuthToken', 'authOldRevision', 'userEmpty', 'clientClosed');
+    for (const { id, waiters, nextWaiters } of [...this.#pending.values()]) {
+      if (!affectsAll && id !== oldestId) continue;
       this.#pending.delete(id);
-      for (const waiter of [...waiters, ...later]) if (isActive(waiter)) waiter.failed(error);
+      for (const waiter of [...waiters, ...nextWaiters]) if (isActive(waiter)) waiter.failed(error);
     }
   }
 
   reopen(nowMs: number): void {
     this.#isBackingOff = false;
     this.#dropCanceled();
-    for (const { id, waiters, later } of this.#pending.values())
-      this.#start({ id, waiters: [...waiters, ...later], later: [] }, nowMs);
+    for (const { id, waiters, nextWaiters } of this.#pending.values())
+      this.#start({ id, waiters: [...waiters, ...nextWaiters], nextWaiters: [] }, nowMs);
   }
 
   #cancel(target: RenewalStream | undefined): void {

@@ -12,8 +12,8 @@ export type { RenewalWaiter };
 
 const tickMs = 100;
 
-/** Three renewals per TTL leave time for a failover. Long leases are renewed daily, because timers are limited to 24 days. */
-export const intervalMsOf = (ttlSeconds: number): number => Math.min((ttlSeconds * 1000) / 3, 86_400_000);
+/** A third of the TTL, which leaves time for a failover. At most a day, because timers are limited to 24 days. */
+export const renewalIntervalMs = (ttlSeconds: number): number => Math.min((ttlSeconds * 1000) / 3, 86_400_000);
 
 /** Called when the stream has ended. No renewal is sent for `delayMs`. */
 export type StreamLost = (error: EtcdError | undefined, delayMs: number) => void;

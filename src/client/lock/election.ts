@@ -104,7 +104,7 @@ export class Election {
     }
   }
 
-  /** Resolves when the leader changes its value or leaves or, without a leader, when one may have been elected. */
+  /** Waits until the leader's key changes. If there is no leader, waits for any change in the election's keys. */
   async #untilLeaderChanges(leader: Pair | undefined, revision: number, signal: AbortSignal): Promise<void> {
     const keys = leader?.keyBytes ?? { prefix: `${this.#name}/` };
     await untilChanged(this.#keys, keys, { revision: revision + 1, signal });

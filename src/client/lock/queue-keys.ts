@@ -34,7 +34,7 @@ export async function findEntry(
   for (;;) {
     try {
       let found: Pair | undefined;
-      // With `keysOnly`, etcd 3.7 leaves out the leases too.
+      // Do not use `keysOnly`, because etcd 3.7 then omits the lease IDs too.
       for await (const pair of keys.range({ prefix: queue.prefix }, options)) {
         if (!isEntry(pair, queue)) continue;
         if (found === undefined || (pair.createRevision - found.createRevision) * sign < 0) found = pair.detached();

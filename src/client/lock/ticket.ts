@@ -36,7 +36,7 @@ const latePutMsMax = 15 * 60_000;
 export class Ticket {
   readonly #keys: Namespace;
   readonly #options: TicketOptions;
-  /** The queue and the key with their namespace, because one lease can serve several namespaces. */
+  /** The full queue prefix and key. They include the namespace, because a lease can be used in several. */
   readonly #ids: readonly [queue: string, key: string];
   #enqueuing: Promise<Enqueued> | undefined;
   #leaving: Promise<void> | undefined;
@@ -72,7 +72,7 @@ export class Ticket {
     if (this.#leaving === undefined) {
       this.#leaving = lease.finishBeforeClose(this.#deleteKey());
       lease.queuedKeys.leave(...this.#ids, this.#leaving);
-      // The next call tries again.
+      // After a failure, let the next `leave` retry the deletion.
       this.#leaving.catch(() => {
         this.#leaving = undefined;
       });

@@ -72,7 +72,7 @@ export interface Acquired {
   readonly entry: WaitQueueEntry;
   /** @deprecated Use `entry`. */
   readonly place: WaitQueueEntry;
-  /** The queue had no earlier entry when this one joined. @internal */
+  /** True if the queue was empty when this entry joined. @internal */
   readonly wasFirst?: boolean;
   leave(options?: CallOptions): Promise<void>;
 }
@@ -202,11 +202,11 @@ export class WaitQueue {
       // If leaving fails, the key expires with its lease.
       if (this.#leaveMs === undefined || !signal?.aborted) leave().catch(() => {});
       else await retry((signal) => leave({ signal }), { timeoutMs: this.#leaveMs }).catch(() => {});
-      throw hadEnded && !signal?.aborted ? this.#lostEntry(lease.signal.reason) : cause;
+      throw hadEnded && !signal?.aborted ? this.#entryLostError(lease.signal.reason) : cause;
     }
   }
 
-  #lostEntry(cause: LeaseEndedError): Error {
+  #entryLostError(cause: LeaseEndedError): Error {
     return new LockEndedError('lost', `lost its position in the queue for '${this.#name}': ${cause.message}`, {
       cause,
     });
@@ -241,9 +241,9 @@ export class WaitQueue {
   /** Resolves when all earlier waiters have left. Rejects if the entry is lost first. */
   async #untilFirst(entry: WaitQueueEntry, signal: AbortSignal): Promise<void> {
     for (;;) {
-      const before = await this.#predecessor(entry, signal);
-      if (before === undefined) return;
-      await untilDeleted(this.#keys, before, signal);
+      const predecessor = await this.#predecessor(entry, signal);
+      if (predecessor === undefined) return;
+      await untilDeleted(this.#keys, predecessor, signal);
     }
   }
 
@@ -255,12 +255,12 @@ export class WaitQueue {
     const txn = this.#keys.txn().if(entry.exists).then(older);
     const { succeeded, results, revision } = await retry(() => txn.commit({ signal }), signal);
     if (!succeeded) throw new LockEndedError('lost', `'${entry.key}' was deleted`);
-    let [before] = results[0].pairs;
-    if (before !== undefined && !isEntry(before, this.#queue)) {
+    let [predecessor] = results[0].pairs;
+    if (predecessor !== undefined && !isEntry(predecessor, this.#queue)) {
       const find = () => findEntry(this.#keys, this.#queue, 'newest', { ...earlier, signal });
-      before = await retry(find, signal);
+      predecessor = await retry(find, signal);
     }
-    return before && { key: before.keyBytes, createRevision: before.createRevision, revision };
+    return predecessor && { key: predecessor.keyBytes, createRevision: predecessor.createRevision, revision };
   }
 }
 

@@ -1,4 +1,4 @@
-/** What a watch reports. */
+/** The change events that a watch yields. */
 import { type Event, EventEventType, type KeyValue } from '../../gen/api.js';
 import type { Pair } from '../kv/pair.js';
 import type { Space } from '../kv/space.js';

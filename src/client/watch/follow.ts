@@ -50,18 +50,18 @@ export async function* follow<Value>(
   timeoutMs?: number,
 ): AsyncGenerator<Step<Value>, void, undefined> {
   // Only the first listing has a time limit.
-  let limit = signalOf({ signal, timeoutMs }) ?? signal;
+  let listSignal = signalOf({ signal, timeoutMs }) ?? signal;
   const backoff = new Backoff();
   for (let listingMs = 0; ; ) {
     try {
       yield { type: 'reset' };
       const startedMs = performance.now();
       const reset = target.lastReset();
-      const revision = yield* listExisting(target, limit);
+      const revision = yield* listExisting(target, listSignal);
       listingMs = performance.now() - startedMs;
       // Start over if the cluster was restored between two pages.
       if (target.lastReset() !== reset) continue;
-      limit = signal;
+      listSignal = signal;
       yield { type: 'current', revision };
       if (target.lastReset() !== reset) continue;
       backoff.succeeded();
@@ -77,8 +77,8 @@ export async function* follow<Value>(
       }
       // Deletions may have been missed after a compaction or a restore, so list all keys again.
       const needsRelist = cause instanceof EtcdError && cause.is('compacted', 'futureRevision', 'historyReset');
-      if (limit.aborted || !(needsRelist || isTransient(cause))) throw cause;
-      await backoff.pause(limit).catch((reason: unknown) => {
+      if (listSignal.aborted || !(needsRelist || isTransient(cause))) throw cause;
+      await backoff.pause(listSignal).catch((reason: unknown) => {
         explainTimeout(reason, cause);
         throw reason;
       });

@@ -56,13 +56,13 @@ export class WatchHub implements WatcherHost {
     if (this.#isClosed) return watcher.fail(clientClosed());
     watcher.host = this;
     this.#watchers.add(watcher);
-    if (this.#mayBeLost(watcher.nextRevision)) watcher.isPlaced = false;
+    if (this.#mayBeLostToRestore(watcher.nextRevision)) watcher.isPlaced = false;
     if (!watcher.isPlaced) this.#startRevisions.add(watcher);
     else if (!watcher.isFull) this.attach(watcher);
   }
 
   /** Whether a restore may have discarded this revision. The server would silently wait for it as a future revision. */
-  #mayBeLost(next: number | undefined): boolean {
+  #mayBeLostToRestore(next: number | undefined): boolean {
     if (this.lastReset === undefined || next === undefined) return false;
     return next > this.lastReset.revision + 1 && next <= this.lastReset.previousRevision + 1;
   }
@@ -101,13 +101,16 @@ export class WatchHub implements WatcherHost {
   async askProgress(watcher: Watcher): Promise<void> {
     // A watch can move to another stream only once its start revision is known.
     await watcher.begun.catch(() => {});
-    if (this.#watchers.has(watcher) && !this.#moving.has(watcher)) await this.#move(watcher);
+    if (this.#watchers.has(watcher) && !this.#moving.has(watcher)) await this.#moveToOwnStream(watcher);
     const hub = this.#dedicated.get(watcher);
     if (hub !== undefined) hub.#pollProgress();
   }
 
-  /** Moves a watch to its own stream. A compacted position must first advance, unless the owner can relist. */
-  async #move(watcher: Watcher): Promise<void> {
+  /**
+   * Moves a watch to its own stream. If its position is compacted, first waits for it to advance, unless the owner can
+   * relist.
+   */
+  async #moveToOwnStream(watcher: Watcher): Promise<void> {
     this.#moving.add(watcher);
     try {
       let repeats = 0;
@@ -140,7 +143,7 @@ export class WatchHub implements WatcherHost {
 
   detach(watcher: Watcher): void {
     if (this.#onEmpty === undefined) return this.#stream?.cancel(watcher);
-    // On the same stream, etcd could confirm the resumed watch and then respond to an earlier progress request.
+    // Close a dedicated stream. If it were reused, a stale progress response could reach the resumed watch.
     this.#stream?.close();
     this.#stream = undefined;
   }

@@ -27,18 +27,18 @@ export class Position {
     this.#duplicates = this.#received;
   }
 
-  /** Returns the events that are new. */
+  /** Advances the position, and returns the response's events without duplicates. */
   take({ events, fragment, header }: WatchResponse): readonly Event[] {
     const fresh = events.filter((event) => this.#isNew(event.kv?.modRevision ?? 0));
     // Without events, the server reports progress: all events up to the revision in the header have been sent.
-    if (events.length === 0) this.#complete(header?.revision ?? 0);
-    else if (!fragment) this.#complete(events.at(-1)?.kv?.modRevision ?? 0);
+    if (events.length === 0) this.#markComplete(header?.revision ?? 0);
+    else if (!fragment) this.#markComplete(events.at(-1)?.kv?.modRevision ?? 0);
     return fresh;
   }
 
   #isNew(revision: number): boolean {
     if (revision < this.#next) return false;
-    if (revision > this.#next) this.#complete(revision - 1);
+    if (revision > this.#next) this.#markComplete(revision - 1);
     if (this.#duplicates > 0) {
       this.#duplicates--;
       return false;
@@ -47,7 +47,7 @@ export class Position {
     return true;
   }
 
-  #complete(revision: number): void {
+  #markComplete(revision: number): void {
     if (revision < this.#next) return;
     this.#next = revision + 1;
     this.#received = 0;

@@ -1,4 +1,4 @@
-/** Runs the check of `WatchStream.probeProgress` on a new stream, because it cannot run on one that has watches. */
+/** Tests whether progress notifications are reliable (see `WatchStream.probeProgress`). Needs a new, empty stream. */
 import type { Bytes } from '../../base/bytes.js';
 import { watchService } from '../../gen/api.js';
 import type { Caller } from '../caller.js';

@@ -41,7 +41,7 @@ export class RevisionWaiters {
     }
   }
 
-  reached(revision: number): void {
+  notifyReached(revision: number): void {
     for (const waiter of this.#waiters) {
       if (waiter.revision > revision) continue;
       this.#waiters.delete(waiter);

@@ -25,7 +25,7 @@ export class StartRevisions {
   readonly #events: StartRevisionEvents;
   readonly #batches = new Set<Batch>();
   /** The watches opened in the current turn. */
-  #next: Batch | undefined;
+  #nextBatch: Batch | undefined;
 
   constructor(caller: Caller, events: StartRevisionEvents) {
     this.#caller = caller;
@@ -33,20 +33,20 @@ export class StartRevisions {
   }
 
   add(watcher: Watcher): void {
-    if (this.#next === undefined) {
-      this.#next = { watchers: new Set(), controller: new AbortController() };
+    if (this.#nextBatch === undefined) {
+      this.#nextBatch = { watchers: new Set(), controller: new AbortController() };
       queueMicrotask(() => {
-        const batch = this.#next;
-        this.#next = undefined;
+        const batch = this.#nextBatch;
+        this.#nextBatch = undefined;
         if (batch !== undefined) void this.#fetchRevision(batch);
       });
     }
-    this.#next.watchers.add(watcher);
+    this.#nextBatch.watchers.add(watcher);
   }
 
   /** Removes a watcher that was closed before it started. */
   remove(watcher: Watcher): void {
-    this.#next?.watchers.delete(watcher);
+    this.#nextBatch?.watchers.delete(watcher);
     for (const { watchers, controller } of this.#batches)
       if (watchers.delete(watcher) && watchers.size === 0) controller.abort();
   }

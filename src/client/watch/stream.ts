@@ -19,9 +19,9 @@ import { probeProgress } from './progress-probe.js';
 /** The watch ID in responses to `requestProgress`. */
 const allWatches = -1;
 const cancelDelayMs = 1_000;
-/** How long watches wait for a stalled member, if a compaction keeps one of them from resuming elsewhere. */
+/** How long to stay on a stalled member when a watch's position is compacted, so that it cannot resume elsewhere. */
 const compactedWaitMs = 30_000;
-/** A proxy accepts a watch before it asks a member, so a rejection may follow. */
+/** How long to wait for a late rejection. A proxy accepts a watch before it forwards it to a member. */
 const rejectionWaitMs = 50;
 
 /** One of the watches that a stream serves. */
@@ -54,9 +54,9 @@ export interface WatchStreamEvents<Watcher extends StreamWatch> {
 }
 
 /** The watches that a server has accepted, on any stream. */
-const accepted = new WeakSet<StreamWatch>();
+const acceptedWatches = new WeakSet<StreamWatch>();
 /** Accepted watches that were resumed. Acceptance proves little, because a proxy accepts before a member does. */
-const resumed = new WeakSet<StreamWatch>();
+const resumedWatches = new WeakSet<StreamWatch>();
 
 export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<WatchResponse> {
   readonly #caller: Caller;
@@ -82,7 +82,7 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
    * The revision at which each watch was created, recorded once `advanceIfCompacted` requests progress. etcd may
    * confirm a watch before it responds to an earlier progress request, so only later progress counts for the watch.
    */
-  #createdAt: WeakMap<Watcher, number> | undefined;
+  #createRevisions: WeakMap<Watcher, number> | undefined;
   #isClosed = false;
   /** When `silent` was last called, and when the stream is abandoned if the stall continues. */
   #stall = { reportedMs: Number.NEGATIVE_INFINITY, endMs: 0 };
@@ -94,7 +94,7 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
   }
 
   create(watcher: Watcher): void {
-    if (accepted.has(watcher)) resumed.add(watcher);
+    if (acceptedWatches.has(watcher)) resumedWatches.add(watcher);
     const id = this.#nextId++;
     this.#watchers.set(id, watcher);
     this.#ids.set(watcher, id);
@@ -118,13 +118,13 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
     if (this.#hasAccepted) this.#stream.send({ progressRequest: {} });
   }
 
-  /** Resolves to true if a compaction keeps the watch from resuming elsewhere, and then requests progress here. */
+  /** If the watch's position is compacted, requests progress to advance it, and resolves to true. */
   async advanceIfCompacted(watcher: Watcher): Promise<boolean> {
     if (!this.#ids.has(watcher) || !(await this.#isCompacted(watcher.resumesAt))) return false;
-    if (this.#createdAt === undefined) {
+    if (this.#createRevisions === undefined) {
       const memberId = await probeProgress(this.#caller, watcher.resumesAt.key);
       if (memberId === undefined || memberId !== this.#memberId) return true;
-      this.#createdAt ??= new WeakMap();
+      this.#createRevisions ??= new WeakMap();
     }
     this.requestProgress();
     return true;
@@ -140,13 +140,14 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
   #progressed(response: WatchResponse): void {
     if (!this.#hasAccepted) this.#trustsProgress = false;
     if (!this.#trustsProgress) return;
-    // The notification says nothing about a watch that the server does not have.
+    // Drop the notification, because it does not cover over-quota watches, which the server does not have.
     if (this.#events.progressed !== undefined && this.#overQuota.size > 0) return;
     const revision = response.header?.revision ?? 0;
     if (this.#events.progressed !== undefined) return this.#events.progressed(revision);
     // Skip watches that are still being created, because their events may arrive after this notification.
     for (const [id, watcher] of this.#watchers)
-      if (!this.#pendingCreates.has(id) && revision > (this.#createdAt?.get(watcher) ?? -1)) watcher.receive(response);
+      if (!this.#pendingCreates.has(id) && revision > (this.#createRevisions?.get(watcher) ?? -1))
+        watcher.receive(response);
   }
 
   /** Cancels a watch. Any further responses for it are ignored. */
@@ -190,8 +191,8 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
     else if (response.created) {
       this.#hasAccepted = true;
       this.#memberId = response.header?.memberId;
-      this.#createdAt?.set(watcher, response.header?.revision ?? 0);
-      accepted.add(watcher);
+      this.#createRevisions?.set(watcher, response.header?.revision ?? 0);
+      acceptedWatches.add(watcher);
       if (this.#overQuota.delete(watcher)) setTimeout(() => this.#retryOverQuota(2), rejectionWaitMs).unref();
       watcher.created(response);
       this.#events.accepted();
@@ -199,13 +200,13 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
   }
 
   /** Starts a backoff, after which one over-quota watch is retried, and two more for each that is accepted. */
-  #awaitQuota(): number | undefined {
+  #scheduleQuotaRetry(): number | undefined {
     if (this.#quotaRetry !== undefined) return undefined;
     const delayMs = backoffMs(this.#quotaRetries++);
     this.#quotaRetry = setTimeout(() => {
       this.#quotaRetry = undefined;
       this.#untried = [...this.#overQuota].reverse();
-      if (this.#overQuota.size > 0) this.#awaitQuota();
+      if (this.#overQuota.size > 0) this.#scheduleQuotaRetry();
       this.#retryOverQuota(1);
     }, delayMs);
     return delayMs;
@@ -229,10 +230,10 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
     this.#overQuota.delete(watcher);
     const cause = cancelErrorOf(cancelReason);
     if (cause?.is('quotaExceeded')) {
-      const waits = watcher.waitsForRoom ?? resumed.has(watcher);
+      const waits = watcher.waitsForRoom ?? resumedWatches.has(watcher);
       this.#untried = [];
       if (waits) this.#overQuota.add(watcher);
-      const delayMs = waits ? this.#awaitQuota() : undefined;
+      const delayMs = waits ? this.#scheduleQuotaRetry() : undefined;
       this.#events.overQuota?.(cause, delayMs);
       if (waits) return;
     }
@@ -243,7 +244,7 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
     this.#events.lost(EtcdError.of('watchCanceled'));
   }
 
-  /** Leaves a member that cannot serve, so that the watches resume at another. */
+  /** Called while the member is stalled. Abandons the stream, so that the watches resume at another member. */
   silent(isAlive = false): void {
     const nowMs = performance.now();
     const isNewStall = nowMs - this.#stall.reportedMs > 2_000;
@@ -252,7 +253,7 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
     else if (isNewStall) void this.#abandonIfResumable();
   }
 
-  /** Stays if a watch's position is compacted, so that a brief defragmentation does not end idle watches. */
+  /** Abandons the stream unless a position is compacted. Otherwise a brief defragmentation would end idle watches. */
   async #abandonIfResumable(): Promise<void> {
     const [oldest] = Array.from(this.#ids.keys(), ({ resumesAt }) => resumesAt).sort((a, b) => a.revision - b.revision);
     if (oldest === undefined || !(await this.#isCompacted(oldest))) this.#abandon();
@@ -296,7 +297,7 @@ const statusPattern = /^rpc error: code = \w+ desc = /;
 export function cancelErrorOf(cancelReason: string): EtcdError | undefined {
   const text = cancelReason.replace(statusPattern, '');
   if (text === '') return undefined;
-  const plain = new EtcdError(grpcCode.unknown, text);
-  if (plain.is('quotaExceeded')) return errorOf(grpcCode.resourceExhausted, text);
-  return plain.error === undefined ? plain : EtcdError.of(plain.error);
+  const error = new EtcdError(grpcCode.unknown, text);
+  if (error.is('quotaExceeded')) return errorOf(grpcCode.resourceExhausted, text);
+  return error.error === undefined ? error : EtcdError.of(error.error);
 }

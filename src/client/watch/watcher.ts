@@ -24,7 +24,7 @@ export interface WatchSpec extends Span, Pick<WatchCreateRequest, 'filters' | 'p
 
 const bufferedBytesMax = 4 << 20;
 /** The memory overhead of an event, excluding its keys and values. */
-const eventBytes = 200;
+const eventOverheadBytes = 200;
 
 export class Watcher {
   readonly question: WatchSpec;
@@ -109,14 +109,14 @@ export class Watcher {
   #markProcessed(): void {
     const next = (this.#discarded ?? this.#events.first)?.event.kv?.modRevision ?? this.#position?.next ?? 1;
     this.#revision = next - 1;
-    this.#waiters.reached(this.#revision);
+    this.#waiters.notifyReached(this.#revision);
   }
 
   /** Builds the request that starts or resumes the watch at its current position. */
   request(watchId: number): Init<WatchCreateRequest> {
     this.#position?.restart();
-    // Without fragments, etcd sends 1,000 revisions of history in one response. But its cost to fragment is quadratic
-    // in the number of events, so a watch that starts now does not request fragments.
+    // Request fragments only when replaying history, where etcd would send 1,000 revisions in one response. For other
+    // watches, avoid them: etcd's cost to fragment is quadratic in the number of events.
     const fragment = this.#mayHaveHistory;
     this.#mayHaveHistory = true;
     // Progress reports keep the position of a quiet watch recent, so that a compaction does not overtake it.
@@ -188,4 +188,4 @@ const closedError = () => new Error('the watch was closed');
 const revisionOf = ({ kv }: Event) => kv?.modRevision ?? 0;
 
 const sizeOf = ({ kv, prevKv }: Event) =>
-  eventBytes + (kv?.key.length ?? 0) + (kv?.value.length ?? 0) + (prevKv?.value.length ?? 0);
+  eventOverheadBytes + (kv?.key.length ?? 0) + (kv?.value.length ?? 0) + (prevKv?.value.length ?? 0);

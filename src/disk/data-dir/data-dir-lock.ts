@@ -64,7 +64,7 @@ async function lockAgainstOthers(
   const socket = await bindAbstractSocket(identity);
   if (socket === 'taken') return describeHolder(dataDir);
   unlocks.push(() => socket?.close());
-  const owner = holderOfFiles(dataDir);
+  const owner = fileLockHolder(dataDir);
   if (owner !== undefined) return owner;
   const path = pidFileOf(dataDir);
   const file = openSync(path, constants.O_RDWR | constants.O_CREAT, 0o600);
@@ -93,10 +93,10 @@ export async function lockHolder(dataDir: string): Promise<string | undefined> {
   const socket = await bindAbstractSocket(identity);
   if (socket === 'taken') return describeHolder(dataDir);
   socket?.close();
-  return holderOfFiles(dataDir);
+  return fileLockHolder(dataDir);
 }
 
-function holderOfFiles(dataDir: string): string | undefined {
+function fileLockHolder(dataDir: string): string | undefined {
   const isLocked = (file: number) => !tryLock(file, 'shared');
   const hasFlock = process.platform === 'linux' ? isFlocked : isLocked;
   if (probe(pidFileOf(dataDir), isLocked) || probe(oldLockOf(dataDir), hasFlock)) return describeHolder(dataDir);
@@ -126,7 +126,7 @@ function probe(path: string, isLocked: (file: number) => boolean): boolean {
 
 const linux = { lockShared: 1, lockNonblocking: 4, wouldBlock: 11 } as const;
 
-/** Tests for a `flock`, which is independent of our locks on Linux. Without Koffi, that takes the `flock` program. */
+/** Tests for a `flock`, which is independent of our locks on Linux. Falls back to `flock(1)` without Koffi. */
 function isFlocked(file: number): boolean {
   try {
     const koffi = loadKoffi();

@@ -1,10 +1,10 @@
 /**
  * Prepares and locks a data directory. It must be writable, and no other process may use it.
  *
- * etcd waits forever for the process that holds its database. Here, a start waits only as long as a previous process
- * may need to stop. Then it fails and names the owner in one line, so that a supervisor sees a failed start instead of
- * a hanging one. If the owner is a member in this process, the start fails immediately, because the caller can wait for
- * that member itself.
+ * etcd waits forever for the process that holds its database. Quorate waits only as long as a previous process may need
+ * to stop. Then it fails with an error that names the lock holder, so that a supervisor sees a failure instead of a
+ * hang. If the holder is a member in this process, it fails immediately, because the caller can wait for that member
+ * itself.
  */
 import { existsSync, readdirSync, rmdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

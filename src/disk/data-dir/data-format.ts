@@ -2,7 +2,7 @@
  * The version of a data directory's format, in the file `member/format`. `docs/how-to/upgrades.md` lists the versions.
  *
  * Formats 1 and 2 have no such file, and their builds do not look for one. But before they touch anything else, they
- * open `member/lock` as a file. So later formats have a folder of that name.
+ * open `member/lock` as a file. Later formats make it a folder, so that those builds fail to start.
  *
  * Rule: a migration raises the version first, and changes the data afterwards. Each start completes what is left, so
  * a kill may interrupt any step.
@@ -21,7 +21,7 @@ export const formatFileOf = (dataDir: string): string => join(dataDir, 'member',
 /** The lock file of formats 1 and 2. */
 export const oldLockOf = (dataDir: string): string => join(dataDir, 'member', 'lock');
 
-const explanation = `This data directory has a format that older versions of Quorate cannot use; see ../format.
+const readmeText = `This data directory has a format that older versions of Quorate cannot use; see ../format.
 They stop with "member/lock: is a directory". Start the version that last used this directory.
 `;
 
@@ -32,7 +32,7 @@ export function checkFormat(dataDir: string, io = nodeIo): number | undefined {
   try {
     content = text(readFileNow(io, path)).trim();
   } catch (cause) {
-    // Leave other problems to the code that opens the directory.
+    // No format is recorded. If the directory itself is unusable, opening it reports that.
     if (!io.exists(path)) return undefined;
     throw cause;
   }
@@ -79,5 +79,5 @@ function blockOldBuilds(io: Io, dataDir: string): void {
     if (codeOf(cause) !== 'EEXIST') throw cause;
   }
   io.syncFolderNow(join(dataDir, 'member'));
-  writeFileNow(io, readme, utf8(explanation));
+  writeFileNow(io, readme, utf8(readmeText));
 }

@@ -20,7 +20,7 @@ export type Ownership =
   | { readonly state: 'incomplete'; readonly path: string }
   | { readonly state: 'lost'; readonly path: string };
 
-/** `paths` lists folders before their contents. Without `member`, the lock and the recorded vote are gone too. */
+/** Classifies `paths`, which lists parents first. A missing `member/` is lost, because it holds the lock and vote. */
 export function ownershipOf(member: string, paths: readonly (readonly [path: string, state: PathState])[]): Ownership {
   const [lost] = paths.find(([path, state]) => state === 'other' || (state === 'missing' && path === member)) ?? [];
   if (lost !== undefined) return { state: 'lost', path: lost };
@@ -43,24 +43,24 @@ export class DirectoryLost extends Unservable {
 }
 
 export class DirectoryGuard {
-  /** The member must make all its changes through this. */
+  /** The guarded `Io`, which the member must use for all changes. */
   readonly io: Io;
   readonly #member: string;
-  readonly #log: string;
+  readonly #logFolder: string;
   readonly #folders: readonly string[];
   readonly #inodes = new Map<string, PinnedInode>();
   readonly #onLost: (cause: DirectoryLost) => void;
-  /** The log segment that is being written. Its folder may be a mount point, which can only be emptied. */
-  #segment = '';
-  #lost: DirectoryLost | undefined;
+  /** The active WAL segment. Pinning it detects a WAL folder that was emptied, as a mount point would be. */
+  #segmentPath = '';
+  #lostError: DirectoryLost | undefined;
   #isClosed = false;
 
   /** The directory must be locked. `onLost` is called once, before the first change is rejected. */
   constructor(folders: MemberFolders, onLost: (cause: DirectoryLost) => void, io = nodeIo) {
     const { dataDir } = folders;
     this.#member = resolve(dataDir, 'member');
-    this.#log = resolve(logFolderOf(folders));
-    this.#folders = [this.#member, this.#log, resolve(snapFolderOf(dataDir)), resolve(valuesFolderOf(dataDir))];
+    this.#logFolder = resolve(logFolderOf(folders));
+    this.#folders = [this.#member, this.#logFolder, resolve(snapFolderOf(dataDir)), resolve(valuesFolderOf(dataDir))];
     this.#onLost = onLost;
     this.io = this.#guarded(io);
     // The values folder is pinned at its first change, because a conversion from etcd may still replace it.
@@ -68,8 +68,8 @@ export class DirectoryGuard {
   }
 
   check(): Ownership {
-    if (this.#lost !== undefined) return { state: 'lost', path: this.#lost.path };
-    const paths = [...this.#folders, this.#segment];
+    if (this.#lostError !== undefined) return { state: 'lost', path: this.#lostError.path };
+    const paths = [...this.#folders, this.#segmentPath];
     const found = ownershipOf(
       this.#member,
       paths.map((path) => [path, this.#inodes.get(path)?.stateAt(path) ?? 'unknown']),
@@ -80,19 +80,19 @@ export class DirectoryGuard {
 
   /** Rejects all further changes, because `path` was moved, replaced or deleted. */
   markLost(path: string, whatToDo?: string): void {
-    this.#lost = new DirectoryLost(path, this.#inodes.get(path)?.matcherAt(path) ?? (() => false), whatToDo);
-    this.#onLost(this.#lost);
+    this.#lostError = new DirectoryLost(path, this.#inodes.get(path)?.createMatcher(path) ?? (() => false), whatToDo);
+    this.#onLost(this.#lostError);
   }
 
-  /** A cheap part of `check`. The segment's path leads through the log's folder, and usually through `member`. */
+  /** Fast path for `check`: stats only the active segment, which is inside the WAL folder and usually `member`. */
   get isLogInPlace(): boolean {
-    return this.#inodes.get(this.#segment)?.stateAt(this.#segment) === 'same';
+    return this.#inodes.get(this.#segmentPath)?.stateAt(this.#segmentPath) === 'same';
   }
 
   /** Throws if the member must not change anything any more. */
   requireOwned(): void {
     this.check();
-    if (this.#lost !== undefined) throw this.#lost;
+    if (this.#lostError !== undefined) throw this.#lostError;
   }
 
   close(): void {
@@ -133,13 +133,13 @@ export class DirectoryGuard {
       },
       link: async (from, to) => io.link(from, this.#beforeChange(to)),
       copy: async (from, to) => io.copy(from, this.#beforeChange(to)),
-      // These two never fail.
+      // These two must not throw, so they do nothing once the directory is lost.
       preventReflinks: (path) => (this.check().state === 'lost' ? undefined : io.preventReflinks(path)),
       touch: async (path) => (this.check().state === 'lost' ? undefined : io.touch(path)),
     };
   }
 
-  /** Called before a change at `path`, which it returns. */
+  /** Checks ownership before a change at `path`, and pins its folder if necessary. Returns `path`. */
   #beforeChange(path: string): string {
     this.requireOwned();
     const changed = resolve(path);
@@ -148,17 +148,17 @@ export class DirectoryGuard {
     return path;
   }
 
-  /** Called before the member itself removes or replaces what is at `path`, which it returns. */
+  /** Like `#beforeChange`, but also unpins `path`, which the member is about to remove or replace. */
   #beforeReplace(path: string): string {
     this.#unpin(resolve(this.#beforeChange(path)));
     return path;
   }
 
   #trackSegment(path: string): void {
-    if (!path.endsWith('.wal') || dirname(resolve(path)) !== this.#log) return;
-    this.#unpin(this.#segment);
-    this.#segment = resolve(path);
-    this.#pin(this.#segment);
+    if (!path.endsWith('.wal') || dirname(resolve(path)) !== this.#logFolder) return;
+    this.#unpin(this.#segmentPath);
+    this.#segmentPath = resolve(path);
+    this.#pin(this.#segmentPath);
   }
 
   #pin(path: string): void {
@@ -168,10 +168,10 @@ export class DirectoryGuard {
 
   /** Unpins a path and everything below it. */
   #unpin(path: string): void {
-    for (const [known, inode] of this.#inodes) {
-      if (known !== path && (path === '' || !known.startsWith(path + sep))) continue;
+    for (const [pinnedPath, inode] of this.#inodes) {
+      if (pinnedPath !== path && (path === '' || !pinnedPath.startsWith(path + sep))) continue;
       inode.close();
-      this.#inodes.delete(known);
+      this.#inodes.delete(pinnedPath);
     }
   }
 }

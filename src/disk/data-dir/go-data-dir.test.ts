@@ -11,9 +11,9 @@ import {
   blockEtcdStartup,
   databaseIn,
   hasGoDatabase,
-  renewPlaceholder,
   requireEmptyPlaceholder,
   restoreOldPlaceholder,
+  upgradePlaceholder,
 } from './go-data-dir.js';
 
 const home = mkdtempSync(join(tmpdir(), 'placeholder-'));
@@ -44,7 +44,7 @@ const states: Record<string, (dir: string) => void> = {
 for (const [name, leave] of Object.entries(states))
   test(`a start and a rollback each complete ${name}`, () => {
     for (const [act, isFolder] of [
-      [renewPlaceholder, true],
+      [upgradePlaceholder, true],
       [rollBackPlaceholder, false],
     ] as const) {
       const { dir, path, names } = directory();
@@ -57,7 +57,7 @@ for (const [name, leave] of Object.entries(states))
 
 test('a directory that etcd never had gets no placeholder', () => {
   const { dir, names } = directory();
-  renewPlaceholder(dir);
+  upgradePlaceholder(dir);
   rollBackPlaceholder(dir);
   deepEqual(names(), []);
 });
@@ -74,7 +74,7 @@ test("a start and a rollback keep the user's files beside the folder, and hidden
   const { dir, path, names } = directory();
   writeFileSync(`${path}.new`, 'keys');
   leaveLink(dir);
-  renewPlaceholder(dir);
+  upgradePlaceholder(dir);
   deepEqual(names(), ['db', 'db.new']);
   writeFileSync(join(path, '.backup'), 'keys');
   requireEmptyPlaceholder(dir, nodeIo, { ignoresHidden: true });
@@ -87,7 +87,7 @@ test('on a full disk, the link stays', () => {
   const makeFolderNow = () => {
     throw Object.assign(new Error('full'), { code: 'ENOSPC' });
   };
-  renewPlaceholder(dir, { ...nodeIo, makeFolderNow });
+  upgradePlaceholder(dir, { ...nodeIo, makeFolderNow });
   equal(lstatSync(path).isDirectory(), false);
   ok(!hasGoDatabase(dir));
 });

@@ -1,13 +1,12 @@
 /**
- * Detects the data directory of a Go etcd. We can read its log, but its state is in a database from which our members
- * cannot serve.
+ * Detects the data directory of a Go etcd. We can read its log, but cannot serve from its bbolt database.
  *
  * After a conversion, a folder takes the place of that database. A Go etcd cannot open it, so it never serves stale
  * data. A script that copies the file as a backup fails too, but a copy of the entire directory works, such as the one
  * that `kubeadm upgrade` makes.
  *
- * Releases 0.3.0 and 0.4.0 left a dangling link, and 0.2.0 a short text. They mistake a folder for a database, so a
- * rollback restores their placeholder.
+ * The placeholder was a dangling symlink in releases 0.3.0 and 0.4.0, and a text file in 0.2.0. They mistake a folder
+ * for a database, so a rollback restores their placeholder.
  *
  * A rename cannot replace a file with a folder, so the folder is staged next to the path. After a crash in between, the
  * next start moves it in. Until then etcd finds no database, so it serves no stale data.
@@ -29,7 +28,7 @@ const noticePrefix = 'This is not a database';
 const notice = `${noticePrefix}: Quorate has converted this data directory, and etcd cannot use it.
 For a backup, run "etcdctl snapshot save". To go back to etcd, run "quorateutl export".
 `;
-/** Explains the folder, and keeps it from being dropped by a copy that omits empty ones. */
+/** A file that explains the placeholder folder. It also keeps copy tools from skipping the folder as empty. */
 const readme = 'README';
 /** The size limit of the placeholder text. Every database is larger. */
 const noticeBytesMax = 1000;
@@ -40,7 +39,7 @@ export const databaseIn = (dir: string): string => join(snapFolderOf(dir), 'db')
 const stagingIn = (dir: string): string => `${databaseIn(dir)}.quorate-new`;
 const isFolder = (io: Io, path: string): boolean => io.exists(path) && io.statNow(path)?.isFolder === true;
 
-function isNotice(io: Io, path: string): boolean {
+function isNoticeFile(io: Io, path: string): boolean {
   const stats = io.exists(path) ? io.statNow(path) : undefined;
   return (
     stats?.isFolder === false &&
@@ -50,9 +49,9 @@ function isNotice(io: Io, path: string): boolean {
 }
 
 export const hasGoDatabase = (dir: string, io = nodeIo): boolean =>
-  io.exists(databaseIn(dir)) && !isFolder(io, databaseIn(dir)) && !isNotice(io, databaseIn(dir));
+  io.exists(databaseIn(dir)) && !isFolder(io, databaseIn(dir)) && !isNoticeFile(io, databaseIn(dir));
 
-/** Call this before startup creates any missing files. */
+/** Whether `dir` has an etcd database and no Quorate catalog. Call this before startup creates missing files. */
 export const isGoDataDir = (dir: string, io = nodeIo): boolean =>
   hasGoDatabase(dir, io) && !io.exists(catalogIn(folderInUse(valuesFolderOf(dir), io), io));
 
@@ -69,9 +68,9 @@ export function blockEtcdStartup(dir: string, io = nodeIo): void {
 }
 
 /** Replaces the placeholder of an older release, or completes an interrupted replacement. */
-export function renewPlaceholder(dir: string, io = nodeIo): void {
+export function upgradePlaceholder(dir: string, io = nodeIo): void {
   const path = databaseIn(dir);
-  const isOld = isNotice(io, path) || io.linkTargetOf(path)?.endsWith(linkTarget) === true;
+  const isOld = isNoticeFile(io, path) || io.linkTargetOf(path)?.endsWith(linkTarget) === true;
   try {
     if (isOld || isFolder(io, stagingIn(dir))) blockEtcdStartup(dir, io);
   } catch (cause) {
@@ -96,7 +95,7 @@ export function requireEmptyPlaceholder(dir: string, io = nodeIo, { ignoresHidde
   );
 }
 
-/** Puts back the placeholder that releases up to 0.4.0 know. The folder must have no files of the user's. */
+/** Puts back the placeholder that releases up to 0.4.0 know. The folder must not contain user files. */
 export function restoreOldPlaceholder(dir: string, io = nodeIo): void {
   const [path, staging] = [databaseIn(dir), stagingIn(dir)];
   if (isFolder(io, path)) {
@@ -134,7 +133,7 @@ function replaceByLink(io: Io, path: string): boolean {
 export function rejectDatabasePlaceholder(path: string): void {
   const isOurs =
     nodeIo.exists(path) && !isFolder(nodeIo, path)
-      ? isNotice(nodeIo, path)
+      ? isNoticeFile(nodeIo, path)
       : nodeIo.linkTargetOf(path)?.endsWith(linkTarget) ||
         (basename(path) === 'db' && nodeIo.exists(join(path, '../values')));
   if (!isOurs) return;

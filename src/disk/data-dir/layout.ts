@@ -8,9 +8,9 @@ export const valuesFolderOf = (dataDir: string): string => join(snapFolderOf(dat
 export const logFolderOf = ({ dataDir, walDir }: { readonly dataDir: string; readonly walDir: string }): string =>
   walDir || join(dataDir, 'member', 'wal');
 
-/** The folder in `member` that keeps the old files after a restore was copied over them. */
+/** The folder in `member` that receives the old files when a restored directory was copied over them. */
 export const beforeRestoreName = 'before-restore';
 
-/** The file in `member` that names the last request of `quorateutl backup restore-once`. */
+/** The file in `member` that records the last request handled by `quorateutl backup restore-once`. */
 export const restoreMarkerName = 'restored';
 export const restoreMarkerIn = (dataDir: string): string => join(dataDir, 'member', restoreMarkerName);

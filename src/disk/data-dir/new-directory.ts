@@ -4,12 +4,12 @@
  *     DIR/unfinished/member    while it is being made; no member starts on such a directory
  *     DIR/member               complete and durable
  *
- * The unfinished part is inside the directory, because that may be a mount point.
+ * The temporary folder is inside DIR, because DIR may be a mount point.
  */
 import { existsSync, readdirSync, rmdirSync, rmSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { Unservable } from '../../base/storage/unservable.js';
-import { rejectOnWriteFailure, writeFailure } from '../offline/tool-failure.js';
+import { diskWriteErrorOf, rejectOnWriteFailure } from '../offline/tool-failure.js';
 import { inheritOwner } from '../os/file-owner.js';
 import { makeFolders } from '../os/make-folders.js';
 import { renameNow, syncFolderNow } from '../platform.js';
@@ -25,12 +25,12 @@ const systemNames = ['lost+found', 'System Volume Information', '$RECYCLE.BIN'];
  */
 export function isEmptyDir(dir: string, allowed?: string): boolean {
   const isHarmless = (entry: string) =>
-    entry === tempName ? isUnfinished(dir) : entry === allowed || entry.startsWith('.') || systemNames.includes(entry);
+    entry === tempName ? hasTempFolder(dir) : entry === allowed || entry.startsWith('.') || systemNames.includes(entry);
   return !existsSync(dir) || readdirSync(dir).every(isHarmless);
 }
 
-/** Whether `unfinished` holds only our own files. Otherwise it must not be deleted. */
-function isUnfinished(dir: string): boolean {
+/** Whether `DIR/unfinished` exists and holds only our own files, so that it is safe to delete. */
+function hasTempFolder(dir: string): boolean {
   const path = join(dir, tempName);
   return existsSync(path) && statSync(path).isDirectory() && readdirSync(path).every((entry) => entry === 'member');
 }
@@ -58,20 +58,20 @@ export async function createDataDir<T>(dir: string, fill: (path: string) => Prom
     return result;
   } catch (cause) {
     rmSync(unfinished, { recursive: true, force: true });
-    removeEmpty(dirname(unfinished), topmost);
-    throw writeFailure(dir, cause) ?? cause;
+    removeEmptyFolders(dirname(unfinished), topmost);
+    throw diskWriteErrorOf(dir, cause) ?? cause;
   }
 }
 
 /** Removes the newly created folders from `path` up to `topmost`, unless they are no longer empty. */
-export function removeEmpty(path: string, topmost: string): void {
+export function removeEmptyFolders(path: string, topmost: string): void {
   if (path.length < topmost.length) return;
   try {
     rmdirSync(path);
   } catch {
     return;
   }
-  removeEmpty(dirname(path), topmost);
+  removeEmptyFolders(dirname(path), topmost);
 }
 
 /** Where `offline/revert.ts` writes etcd's files before they take the place of `member`. */
@@ -85,7 +85,7 @@ export function rejectUnfinished(dir: string): void {
       `the data directory ${dir} is incomplete, because its conversion for etcd was interrupted`,
       'run `quorateutl revert` again; both etcd and Quorate can start on the result',
     );
-  if (!isUnfinished(dir)) return;
+  if (!hasTempFolder(dir)) return;
   throw new Unservable(
     `the data directory ${dir} is incomplete, because the command that created it was interrupted`,
     'run that command again, for example `quorateutl snapshot restore`; it overwrites the incomplete directory',

@@ -58,11 +58,11 @@ export function finishQuarantine(folders: MemberFolders): void {
   if (existsSync(join(folders.dataDir, 'member', 'replacing'))) quarantineMember(folders);
 }
 
-/** Moves some entries of a folder into another, which it creates. They are copied if that is on another file system. */
-export function moveEntries(from: string, to: string, isMoved: (name: string) => boolean): void {
+/** Moves the matching entries of `from` into `to`, creating it if necessary. Copies them across file systems. */
+export function moveEntries(from: string, to: string, shouldMove: (name: string) => boolean): void {
   if (!existsSync(from)) return;
   makeDurableFolders(to);
-  for (const name of readdirSync(from).filter(isMoved).sort()) {
+  for (const name of readdirSync(from).filter(shouldMove).sort()) {
     try {
       renameNow(join(from, name), join(to, name));
     } catch (cause) {

@@ -27,7 +27,7 @@ export interface RepairDirectoryConfig {
   readonly log: Logger;
 }
 
-/** The directory must be locked with `acquireDataDir`. */
+/** Creates the `RepairDirectory` for `dir`, which must be locked with `acquireDataDir`. */
 export function repairDirectory({
   io = nodeIo,
   dir,
@@ -61,7 +61,7 @@ export function repairDirectory({
 }
 
 /** Extracts the damage from an exception: a failed integrity check or an unreadable sector. */
-export function damageIn(cause: unknown, { options }: RepairDirectory): Damage | undefined {
+export function damageFromError(cause: unknown, { options }: RepairDirectory): Damage | undefined {
   const damageAt = (path: string, error: string, isReadError = false): Damage => {
     const isLog = path === options.logFolder || path.endsWith('.wal');
     return { cause: isLog ? 'log' : 'values', path, error, isReadError };

@@ -28,7 +28,7 @@ import { stateFits } from '../../member/resources/state-size.js';
 import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
 import { BoltFile } from '../../wire/bolt/bolt-file.js';
 import { BoltError } from '../../wire/bolt/format.js';
-import type { OpenWal } from '../../wire/wal/open.js';
+import type { OpenedWal } from '../../wire/wal/open.js';
 import { snapDbName } from '../../wire/wal/snap-file.js';
 import { DamagedFile } from '../damage.js';
 import { blockEtcdStartup, databaseIn } from '../data-dir/go-data-dir.js';
@@ -46,9 +46,9 @@ import { identityOf, recoveredOf } from '../wal/member-log.js';
 import { logExists } from '../wal/wal.js';
 import { copyDurably } from './durable-copy.js';
 import { checkV2Data, importGoState, importV2Data, type V2Options } from './go-state.js';
-import { metaRecord } from './rewritten-database.js';
+import { readBoltRecord } from './rewritten-database.js';
 import { newestSnapshot, openStoppedLog } from './stopped-log.js';
-import { onFatal, rejectOnWriteFailure, writeFailure } from './tool-failure.js';
+import { diskWriteErrorOf, onFatal, rejectOnWriteFailure } from './tool-failure.js';
 
 interface ConversionOptions extends V2Options {
   readonly dataDir: string;
@@ -70,7 +70,7 @@ export async function convertFromEtcd(conversion: ConversionOptions): Promise<vo
   const { dataDir, walDir } = conversion;
   // Releases with formats 1 and 2 served a new etcd directory by replaying its log, and left etcd's database in place.
   const applied = checkCatalog(folderInUse(valuesFolderOf(dataDir)));
-  const etcdApplied = appliedInDatabase(dataDir);
+  const etcdApplied = etcdAppliedIndexOf(dataDir);
   if (applied > etcdApplied && etcdApplied > 0) keepOlderDatabase(conversion);
   // etcd creates its database before its log, and may have been killed in between.
   if (applied > etcdApplied || (etcdApplied === 0 && !logExists(walDir))) blockEtcdStartup(dataDir);
@@ -92,9 +92,9 @@ function keepOlderDatabase({ dataDir, log }: ConversionOptions): void {
   log.warn('ignored an older etcd database', { path: keptPath, remedy });
 }
 
-export function appliedInDatabase(dataDir: string): number {
+export function etcdAppliedIndexOf(dataDir: string): number {
   try {
-    const recorded = metaRecord(databaseIn(dataDir), appliedKey);
+    const recorded = readBoltRecord(databaseIn(dataDir), appliedKey);
     return recorded === undefined ? 0 : uint64Of(recorded);
   } catch (cause) {
     throw cause instanceof BoltError ? new DamagedFile(databaseIn(dataDir), errorText(cause), { cause }) : cause;
@@ -124,14 +124,14 @@ async function convertInPlace(conversion: ConversionOptions): Promise<void> {
   } catch (cause) {
     for (const leftover of [newValues, newOriginal]) rmSync(leftover, { recursive: true, force: true });
     if (cause instanceof BoltError) throw new DamagedFile(databaseIn(dataDir), errorText(cause), { cause });
-    throw (isBug(cause) ? undefined : writeFailure(dataDir, cause)) ?? cause;
+    throw (isBug(cause) ? undefined : diskWriteErrorOf(dataDir, cause)) ?? cause;
   } finally {
     lock.close();
   }
   log.info('converted the data directory of etcd', { took: printDuration(performance.now() - startedMs) });
 }
 
-function openLog({ dataDir, walDir, budget }: ConversionOptions): OpenWal {
+function openLog({ dataDir, walDir, budget }: ConversionOptions): OpenedWal {
   if (!logExists(walDir)) {
     throw new Unservable(
       `the data directory has an etcd database, but there is no log in ${walDir}`,
@@ -139,7 +139,7 @@ function openLog({ dataDir, walDir, budget }: ConversionOptions): OpenWal {
     );
   }
   const payloads = {
-    applied: appliedInDatabase(dataDir),
+    applied: etcdAppliedIndexOf(dataDir),
     appliedBytesMax: 0,
     unappliedBytesMax: budget.unappliedLogBytes,
   };
@@ -154,13 +154,13 @@ function openLog({ dataDir, walDir, budget }: ConversionOptions): OpenWal {
   return wal;
 }
 
-const lastSegmentOf = ({ tail }: OpenWal): string => tail.segments.at(-1)?.name ?? '';
+const lastSegmentOf = ({ tail }: OpenedWal): string => tail.segments.at(-1)?.name ?? '';
 
 /**
- * Checks for enough free space. The values need about as much as the database's entries. Only the original files that
- * will change are copied.
+ * Throws unless there is space for the value files, which are about as large as the database's contents, and for the
+ * etcd files that must be copied instead of linked.
  */
-function requireConversionSpace({ dataDir, walDir }: ConversionOptions, wal: OpenWal): void {
+function requireConversionSpace({ dataDir, walDir }: ConversionOptions, wal: OpenedWal): void {
   const isOnOtherDisk = statSync(walDir).dev !== statSync(dataDir).dev;
   const copied = isOnOtherDisk ? wal.tail.segments.map(({ name }) => name) : [lastSegmentOf(wal)];
   const logBytes = copied.reduce((bytes, name) => bytes + statSync(join(walDir, name)).size, 0);
@@ -192,7 +192,7 @@ function contentBytesOf(path: string): number {
 async function importValues(
   folder: string,
   conversion: ConversionOptions,
-  { wal, hasV2 }: { readonly wal: OpenWal; readonly hasV2: boolean },
+  { wal, hasV2 }: { readonly wal: OpenedWal; readonly hasV2: boolean },
 ): Promise<void> {
   const { dataDir, walDir, log } = conversion;
   let reportAtMs = performance.now() + progressEveryMs;
@@ -236,7 +236,7 @@ function rejectTooLarge(values: StoredValues, { dataDir, budget }: ConversionOpt
 }
 
 /** Rejects a 3.4 cluster, whose members would stop permanently at the first entry that a later version proposes. */
-function rejectTooOld(values: StoredValues, dataDir: string, { entries }: OpenWal): void {
+function rejectTooOld(values: StoredValues, dataDir: string, { entries }: OpenedWal): void {
   const members = new MembershipStore(Number.POSITIVE_INFINITY);
   loadMembers(values, members);
   const applied = readRecordedNumber(values, appliedKey);
@@ -252,7 +252,7 @@ function rejectTooOld(values: StoredValues, dataDir: string, { entries }: OpenWa
 }
 
 /** Copies etcd's files. Immutable files are hard-linked, so they take no extra space. */
-function copyOriginal(to: string, { dataDir, walDir }: ConversionOptions, wal: OpenWal): void {
+function copyOriginal(to: string, { dataDir, walDir }: ConversionOptions, wal: OpenedWal): void {
   const snap = snapFolderOf(dataDir);
   const files = {
     snap: readdirSync(snap)

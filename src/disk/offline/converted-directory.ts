@@ -21,7 +21,7 @@ import type { ValueStore } from '../../mvcc/value-store.js';
 import type { Snapshot } from '../../wire/raftpb/types.js';
 import { type DataDirectory, makeDataDirectory } from '../../wire/wal/data-directory.js';
 import { parseSegmentName } from '../../wire/wal/format.js';
-import { createWal, type OpenWal } from '../../wire/wal/open.js';
+import { createWal, type OpenedWal } from '../../wire/wal/open.js';
 import type { WalMetadata } from '../../wire/wal/records.js';
 import { withoutPayloads } from '../../wire/wal/replay.js';
 import { SnapDirectory } from '../../wire/wal/snap-directory.js';
@@ -76,7 +76,7 @@ export async function adopt(options: ConvertOptions): Promise<ConvertedDirectory
     try {
       const source = { dataDir: options.from, log: recoveredOf(log), self: identityOf(log).memberId };
       if (hasV2) await importV2Data(source, values, {});
-      return stateOf(values);
+      return summaryOf(values);
     } finally {
       await values.close();
     }
@@ -96,7 +96,10 @@ export async function exportDirectory(options: ConvertOptions): Promise<Converte
       dump.close();
       const { index, confState } = dump;
       const { term } = log.entries.find((entry) => entry.index === index) ?? log.snapshot;
-      return { ...stateOf(values), snapshot: { data: state.image(), metadata: { index, term, confState } } };
+      return {
+        ...summaryOf(values),
+        snapshot: { data: state.membershipSnapshot(), metadata: { index, term, confState } },
+      };
     } finally {
       await values.close();
       rmSync(folders.values, { recursive: true });
@@ -104,12 +107,12 @@ export async function exportDirectory(options: ConvertOptions): Promise<Converte
   });
 }
 
-type State = Pick<ConvertedDirectory, 'applied' | 'clusterVersion' | 'hasV2Store' | 'sizeBytes'> & {
+type StateSummary = Pick<ConvertedDirectory, 'applied' | 'clusterVersion' | 'hasV2Store' | 'sizeBytes'> & {
   /** The snapshot at which the new directory's log starts. */
   readonly snapshot?: Snapshot;
 };
 
-function stateOf(values: ValueStore): State {
+function summaryOf(values: ValueStore): StateSummary {
   const version = values.getRecord(buckets.cluster, utf8(clusterVersionKey));
   return {
     applied: readRecordedNumber(values, appliedKey),
@@ -119,7 +122,7 @@ function stateOf(values: ValueStore): State {
   };
 }
 
-type Convert = (log: OpenWal, folders: DataDirectory, dataDir: string) => Promise<State>;
+type Convert = (log: OpenedWal, folders: DataDirectory, dataDir: string) => Promise<StateSummary>;
 
 /** Creates the target directory. `convert` writes the state and returns a summary of it. */
 async function convertDirectory({ from, walDir, to }: ConvertOptions, convert: Convert): Promise<ConvertedDirectory> {
@@ -129,11 +132,11 @@ async function convertDirectory({ from, walDir, to }: ConvertOptions, convert: C
   const payloads = isGoDataDir(from) ? withoutPayloads : undefined;
   const log = openStoppedLog(directory, newestSnapshot(snapFolderOf(from)), false, payloads);
   if (typeof log === 'string') throw new Error(log);
-  const fill = async (unfinished: string): Promise<State> => {
+  const fill = async (unfinished: string): Promise<StateSummary> => {
     const folders = makeDataDirectory(new NodeDisk(), unfinished);
     const state = await convert(log, folders, unfinished);
     const applied = state.applied;
-    const last = lastOf(log);
+    const last = lastIndexOf(log);
     if (applied < log.snapshot.index || applied > last)
       throw new Error(
         `the database is at entry ${applied}, which is outside the log's range of ${log.snapshot.index} to ${last}`,
@@ -146,11 +149,11 @@ async function convertDirectory({ from, walDir, to }: ConvertOptions, convert: C
   };
   // Take the ownership from `member/`, because its parent may belong to another user.
   const state = await createDataDir(to, fill, join(from, 'member'));
-  return { identity: identityOf(log), ...state, clusterVersion: highestVersion(state, log), last: lastOf(log) };
+  return { identity: identityOf(log), ...state, clusterVersion: highestVersion(state, log), last: lastIndexOf(log) };
 }
 
-/** An entry that is still to be applied may raise the cluster version. */
-function highestVersion({ applied, clusterVersion }: State, { entries }: OpenWal): string | undefined {
+/** Returns the highest cluster version, including any that an unapplied entry sets. */
+function highestVersion({ applied, clusterVersion }: StateSummary, { entries }: OpenedWal): string | undefined {
   const later = new MembershipStore(Number.POSITIVE_INFINITY);
   let highest = parseVersion(clusterVersion ?? '');
   for (const entry of entries.filter(({ index }) => index > applied)) {
@@ -162,13 +165,13 @@ function highestVersion({ applied, clusterVersion }: State, { entries }: OpenWal
 }
 
 /**
- * Writes a log that starts at `snapshot`, because an older etcd replays its log from the last snapshot. It would panic at
- * an entry that has set a later version, even if the cluster was downgraded since.
+ * Writes a new log that starts at `snapshot`. An older etcd replays from the last snapshot, and would panic on an entry
+ * that sets a newer cluster version, even if the cluster was downgraded since.
  *
- * The old segments cannot be reused. etcd skips the entries up to a snapshot, so it would not notice that they have
- * overwritten a longer, uncommitted tail, and would take the rest of that tail for its log.
+ * The old segments cannot be reused. etcd skips entries up to the snapshot, so if those overwrote a longer uncommitted
+ * tail, it would mistake the rest of that stale tail for valid entries.
  */
-async function writeLogFrom(snapshot: Snapshot, log: OpenWal, folders: DataDirectory): Promise<void> {
+async function writeLogFrom(snapshot: Snapshot, log: OpenedWal, folders: DataDirectory): Promise<void> {
   const disk = new NodeDisk();
   const { tail } = createWal({ disk, directory: folders.wal, checksum }, log.tail.metadata);
   const { index } = snapshot.metadata;
@@ -185,11 +188,11 @@ async function writeLogFrom(snapshot: Snapshot, log: OpenWal, folders: DataDirec
   });
 }
 
-const lastOf = ({ entries, snapshot }: OpenWal): number => Math.max(entries.at(-1)?.index ?? 0, snapshot.index);
+const lastIndexOf = ({ entries, snapshot }: OpenedWal): number => Math.max(entries.at(-1)?.index ?? 0, snapshot.index);
 
-function copyFiles(from: string, to: string, isWanted: (name: string) => boolean): void {
+function copyFiles(from: string, to: string, shouldCopy: (name: string) => boolean): void {
   mkdirSync(to, { recursive: true, mode: 0o700 });
-  for (const name of readdirSync(from).filter(isWanted)) {
+  for (const name of readdirSync(from).filter(shouldCopy)) {
     copyDurably(join(from, name), join(to, name));
   }
   syncFolderNow(to);

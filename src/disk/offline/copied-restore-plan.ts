@@ -6,15 +6,15 @@
  *     etcdutl          `member/snap/db`          the values, `.snap` files, later segments
  *     quorateutl       `member/snap/values`      etcd's database, some value files, `.snap` files, later segments
  *
- * The log determines which state is valid. Like etcd, a member serves the restore if it has replaced the entire log.
+ * The log determines which state is valid. As in etcd, the restored state wins if the copy replaced the entire log.
  */
 
 /** The first log segment, if a restore has created it. */
 export interface RestoredSegment {
-  /** The index of the snapshot that the restore has written. Its state has that applied index. */
+  /** The index of the restore's snapshot, which is also the applied index of the restored state. */
   readonly restoredIndex: number;
   readonly lastIndex: number;
-  /** No member has added an entry or begun a term. */
+  /** True if no member has appended an entry or started a term since the restore. */
   readonly isUnused: boolean;
   readonly isByEtcd: boolean;
   /** Whether there are more segments, and whether they continue this one. */
@@ -26,25 +26,25 @@ export interface CopiedRestoreFacts {
   /** The applied indexes of etcd's database and of the values. Undefined if they are missing or cannot be read. */
   readonly database: number | undefined;
   readonly values: number | undefined;
-  /** The database is a snapshot file. No restore tool puts one there. */
+  /** True if `member/snap/db` is a raw snapshot file, which no restore tool would put there. */
   readonly isSnapshotFile: boolean;
-  /** A conversion has already saved etcd's files. */
+  /** True if a conversion has already saved etcd's files in `member/etcd-original`. */
   readonly hasEtcdOriginal: boolean;
 }
 
 export type CopiedRestorePlan =
   /** There is no sign of a copied restore, so the usual startup checks apply. */
   | { readonly do: 'nothing' }
-  /** Sets aside whatever does not belong to this state. */
+  /** Keep `state`, and move all other state files aside. */
   | { readonly do: 'keep'; readonly state: 'database' | 'values' }
   | { readonly do: 'refuse'; readonly reason: 'mixedLog' | 'oldState' };
 
 export function planCopiedRestore(facts: CopiedRestoreFacts): CopiedRestorePlan {
   const { segment, database, values } = facts;
   const { restoredIndex, lastIndex, isUnused, later } = segment;
-  // A member whose state is past the first segment has written the later ones itself. A gap there is just damage.
-  const isInFirst = (applied = Number.POSITIVE_INFINITY) => applied <= lastIndex;
-  if (later === 'foreign' && (isUnused || isInFirst(database) || isInFirst(values)))
+  // If the state is past the first segment, this member wrote the later segments, so a gap is ordinary damage.
+  const isInFirstSegment = (applied = Number.POSITIVE_INFINITY) => applied <= lastIndex;
+  if (later === 'foreign' && (isUnused || isInFirstSegment(database) || isInFirstSegment(values)))
     return { do: 'refuse', reason: 'mixedLog' };
   if (later !== 'none' || facts.isSnapshotFile) return { do: 'nothing' };
   const isAhead = (applied = 0) => applied > lastIndex;
@@ -55,7 +55,7 @@ export function planCopiedRestore(facts: CopiedRestoreFacts): CopiedRestorePlan 
     return matchesLog(values) && isAhead(database) ? { do: 'keep', state: 'values' } : { do: 'nothing' };
   }
   if (database === restoredIndex && values === restoredIndex) {
-    // The values are the result of an interrupted conversion, which begins again.
+    // The values are left over from an interrupted conversion, which startup will redo.
     if (facts.hasEtcdOriginal) return { do: 'nothing' };
     return { do: 'keep', state: segment.isByEtcd ? 'database' : 'values' };
   }

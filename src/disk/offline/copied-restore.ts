@@ -1,6 +1,6 @@
 /**
  * Carries out `planCopiedRestore` at a start, before anything else reads the directory. The old files go to
- * `member/before-restore/N`, which has the layout of a data directory. Only a person deletes them.
+ * `member/before-restore/N`, which has the layout of a data directory. They are never deleted automatically.
  *
  * Rule: the restored files and the log are not touched, so a start after a crash comes to the same decision.
  */
@@ -19,11 +19,11 @@ import { catalogIn } from '../values/catalog-entries.js';
 import { checkCatalog, readCatalog } from '../values/stopped-catalog.js';
 import { valueFileName } from '../values/value-file.js';
 import { restoredSegmentIn } from '../wal/restored-log.js';
-import { appliedInDatabase, etcdOriginalDir } from './conversion.js';
+import { etcdAppliedIndexOf, etcdOriginalDir } from './conversion.js';
 import { type CopiedRestoreFacts, planCopiedRestore } from './copied-restore-plan.js';
 
 /** The files that record a member's identity and status. A repair or conflict of the old data must not carry over. */
-const recordNames = ['identity', 'repair', 'conflict'];
+const statusFileNames = ['identity', 'repair', 'conflict'];
 
 /** The directory must be locked. Throws `Unservable`, and changes nothing, if the restore cannot be served. */
 export function resolveCopiedRestore(folders: MemberFolders, log: Logger): void {
@@ -39,19 +39,19 @@ export function resolveCopiedRestore(folders: MemberFolders, log: Logger): void 
 function factsOf(folders: MemberFolders): CopiedRestoreFacts | undefined {
   const { dataDir } = folders;
   const [hasDatabase, hasValues] = [hasGoDatabase(dataDir), existsSync(catalogIn(valuesFolderOf(dataDir)))];
-  const segment = ifReadable(() => restoredSegmentIn(logFolderOf(folders), { evenIfUsed: hasDatabase && hasValues }));
+  const segment = tryRead(() => restoredSegmentIn(logFolderOf(folders), { evenIfUsed: hasDatabase && hasValues }));
   if (segment === undefined || (segment.later === 'foreign' && isReplacingLog(dataDir))) return undefined;
   return {
     segment,
-    database: hasDatabase ? ifReadable(() => appliedInDatabase(dataDir)) : undefined,
-    values: hasValues ? ifReadable(() => checkCatalog(valuesFolderOf(dataDir))) : undefined,
+    database: hasDatabase ? tryRead(() => etcdAppliedIndexOf(dataDir)) : undefined,
+    values: hasValues ? tryRead(() => checkCatalog(valuesFolderOf(dataDir))) : undefined,
     isSnapshotFile: hasDatabase && statSync(databaseIn(dataDir)).size % 512 === 32,
     hasEtcdOriginal: existsSync(etcdOriginalDir(dataDir)),
   };
 }
 
 /** Ignores read errors, because startup reads the same files later, and reports or repairs their damage. */
-function ifReadable<T>(read: () => T): T | undefined {
+function tryRead<T>(read: () => T): T | undefined {
   try {
     return read();
   } catch (cause) {
@@ -60,13 +60,13 @@ function ifReadable<T>(read: () => T): T | undefined {
   }
 }
 
-/** An interrupted repair leaves the old segments beside the new log. */
+/** Whether a repair was interrupted while replacing the log, which leaves old segments next to the new ones. */
 function isReplacingLog(dataDir: string): boolean {
   const marker = readMarker(new NodeDisk(), join(dataDir, 'member'));
   return typeof marker === 'object' && marker.aside === 'begun';
 }
 
-/** Returns where the files are now, or undefined if there were none. */
+/** Moves the old files to `member/before-restore/N`. Returns that path, or undefined if there were none. */
 function setOldFilesAside(dataDir: string, kept: 'database' | 'values', facts: CopiedRestoreFacts): string | undefined {
   const [member, snap, values] = [join(dataDir, 'member'), snapFolderOf(dataDir), valuesFolderOf(dataDir)];
   const { restoredIndex, lastIndex } = facts.segment;
@@ -79,8 +79,8 @@ function setOldFilesAside(dataDir: string, kept: 'database' | 'values', facts: C
   const oldValueFiles = kept === 'values' ? unlistedFilesIn(values) : [];
   if (oldInSnap.length + oldValueFiles.length === 0 && !existsSync(join(member, 'conflict'))) return undefined;
   const aside = unusedFolderIn(join(member, beforeRestoreName));
-  // A conversion would delete the files of an earlier one.
-  const records = kept === 'database' ? [...recordNames, basename(etcdOriginalDir(dataDir))] : recordNames;
+  // Also move `etcd-original`, which the upcoming conversion would overwrite.
+  const records = kept === 'database' ? [...statusFileNames, basename(etcdOriginalDir(dataDir))] : statusFileNames;
   moveEntries(member, join(aside, 'member'), (name) => records.includes(name));
   if (oldValueFiles.length > 0) moveEntries(values, valuesFolderOf(aside), (name) => oldValueFiles.includes(name));
   moveEntries(snap, snapFolderOf(aside), isOld);

@@ -17,7 +17,7 @@ import type { DatabaseSource } from '../../wire/database-source.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
 import { DatabaseFile } from '../snapshot/database-file.js';
 
-/** Reads the revisions from the file each time. The few other records are in memory. */
+/** A `ValueStore` over a bbolt file. Each scan rereads the file, and only the `meta` records are kept in memory. */
 class DatabaseValues extends MemoryValues {
   readonly #file: BoltFile;
 
@@ -42,10 +42,10 @@ class DatabaseValues extends MemoryValues {
   }
 }
 
-/** Leases do not matter for the hash. */
+/** A stub, because leases do not affect the hash. */
 const leases = { has: () => true, attach() {}, detach() {} };
 
-/** Returns an error name if the revision is not available. Throws if the file is damaged. */
+/** Hashes the file up to `revision`. Returns an error name if that is unavailable, and throws on damage. */
 export function databaseHash(path: string, revision: number): KvHash | ErrorName {
   const source = new DatabaseFile(path);
   try {

@@ -3,7 +3,7 @@ import { equalBytes, text } from '../../base/bytes.js';
 import { buckets, storageVersionKey } from '../../mvcc/buckets.js';
 import { PagedKeyIndex } from '../../mvcc/index/paged-key-index.js';
 import { KeyState } from '../../mvcc/key-index.js';
-import { RevisionKey } from '../../mvcc/revision-bytes.js';
+import { RevisionKeyParser } from '../../mvcc/revision-bytes.js';
 import { BoltFile } from '../../wire/bolt/bolt-file.js';
 import type { BoltPage } from '../../wire/bolt/bolt-page.js';
 import { BoltError } from '../../wire/bolt/format.js';
@@ -60,7 +60,7 @@ class KeyCounter {
   readonly #index = new PagedKeyIndex();
   readonly #state = new KeyState();
   readonly #kv = new KeyValue();
-  readonly #revision = new RevisionKey();
+  readonly #revision = new RevisionKeyParser();
 
   get liveKeys(): number {
     return this.#index.liveKeys;

@@ -6,7 +6,7 @@ import { MembershipStore } from '../../cluster/store.js';
 import { forceSingleMember } from '../../member/log/force-new.js';
 import { migrateV2Store } from '../../member/log/old-v2-store.js';
 import type { RecoveredLog } from '../../member/log/recovered-log.js';
-import { type EtcdHistory, hasOldClientData, reconcileMembers } from '../../member/records/etcd-membership.js';
+import { type EtcdHistory, hasV2ClientData, reconcileMembers } from '../../member/records/etcd-membership.js';
 import { loadMembers } from '../../member/records/recorded-members.js';
 import { appliedKey, buckets, readRecordedNumber, termKey } from '../../mvcc/buckets.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
@@ -18,7 +18,10 @@ import { snapshotAt } from './stopped-log.js';
 import type { Progress } from './verify/findings.js';
 
 function historyOf(dataDir: string, { snapshot, entries }: RecoveredLog): EtcdHistory {
-  return { image: snapshot.index === 0 ? 'fresh' : snapshotAt(snapFolderOf(dataDir), snapshot.index)?.data, entries };
+  return {
+    snapData: snapshot.index === 0 ? 'fresh' : snapshotAt(snapFolderOf(dataDir), snapshot.index)?.data,
+    entries,
+  };
 }
 
 export interface V2Options {
@@ -29,7 +32,7 @@ export interface V2Options {
 
 /** Returns whether there are v2 keys or users to keep. If v2 is disabled, throws rather than dropping them. */
 export function checkV2Data(dataDir: string, log: RecoveredLog, { servesV2 }: V2Options): boolean {
-  if (!hasOldClientData(historyOf(dataDir, log))) return false;
+  if (!hasV2ClientData(historyOf(dataDir, log))) return false;
   if (servesV2 === true) return true;
   throw new Unservable(
     `${dataDir} has v2 keys or users; nothing was changed`,
@@ -69,7 +72,7 @@ export async function importGoState(
   // applied.
   const isFirstCommitted = log.snapshot.index === 0 && (log.hardState?.commit ?? 0) > 0;
   const applied = Math.max(readRecordedNumber(values, appliedKey), isFirstCommitted ? 1 : 0);
-  // A database that was received with the snapshot replaces this one.
+  // This database is older than the log's snapshot, so the received `.snap.db` will replace it.
   if (applied < log.snapshot.index) return;
   const entries = log.entries.filter(({ index }) => index <= applied);
   // A member that has applied nothing yet gets its members from the log.

@@ -35,7 +35,7 @@ import { valueFileName } from '../values/value-file.js';
 import { etcdOriginalDir } from './conversion.js';
 import { adopt, exportDirectory } from './converted-directory.js';
 import { rescue } from './rescue.js';
-import { exportAside, finishRevert, revertStateOf, revertStep } from './revert.js';
+import { exportAndMoveAside, finishRevert, nextRevertStep, revertStateOf } from './revert.js';
 import { type OlderFormat, rollBack } from './rollback.js';
 import { openStoppedValues } from './scratch-values.js';
 
@@ -180,10 +180,10 @@ const revert: Scenario = async () => {
   const content = await contentOf(ours);
   const etcd = parseVersion('3.7.0');
   ok(etcd);
-  const next = () => revertStep(revertStateOf(dataDir));
+  const next = () => nextRevertStep(revertStateOf(dataDir));
   const work = async () => {
     const step = next();
-    if (step === 'export') await exportAside(dataDir, etcd, common.progress);
+    if (step === 'export') await exportAndMoveAside(dataDir, etcd, common.progress);
     if (step !== 'none') finishRevert(dataDir);
   };
   return {

@@ -8,12 +8,12 @@ import { NodeDisk } from '../os/node-disk.js';
 export class ReadOnlyDisk extends NodeDisk {
   override open(path: string): DiskFile {
     const sizeBytes = this.io.statNow(path)?.sizeBytes ?? 0;
-    const soon = (done: Done) => this.defer(() => done(undefined));
+    const succeedLater = (done: Done) => this.defer(() => done(undefined));
     return {
       path,
       sizeBytes,
-      write: (_bytes, _length, _offset, done) => soon(done),
-      truncate: (_sizeBytes, done) => soon(done),
+      write: (_bytes, _length, _offset, done) => succeedLater(done),
+      truncate: (_sizeBytes, done) => succeedLater(done),
       writeNow() {},
       truncateNow() {},
       syncNow() {},

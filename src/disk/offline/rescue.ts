@@ -18,7 +18,7 @@ import { Replay } from '../../member/replay.js';
 import { appliedKey, readRecordedNumber, termKey } from '../../mvcc/buckets.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import type { ErrorName } from '../../wire/errors.js';
-import type { OpenWal } from '../../wire/wal/open.js';
+import type { OpenedWal } from '../../wire/wal/open.js';
 import type { WalMetadata } from '../../wire/wal/records.js';
 import { logFolderOf, snapFolderOf } from '../data-dir/layout.js';
 import { type SavedSnapshot, saveSnapshotFile } from '../snapshot/snapshot-file.js';
@@ -48,14 +48,14 @@ export interface RescueResult extends SavedSnapshot {
   readonly lost: readonly string[];
   /** One line for each way in which the snapshot may be wrong as a result. */
   readonly risks: readonly string[];
-  /** Entries at the end of the log that the member did not know to be committed. */
+  /** The number of entries at the end of the log that the member did not know to be committed. */
   readonly uncommitted: number;
 }
 
 /** A placeholder identity for when the log is lost. A snapshot file does not record its member. */
 const placeholderIdentity: WalMetadata = { memberId: 1n as MemberId, clusterId: 1n as ClusterId };
 
-/** Rejects if a part cannot be read and `despiteDamage` is not set. */
+/** Writes the snapshot file. Rejects if any data is unreadable and `despiteDamage` is not set. */
 export async function rescue(options: RescueOptions): Promise<RescueResult> {
   const scratch = `${options.file}.part.d`;
   rmSync(scratch, { recursive: true, force: true });
@@ -72,7 +72,7 @@ interface Source {
 }
 
 /** Hashes a stopped member's history, including the unapplied entries of its log. */
-export async function stoppedHash(dataDir: string, revision: number): Promise<KvHash | ErrorName> {
+export async function hashStoppedMember(dataDir: string, revision: number): Promise<KvHash | ErrorName> {
   const scratch = mkdtempSync(join(tmpdir(), 'quorateutl-'));
   const defaults = { walDir: '', file: '', despiteDamage: false, progress() {} };
   try {
@@ -88,7 +88,7 @@ class Rescue {
   readonly #options: RescueOptions;
   readonly #scratch: string;
   readonly #snapFolder: string;
-  readonly #directory: string;
+  readonly #logFolder: string;
   readonly #lost: string[] = [];
   #risks: readonly string[] = [];
 
@@ -96,7 +96,7 @@ class Rescue {
     this.#options = options;
     this.#scratch = scratch;
     this.#snapFolder = snapFolderOf(options.dataDir);
-    this.#directory = logFolderOf(options);
+    this.#logFolder = logFolderOf(options);
   }
 
   run(): Promise<RescueResult> {
@@ -108,7 +108,7 @@ class Rescue {
     });
   }
 
-  /** Calls `use` with the member's final state and its last log entry. */
+  /** Replays the log on a working copy, then calls `use` with the resulting state and the last log index. */
   async replay<T>(use: (state: Replay, values: StoredValues, last: number) => Promise<T>): Promise<T> {
     const { identity, log } = this.#openLog();
     const { values, recovered } = await this.#openSource(log);
@@ -123,7 +123,7 @@ class Rescue {
   }
 
   #openLog(): { readonly identity: WalMetadata; readonly log: RecoveredLog } {
-    const wal = logExists(this.#directory) ? this.#openWal() : `there is no log in ${this.#directory}`;
+    const wal = logExists(this.#logFolder) ? this.#openWal() : `there is no log in ${this.#logFolder}`;
     if (typeof wal === 'string') {
       this.#reportLoss(`the log: ${wal}`);
       return { identity: placeholderIdentity, log: emptyLog };
@@ -132,11 +132,11 @@ class Rescue {
   }
 
   /** Opens the log. Returns an error message if it is completely unreadable. */
-  #openWal(): OpenWal | string {
+  #openWal(): OpenedWal | string {
     const newest = newestSnapshot(this.#snapFolder);
-    const fullLog = openStoppedLog(this.#directory, newest);
+    const fullLog = openStoppedLog(this.#logFolder, newest);
     if (typeof fullLog !== 'string') return fullLog;
-    const untilDamage = openStoppedLog(this.#directory, newest, true);
+    const untilDamage = openStoppedLog(this.#logFolder, newest, true);
     if (typeof untilDamage === 'string') return fullLog;
     this.#reportLoss(`the log after entry ${untilDamage.tail.lastIndex}, because of damage: ${fullLog}`);
     return untilDamage;
@@ -178,9 +178,9 @@ class Rescue {
    * values.
    */
   async #salvage(log: RecoveredLog, cause: unknown): Promise<Source> {
-    const fullLog = openStoppedLog(this.#directory, { index: 0, term: 0 }, true);
+    const fullLog = openStoppedLog(this.#logFolder, { index: 0, term: 0 }, true);
     const isComplete =
-      typeof fullLog !== 'string' && fullLog.entries[0]?.index === 1 && !isRestoredLog(this.#directory);
+      typeof fullLog !== 'string' && fullLog.entries[0]?.index === 1 && !isRestoredLog(this.#logFolder);
     // Reading the log from the start can reveal damage before the newest snapshot.
     const isTruncated = isComplete && fullLog.tail.lastIndex < (log.entries.at(-1)?.index ?? log.snapshot.index);
     if (!isComplete || isTruncated || this.#lost.length > 0) {
@@ -202,11 +202,11 @@ class Rescue {
   async #readableValues(log: RecoveredLog): Promise<Source> {
     const place = { dataDir: this.#options.dataDir, scratch: this.#scratch };
     const hasLogAfter = (index: number) => log.snapshot.index <= index && index < (log.entries.at(-1)?.index ?? 0);
-    const { values, lost, risks, canApplyLog: takesLog } = await salvageValues(place, hasLogAfter);
+    const { values, lost, risks, canApplyLog } = await salvageValues(place, hasLogAfter);
     for (const what of lost) this.#reportLoss(what);
     this.#risks = risks;
-    if (!takesLog) this.#reportLoss('the log, because it is unknown which of its entries the values include');
-    return { values, recovered: this.#unappliedLog(values, takesLog ? log : emptyLog) };
+    if (!canApplyLog) this.#reportLoss('the log, because it is unknown which of its entries the values include');
+    return { values, recovered: this.#unappliedLog(values, canApplyLog ? log : emptyLog) };
   }
 
   #reportLoss(what: string): void {

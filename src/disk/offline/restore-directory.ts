@@ -1,9 +1,9 @@
 /**
  * Creates a data directory from a snapshot file, for one of the first members of a new cluster.
  *
- * The log starts with one entry of term 1 per founder, followed by a snapshot. The values are those of the file as of
- * that snapshot, except that the membership is replaced by the new one. Each founder creates its own directory from the
- * same file, and all results agree. Source: etcd `snapshot.Restore`.
+ * The log starts with one entry of term 1 per founder, followed by a snapshot. The values come from the file, with the
+ * membership replaced by the founders. Each founder creates its own directory from the same file, with the same
+ * resulting state. Source: etcd `snapshot.Restore`.
  */
 import { rmSync, statSync } from 'node:fs';
 import { isAbsolute, join, relative, resolve, sep } from 'node:path';
@@ -13,7 +13,7 @@ import type { Logger } from '../../base/logger.js';
 import { quote } from '../../base/text/go-text.js';
 import { clusterIdOf } from '../../cluster/ids.js';
 import { encodeContext, encodeMember, type Member } from '../../cluster/member.js';
-import { snapshotImage } from '../../cluster/snapshot-image.js';
+import { encodeSnapshotImage } from '../../cluster/snapshot-image.js';
 import { MembershipStore } from '../../cluster/store.js';
 import { encodeConfState } from '../../member/records/conf-state-record.js';
 import { DatabaseImport } from '../../member/snapshot/database-import.js';
@@ -34,7 +34,7 @@ import { SnapDirectory } from '../../wire/wal/snap-directory.js';
 import { WalWriter } from '../../wire/wal/writer.js';
 import { checksum } from '../checksum.js';
 import { recordFormat } from '../data-dir/data-format.js';
-import { createDataDir, isEmptyDir, removeEmpty } from '../data-dir/new-directory.js';
+import { createDataDir, isEmptyDir, removeEmptyFolders } from '../data-dir/new-directory.js';
 import { inheritOwner } from '../os/file-owner.js';
 import { makeFolders } from '../os/make-folders.js';
 import { NodeDisk } from '../os/node-disk.js';
@@ -80,20 +80,20 @@ export async function restoreDirectory(options: RestoreOptions): Promise<string 
   const isInside = top === 'member';
   if (!isReadableAndEmpty(dataDir, isInside ? undefined : top || firstSegment))
     return `data-dir ${quote(dataDir)} not empty or could not be read`;
-  if (!isReadableAndEmpty(walDir) && !isLeftover(options)) return `wal-dir ${quote(walDir)} exists`;
+  if (!isReadableAndEmpty(walDir) && !isLeftoverLog(options)) return `wal-dir ${quote(walDir)} exists`;
   const fields = { path: file, 'wal-dir': walDir, 'data-dir': dataDir, 'snap-dir': `${dataDir}/member/snap` };
   log.info('restoring snapshot', fields);
   await createDataDir(dataDir, (path) => {
     const identity = identityFor(options);
     if (isInside) return populate({ ...options, dataDir: path, walDir: join(path, walPath) }, identity);
-    return inLogFolder(walDir, () => populate({ ...options, dataDir: path }, identity));
+    return withNewLogFolder(walDir, () => populate({ ...options, dataDir: path }, identity));
   });
   log.info('restored snapshot', fields);
   return undefined;
 }
 
 /** Runs `write`, which creates a log in `walDir`. On failure, removes only the files that it created. */
-async function inLogFolder(walDir: string, write: () => Promise<void>): Promise<void> {
+async function withNewLogFolder(walDir: string, write: () => Promise<void>): Promise<void> {
   const topmost = makeFolders(walDir);
   try {
     await write();
@@ -101,7 +101,7 @@ async function inLogFolder(walDir: string, write: () => Promise<void>): Promise<
     else inheritOwner(walDir, topmost);
   } catch (cause) {
     for (const name of [firstSegment, ...temporaryNames]) rmSync(join(walDir, name), { force: true });
-    if (topmost !== undefined) removeEmpty(resolve(walDir), resolve(topmost));
+    if (topmost !== undefined) removeEmptyFolders(resolve(walDir), resolve(topmost));
     throw cause;
   }
 }
@@ -118,7 +118,7 @@ function isReadableAndEmpty(path: string, allowed?: string): boolean {
  * Whether the log was left by an interrupted restore. A member that had used it would have added entries, or at least
  * voted in a later term.
  */
-function isLeftover(options: RestoreOptions): boolean {
+function isLeftoverLog(options: RestoreOptions): boolean {
   if (!statSync(options.walDir).isDirectory()) return false;
   const log = openStoppedLog(options.walDir, undefined);
   if (typeof log === 'string' || log.tail.lastIndex > options.founders.length || log.hardState.term > term)
@@ -132,7 +132,7 @@ export const restoredClusterId = (options: RestoreOptions): ClusterId => identit
 
 function identityFor(options: RestoreOptions): WalMetadata {
   const founders = options.founders.map(({ id }) => id);
-  return { memberId: options.own.id, clusterId: clusterIdOf(founders, originOf(options)) };
+  return { memberId: options.own.id, clusterId: clusterIdOf(founders, restoreFingerprintOf(options)) };
 }
 
 /**
@@ -140,7 +140,7 @@ function identityFor(options: RestoreOptions): WalMetadata {
  * reject peers from the old cluster or from a different snapshot. etcd's tool does not detect this, and its members
  * then diverge permanently.
  */
-function originOf(options: RestoreOptions): Bytes {
+function restoreFingerprintOf(options: RestoreOptions): Bytes {
   const digest = digestOf(options.file);
   const problem = options.skipHashCheck ? undefined : checkDigest(digest);
   if (problem !== undefined) throw new Error(problem);
@@ -177,7 +177,7 @@ async function populate(options: RestoreOptions, identity: WalMetadata): Promise
 
   const store = new MembershipStore(1);
   for (const founder of founders) store.load(buckets.members, idToHex(founder.id), encodeMember(founder));
-  const snapshot = { data: snapshotImage(store), metadata: { index: founders.length, term, confState } };
+  const snapshot = { data: encodeSnapshotImage(store), metadata: { index: founders.length, term, confState } };
   const snaps = new SnapDirectory(disk, folders.snap, checksum, log);
   await new Promise<void>((resolve, reject) =>
     snaps.save(snapshot, (failure) => (failure === undefined ? resolve() : reject(failure))),
@@ -185,7 +185,7 @@ async function populate(options: RestoreOptions, identity: WalMetadata): Promise
   await writeLog(disk, walDir, metadataBytes(identity), founders, snapshot);
 }
 
-/** A database of etcd may consist mostly of free pages, so its content is measured if the file itself would not fit. */
+/** Throws if the data will not fit. If the file is too large, measures its contents, as it may be mostly free pages. */
 function requireSpaceFor(file: string, dataDir: string): void {
   const source = new DatabaseFile(file);
   try {
@@ -234,7 +234,7 @@ function addMembers(
 /** Revisions must stay below 2^53. This still allows trillions of writes. */
 const bumpedRevisionMax = 9e15;
 
-/** Raises the revision, so that clients of the old cluster never see one of its revisions with a new meaning. */
+/** Raises the revision, so that the new cluster never reuses a revision that clients of the old one have seen. */
 function bumpRevision(values: ValueStore, amount: number, log: Logger): void {
   let latest = 0;
   values.scan(0, 0, Number.POSITIVE_INFINITY, (main) => {

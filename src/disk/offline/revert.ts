@@ -2,11 +2,11 @@
  * Converts a data directory back to etcd's format in place, for a pod's init container.
  *
  *     1. reverting/member    written by an export
- *     2. member.quorate      Quorate's `member`, by a rename; a later one gets a number
+ *     2. member.quorate      Quorate's `member`, renamed; numbered if the name is taken
  *     3. member              the result of step 1, by a rename
  *
- * A member whose `--wal-dir` is the folder `wal` of its data directory, as in etcd's manual, gets its log back there.
- * Step 1 then leaves it in `reverting/wal`, and step 3 first renames `wal` to `wal.quorate`, and that log to `wal`.
+ * If `--wal-dir` is `DIR/wal`, as in etcd's manual, the exported log ends up there too. Step 1 leaves it in
+ * `reverting/wal`, and step 3 first renames `wal` to `wal.quorate`, then `reverting/wal` to `wal`.
  *
  * Rule: none of Quorate's files is changed or deleted, and a repeated run completes an interrupted one. etcd must not
  * start before a run has succeeded, because it would find no data between steps 2 and 3.
@@ -17,16 +17,16 @@ import { errorText } from '../../base/error-text.js';
 import { compareVersions, parseVersion, shortVersion, type Version, versionText } from '../../cluster/version.js';
 import { hasGoDatabase } from '../data-dir/go-data-dir.js';
 import { logFolderOf, valuesFolderOf } from '../data-dir/layout.js';
-import { removeEmpty, revertFolderOf } from '../data-dir/new-directory.js';
+import { removeEmptyFolders, revertFolderOf } from '../data-dir/new-directory.js';
 import { isMountPoint, renameNow, syncFolderNow } from '../platform.js';
 import { folderInUse } from '../values/replacement.js';
 import { checkCatalog } from '../values/stopped-catalog.js';
 import { logExists } from '../wal/wal.js';
-import { appliedInDatabase } from './conversion.js';
+import { etcdAppliedIndexOf } from './conversion.js';
 import { type ConvertOptions, exportDirectory } from './converted-directory.js';
 
 export interface RevertState {
-  /** Who can run on `member`. `both`: it has an etcd database, but Quorate's values are newer. */
+  /** Whose data `member/` holds. `both`: it has an etcd database, but Quorate's values are newer. */
   readonly member: 'missing' | 'etcd' | 'quorate' | 'both';
   readonly hasExport: boolean;
   readonly hasQuorateCopy: boolean;
@@ -34,7 +34,7 @@ export interface RevertState {
 
 export type RevertStep = 'none' | 'export' | 'finish' | { readonly error: string };
 
-export function revertStep({ member, hasExport, hasQuorateCopy }: RevertState): RevertStep {
+export function nextRevertStep({ member, hasExport, hasQuorateCopy }: RevertState): RevertStep {
   switch (member) {
     case 'etcd':
       return 'none';
@@ -53,7 +53,7 @@ export interface LogLocations {
   readonly besideMember: boolean;
 }
 
-/** Which log is the member's. The export rejects a log that is older than the data. */
+/** Chooses the log to export, preferring `member/wal`. The export fails if that log is older than the data. */
 export const logToRevert = ({ inMember, besideMember }: LogLocations): keyof LogLocations | 'none' =>
   inMember ? 'inMember' : besideMember ? 'besideMember' : 'none';
 
@@ -62,28 +62,28 @@ const quorateCopyName = 'member.quorate';
 
 export function revertStateOf(dataDir: string): RevertState {
   return {
-    member: ownerOf(dataDir),
+    member: memberFormatOf(dataDir),
     hasExport: hasGoDatabase(revertFolderOf(dataDir)),
     hasQuorateCopy: existsSync(dataDir) && readdirSync(dataDir).some((name) => name.startsWith(quorateCopyName)),
   };
 }
 
-function ownerOf(dataDir: string): RevertState['member'] {
+function memberFormatOf(dataDir: string): RevertState['member'] {
   if (!existsSync(join(dataDir, 'member'))) return 'missing';
   if (!hasGoDatabase(dataDir)) return 'quorate';
   // An interrupted conversion leaves values that are no newer than etcd's database.
   const applied = checkCatalog(folderInUse(valuesFolderOf(dataDir)));
-  return applied > 0 && applied > appliedInDatabase(dataDir) ? 'both' : 'etcd';
+  return applied > 0 && applied > etcdAppliedIndexOf(dataDir) ? 'both' : 'etcd';
 }
 
-/** Steps 1 and 2, in a locked directory. `kept` is where Quorate's files are now. */
-export async function exportAside(
+/** Steps 1 and 2: exports a locked directory, then moves Quorate's files aside, to the returned path `kept`. */
+export async function exportAndMoveAside(
   dataDir: string,
   etcd: Version,
   progress: ConvertOptions['progress'],
 ): Promise<{ readonly kept: string; readonly hasV2Store: boolean }> {
   // The directory may have changed while this waited for the lock.
-  if (revertStep(revertStateOf(dataDir)) !== 'export') throw new Error(`${dataDir} has changed; try again`);
+  if (nextRevertStep(revertStateOf(dataDir)) !== 'export') throw new Error(`${dataDir} has changed; try again`);
   const logFolder = logFolderOf({ dataDir, walDir: '' });
   const siblingLog = join(dataDir, logName);
   const log = logToRevert({ inMember: logExists(logFolder), besideMember: logExists(siblingLog) });
@@ -122,7 +122,7 @@ export async function exportAside(
   return { kept, hasV2Store };
 }
 
-/** Step 3. */
+/** Step 3: moves the exported files into place. */
 export function finishRevert(dataDir: string): void {
   const exported = revertFolderOf(dataDir);
   if (existsSync(join(exported, logName))) {
@@ -134,7 +134,7 @@ export function finishRevert(dataDir: string): void {
   }
   renameNow(join(exported, 'member'), join(dataDir, 'member'));
   syncFolderNow(dataDir);
-  removeEmpty(exported, exported);
+  removeEmptyFolders(exported, exported);
 }
 
 function unusedPath(first: string): string {

@@ -10,7 +10,7 @@ import { AtomicFile } from '../os/atomic-file.js';
 import { DatabaseFile } from '../snapshot/database-file.js';
 import type { Progress } from './verify/findings.js';
 
-export interface MetaChange {
+export interface RecordChange {
   /** Default: `meta`. */
   readonly bucket?: string;
   readonly key: Bytes;
@@ -23,7 +23,7 @@ interface Sink {
   entry(key: Bytes, value: Bytes): void;
 }
 
-export function rewriteDatabase(path: string, progress: Progress, change?: MetaChange): void {
+export function rewriteDatabase(path: string, progress: Progress, change?: RecordChange): void {
   const result = new AtomicFile(path, '.tmp');
   try {
     copy(path, result, progress, change);
@@ -34,7 +34,7 @@ export function rewriteDatabase(path: string, progress: Progress, change?: MetaC
   }
 }
 
-function copy(path: string, result: AtomicFile, progress: Progress, change: MetaChange | undefined): void {
+function copy(path: string, result: AtomicFile, progress: Progress, change: RecordChange | undefined): void {
   const source = new DatabaseFile(path);
   try {
     const file = new BoltFile(source);
@@ -65,7 +65,7 @@ function copy(path: string, result: AtomicFile, progress: Progress, change: Meta
   }
 }
 
-function walk(file: BoltFile, change: MetaChange | undefined, sink: Sink): void {
+function walk(file: BoltFile, change: RecordChange | undefined, sink: Sink): void {
   const content = file.buckets();
   while (content.next()) {
     const name = content.key().slice();
@@ -86,7 +86,7 @@ function walk(file: BoltFile, change: MetaChange | undefined, sink: Sink): void 
 }
 
 /** Reads a record. The default bucket is `meta`. */
-export function metaRecord(path: string, key: Bytes, bucket: string = buckets.meta): Bytes | undefined {
+export function readBoltRecord(path: string, key: Bytes, bucket: string = buckets.meta): Bytes | undefined {
   const source = new DatabaseFile(path);
   try {
     const cursor = new BoltFile(source).bucket(utf8(bucket));

@@ -23,7 +23,7 @@ import { catalogIn, lmdbCatalogIn, manifestIn } from '../values/catalog-entries.
 import { freeBytesOf } from '../values/held-files.js';
 import { writeLmdbCatalog } from '../values/lmdb-catalog.js';
 import { folderInUse } from '../values/replacement.js';
-import { savedIndexIn } from '../values/saved-index.js';
+import { savedIndexPath } from '../values/saved-index.js';
 import { readCatalog, StoppedCatalog } from '../values/stopped-catalog.js';
 import { openStoppedValues } from './scratch-values.js';
 import { type VerifyOptions, verify } from './verify/verify.js';
@@ -31,8 +31,8 @@ import { type VerifyOptions, verify } from './verify/verify.js';
 export type OlderFormat = 2 | 3;
 
 /**
- * The names in `member/` that the previous release uses, or may ignore. An unknown one could be important, like the
- * repair marker, which keeps a member from voting.
+ * The entries of `member/` that the older release uses or can safely ignore. Any other entry blocks the rollback,
+ * because it could matter, like the repair marker that keeps a member from voting.
  */
 const harmlessNames = [
   'backup-verify',
@@ -49,10 +49,10 @@ const harmlessNames = [
   'wal',
 ];
 /**
- * Files to remove for format 2. That release would let the copy of the term and vote go stale, and cannot use the disk
- * reserve.
+ * Files to remove for format 2. Older releases would not update the term and vote in `identity`, and cannot use the
+ * disk reserve.
  */
-const removedNames = ['format.tmp', 'identity', 'identity.tmp', 'repair.tmp', 'reserve'];
+const namesToRemove = ['format.tmp', 'identity', 'identity.tmp', 'repair.tmp', 'reserve'];
 
 /**
  * Rolls back a locked directory. Returns the size of the database, or undefined if the format is low enough already.
@@ -69,14 +69,14 @@ export async function rollBack(options: VerifyOptions, format: OlderFormat): Pro
   if (problem !== undefined) throw new Error(`${problem}; nothing was changed`);
   const sizeBytes = await decompress(dataDir);
   await writeOldCatalog(folder, format);
-  for (const path of [savedIndexIn(folder), `${savedIndexIn(folder)}.tmp`, manifestIn(folder)])
+  for (const path of [savedIndexPath(folder), `${savedIndexPath(folder)}.tmp`, manifestIn(folder)])
     rmSync(path, { force: true });
   syncFolderNow(folder);
   rmSync(incomingFolderIn(snapFolderOf(dataDir)), { recursive: true, force: true });
   restoreOldPlaceholder(dataDir);
   if (format === 3) writeFormat(dataDir, format);
   else {
-    for (const name of removedNames) rmSync(join(member, name), { recursive: true, force: true });
+    for (const name of namesToRemove) rmSync(join(member, name), { recursive: true, force: true });
     syncFolderNow(member);
     for (const path of [oldLock, formatFileOf(dataDir)]) rmSync(path, { recursive: true, force: true });
     syncFolderNow(member);
@@ -84,7 +84,7 @@ export async function rollBack(options: VerifyOptions, format: OlderFormat): Pro
   return sizeBytes;
 }
 
-/** Prepares a locked directory for 0.3.0 and 0.4.0, which have this release's format but another placeholder. */
+/** Prepares a locked directory for 0.3.0 and 0.4.0, which use this format but a different `snap/db` placeholder. */
 export function rollBackPlaceholder(dataDir: string): void {
   if (hasGoDatabase(dataDir)) throw new Error(`${noRollbackText(dataDir)}; nothing was changed`);
   requireEmptyPlaceholder(dataDir);
@@ -124,11 +124,11 @@ export async function writeOldCatalog(folder: string, format: OlderFormat): Prom
     await root.close();
   }
   syncFolderNow(folder);
-  const [written, original] = [path, manifestIn(folder)].map(entriesIn);
+  const [written, original] = [path, manifestIn(folder)].map(countEntries);
   if (written !== original) throw new Error(`${path} has ${written} of ${original} entries`);
 }
 
-function entriesIn(path: string): number {
+function countEntries(path: string): number {
   const catalog = new StoppedCatalog(path);
   let count = 0;
   try {
@@ -171,7 +171,7 @@ function checkRollback(options: VerifyOptions): string | undefined {
   const snap = snapFolderOf(dataDir);
   if (readdirSync(snap).some((name) => name.endsWith('.snap.db') && isReceivedFolder(nodeIo, join(snap, name))))
     return `${dataDir} has a received snapshot that is not installed yet: start the member, and stop it again`;
-  const unknown = names.find((name) => !harmlessNames.includes(name) && !removedNames.includes(name));
+  const unknown = names.find((name) => !harmlessNames.includes(name) && !namesToRemove.includes(name));
   if (unknown !== undefined)
     return `the older version would ignore ${join(member, unknown)}: if the file is yours, move it away`;
   // Verify first, because the older release detects less damage and would serve incomplete data.

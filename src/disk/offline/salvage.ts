@@ -1,9 +1,9 @@
 /**
  * Copies what can still be read of damaged values into a new store.
  *
- * A key is deleted by a tombstone, and after a compaction by a drop list. Losing either can bring the key back.
+ * A deletion is recorded as a tombstone or, after compaction, in a drop list. Losing either can resurrect the key.
  *
- * If the newest applied index is lost, replaying the log would create some revisions twice, so those are not copied.
+ * If the newest applied index is lost, the revisions that replaying the log will recreate are not copied.
  *
  * Rule: every loss is reported together with what it may have done to the data.
  */
@@ -20,7 +20,7 @@ import { folderInUse } from '../values/replacement.js';
 import { type ListedFile, readCatalog } from '../values/stopped-catalog.js';
 import { committed, openStoredValues, type StoredValues } from '../values/stored-values.js';
 import { valueFileName } from '../values/value-file.js';
-import { salvagedFiles, valueFilesIn } from './salvaged-files.js';
+import { salvagedFiles, valueFileNumbersIn } from './salvaged-files.js';
 import type { ValuesPaths } from './scratch-values.js';
 import { onFatal, requireSpace } from './tool-failure.js';
 
@@ -39,7 +39,7 @@ export type LogAfter = (index: number) => boolean;
 
 const riskText = 'may be missing, have an older value, or be back after a deletion';
 
-/** Rejects if the catalog cannot be read at all. */
+/** Copies the readable values into a new store in `scratch`. Rejects if the catalog cannot be read at all. */
 export async function salvageValues({ dataDir, scratch }: ValuesPaths, hasLogAfter: LogAfter): Promise<SalvageResult> {
   const salvage = new Salvage(folderInUse(valuesFolderOf(dataDir)), openStoredValues(scratch, { onFatal }));
   try {
@@ -56,10 +56,10 @@ class Salvage implements SalvageResult {
   readonly risks: string[] = [];
   canApplyLog = true;
   #isCatalogComplete = true;
-  /** Later revisions are not copied, because replaying the log creates them. */
+  /** The last revision to copy. Replaying the log recreates the later ones. */
   #revisionMax = Number.POSITIVE_INFINITY;
   /** The last row that was read, and whether anything after it was lost. */
-  #last: RowPosition = { main: 0, sub: 0 };
+  #lastRow: RowPosition = { main: 0, sub: 0 };
   #isInGap = false;
 
   constructor(
@@ -85,7 +85,7 @@ class Salvage implements SalvageResult {
       );
       this.#alignWithLog(files, hasLogAfter);
       this.#reportUnlisted(files);
-      this.#repeatCompaction();
+      this.#rescheduleCompaction();
     }
     for (const file of files) {
       this.#copy(file);
@@ -93,7 +93,7 @@ class Salvage implements SalvageResult {
     }
     if (this.#isInGap)
       this.risks.push(
-        `keys changed from revision ${Math.max(1, this.#last.main)} on ${riskText}, and these revisions may be used again`,
+        `keys changed from revision ${Math.max(1, this.#lastRow.main)} on ${riskText}, and these revisions may be used again`,
       );
     await committed(values);
   }
@@ -120,35 +120,35 @@ class Salvage implements SalvageResult {
       if (block === undefined) this.#reportLostRows(path, offset, end);
       for (; block?.hasRow; block.next()) {
         const { main, sub, isTombstone } = block;
-        if (main > this.#revisionMax || !this.#advance({ main, sub })) continue;
-        // A dropped tombstone still has to delete the puts whose own drop was lost.
+        if (main > this.#revisionMax || !this.#tryAdvance({ main, sub })) continue;
+        // If drop lists were lost, keep even compacted tombstones, so that they still delete the resurrected puts.
         const isKept = !dropped.has(rowsBefore + block.position) || (isTombstone && !this.#isCatalogComplete);
         if (isKept) this.values.append(main, sub, isTombstone, block.value().slice());
       }
     }
   }
 
-  /** Returns false if an overlapping file has already covered this revision. */
-  #advance(row: RowPosition): boolean {
-    if (compareRevisions(row, this.#last) <= 0) return false;
-    const [from, to] = [Math.max(1, this.#last.main), row.main];
+  /** Advances to `row`, reporting any gap before it. Returns false if an overlapping file already had this row. */
+  #tryAdvance(row: RowPosition): boolean {
+    if (compareRevisions(row, this.#lastRow) <= 0) return false;
+    const [from, to] = [Math.max(1, this.#lastRow.main), row.main];
     if (this.#isInGap) this.risks.push(`keys changed in revisions ${from} to ${to} ${riskText}`);
     this.#isInGap = false;
-    this.#last = row;
+    this.#lastRow = row;
     return true;
   }
 
   /** Marks the last compaction as unfinished, so that the restored member drops its rows again. */
-  #repeatCompaction(): void {
+  #rescheduleCompaction(): void {
     const { scheduled, finished } = readCompactions(this);
     if (finished <= 0) return;
     scheduleCompaction(this.values, Math.max(scheduled, finished));
     this.values.deleteRecord(buckets.meta, finishedCompactionKey);
   }
 
-  /** Reports the parts of files that only the lost commits may have listed. */
+  /** Reports the byte ranges of value files that the surviving catalog does not cover. */
   #reportUnlisted(files: readonly ListedFile[]): void {
-    for (const number of valueFilesIn(this.folder)) {
+    for (const number of valueFileNumbersIn(this.folder)) {
       const path = join(this.folder, valueFileName(number));
       const { index, length = 0 } = files.find((file) => file.number === number) ?? {};
       const start = index?.count ? index.offsetOf(0) - index.dictionaryBytes : 0;

@@ -9,12 +9,12 @@ import { BlockIndex } from '../values/block-index.js';
 import { byFirstRevision, type ListedFile } from '../values/stopped-catalog.js';
 import { valueFileName } from '../values/value-file.js';
 
-export const valueFilesIn = (folder: string): number[] =>
+export const valueFileNumbersIn = (folder: string): number[] =>
   readdirSync(folder)
     .filter((name) => /^[\da-f]{16}\.values$/.test(name))
     .map((name) => Number.parseInt(name, 16));
 
-/** Returns the files in the order of their first revisions. A copy may overlap its sources. */
+/** Returns the files in the order of their first revisions. A reclaim's output may overlap its sources. */
 export function salvagedFiles(folder: string, listed: readonly ListedFile[]): ListedFile[] {
   const pathOf = (number: number) => join(folder, valueFileName(number));
   const missing = listed.filter(({ number }) => !existsSync(pathOf(number)));
@@ -31,26 +31,26 @@ export function salvagedFiles(folder: string, listed: readonly ListedFile[]): Li
     const found = findBlocks(pathOf(file.number), mayBeNewest ? file.length : Infinity);
     return found.length >= file.length || file.index.count === 0 ? { ...file, ...found } : file;
   });
-  for (const number of valueFilesIn(folder).sort((a, b) => b - a)) {
+  for (const number of valueFileNumbersIn(folder).sort((a, b) => b - a)) {
     if (listed.some((file) => file.number === number)) continue;
     const found = findBlocks(pathOf(number), Infinity);
     const main = found.index.mainOf(0);
     // A file is deleted only after its copy is committed. Other unlisted files may be uncommitted or outdated.
     const source = missing.find((file) => file.number < number && file.index.mainOf(0) <= main && main <= endOf(file));
     const isOutdated = files.some(
-      (file) => file.number > number && !missing.includes(file) && beginsIn(file.index, found.index),
+      (file) => file.number > number && !missing.includes(file) && startsWithin(file.index, found.index),
     );
     if (source !== undefined && !isOutdated) files.push({ ...source, ...found, number, dropped: [] });
   }
   return files.sort(byFirstRevision);
 }
 
-function beginsIn(file: BlockIndex, other: BlockIndex): boolean {
+function startsWithin(file: BlockIndex, other: BlockIndex): boolean {
   const order = (block: number) => file.mainOf(0) - other.mainOf(block) || file.subOf(0) - other.subOf(block);
   return file.count > 0 && order(0) >= 0 && order(other.count - 1) <= 0;
 }
 
-/** Follows the lengths in the blocks' headers, up to the first damaged block. */
+/** Rebuilds a file's block index by walking the block headers, up to the first damaged block. */
 function findBlocks(path: string, lengthMax: number): Pick<ListedFile, 'index' | 'length' | 'rows'> {
   const source = new DatabaseFile(path);
   try {

@@ -68,7 +68,7 @@ async function copyUnchanged(
   if (activeFile !== undefined) requireSpace(scratch, statSync(join(folder, activeFile)).size);
   for (const name of names) {
     if (name === activeFile) copyFileSync(join(folder, name), join(scratch, name));
-    else link(join(folder, name), join(scratch, name));
+    else symlinkOrCopy(join(folder, name), join(scratch, name));
   }
   copyFileSync(catalogIn(folder), join(scratch, basename(catalogIn(folder))));
   return openStoredValues(scratch, { onFatal });
@@ -85,6 +85,6 @@ export function openStoppedValues(dataDir: string, compression: Compression = 'c
   return openStoredValues(folder, { onFatal, compression });
 }
 
-function link(from: string, to: string): void {
+function symlinkOrCopy(from: string, to: string): void {
   if (!trySymlink(resolve(from), to)) copyFileSync(from, to);
 }

@@ -1,7 +1,7 @@
 /** Opens a stopped member's log as at startup, but read-only. */
 import { silentLogger } from '../../base/logger.js';
 import type { Snapshot } from '../../wire/raftpb/types.js';
-import { type OpenWal, openWalAt } from '../../wire/wal/open.js';
+import { type OpenedWal, openWalAt } from '../../wire/wal/open.js';
 import type { PayloadLimits, StartPosition } from '../../wire/wal/replay.js';
 import { SnapDirectory } from '../../wire/wal/snap-directory.js';
 import { checksum } from '../checksum.js';
@@ -20,13 +20,13 @@ export function snapshotAt(snapFolder: string, index: number, io = nodeIo): Snap
   return new SnapDirectory(new ReadOnlyDisk({ io }), snapFolder, checksum, silentLogger).at(index);
 }
 
-/** Returns the reason if the log cannot be read. For `untilDamage` and `payloads`, see `OpenOptions`. */
+/** Opens the log, or returns an error message. For `untilDamage` and `payloads`, see `OpenOptions`. */
 export function openStoppedLog(
   directory: string,
   newest: StartPosition | undefined,
   untilDamage = false,
   payloads?: PayloadLimits,
-): OpenWal | string {
+): OpenedWal | string {
   const result = openWalAt({ disk, directory, checksum, untilDamage, payloads }, newest);
   // Strip the advice, which applies only to a failed startup.
   return result.ok ? result.wal : result.refusal.text.replace(/; .*/s, '');

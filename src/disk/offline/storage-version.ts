@@ -14,11 +14,11 @@ import { compareVersions, parseVersion, type Version, versionText } from '../../
 import { buckets, clusterVersionKey, storageVersionKey, termKey } from '../../mvcc/buckets.js';
 import { databaseIn, isGoDataDir } from '../data-dir/go-data-dir.js';
 import { committed } from '../values/stored-values.js';
-import { metaRecord, rewriteDatabase } from './rewritten-database.js';
+import { readBoltRecord, rewriteDatabase } from './rewritten-database.js';
 import { openStoppedValues } from './scratch-values.js';
 
-const newest: Version = { major: 3, minor: 7, patch: 0 };
-const firstRecorded: Version = { major: 3, minor: 6, patch: 0 };
+const newestStorage: Version = { major: 3, minor: 7, patch: 0 };
+const firstVersionWithRecord: Version = { major: 3, minor: 6, patch: 0 };
 export const oldestStorage: Version = { major: 3, minor: 5, patch: 0 };
 
 export interface Migration {
@@ -58,9 +58,9 @@ function checkMigration(current: Version, target: Version, log: Logger): string 
     log.error('Changing major storage version is not supported', versions);
     return 'cannot create migration plan: changing major storage version is not supported';
   }
-  if (Math.max(current.minor, target.minor) <= newest.minor) return undefined;
+  if (Math.max(current.minor, target.minor) <= newestStorage.minor) return undefined;
   // The first unsupported version on the migration path.
-  const unknown = current.minor > newest.minor ? current : { ...newest, minor: newest.minor + 1 };
+  const unknown = current.minor > newestStorage.minor ? current : { ...newestStorage, minor: newestStorage.minor + 1 };
   return `cannot create migration plan: version "${versionText(unknown)}" is not supported`;
 }
 
@@ -74,7 +74,7 @@ function checkClusterVersion(cluster: Version | undefined, target: Version): str
 async function clusterVersionIn(dataDir: string): Promise<Version | undefined> {
   const key = utf8(clusterVersionKey);
   const read = (record: Bytes | undefined) => record && parseVersion(text(record));
-  if (isGoDataDir(dataDir)) return read(metaRecord(databaseIn(dataDir), key, buckets.cluster));
+  if (isGoDataDir(dataDir)) return read(readBoltRecord(databaseIn(dataDir), key, buckets.cluster));
   const values = openStoppedValues(dataDir);
   try {
     return read(values.getRecord(buckets.cluster, key));
@@ -92,11 +92,11 @@ function stepsTo(current: Version, target: Version): Version[] {
   }));
 }
 
-/** The recorded storage version. Undefined if the data predates 3.5, or the member has not recorded enough yet. */
+/** The recorded storage version. Undefined if the data predates 3.5, or no term has been recorded yet. */
 async function readStorageVersion(dataDir: string): Promise<Version | undefined> {
   if (isGoDataDir(dataDir)) {
     const path = databaseIn(dataDir);
-    return versionIn(metaRecord(path, storageVersionKey), metaRecord(path, termKey));
+    return versionIn(readBoltRecord(path, storageVersionKey), readBoltRecord(path, termKey));
   }
   const values = openStoppedValues(dataDir);
   try {
@@ -112,7 +112,7 @@ function versionIn(version: Bytes | undefined, term: Bytes | undefined): Version
 }
 
 async function writeStorageVersion(dataDir: string, target: Version): Promise<void> {
-  const value = compareVersions(target, firstRecorded) < 0 ? undefined : utf8(versionText(target));
+  const value = compareVersions(target, firstVersionWithRecord) < 0 ? undefined : utf8(versionText(target));
   if (isGoDataDir(dataDir)) {
     rewriteDatabase(databaseIn(dataDir), () => {}, { key: storageVersionKey, value });
     return;

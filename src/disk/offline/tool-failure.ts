@@ -3,22 +3,22 @@ import { errorText } from '../../base/error-text.js';
 import { printBytes } from '../../base/text/go-text.js';
 import { freeBytesOf } from '../values/held-files.js';
 
-let failWork: (cause: unknown) => void = (cause) => {
+let rejectCurrentWork: (cause: unknown) => void = (cause) => {
   throw cause;
 };
 
 /** The `onFatal` option for a tool's value store. */
-export const onFatal = (cause: unknown): void => failWork(cause);
+export const onFatal = (cause: unknown): void => rejectCurrentWork(cause);
 
 /** Runs `work`, and rejects as soon as a write fails. `work` itself would wait for that write forever. */
 export function rejectOnWriteFailure<T>(work: () => Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {
-    failWork = reject;
+    rejectCurrentWork = reject;
     work().then(resolve, reject);
   });
 }
 
-/** The error for work that would fill the disk. It is reported like the failed write that it prevents. */
+/** Thrown before work that would fill the disk. It is handled like a real ENOSPC from a write. */
 export class NoSpaceError extends Error {
   readonly code = 'ENOSPC';
 }
@@ -34,8 +34,8 @@ export function requireSpace(folder: string, bytes: number): void {
   throw new NoSpaceError(`no space left on device. The uncompressed data needs ${sizes}`);
 }
 
-/** Builds an error that names `path` for a full or failing disk. The system's names no file, or the source file. */
-export function writeFailure(path: string, cause: unknown): Error | undefined {
+/** Wraps an out-of-space error so that it names `path`. The OS error names no file, or a copy's source. */
+export function diskWriteErrorOf(path: string, cause: unknown): Error | undefined {
   const code = cause instanceof Error && (cause as NodeJS.ErrnoException).code;
   if (typeof code !== 'string' || !['ENOSPC', 'EDQUOT', 'EFBIG'].includes(code)) return undefined;
   return new Error(`${path} cannot be written: ${errorText(cause).replace(/.*: /, '')}`, { cause });

@@ -33,7 +33,7 @@ export class AtomicFile {
     this.io.syncFolderNow(dirname(this.#path));
   }
 
-  /** Removes the file, unless it is finished. */
+  /** Removes the temporary file. Does nothing after `finish`. */
   discard(): void {
     this.#close();
     this.io.removeNow(this.#tempPath);

@@ -12,16 +12,16 @@ interface Owner {
 
 const isRoot = (): boolean => process.getuid?.() === 0;
 
-/** Accesses `dir` as its owner, so that new files belong to that user. */
-export async function asOwnerOf<T>(dir: string, act: () => Promise<T>): Promise<T> {
+/** If running as root, runs `work` as the owner of `dir`, so that new files belong to that user. */
+export async function asOwnerOf<T>(dir: string, work: () => Promise<T>): Promise<T> {
   const owner = statSync(dir);
-  if (!isRoot() || owner.uid === 0) return act();
-  const isOwner = switchUser(owner, dir);
+  if (!isRoot() || owner.uid === 0) return work();
+  const hasSwitched = switchUser(owner, dir);
   try {
-    return await act();
+    return await work();
   } finally {
     switchToRoot();
-    if (!isOwner) tryChown(() => chownTree(dir, owner));
+    if (!hasSwitched) tryChown(() => chownTree(dir, owner));
   }
 }
 
@@ -70,9 +70,9 @@ export function inheritOwner(path: string, topmost = path, original?: string): v
  * Ignores a denied `chown`, which some containers and network file systems forbid even to root. The files are still
  * complete.
  */
-function tryChown(act: () => void): void {
+function tryChown(work: () => void): void {
   try {
-    act();
+    work();
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).syscall !== 'lchown') throw cause;
   }

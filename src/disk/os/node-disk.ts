@@ -45,18 +45,18 @@ export class NodeDisk implements Disk {
     return this.#withFile(path, (file) => {
       const size = file.sizeNow();
       const bytes = reuse !== undefined && reuse.length >= size ? reuse : new Uint8Array(size);
-      return { bytes, length: fill(file, bytes.subarray(0, size), 0) };
+      return { bytes, length: readFully(file, bytes.subarray(0, size), 0) };
     });
   }
 
   readInto(path: string, into: Uint8Array, offset: number): number {
     return this.#withFile(path, (file) => {
-      fill(file, into, offset);
+      readFully(file, into, offset);
       return file.sizeNow();
     });
   }
 
-  /** All bytes are zero if the first one is, and each byte equals its predecessor. */
+  /** Whether all bytes are zero. Checks the first, then compares the buffer with itself shifted by one byte. */
   isZero(bytes: Uint8Array): boolean {
     return bytes[0] === 0 && Buffer.compare(bytes.subarray(0, -1), bytes.subarray(1)) === 0;
   }
@@ -86,16 +86,16 @@ export class NodeDisk implements Disk {
   }
 
   rename(from: string, to: string, done: Done): void {
-    settle(this.io.rename(from, to), from, done);
+    toCallback(this.io.rename(from, to), from, done);
   }
 
   remove(path: string, done: Done): void {
-    settle(this.io.remove(path), path, done);
+    toCallback(this.io.remove(path), path, done);
   }
 
   syncDirectory(path: string, done: Done): void {
     if (this.#options.unsafeNoFsync) this.defer(() => done(undefined));
-    else settle(this.io.syncFolder(path), path, done);
+    else toCallback(this.io.syncFolder(path), path, done);
   }
 
   defer(call: () => void): void {
@@ -180,7 +180,7 @@ class DurableFile implements DiskFile {
 
   truncate(sizeBytes: number, done: Done): void {
     this.#sizeBytes = sizeBytes;
-    settle(this.#file.truncate(sizeBytes), this.path, done);
+    toCallback(this.#file.truncate(sizeBytes), this.path, done);
   }
 
   writeNow(bytes: Uint8Array, length: number, offset: number): void {
@@ -203,7 +203,7 @@ class DurableFile implements DiskFile {
 }
 
 /** Reads into `into` until it is full or the file ends. Returns the number of bytes read. */
-function fill(file: OpenFile, into: Uint8Array, offset: number): number {
+function readFully(file: OpenFile, into: Uint8Array, offset: number): number {
   let length = 0;
   while (length < into.length) {
     const read = file.readNow(into, length, into.length - length, offset + length);
@@ -221,7 +221,7 @@ function withDiskFailure<T>(path: string, call: () => T): T {
   }
 }
 
-function settle(work: Promise<void>, path: string, done: Done): void {
+function toCallback(work: Promise<void>, path: string, done: Done): void {
   work.then(
     () => done(undefined),
     (error: unknown) => done(failureOf(error, path)),

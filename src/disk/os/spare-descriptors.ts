@@ -1,6 +1,6 @@
 /**
- * Keeps a few file descriptors in reserve for files. A member that cannot open the next segment of its log or of its
- * values must stop. So when the process has no free descriptor, a spare one is closed.
+ * Keeps a few file descriptors in reserve for files. A member must stop if it cannot open its next log segment or value
+ * file, so a spare is closed to make that open succeed when the process runs out.
  */
 import { closeSync, openSync } from 'node:fs';
 import { devNull } from 'node:os';
@@ -10,7 +10,7 @@ const sparesMax = 8;
 const spares: number[] = [];
 
 /** Runs `call`, which opens one file or directory. If no descriptor was free, releases a spare one and retries. */
-export function withDescriptor<T>(call: () => T): T {
+export function withSpareDescriptor<T>(call: () => T): T {
   try {
     return call();
   } catch (error) {

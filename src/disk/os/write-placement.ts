@@ -13,10 +13,10 @@ const blockingBytesMax = 256 << 10;
 const fastWriteMs = 1;
 /** A blocking write that takes longer than this always counts as slow. */
 const blockingMsMax = 10;
-/** After a slow blocking write, the next writes go to the pool. Their number doubles each time, up to this limit. */
-const pooledMax = 256;
-/** A short write soon after a long one does not block, because many other clients are being served. */
-const pooledAfterLong = 3;
+/** Caps the backoff: the number of writes sent to the pool after a slow blocking write, which doubles each time. */
+const backoffWritesMax = 256;
+/** This many writes after a long one also go to the pool, because a long write implies many active clients. */
+const pooledWritesAfterLong = 3;
 /** On a busy machine, one in this many writes goes to the pool, to check whether it is still busy. */
 const sampleEvery = 16;
 const sampleWeight = 1 / 8;
@@ -26,8 +26,8 @@ export class WritePlacement {
   #idleMs = 0;
   #blockedMs = 0;
   /** The pooled writes left before the next blocking write, and the value that this countdown started from. */
-  #pooledLeft = 1;
-  #pooledLast = 1;
+  #pooledWritesLeft = 1;
+  #backoffWrites = 1;
   #sinceSample = 0;
 
   /** Whether pooled writes are slow, due to a busy machine or a slow disk. Only a blocking write can tell which. */
@@ -37,11 +37,11 @@ export class WritePlacement {
 
   shouldBlock(length: number): boolean {
     if (length > (this.#isPoolSlow ? blockingBytesMax : shortBytesMax)) {
-      this.#pooledLeft = Math.max(this.#pooledLeft, pooledAfterLong);
+      this.#pooledWritesLeft = Math.max(this.#pooledWritesLeft, pooledWritesAfterLong);
       return false;
     }
     if (this.#isPoolSlow && ++this.#sinceSample >= sampleEvery) return false;
-    return this.#pooledLeft-- <= 0;
+    return this.#pooledWritesLeft-- <= 0;
   }
 
   /** Records a completed pool write, during which the main thread was idle for `idleMs`. */
@@ -54,7 +54,7 @@ export class WritePlacement {
     this.#blockedMs = this.#blockedMs === 0 ? tookMs : this.#blockedMs + (tookMs - this.#blockedMs) * sampleWeight;
     const beatsPool = this.#isPoolSlow && tookMs <= blockingMsMax && 1.3 * this.#blockedMs < this.#idleMs;
     const isSlow = tookMs > fastWriteMs && !beatsPool;
-    this.#pooledLast = isSlow ? Math.min(this.#pooledLast * 2, pooledMax) : 1;
-    this.#pooledLeft = isSlow ? this.#pooledLast : 0;
+    this.#backoffWrites = isSlow ? Math.min(this.#backoffWrites * 2, backoffWritesMax) : 1;
+    this.#pooledWritesLeft = isSlow ? this.#backoffWrites : 0;
   }
 }

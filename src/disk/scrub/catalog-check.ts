@@ -24,7 +24,7 @@ export function* catalogChecks(values: StoredValues): Generator<FileCheck> {
 
 async function checkFrames(manifest: Manifest, read: ReadFile): Promise<string | undefined> {
   const { salt, syncedBytes } = manifest;
-  // A commit rewrites the header, which also repairs it.
+  // Ignore a bad header if the catalog has grown meanwhile, because each commit rewrites the header.
   if (decodeHeader(await read(0, headerBytes))?.salt !== salt && manifest.length === syncedBytes) return damagedAt(0);
   let bytes = noBytes;
   for (let at = headerBytes; at < syncedBytes; ) {

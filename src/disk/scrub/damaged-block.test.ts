@@ -7,7 +7,7 @@ import { Random } from '../../base/random.js';
 import { endOfRevisions } from '../../member/repair/revisions.js';
 import { byteView, Compressor } from '../../wire/lz.js';
 import { Block, BlockWriter, packBlock } from '../values/block.js';
-import { candidateFor } from './damaged-block.js';
+import { rebuildBlock } from './damaged-block.js';
 
 for (const [name, droppedValue, value, isPlain] of [
   ['a packed block', new Uint8Array(3000).fill(7), new Uint8Array(5000).fill(8), false],
@@ -22,7 +22,7 @@ for (const [name, droppedValue, value, isPlain] of [
     equal(sizeBytes === writer.start, isPlain);
     const range = { from: { main: 2, sub: 0 }, to: { main: 4, sub: 0 } };
     const rows = [{ main: 3, sub: 0, isTombstone: false, isDropped: false, value }];
-    const candidate = candidateFor(
+    const candidate = rebuildBlock(
       { range, sizeBytes, isDense: true, compressor, dropped: [true, false], onDisk: noBytes },
       { rows, isComplete: true, revision: 4, compacted: 3 },
     );
@@ -47,7 +47,7 @@ test('in the last block, a later row does not take the place of one that the pee
     const range = { from: { main: 5, sub: 0 }, to: endOfRevisions };
     const remains = writer.slab.subarray(0, keptBytes);
     const shape = { range, sizeBytes: writer.start, isDense, dropped: [false, false], onDisk: remains };
-    return candidateFor(shape, { rows, isComplete: true, revision: 7, compacted: 7 }) !== undefined;
+    return rebuildBlock(shape, { rows, isComplete: true, revision: 7, compacted: 7 }) !== undefined;
   };
   equal(rebuilds(transaction, puts), false);
   equal(rebuilds(puts, [row(5, 0), row(7, 0)]), false);

@@ -28,16 +28,16 @@ export interface BlockLayout {
   readonly onDisk: Bytes;
 }
 
-export function candidateFor(layout: BlockLayout, revisions: Revisions): BlockCandidate | undefined {
+export function rebuildBlock(layout: BlockLayout, revisions: Revisions): BlockCandidate | undefined {
   const { range, dropped, onDisk } = layout;
-  const exact = blockOf(layout, revisions.rows.slice(0, dropped.length));
+  const exact = encodeBlock(layout, revisions.rows.slice(0, dropped.length));
   if (exact !== undefined) {
     // The rebuilt block is proven correct if its checksum or its rows match what is left on disk.
     const matches = (from: number, to?: number) => equalBytes(exact.subarray(from, to), onDisk.subarray(from, to));
     if (matches(0, checksumBytes) || matches(blockHeaderBytes)) return { bytes: exact, isProven: true };
   }
-  // The last block's range has no end, so a later row could take the place of one that the peer has compacted. Only in a
-  // dense block is the revision of each row known.
+  // The last block's range is unbounded, so a later row could be mistaken for one that the peer has compacted. Accept
+  // only a dense block, in which each row's revision is known.
   if (compareRevisions(range.to, endOfRevisions) === 0)
     return exact && layout.isDense ? { bytes: exact, isProven: false } : undefined;
   const { rows, isComplete } = revisions;
@@ -46,7 +46,7 @@ export function candidateFor(layout: BlockLayout, revisions: Revisions): BlockCa
   const live = rows.filter(({ isDropped }) => !isDropped);
   const hasRange = isComplete && (revisions.revision === 0 || revisions.revision >= range.to.main);
   const fits = hasRange && live.length === dropped.filter((isDropped) => !isDropped).length;
-  const paddedAs = (variant: BlockLayout) => blockOf(variant, withPadding(variant, live), variant.sizeBytes);
+  const paddedAs = (variant: BlockLayout) => encodeBlock(variant, withPadding(variant, live), variant.sizeBytes);
   // Even in a compressed file, an incompressible block is stored uncompressed.
   const padded = fits ? (paddedAs(layout) ?? paddedAs({ ...layout, compressor: undefined })) : undefined;
   return padded && { bytes: padded, isProven: false };
@@ -69,7 +69,7 @@ function withPadding({ range, sizeBytes, isDense, dropped, compressor }: BlockLa
 const sizeOf = (rows: readonly Row[]): number =>
   rows.reduce((bytes, { value }) => bytes + rowHeaderBytes + value.length, blockHeaderBytes);
 
-function blockOf(
+function encodeBlock(
   { range, sizeBytes, isDense, dropped, compressor }: BlockLayout,
   rows: readonly Row[],
   lengthMin = 0,

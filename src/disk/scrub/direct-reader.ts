@@ -14,18 +14,18 @@ const alignment = 4096;
 /** The guaranteed alignment of a buffer's address. */
 const addressStep = 16;
 /** malloc usually puts a large buffer `addressStep` bytes after a page boundary, so that is tried first. */
-const firstSkew = alignment - addressStep;
+const firstOffsetGuess = alignment - addressStep;
 
 export class DirectReader {
   /** False once a file system has rejected direct reads. */
   isDirect = true;
-  #memory = new Uint8Array(0);
-  /** The first aligned byte of `#memory`. JavaScript cannot see addresses, so it is found by trial reads. */
-  #skew = firstSkew;
+  #buffer = new Uint8Array(0);
+  /** The first aligned offset in `#buffer`. JavaScript cannot see addresses, so it is found by trial reads. */
+  #alignedOffset = firstOffsetGuess;
 
   constructor(private readonly io: Io) {}
 
-  /** Returns fewer bytes at end of file. The result is valid until the next read. No step of it blocks the thread. */
+  /** Reads without blocking the thread. Returns fewer bytes at end of file. The result is valid until the next read. */
   async read(path: string, offset: number, length: number): Promise<Bytes> {
     for (;;) {
       const { from, into } = this.#windowFor(offset, length);
@@ -33,7 +33,7 @@ export class DirectReader {
         const bytesRead = await withFile(this.io, path, this.#mode, (file) => file.read(into, from));
         return into.subarray(offset - from, Math.min(bytesRead, offset - from + length));
       } catch (cause) {
-        this.#retryAfter(cause);
+        this.#prepareRetry(cause);
       }
     }
   }
@@ -45,7 +45,7 @@ export class DirectReader {
         const bytesRead = withFileNow(this.io, path, this.#mode, (file) => file.readNow(into, 0, into.length, from));
         return into.subarray(offset - from, Math.min(bytesRead, offset - from + length));
       } catch (cause) {
-        this.#retryAfter(cause);
+        this.#prepareRetry(cause);
       }
     }
   }
@@ -57,18 +57,18 @@ export class DirectReader {
   #windowFor(offset: number, length: number): { from: number; into: Bytes } {
     const from = offset - (offset % alignment);
     const bytes = Math.ceil((offset + length - from) / alignment) * alignment;
-    if (this.#memory.length < bytes + 2 * alignment) {
-      this.#memory = new Uint8Array(2 * bytes + 2 * alignment);
-      this.#skew = firstSkew;
+    if (this.#buffer.length < bytes + 2 * alignment) {
+      this.#buffer = new Uint8Array(2 * bytes + 2 * alignment);
+      this.#alignedOffset = firstOffsetGuess;
     }
-    return { from, into: this.#memory.subarray(this.#skew, this.#skew + bytes) };
+    return { from, into: this.#buffer.subarray(this.#alignedOffset, this.#alignedOffset + bytes) };
   }
 
   /** Moves on to the next alignment after `EINVAL`, and to cached reads when none is left. Throws any other error. */
-  #retryAfter(cause: unknown): void {
+  #prepareRetry(cause: unknown): void {
     if (!this.isDirect || codeOf(cause) !== 'EINVAL') throw cause;
-    if (this.#skew === 0 || (cause as NodeJS.ErrnoException).syscall !== 'read') this.isDirect = false;
-    else this.#skew -= addressStep;
+    if (this.#alignedOffset === 0 || (cause as NodeJS.ErrnoException).syscall !== 'read') this.isDirect = false;
+    else this.#alignedOffset -= addressStep;
   }
 }
 
@@ -79,7 +79,7 @@ export class UncachedFile {
   #window: Bytes = new Uint8Array(0);
   #from = 0;
   /** The end of a window with a bad sector. Read-ahead is disabled up to this offset. */
-  #failsUntil = 0;
+  #noReadAheadUntil = 0;
 
   constructor(
     io: Io,
@@ -101,10 +101,10 @@ export class UncachedFile {
 
   #readWindow(offset: number, length: number): Bytes {
     try {
-      if (offset >= this.#failsUntil)
+      if (offset >= this.#noReadAheadUntil)
         return this.#reader.readNow(this.path, offset, Math.max(length, this.windowBytes));
     } catch {
-      this.#failsUntil = offset + this.windowBytes;
+      this.#noReadAheadUntil = offset + this.windowBytes;
     }
     return this.#reader.readNow(this.path, offset, length);
   }

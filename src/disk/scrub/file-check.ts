@@ -7,7 +7,7 @@ import type { Bytes } from '../../base/bytes.js';
  */
 export type ReadFile = (offset: number, length: number) => Promise<Bytes>;
 
-/** Checking this much takes well under a millisecond. */
+/** The number of bytes to check at a time, which takes well under a millisecond. */
 export const sliceBytes = 128 << 10;
 
 export interface FileCheck {

@@ -18,15 +18,15 @@ export type WrittenLog = Pick<WalWriter, 'segments' | 'writtenTo'>;
 
 export function* segmentChecks(directory: string, log: WrittenLog, io = nodeIo): Generator<FileCheck> {
   /** The final checksum of each fully read segment. The next segment's checksum must continue from it. */
-  const sums = new Map<number, number>();
+  const finalCrcs = new Map<number, number>();
   for (const segment of [...log.segments]) {
     const path = join(directory, segment.name);
     const run = async (read: ReadFile) => {
       const isLast = segment === log.segments.at(-1);
-      const reader = new SegmentReader(checksum, sums.get(segment.sequence - 1));
+      const reader = new SegmentReader(checksum, finalCrcs.get(segment.sequence - 1));
       const end = isLast ? log.writtenTo : await readFileSize(io, path);
-      const problem = await checkSegment(reader, read, { end, mayEndEarly: !isLast });
-      if (problem === undefined && !isLast) sums.set(segment.sequence, reader.crc);
+      const problem = await checkSegment(reader, read, { end, allowsZeroTail: !isLast });
+      if (problem === undefined && !isLast) finalCrcs.set(segment.sequence, reader.crc);
       return problem;
     };
     yield { path, isInUse: () => log.segments.includes(segment), run };
@@ -36,7 +36,7 @@ export function* segmentChecks(directory: string, log: WrittenLog, io = nodeIo):
 interface Extent {
   readonly end: number;
   /** A finished segment that etcd wrote may end with zeroes. */
-  readonly mayEndEarly: boolean;
+  readonly allowsZeroTail: boolean;
 }
 
 async function checkSegment(reader: SegmentReader, read: ReadFile, extent: Extent): Promise<string | undefined> {
@@ -64,8 +64,8 @@ async function checkSegment(reader: SegmentReader, read: ReadFile, extent: Exten
   return undefined;
 }
 
-async function isZeroTail(read: ReadFile, offset: number, { end, mayEndEarly }: Extent): Promise<boolean> {
-  if (!mayEndEarly || offset === 0) return false;
+async function isZeroTail(read: ReadFile, offset: number, { end, allowsZeroTail }: Extent): Promise<boolean> {
+  if (!allowsZeroTail || offset === 0) return false;
   for (let at = offset; at < end; at += sliceBytes) {
     const bytes = await read(at, sliceBytes);
     if (lastWritten(bytes, 0, bytes.length) > 0) return false;
@@ -81,7 +81,7 @@ export async function* snapChecks(folder: string, io = nodeIo): AsyncGenerator<F
       const decoded = decodeSnapFile(bytes, bytes.length, checksum);
       return decoded.ok ? undefined : decoded.text;
     };
-    // This brings the file's inode into memory, so that `exists` does not wait for the disk.
+    // Warm the inode cache, so that the synchronous `exists` does not block on the disk.
     await readFileSize(io, path).catch(() => 0);
     yield { path, isInUse: () => io.exists(path), run };
   }

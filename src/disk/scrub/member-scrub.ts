@@ -14,7 +14,7 @@ import { valueChecks } from './value-checks.js';
 export interface ScrubSettings extends Pick<ScrubOptions, 'intervalMs' | 'autoRepair' | 'pace'> {
   /** Starts rebuilding the values from a peer. Returns false if that is not possible. */
   rebuild(path: string, error: string): boolean;
-  /** Checks for files that the storage does not manage. */
+  /** Extra checks, of files that the storage does not manage. */
   readonly otherFiles: readonly FileCheck[];
 }
 
@@ -39,7 +39,7 @@ async function* checksOf(files: ScrubbedFiles, settings: ScrubSettings): AsyncGe
     ...check,
     repair: (error) => settings.rebuild(check.path, error),
   });
-  const withLogRepair = (check: FileCheck): FileCheck => ({ ...check, repair: () => dropFromLog(files, check.path) });
+  const withLogRepair = (check: FileCheck): FileCheck => ({ ...check, repair: () => repairLog(files, check.path) });
   for (const check of catalogChecks(values))
     yield { ...check, repair: (error) => rewriteCatalog(files, settings, check.path, error) };
   for (const check of valueChecks(values)) yield withValuesRepair(check);
@@ -61,7 +61,7 @@ function rewriteCatalog({ values, log }: ScrubbedFiles, settings: ScrubSettings,
  * Repairs the log by dropping its old segments. This works even without peers, because all data not yet in the value
  * files is in memory.
  */
-function dropFromLog({ values, trimmer, log }: ScrubbedFiles, path: string): true {
+function repairLog({ values, trimmer, log }: ScrubbedFiles, path: string): true {
   log.warn('replacing the damaged log with a snapshot', { path });
   if (path.endsWith('.snap')) values.io.renameNow(path, `${path}.broken`);
   trimmer.trim();

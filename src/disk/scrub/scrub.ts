@@ -4,8 +4,8 @@
  *
  * Checks never block the thread on the disk, because an idle member must keep serving while its disk stalls.
  *
- * Rule: a file counts as damaged only if three checks in a row say so, and the member still uses it after them. So a
- * file that is replaced, purged or written during a check is never reported.
+ * Rule: a file counts as damaged only if three consecutive checks fail and the file is still in use. So a file that is
+ * replaced, purged or written during a check is never reported.
  */
 import { isBug } from '../../base/check.js';
 import { errorText } from '../../base/error-text.js';
@@ -60,7 +60,7 @@ export class Scrub {
     this.#running = this.#loop();
   }
 
-  /** Resolves when no file is being read. */
+  /** Stops the scrub. Resolves once any read in flight has finished. */
   async stop(): Promise<void> {
     this.#stopping.abort();
     this.#interrupt?.();
@@ -117,7 +117,7 @@ export class Scrub {
   async #checkOnce(check: FileCheck): Promise<string | undefined> {
     this.#stopping.signal.throwIfAborted();
     if (!check.isInUse()) return undefined;
-    // Each file system has its own rules for direct reads.
+    // Use a new reader for each file, because support for direct reads varies by file system.
     const reader = new DirectReader(this.#options.io);
     const read = async (offset: number, length: number) => {
       await this.#sleep((length / this.#pace.bytesPerSecond) * 1000);

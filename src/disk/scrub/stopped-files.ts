@@ -4,7 +4,7 @@ import type { Bytes } from '../../base/bytes.js';
 import { errorText } from '../../base/error-text.js';
 import { blocksFolderIn, type MemberFiles } from '../../member/damage/replacement.js';
 import type { Damage } from '../../member/damage/status.js';
-import type { StoppedFiles } from '../../member/repair/examination.js';
+import type { OfflineFiles } from '../../member/repair/examination.js';
 import { DiskFailure } from '../../wire/wal/disk.js';
 import { valuesFolderOf } from '../data-dir/layout.js';
 import { fileBytesOf, type Io } from '../io.js';
@@ -28,12 +28,12 @@ class UncachedDisk extends ReadOnlyDisk {
   }
 }
 
-/** `failed` receives errors that do not imply damage, such as running out of descriptors. */
+/** `onError` receives errors that do not imply damage, such as running out of descriptors. */
 export function stoppedFiles(
   io: Io,
   { memberFolder, logFolder }: Pick<MemberFiles, 'memberFolder' | 'logFolder'>,
-  failed: (cause: unknown) => void,
-): StoppedFiles {
+  onError: (cause: unknown) => void,
+): OfflineFiles {
   /** The files found intact for each damage report, so that confirming the report does not read them again. */
   const intactFiles = new WeakMap<Damage, Set<string>>();
   return {
@@ -50,7 +50,7 @@ export function stoppedFiles(
       values
         .examine(reported, intact)
         .then(() => done(values))
-        .catch(failed);
+        .catch(onError);
     },
   };
 }

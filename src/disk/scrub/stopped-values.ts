@@ -26,7 +26,7 @@ import { Block, blockHeaderBytes, dictionaryIn, isIntact, storedBytesAt } from '
 import { catalogIn } from '../values/catalog-entries.js';
 import { type ListedFile, StoppedCatalog } from '../values/stopped-catalog.js';
 import { valueFileName } from '../values/value-file.js';
-import { candidateFor } from './damaged-block.js';
+import { rebuildBlock } from './damaged-block.js';
 import { UncachedFile } from './direct-reader.js';
 import { damageCodes } from './file-check.js';
 
@@ -52,23 +52,23 @@ export class StoppedValues implements ExaminedValues {
   compacted = 0;
   newest: Row | undefined;
   readonly #folder: string;
-  readonly #copiesFolder: string;
+  readonly #backupFolder: string;
   /** The value files in revision order. Undefined if there is no readable catalog. */
   #files: readonly ListedFile[] | undefined;
   readonly #block = new Block();
-  #open: UncachedFile | undefined;
+  #openFile: UncachedFile | undefined;
   #dictionary: { readonly file: ListedFile; readonly found: ByteView | undefined } | undefined;
   /** True if a file has lost its compression dictionary, without which its blocks cannot be rebuilt. */
   #isDictionaryLost = false;
 
-  /** Blocks are copied to `copiesFolder` before they are overwritten. */
+  /** Damaged blocks are saved in `backupFolder` before they are overwritten. */
   constructor(
     folder: string,
-    copiesFolder: string,
+    backupFolder: string,
     private readonly io = nodeIo,
   ) {
     this.#folder = folder;
-    this.#copiesFolder = copiesFolder;
+    this.#backupFolder = backupFolder;
   }
 
   /** Checks all files that are not in `intact`, and adds the undamaged ones to it. */
@@ -85,9 +85,9 @@ export class StoppedValues implements ExaminedValues {
   async #findNewest(): Promise<void> {
     const last = this.#files?.at(-1);
     // Start a few blocks from the end, because the last block may be damaged.
-    const rows = last ? this.#listedRows(firstOf(last, Math.max(0, last.index.count - 4))) : [];
+    const rows = last ? this.#rowsFromCatalog(firstRowOf(last, Math.max(0, last.index.count - 4))) : [];
     let bytes = 0;
-    for (const row of this.#files === undefined ? this.#unlistedRows() : rows) {
+    for (const row of this.#files === undefined ? this.#rowsWithoutCatalog() : rows) {
       if (row.sub === 0 && row.main > (this.newest?.main ?? 0)) this.newest = row;
       bytes = bytes < windowBytes ? bytes + row.value.length : await this.io.nextTurn().then(() => 0);
     }
@@ -113,7 +113,7 @@ export class StoppedValues implements ExaminedValues {
   *pages(): Generator<readonly Row[]> {
     let page: Row[] = [];
     let bytes = 0;
-    for (const row of this.#files === undefined ? this.#unlistedRows() : this.#listedRows()) {
+    for (const row of this.#files === undefined ? this.#rowsWithoutCatalog() : this.#rowsFromCatalog()) {
       const last = page.at(-1);
       if (last !== undefined && (bytes >= workSizes.repairPageBytes / 2 || compareRevisions(last, row) >= 0)) {
         yield page;
@@ -125,7 +125,7 @@ export class StoppedValues implements ExaminedValues {
     if (page.length > 0) yield page;
   }
 
-  *#listedRows(from: RowPosition = { main: 0, sub: 0 }): Generator<Row> {
+  *#rowsFromCatalog(from: RowPosition = { main: 0, sub: 0 }): Generator<Row> {
     for (const ref of this.#blocksFrom(from)) yield* this.#rowsAt(ref)?.filter(({ isDropped }) => !isDropped) ?? [];
   }
 
@@ -133,15 +133,15 @@ export class StoppedValues implements ExaminedValues {
    * Reads rows without the catalog. Each block header has the block's length, so a file is readable up to its first
    * damaged header.
    */
-  *#unlistedRows(): Generator<Row> {
-    for (const name of attempt(() => this.io.listNow(this.#folder)) ?? []) {
+  *#rowsWithoutCatalog(): Generator<Row> {
+    for (const name of tryIo(() => this.io.listNow(this.#folder)) ?? []) {
       const path = join(this.#folder, name);
       let dictionary: ByteView | undefined;
       for (let offset = 0; name.endsWith('.values'); ) {
-        const head = attempt(() => this.#read({ path, offset, end: offset + blockHeaderBytes }));
+        const head = tryIo(() => this.#read({ path, offset, end: offset + blockHeaderBytes }));
         const length = head === undefined ? 0 : storedBytesAt(byteView(head).view, 0);
         if (length <= blockHeaderBytes || length > blockBytesLimit) break;
-        const read = (end: number) => attempt(() => this.#read({ path, offset, end })) ?? noBytes;
+        const read = (end: number) => tryIo(() => this.#read({ path, offset, end })) ?? noBytes;
         if (offset === 0) dictionary = dictionaryIn(read(2 * length));
         const end = offset === 0 && dictionary ? 2 * length : offset + length;
         yield* rowsIn(read(end), dictionary, []) ?? [];
@@ -175,7 +175,7 @@ export class StoppedValues implements ExaminedValues {
     for (const copy of file.index.dictionaryCopies) {
       const ref = { ...this.#locate(file, 0), ...copy };
       if (this.#isIntact(ref)) continue;
-      const bytes = this.#intactCopy(file);
+      const bytes = this.#readIntactDictionary(file);
       this.#isDictionaryLost ||= bytes === undefined;
       if (bytes === undefined) return false;
       this.damagedBlocks.push({ ...this.#damagedBlock(ref), candidateFrom: () => ({ bytes, isProven: true }) });
@@ -208,16 +208,16 @@ export class StoppedValues implements ExaminedValues {
   }
 
   /** Returns an intact copy of the dictionary. Reads each copy separately, because one may be on a bad sector. */
-  #intactCopy(file: ListedFile): Bytes | undefined {
+  #readIntactDictionary(file: ListedFile): Bytes | undefined {
     const copies = file.index.dictionaryCopies.map((copy) =>
-      attempt(() => this.#read({ ...copy, path: this.#pathOf(file) })),
+      tryIo(() => this.#read({ ...copy, path: this.#pathOf(file) })),
     );
     return copies.find((bytes) => bytes && isIntact(byteView(bytes), 0, bytes.length))?.slice();
   }
 
   #dictionaryOf(file: ListedFile): ByteView | undefined {
     if (this.#dictionary?.file !== file) {
-      const copy = this.#intactCopy(file);
+      const copy = this.#readIntactDictionary(file);
       this.#dictionary = { file, found: copy && dictionaryIn(concatBytes([copy, copy])) };
     }
     return this.#dictionary.found;
@@ -232,7 +232,7 @@ export class StoppedValues implements ExaminedValues {
 
   #damagedBlock(ref: BlockRef): DamagedBlock {
     const { file, number, path, offset, end, range } = ref;
-    const readStored = () => attempt(() => new UncachedFile(this.io, path, 0).read(offset, end - offset)) ?? noBytes;
+    const readStored = () => tryIo(() => new UncachedFile(this.io, path, 0).read(offset, end - offset)) ?? noBytes;
     const layout = { range, sizeBytes: end - offset, isDense: file.index.isDense(number) };
     const rewrite = (bytes: Bytes) => {
       const old = readStored();
@@ -242,11 +242,11 @@ export class StoppedValues implements ExaminedValues {
           target.writeNow(content, at);
           target.syncNow();
         });
-      makeDurableFolders(this.#copiesFolder, io);
-      if (old.some((byte) => byte !== 0)) writeDurably(join(this.#copiesFolder, `${basename(path)}.${offset}`), old, 0);
+      makeDurableFolders(this.#backupFolder, io);
+      if (old.some((byte) => byte !== 0)) writeDurably(join(this.#backupFolder, `${basename(path)}.${offset}`), old, 0);
       writeDurably(path, bytes, offset);
       io.syncFolderNow(this.#folder);
-      this.#open = undefined;
+      this.#openFile = undefined;
       return equalBytes(readStored(), bytes);
     };
     // A failed write is not retried. The files are replaced entirely instead.
@@ -256,10 +256,10 @@ export class StoppedValues implements ExaminedValues {
       candidateFrom: (revisions) => {
         const dictionary = this.#dictionaryOf(file);
         const compressor = dictionary && new Compressor(dictionary.bytes);
-        return candidateFor({ ...layout, compressor, dropped: droppedIn(ref), onDisk: readStored() }, revisions);
+        return rebuildBlock({ ...layout, compressor, dropped: droppedFlagsOf(ref), onDisk: readStored() }, revisions);
       },
       rewrite(bytes) {
-        isWritable &&= attempt(() => rewrite(bytes)) === true;
+        isWritable &&= tryIo(() => rewrite(bytes)) === true;
         return isWritable;
       },
     };
@@ -268,7 +268,7 @@ export class StoppedValues implements ExaminedValues {
   /** Yields the blocks, starting with the one that may contain `from`. */
   *#blocksFrom(from: RowPosition): Generator<BlockRef> {
     const files = this.#files ?? [];
-    const first = files.findLastIndex((file) => compareRevisions(firstOf(file, 0), from) <= 0);
+    const first = files.findLastIndex((file) => compareRevisions(firstRowOf(file, 0), from) <= 0);
     for (const file of files.slice(Math.max(0, first))) {
       const begin = file === files[first] ? file.index.find(from.main, from.sub) : 0;
       for (let number = begin; number < file.index.count; number++) yield this.#locate(file, number);
@@ -279,7 +279,10 @@ export class StoppedValues implements ExaminedValues {
     const { index, length } = file;
     const isLast = number + 1 === index.count;
     const next = isLast ? this.#files?.[this.#files.indexOf(file) + 1] : file;
-    const range = { from: firstOf(file, number), to: next ? firstOf(next, isLast ? 0 : number + 1) : endOfRevisions };
+    const range = {
+      from: firstRowOf(file, number),
+      to: next ? firstRowOf(next, isLast ? 0 : number + 1) : endOfRevisions,
+    };
     const end = isLast ? length : index.offsetOf(number + 1);
     return { file, number, path: this.#pathOf(file), offset: index.offsetOf(number), end, range };
   }
@@ -289,16 +292,16 @@ export class StoppedValues implements ExaminedValues {
   }
 
   #rowsAt(ref: BlockRef): Row[] | undefined {
-    return rowsIn(attempt(() => this.#read(ref)) ?? noBytes, this.#dictionaryOf(ref.file), droppedIn(ref));
+    return rowsIn(tryIo(() => this.#read(ref)) ?? noBytes, this.#dictionaryOf(ref.file), droppedFlagsOf(ref));
   }
 
   #read({ path, offset, end }: Pick<BlockRef, 'path' | 'offset' | 'end'>): Bytes {
-    if (this.#open?.path !== path) this.#open = new UncachedFile(this.io, path, this.io.scaled(windowBytes));
-    return this.#open.read(offset, end - offset);
+    if (this.#openFile?.path !== path) this.#openFile = new UncachedFile(this.io, path, this.io.scaled(windowBytes));
+    return this.#openFile.read(offset, end - offset);
   }
 }
 
-const firstOf = ({ index }: ListedFile, number: number): RowPosition => ({
+const firstRowOf = ({ index }: ListedFile, number: number): RowPosition => ({
   main: index.mainOf(number),
   sub: index.subOf(number),
 });
@@ -306,7 +309,7 @@ const firstOf = ({ index }: ListedFile, number: number): RowPosition => ({
 /** A cache of per-row flags for each file, where 1 marks a dropped row. */
 const droppedRows = new WeakMap<ListedFile, Uint8Array>();
 
-function droppedIn({ file, number }: BlockRef): boolean[] {
+function droppedFlagsOf({ file, number }: BlockRef): boolean[] {
   const { index, rows } = file;
   const flags = droppedRows.get(file) ?? new Uint8Array(rows);
   if (!droppedRows.has(file)) for (const row of file.dropped) flags[row] = 1;
@@ -326,8 +329,8 @@ function rowsIn(bytes: Bytes, dictionary: ByteView | undefined, dropped: readonl
   return rows;
 }
 
-/** Returns undefined if the disk fails. */
-function attempt<T>(act: () => T): T | undefined {
+/** Runs `act`, and returns undefined on an I/O error. */
+function tryIo<T>(act: () => T): T | undefined {
   try {
     return act();
   } catch (cause) {

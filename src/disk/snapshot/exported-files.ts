@@ -32,21 +32,21 @@ export class ExportedFiles {
   readonly lengths: Record<string, number> = { catalog: 0 };
   readonly #view: StoredView;
   readonly #updates: readonly ValueFileUpdate[];
-  readonly #failed: (cause: unknown) => void;
+  readonly #onReadError: (cause: unknown) => void;
   readonly #io: Io;
-  #index: OpenFile | undefined;
+  #indexFile: OpenFile | undefined;
   #isClosed = false;
 
-  /** `failed` is called if a value file is damaged or cannot be read. */
-  static of(values: StoredValues, indexPath: string, failed: (cause: unknown) => void): ExportedFiles | undefined {
+  /** Returns undefined for a small store. `onReadError` is called if a value file is damaged or cannot be read. */
+  static of(values: StoredValues, indexPath: string, onReadError: (cause: unknown) => void): ExportedFiles | undefined {
     return values.files && values.sizeInUseBytes() >= values.io.scaled(exportBytesMin)
-      ? new ExportedFiles(values, indexPath, failed)
+      ? new ExportedFiles(values, indexPath, onReadError)
       : undefined;
   }
 
-  private constructor(values: StoredValues, indexPath: string, failed: (cause: unknown) => void) {
+  private constructor(values: StoredValues, indexPath: string, onReadError: (cause: unknown) => void) {
     this.#io = values.io;
-    this.#failed = failed;
+    this.#onReadError = onReadError;
     this.#view = values.view(() => this.close());
     this.#view.closeRecords();
     this.#updates = (values.files?.all ?? [])
@@ -54,8 +54,8 @@ export class ExportedFiles {
       .map((file) => updateOf(file, 0, []));
     for (const { valueFile, length } of this.#updates) this.lengths[basename(valueFile.path)] = length;
     try {
-      this.#index = values.io.openNow(indexPath, 'read');
-      this.lengths.index = this.#index.sizeNow();
+      this.#indexFile = values.io.openNow(indexPath, 'read');
+      this.lengths.index = this.#indexFile.sizeNow();
     } catch {
       // Without a saved index, the receiver builds its own.
     }
@@ -75,7 +75,7 @@ export class ExportedFiles {
       const bytes = takeChunkBuffer(Math.min(chunkBytes, length - offset)).fill(0);
       this.#checkOpen();
       // Ignore read errors, because the receiver validates the index and can rebuild it.
-      await this.#index?.read(bytes, offset).catch(() => {});
+      await this.#indexFile?.read(bytes, offset).catch(() => {});
       this.#checkOpen();
       yield { name: 'index', offset, bytes };
     }
@@ -91,13 +91,13 @@ export class ExportedFiles {
       const chunk = byteView(takeChunkBuffer(valueFile.endOf(number - 1) - offset));
       try {
         this.#checkOpen();
-        // After a short read, the rest of the buffer could hold intact blocks of another chunk.
+        // Zero the rest after a short read, because stale blocks in the pooled buffer would pass the checksum.
         chunk.bytes.fill(0, await valueFile.file.read(chunk.bytes, offset));
         this.#checkOpen();
         const bad = ranges.find((range) => !isIntact(chunk, range.offset - offset, range.end - offset));
         if (bad !== undefined) throw damagedBytes(path, bad.offset, bad.end);
       } catch (cause) {
-        if (this.#isOpen) this.#failed(cause);
+        if (this.#isOpen) this.#onReadError(cause);
         throw cause;
       }
       // A block with one large value may exceed the size that the receiver accepts in a request.
@@ -128,7 +128,7 @@ export class ExportedFiles {
   close(): void {
     this.#isClosed = true;
     this.#view.close();
-    this.#index?.closeNow();
-    this.#index = undefined;
+    this.#indexFile?.closeNow();
+    this.#indexFile = undefined;
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Collects the files of a snapshot in `snap/incoming`. The folder survives an interrupted transfer and a restart, and
- * the next transfer keeps each chunk whose content has the right hash.
+ * the next transfer skips each chunk that is already there with a matching hash.
  *
  * Rule: only the transfer that began last may write the files or complete them. Its token does not survive a restart.
  */
@@ -18,7 +18,7 @@ const validName = /^(catalog|index|[\da-f]{16}\.values)$/;
 /** Extra space for the catalog, the records and the log. */
 const marginBytes = 16 << 20;
 const chunkBytesMax = 64 << 20;
-const syncBytes = 8 << 20;
+const syncIntervalBytes = 8 << 20;
 
 export const incomingFolderIn = (snapFolder: string): string => join(snapFolder, 'incoming');
 export const hashOfChunk = (bytes: Bytes): string => createHash('sha256').update(bytes).digest('hex');
@@ -33,7 +33,7 @@ export interface ChunkPosition {
 
 /** Receives a snapshot's files. Error messages are passed on to the sender. */
 export interface FileReceiver {
-  /** Resolves to how much of each file is left from earlier transfers. */
+  /** Starts a transfer. Resolves to its token, and the bytes of each file that earlier transfers left on disk. */
   begin(lengths: FileLengths): Promise<{ token: string; present: FileLengths }>;
   write(position: ChunkPosition, bytes: Bytes): Promise<void>;
   has(position: ChunkPosition, length: number, hash: string): Promise<boolean>;
@@ -45,7 +45,7 @@ const instances = new WeakMap<Io, Map<string, IncomingFiles>>();
 export class IncomingFiles implements FileReceiver {
   #transfer: { readonly token: string; readonly lengths: FileLengths } | undefined;
   #queue: Promise<unknown> = Promise.resolve();
-  /** The sync that runs while the next chunks are written. If it fails, it removes its file and fails the transfer. */
+  /** The background sync, which overlaps the next writes. A failure deletes the file and fails the transfer. */
   #syncing: Promise<void> = Promise.resolve();
 
   static in(io: Io, snapFolder: string): IncomingFiles {
@@ -74,7 +74,7 @@ export class IncomingFiles implements FileReceiver {
       if (!entries.every(([name, length]) => validName.test(name) && isSize(length)))
         throw new Error('invalid list of files');
       await this.#endTransfer();
-      const present = await this.#keepOnly(lengths);
+      const present = await this.#pruneLeftovers(lengths);
       // Installing the snapshot copies the last value file, or all of them if hard links are unsupported.
       const copied = (await this.#canLink()) ? entries.filter(([name]) => name.endsWith('.values')).slice(-1) : entries;
       const copyBytes = copied.reduce((sum, [, length]) => sum + length, 0);
@@ -92,7 +92,7 @@ export class IncomingFiles implements FileReceiver {
     });
   }
 
-  async #keepOnly(lengths: FileLengths): Promise<FileLengths> {
+  async #pruneLeftovers(lengths: FileLengths): Promise<FileLengths> {
     const { io } = this;
     makeFolders(this.folder, io);
     const present: Record<string, number> = {};
@@ -121,7 +121,7 @@ export class IncomingFiles implements FileReceiver {
   write(position: ChunkPosition, bytes: Bytes): Promise<void> {
     return this.#enqueue(async () => {
       await this.#withFile(position, (file) => writeFully(file, bytes, position.offset));
-      const intervalBytes = this.io.scaled(syncBytes);
+      const intervalBytes = this.io.scaled(syncIntervalBytes);
       if ((position.offset % intervalBytes) + bytes.length < intervalBytes) return;
       await this.#syncing;
       this.#syncing = this.#openAndRun(position.name, (file) => file.sync());

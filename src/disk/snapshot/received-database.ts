@@ -33,8 +33,7 @@ type Callback = (error: string | undefined) => void;
 /** Bytes to check per turn, which takes a few milliseconds. */
 const sliceBytes = 1 << 20;
 
-/** The free space is checked after this many bytes. */
-const checkBytes = 1 << 20;
+const spaceCheckIntervalBytes = 1 << 20;
 
 export interface ReceivedDatabaseDeps {
   readonly io: Io;
@@ -42,7 +41,7 @@ export interface ReceivedDatabaseDeps {
   readonly reserve?: DiskReserve;
   /** Called when the database has its final name. */
   readonly onStored?: (snapshot: StoredSnapshot) => void;
-  /** Called if the folder cannot be synced. A file can be discarded after a failed sync, but the folder cannot. */
+  /** Called if the folder sync fails. That is fatal, because unlike a file, the folder cannot be discarded. */
   readonly diskFailed?: (cause: unknown) => void;
 }
 
@@ -79,20 +78,20 @@ export class ReceivedDatabase implements DatabaseReceiver {
     this.#directory = directory;
     this.#index = index;
     this.#path = join(directory, snapDbName(index));
-    // Two senders may send the same snapshot.
+    // Use a random name, because two peers may send the same snapshot concurrently.
     this.#tempPath = join(directory, `tmp-${io.random(2 ** 32)}-${snapDbName(index)}`);
     this.#counters = counters;
   }
 
-  write(piece: Bytes, written: Callback): void {
-    this.#step(async () => {
+  write(piece: Bytes, done: Callback): void {
+    this.#runStep(async () => {
       // Wait for any removal of an interrupted transfer's files, which frees space for this database.
       if (this.#sizeBytes === 0) await IncomingFiles.in(this.#io, this.#directory).settled();
       this.#file ??= await this.#io.open(this.#tempPath, 'replace');
       await this.#append(this.#file, piece);
       reportProgress();
-      if (this.#sizeBytes - this.#checkedBytes >= this.#io.scaled(checkBytes)) this.#requireSpace();
-    }, written);
+      if (this.#sizeBytes - this.#checkedBytes >= this.#io.scaled(spaceCheckIntervalBytes)) this.#requireSpace();
+    }, done);
   }
 
   async #append(file: OpenFile, piece: Bytes): Promise<void> {
@@ -100,14 +99,14 @@ export class ReceivedDatabase implements DatabaseReceiver {
       await writeFully(file, piece, this.#sizeBytes);
     } catch (cause) {
       if (this.#reserve === undefined) throw cause;
-      this.#reserve.retryOptional(cause, piece.length, () => file.writeNow(piece, this.#sizeBytes));
+      this.#reserve.retryOptionalWrite(cause, piece.length, () => file.writeNow(piece, this.#sizeBytes));
     }
     this.#sizeBytes += piece.length;
   }
 
   /**
-   * Checks for twice the database's size. The import needs its own copy, and cannot be abandoned once the log starts at
-   * the snapshot.
+   * Throws unless a second copy of the database would fit. The import needs that space, and cannot be aborted once the
+   * log starts at the snapshot.
    */
   #requireSpace(): void {
     this.#checkedBytes = this.#sizeBytes;
@@ -116,12 +115,12 @@ export class ReceivedDatabase implements DatabaseReceiver {
   }
 
   finish(done: Callback): void {
-    this.#step(async () => {
+    this.#runStep(async () => {
       this.#file ??= await this.#io.open(this.#tempPath, 'replace');
       this.#requireSpace();
-      const syncedMs = this.#io.nowMs();
+      const syncStartedMs = this.#io.nowMs();
       await this.#file.sync();
-      this.#counters.snapDbFsyncSeconds.observe((this.#io.nowMs() - syncedMs) / 1000);
+      this.#counters.snapDbFsyncSeconds.observe((this.#io.nowMs() - syncStartedMs) / 1000);
       await this.#close();
       await checkDatabase(this.#io, this.#tempPath, this.#index);
       if (this.#transfer === undefined) await this.#renameToFinal(this.#tempPath);
@@ -155,19 +154,19 @@ export class ReceivedDatabase implements DatabaseReceiver {
     const isTaken = io.exists(this.#path) && [path, this.#path].some((each) => isReceivedFolder(io, each));
     if (isTaken && !this.replacesExisting) return io.remove(path);
     if (!isTaken) return io.rename(path, this.#path);
-    // Rename both in one turn, so that a repair always finds one of them. The repair quarantines the earlier one.
+    // Rename both in one turn, so that a repair always finds a snapshot here. It quarantines the old one.
     io.renameNow(this.#path, `${this.#path}.${io.wallMs()}`);
     io.renameNow(path, this.#path);
   }
 
   abort(): void {
-    this.#step(
+    this.#runStep(
       () => this.#discard(),
       () => {},
     );
   }
 
-  #step(act: () => Promise<void>, done: Callback): void {
+  #runStep(act: () => Promise<void>, done: Callback): void {
     check(!this.#busy, 'a step ends before the next one begins');
     this.#busy = true;
     const finish = (error: string | undefined) => {
@@ -193,7 +192,7 @@ export class ReceivedDatabase implements DatabaseReceiver {
   }
 }
 
-/** Returns undefined if the file cannot be read. */
+/** Reads a `SnapshotSample` from a received snapshot. Returns undefined if the snapshot is unreadable. */
 export function sampleReceived(io: Io, path: string, revision: number): SnapshotSample | undefined {
   let source: DatabaseFile | undefined;
   try {

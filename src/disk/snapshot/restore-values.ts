@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import { uint64Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import { Unservable } from '../../base/storage/unservable.js';
-import { hasOldClientData, reconcileMembers } from '../../member/records/etcd-membership.js';
+import { hasV2ClientData, reconcileMembers } from '../../member/records/etcd-membership.js';
 import { DatabaseImport } from '../../member/snapshot/database-import.js';
 import { appliedKey, buckets, readRecordedNumber } from '../../mvcc/buckets.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
@@ -21,7 +21,7 @@ import { copyReceivedFiles, databaseOfReceived, isReceivedFolder } from './recei
 /** Bytes to import per turn, which takes a few milliseconds. */
 const sliceBytes = 2 << 20;
 /** Bytes per commit. Up to twice as many may be in memory. */
-const commitBytes = 16 << 20;
+const commitIntervalBytes = 16 << 20;
 
 /** Imports a database into an empty store and commits it. */
 export async function importDatabase(
@@ -41,7 +41,7 @@ export async function importDatabase(
       importedBytes += sliceBytes;
       reportProgress();
       progress?.(Math.min(importedBytes, source.sizeBytes), source.sizeBytes);
-      if (uncommitted >= commitBytes) {
+      if (uncommitted >= commitIntervalBytes) {
         // The next part is imported while this one is written.
         await writing;
         writing = committed(values);
@@ -68,8 +68,8 @@ export interface RestoreValuesOptions {
 /** Replaces all values atomically. A crash leaves either the old or the new ones. */
 export async function restoreValues({ values, folder, options, path, index }: RestoreValuesOptions): Promise<void> {
   const { io } = values;
-  const history = { image: snapshotAt(dirname(path), index, io)?.data, entries: [] };
-  if (hasOldClientData(history)) {
+  const history = { snapData: snapshotAt(dirname(path), index, io)?.data, entries: [] };
+  if (hasV2ClientData(history)) {
     throw new Unservable(
       'the cluster has v2 keys or users, which a joining member would lose',
       'remove this member, and migrate the cluster as described in docs/reference/v2.md',
@@ -82,7 +82,8 @@ export async function restoreValues({ values, folder, options, path, index }: Re
     check(recorded <= index, "a snapshot's database is not ahead of the snapshot's index");
     // An etcd leader's database may contain stale membership records.
     reconcileMembers(next, history);
-    // The snapshot may include later entries that change no values. The next start must not wait for them.
+    // Advance the applied index to the snapshot's, past any entries that changed no values. Otherwise the next start
+    // would wait for those entries.
     next.setRecord(buckets.meta, appliedKey, uint64Bytes(index));
     await committed(next);
   };

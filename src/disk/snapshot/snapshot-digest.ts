@@ -20,11 +20,11 @@ export function digestOf(path: string): SnapshotDigest {
   const source = new DatabaseFile(path);
   try {
     rejectGzip(source);
-    const isRecorded = source.sizeBytes % sectorBytes === digestBytes;
-    const size = source.sizeBytes - (isRecorded ? digestBytes : 0);
-    const sum = sha256();
-    for (let at = 0; at < size; at += readBytes) sum.update(source.read(at, Math.min(readBytes, size - at)));
-    return { computed: sum.digest(), recorded: isRecorded ? source.read(size, digestBytes).slice() : undefined };
+    const hasDigest = source.sizeBytes % sectorBytes === digestBytes;
+    const size = source.sizeBytes - (hasDigest ? digestBytes : 0);
+    const hasher = sha256();
+    for (let at = 0; at < size; at += readBytes) hasher.update(source.read(at, Math.min(readBytes, size - at)));
+    return { computed: hasher.digest(), recorded: hasDigest ? source.read(size, digestBytes).slice() : undefined };
   } finally {
     source.close();
   }

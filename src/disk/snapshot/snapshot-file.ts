@@ -15,17 +15,17 @@ export interface SavedSnapshot {
   readonly sizeBytes: number;
 }
 
-const planBytes = 8 << 20;
+const planSliceBytes = 8 << 20;
 const pieceBytes = 1 << 20;
 
 /** Writes the snapshot file, and closes the dump. */
 export async function saveSnapshotFile(dump: DatabaseDump, path: string, progress: Progress): Promise<SavedSnapshot> {
-  const sum = sha256();
+  const hasher = sha256();
   try {
     const sizeBytes = await writeDump(dump, path, {
       progress,
-      onPiece: (piece) => sum.update(piece),
-      tail: () => sum.digest(),
+      onPiece: (piece) => hasher.update(piece),
+      tail: () => hasher.digest(),
     });
     return { revision: dump.revision, index: dump.index, sizeBytes };
   } finally {
@@ -40,13 +40,13 @@ export interface WriteDumpOptions {
   readonly tail?: () => Bytes;
 }
 
-/** Returns the length of the file. */
+/** Writes `dump` to `path` atomically, and returns the size of the file. */
 export async function writeDump(
   dump: DatabaseDump,
   path: string,
   { progress, onPiece, tail }: WriteDumpOptions,
 ): Promise<number> {
-  while (!dump.plan(planBytes)) await nextTurn();
+  while (!dump.plan(planSliceBytes)) await nextTurn();
   requireSpace(dirname(path), dump.sizeBytes);
   const file = new AtomicFile(path, '.part');
   const write = (piece: Bytes) => {

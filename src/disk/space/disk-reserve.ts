@@ -6,13 +6,13 @@ export interface DiskReserve {
   /** Runs `create`, which adds a directory entry. On a full disk, retries it with space from the reserve. */
   retryCreate<T>(create: () => T): T;
   /**
-   * Retries a write of `bytes` that has failed with `cause`, with space from the reserve. When that is used up, it
-   * waits for space. Any other cause is thrown. `write` must block, so that other programs have no time to take the
-   * space.
+   * Retries a write that failed on a full disk, releasing `bytes` from the reserve first. Waits for space if the
+   * reserve is empty, and rethrows any other `cause`. `write` must be synchronous, so that no other process takes the
+   * released space.
    */
   retryWrite(cause: unknown, bytes: number, write: () => void): Promise<void>;
-  /** Like `retryWrite`, but for optional work. It leaves the log some reserve, and throws instead of waiting. */
-  retryOptional(cause: unknown, bytes: number, write: () => void): void;
+  /** Like `retryWrite`, but for optional work. Keeps part of the reserve for the log, and throws instead of waiting. */
+  retryOptionalWrite(cause: unknown, bytes: number, write: () => void): void;
   /** The space available to optional work: the free space and most of the reserve. */
   spareBytes(): number;
   /** Resolves when a few small files can be created. */
@@ -33,7 +33,7 @@ export function isDiskFull(cause: unknown): boolean {
 export const isDiskFullText = (error: string): boolean =>
   /no space left on device|EDQUOT|Unknown system error -(122|69)\b/.test(error);
 
-/** The error with which a member exits if it has waited for space, and the others can commit without it. */
+/** Makes a member exit when it is stuck on a full disk, and the other members can commit without it. */
 export class DiskFull extends Error {
   override readonly name = 'DiskFull';
   readonly code = 'ENOSPC';

@@ -10,7 +10,7 @@ import type { VolumeStats } from '../io.js';
 const ext4Type = 0xef53;
 const sysResourceBit = 1n << 24n;
 
-export interface Credentials {
+export interface ProcessCredentials {
   readonly uid: number;
   readonly gids: readonly number[];
   /** The texts of `/proc/self/status` and `/proc/self/uid_map`. */
@@ -18,8 +18,8 @@ export interface Credentials {
   readonly uidMap: string;
 }
 
-/** `options` are the mount options. They name the user and group that own the reserved blocks, unless that is root. */
-export function mayUseReservedBlocks({ uid, gids, status, uidMap }: Credentials, options: string): boolean {
+/** Whether the process may use ext4's reserved blocks. The mount `options` name their owner, root by default. */
+export function mayUseReservedBlocks({ uid, gids, status, uidMap }: ProcessCredentials, options: string): boolean {
   // In a user namespace, root is an ordinary user of the host.
   if (!/^\s*0\s+0\s+4294967295\s*$/.test(uidMap)) return false;
   const idOf = (name: string) => Number(new RegExp(`\\b${name}=(\\d+)`).exec(options)?.[1] ?? 0);
@@ -29,17 +29,17 @@ export function mayUseReservedBlocks({ uid, gids, status, uidMap }: Credentials,
 }
 
 /** Whether each device's reserved blocks may be used. */
-const devices = new Map<bigint, boolean>();
+const isPrivilegedByDevice = new Map<bigint, boolean>();
 
 /** Like `statfs`, but `bavail` counts the blocks that this process may use. */
 export function usableVolumeOf(path: string): VolumeStats {
   const stats = statfsSync(path);
   if (stats.type !== ext4Type || process.platform !== 'linux') return stats;
   const { dev } = statSync(path, { bigint: true });
-  if (!devices.has(dev)) devices.set(dev, isPrivilegedOn(dev));
+  if (!isPrivilegedByDevice.has(dev)) isPrivilegedByDevice.set(dev, isPrivilegedOn(dev));
   // ext4 keeps these blocks even from root.
   const internalBlocks = Math.min(Math.ceil(stats.blocks / 50), 4096);
-  if (devices.get(dev) === true) stats.bavail = Math.max(stats.bavail, stats.bfree - internalBlocks);
+  if (isPrivilegedByDevice.get(dev) === true) stats.bavail = Math.max(stats.bavail, stats.bfree - internalBlocks);
   return stats;
 }
 
@@ -52,7 +52,7 @@ function isPrivilegedOn(device: bigint): boolean {
     const ids = { uid: process.geteuid?.() ?? -1, gids: process.getgroups?.() ?? [] };
     return mayUseReservedBlocks({ ...ids, status: read('status'), uidMap: read('uid_map') }, fields?.at(-1) ?? '');
   } catch {
-    // Without /proc, the smaller figure is the safe one.
+    // Without /proc, assume that the reserved blocks are unavailable.
     return false;
   }
 }

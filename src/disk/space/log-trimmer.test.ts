@@ -24,7 +24,7 @@ function heldLog(headroomBytes: number) {
   trimmer.hold = (index) => state.savedIndex < index;
   trimmer.trimIfLow(headroomBytes);
   trimmer.trim();
-  trimmer.released();
+  trimmer.onReleased();
   const segmentsAt = (bytes: number) => {
     trimmer.trimIfLow(bytes);
     return segments.length;

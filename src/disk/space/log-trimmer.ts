@@ -3,8 +3,8 @@
  *
  *     start a new segment -> the member takes snapshots -> the old segments are released -> they are removed
  *
- * Nothing is lost: as always, a segment is released only when the values have everything in it. Backups read the log
- * too, so the removal waits a moment for them.
+ * Nothing is lost: as always, a segment is released only when all its entries are committed to the value store. Backups
+ * read the log too, so the removal waits a moment for them.
  */
 import type { Logger } from '../../base/logger.js';
 import { segmentBytes } from '../../wire/wal/format.js';
@@ -15,7 +15,7 @@ import { nodeIo } from '../node-io.js';
 /** Trimming a smaller log is not worth the cost of the snapshots. */
 const trimBytesMin = 256 << 10;
 /** After a failed removal, low space does not trigger another attempt for this long. */
-const pauseMs = 30_000;
+const failureBackoffMs = 30_000;
 const holdMsMax = 3000;
 
 /** Whether the uploader still needs to read entries up to this index. */
@@ -71,13 +71,13 @@ export class LogTrimmer {
   }
 
   /** Called when the member has released a part of the log. */
-  released(): void {
+  onReleased(): void {
     if ((this.#writer.segments[0]?.sequence ?? 0) < this.#removeBefore && !this.#options.keepsAll) this.#purge();
   }
 
   /**
-   * Whether removal should wait for the uploader. The wait ends once it has used half of the headroom, so that a hung
-   * backup location cannot fill the disk.
+   * Whether removal should wait for the uploader. The wait ends after `holdMsMax`, or when the headroom has halved, so
+   * that a hung backup location cannot fill the disk.
    */
   #isHeld(): boolean {
     const { segments, neededSequence } = this.#writer;
@@ -94,7 +94,7 @@ export class LogTrimmer {
     this.#writer.purge(1, (name, failure) => {
       const path = `${directory}/${name}`;
       if (failure === undefined) return log.info('purged', { path });
-      this.#pausedUntilMs = this.#io.nowMs() + pauseMs;
+      this.#pausedUntilMs = this.#io.nowMs() + failureBackoffMs;
       log.warn('failed to purge file', { path, error: failure.message });
     });
   }

@@ -51,7 +51,7 @@ test('a member waits for space after a snapshot that did not fit, until the disk
     ok(space.headroom > -1);
     return space.isWaiting;
   };
-  space.snapshotRejected();
+  space.onSnapshotRejected();
   equal(await isWaiting(), true);
   stats.bavail = 40;
   equal(await isWaiting(), false);

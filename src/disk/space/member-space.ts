@@ -22,13 +22,13 @@ const busyTickMs = 100;
 const ampleBytes = 1024 * mebibyte;
 const graceMs = 5000;
 /** The number of log bytes between free space measurements. */
-const measureBytes = mebibyte;
+const measureIntervalBytes = mebibyte;
 /** After this long, an admitted request is assumed to have been applied or to have failed. */
 const inFlightMsMax = 1000;
-const updateBytesMax = 64 * mebibyte;
-const inspectMs = 30_000;
+const updateAllowanceBytesMax = 64 * mebibyte;
+const inspectIntervalMs = 30_000;
 const valueFileBytesMax = 64 * mebibyte;
-/** This fits into the part of the reserve that is kept for the log. */
+/** The log may always grow this much during a snapshot install. It fits in the log's share of the reserve. */
 const logBytesDuringInstallMin = 256 << 10;
 
 export interface MemberSpaceOptions extends Pick<VolumeOptions, 'reserveBytes' | 'io'> {
@@ -45,7 +45,7 @@ export interface StoredSnapshot {
 }
 
 /** The components that consume disk space. */
-export interface SpaceUsers {
+export interface SpaceConsumers {
   readonly values: { sizeBytes(): number; readonly appendedBytes: number; readonly unwrittenBytes: number };
   readonly writer: { readonly unwrittenBytes: number };
   readonly trimmer: Pick<LogTrimmer, 'wantsSnapshot' | 'trimIfLow'>;
@@ -57,14 +57,14 @@ export class MemberSpace implements DiskSpace {
   mayUseReserve = false;
   logBytesDuringInstall = Number.POSITIVE_INFINITY;
   /** The space available when the leader's snapshot did not fit. It is cleared when space is freed or the log grows. */
-  #bytesAtRejection: number | undefined;
+  #spaceAtRejection: number | undefined;
   #shortage: Fields | undefined;
   /** Whether free space has already been measured during the current call. */
-  #isMeasured = false;
+  #isJustMeasured = false;
   readonly #volumes: readonly Volume[];
   readonly #io: Io;
   readonly #options: MemberSpaceOptions;
-  #users: SpaceUsers | undefined;
+  #consumers: SpaceConsumers | undefined;
   #cancelTick: (() => void) | undefined;
   #startedMs = 0;
   #inspectedMs = 0;
@@ -72,7 +72,7 @@ export class MemberSpace implements DiskSpace {
   /** The headroom at the last measurement, minus pending log and value writes. */
   #headroomBytes = Number.POSITIVE_INFINITY;
   /** The part of the headroom that is reserved for updates. */
-  #updateBytes = updateBytesMax;
+  #updateAllowanceBytes = updateAllowanceBytesMax;
   /** The size of admitted requests that are not in the values yet. They need space in the log and the values. */
   #inFlightBytes = 0;
   /** Bytes admitted since `#windowStartMs`, and bytes logged since the last measurement. */
@@ -87,8 +87,8 @@ export class MemberSpace implements DiskSpace {
     const { io = nodeIo, dataDir, walDir } = options;
     this.#io = io;
     this.#options = options;
-    const shared = { ...options, onDiskFull: () => this.#update() };
-    const dataBytes = () => this.#users?.values.sizeBytes() ?? 0;
+    const shared = { ...options, onDiskFull: () => this.#updateHeadroom() };
+    const dataBytes = () => this.#consumers?.values.sizeBytes() ?? 0;
     this.data = new Volume({
       ...shared,
       path: join(dataDir, 'member'),
@@ -107,8 +107,8 @@ export class MemberSpace implements DiskSpace {
     return Math.floor(Math.min(this.#io.scaled(valueFileBytesMax), this.data.sizeBytes / 16));
   }
 
-  start(users: SpaceUsers): void {
-    this.#users = users;
+  start(consumers: SpaceConsumers): void {
+    this.#consumers = consumers;
     this.#startedMs = this.#inspectedMs = this.#io.nowMs();
     this.#quarantineBytes = allocatedBytesIn(this.#io, quarantineIn(this.data.path));
     this.#tick();
@@ -117,7 +117,7 @@ export class MemberSpace implements DiskSpace {
   close(): void {
     this.stopWaiting();
     this.#cancelTick?.();
-    this.#users = undefined;
+    this.#consumers = undefined;
     for (const volume of this.#volumes) volume.close();
   }
 
@@ -127,19 +127,19 @@ export class MemberSpace implements DiskSpace {
    */
   get shortage(): Fields | undefined {
     if (this.mayUseReserve) return undefined;
-    if (this.#shortage !== undefined && !this.#isMeasured) this.#measure(0);
+    if (this.#shortage !== undefined && !this.#isJustMeasured) this.#measure(0);
     return this.#shortage;
   }
 
   get headroom(): number {
     const remainingBytes = () => this.#headroomBytes - 2 * this.#inFlightBytes;
     // Space may have been freed since the last measurement.
-    if (remainingBytes() < 2 * this.#updateBytes && !this.#isMeasured) this.#measure(0);
-    return remainingBytes() / this.#updateBytes;
+    if (remainingBytes() < 2 * this.#updateAllowanceBytes && !this.#isJustMeasured) this.#measure(0);
+    return remainingBytes() / this.#updateAllowanceBytes;
   }
 
   get growthBytes(): number {
-    return Math.max(0, this.#headroomBytes - 2 * this.#inFlightBytes - this.#updateBytes);
+    return Math.max(0, this.#headroomBytes - 2 * this.#inFlightBytes - this.#updateAllowanceBytes);
   }
 
   get isExhausted(): boolean {
@@ -147,28 +147,28 @@ export class MemberSpace implements DiskSpace {
   }
 
   get isWaiting(): boolean {
-    return this.data.isWaiting || this.log.isWaiting || this.#bytesAtRejection !== undefined;
+    return this.data.isWaiting || this.log.isWaiting || this.#spaceAtRejection !== undefined;
   }
 
   /**
-   * Called when a snapshot has arrived. Its installation will copy the database, and the last value file if it came with
-   * files. Nothing can be freed before that ends. The log gets only half of the remaining space, because its limit is not exact.
+   * Limits log growth while a received snapshot is installed. The install copies the database and any last value file,
+   * and frees nothing until it ends. The log gets only half of what remains, because the limit is approximate.
    */
-  snapshotStored({ databaseBytes, hasFiles }: StoredSnapshot): void {
+  onSnapshotStored({ databaseBytes, hasFiles }: StoredSnapshot): void {
     if (this.log !== this.data) return;
     const remainingBytes = this.data.spareBytes() - databaseBytes - (hasFiles ? this.valueFileBytes : 0);
     this.logBytesDuringInstall = Math.max(remainingBytes / 2, this.#io.scaled(logBytesDuringInstallMin));
   }
 
   /** Called when a snapshot did not fit, and its file has been removed. */
-  snapshotRejected(): void {
+  onSnapshotRejected(): void {
     this.data.measure();
-    this.#bytesAtRejection = this.data.availableBytes + this.data.reservedBytes;
+    this.#spaceAtRejection = this.data.availableBytes + this.data.reservedBytes;
   }
 
-  /** Called when a snapshot may fit after all. The free space cannot show that, because the next transfer uses it. */
+  /** Called when a snapshot may fit after all. Measuring cannot detect that, as the next transfer takes the space. */
   clearRejection(): void {
-    this.#bytesAtRejection = undefined;
+    this.#spaceAtRejection = undefined;
   }
 
   get fullestPath(): string {
@@ -176,7 +176,7 @@ export class MemberSpace implements DiskSpace {
   }
 
   get wantsSnapshot(): boolean {
-    return this.#users?.trimmer.wantsSnapshot === true;
+    return this.#consumers?.trimmer.wantsSnapshot === true;
   }
 
   stopWaiting(): void {
@@ -199,15 +199,15 @@ export class MemberSpace implements DiskSpace {
   }
 
   /** Called for each write of the log. */
-  logWritten(bytes: number): void {
-    this.#bytesAtRejection = undefined;
+  onLogWritten(bytes: number): void {
+    this.#spaceAtRejection = undefined;
     this.#writtenBytes += bytes;
-    if (this.#writtenBytes >= this.#io.scaled(measureBytes)) this.#measure(0);
+    if (this.#writtenBytes >= this.#io.scaled(measureIntervalBytes)) this.#measure(0);
   }
 
   readonly #tick = () => {
     const nowMs = this.#io.nowMs();
-    if (nowMs - this.#inspectedMs >= inspectMs) void this.#inspect();
+    if (nowMs - this.#inspectedMs >= inspectIntervalMs) void this.#inspect();
     this.#measure(0);
     if (nowMs - this.#windowStartMs >= inFlightMsMax) {
       this.#windowStartMs = nowMs;
@@ -226,12 +226,12 @@ export class MemberSpace implements DiskSpace {
       if (this.#cancelTick === undefined ? volume.refill(stepBytes) : volume.refillUnlessStalled(stepBytes))
         isBusy = true;
     }
-    this.#update();
+    this.#updateHeadroom();
     this.#cancelTick = this.#io.after(isBusy ? busyTickMs : idleTickMs, this.#tick);
   };
 
   async #inspect(): Promise<void> {
-    // Calls must not pile up on a stalled disk.
+    // Allow only one inspection in flight, so that they do not pile up on a stalled disk.
     this.#inspectedMs = Number.POSITIVE_INFINITY;
     for (const volume of this.#volumes) await volume.inspect();
     if (this.#quarantineBytes > 0) this.#quarantineBytes = allocatedBytesIn(this.#io, quarantineIn(this.data.path));
@@ -241,33 +241,33 @@ export class MemberSpace implements DiskSpace {
   #measure(requestBytes: number): void {
     for (const volume of this.#volumes) {
       volume.measure();
-      volume.recover();
+      volume.tryRecover();
     }
-    const gainedBytes = this.data.availableBytes + this.data.reservedBytes - (this.#bytesAtRejection ?? 0);
-    if (gainedBytes > this.#io.scaled(mebibyte)) this.#bytesAtRejection = undefined;
-    const appendedBytes = this.#users?.values.appendedBytes ?? this.#appendedBytes;
+    const gainedBytes = this.data.availableBytes + this.data.reservedBytes - (this.#spaceAtRejection ?? 0);
+    if (gainedBytes > this.#io.scaled(mebibyte)) this.#spaceAtRejection = undefined;
+    const appendedBytes = this.#consumers?.values.appendedBytes ?? this.#appendedBytes;
     this.#inFlightBytes = Math.max(0, this.#inFlightBytes - (appendedBytes - this.#appendedBytes));
     this.#appendedBytes = appendedBytes;
     this.#writtenBytes = 0;
-    this.#update(requestBytes);
-    this.#isMeasured = true;
+    this.#updateHeadroom(requestBytes);
+    this.#isJustMeasured = true;
     // Defer this, because the log may be in the middle of a write.
     this.#io.soon(this.#afterMeasuring);
   }
 
   readonly #afterMeasuring = () => {
-    this.#isMeasured = false;
-    this.#users?.trimmer.trimIfLow(this.log.headroomBytes);
+    this.#isJustMeasured = false;
+    this.#consumers?.trimmer.trimIfLow(this.log.headroomBytes);
   };
 
-  #update(requestBytes = 0): void {
+  #updateHeadroom(requestBytes = 0): void {
     const { counters } = this.#options;
     const fullest = this.log.headroomBytes < this.data.headroomBytes ? this.log : this.data;
     // Count pending log writes too, because a follower sees requests only when they reach its log.
-    const logged = Math.max(0, (this.#users?.writer.unwrittenBytes ?? 0) - this.#inFlightBytes);
-    this.#headroomBytes = fullest.headroomBytes - 2 * logged - (this.#users?.values.unwrittenBytes ?? 0);
+    const pendingLogBytes = Math.max(0, (this.#consumers?.writer.unwrittenBytes ?? 0) - this.#inFlightBytes);
+    this.#headroomBytes = fullest.headroomBytes - 2 * pendingLogBytes - (this.#consumers?.values.unwrittenBytes ?? 0);
     this.#shortage = this.#fits(requestBytes) ? undefined : shortageOf(fullest);
-    this.#updateBytes = Math.min(this.#io.scaled(updateBytesMax), fullest.sizeBytes / 16);
+    this.#updateAllowanceBytes = Math.min(this.#io.scaled(updateAllowanceBytesMax), fullest.sizeBytes / 16);
     const isKnown = Number.isFinite(fullest.sizeBytes);
     counters.volumeBytes = isKnown ? fullest.sizeBytes : 0;
     counters.availableBytes = isKnown ? fullest.availableBytes : 0;

@@ -17,7 +17,7 @@ const probeFiles = 4;
 
 let filler: Uint8Array | undefined;
 /** Writes random bytes, because a compressing file system allocates no space for zeroes. */
-function fill(file: OpenFile, from: number, to: number): void {
+function writeFiller(file: OpenFile, from: number, to: number): void {
   filler ??= randomFillSync(new Uint8Array(128 << 10));
   for (let at = from; at < to; at += filler.length) file.writeNow(filler.subarray(0, to - at), at);
 }
@@ -26,7 +26,7 @@ export class Reserve {
   readonly #folder: string;
   readonly #path: string;
   bytes = 0;
-  #spares: string[] = [];
+  #spareFileNames: string[] = [];
 
   /** Reuses the reserve of an earlier run, without writing anything. */
   constructor(
@@ -39,14 +39,14 @@ export class Reserve {
   }
 
   get spareFiles(): number {
-    return this.#spares.length;
+    return this.#spareFileNames.length;
   }
 
   /** Measures the reserve's real size. An operator may have deleted it, and a copied directory may be sparse. */
   inspect(): void {
-    this.#spares = [];
+    this.#spareFileNames = [];
     try {
-      this.#spares = this.io.listNow(this.#folder).filter((name) => spareNames.includes(name));
+      this.#spareFileNames = this.io.listNow(this.#folder).filter((name) => spareNames.includes(name));
       const { sizeBytes = 0, allocatedBytes = 0 } = this.io.statNow(this.#path) ?? {};
       this.bytes = sizeBytes > 1 << 20 && allocatedBytes === 0 ? 0 : sizeBytes;
     } catch {
@@ -66,16 +66,16 @@ export class Reserve {
     const file = this.io.openNow(this.#path, 'create');
     try {
       file.truncateNow(this.bytes);
-      fill(file, this.bytes, bytes);
+      writeFiller(file, this.bytes, bytes);
     } finally {
       this.bytes = file.sizeNow();
       // Sync now. Otherwise the kernel flushes everything at once later, which delays log syncs.
       const close = () => file.closeNow();
       file.sync().then(close, close);
     }
-    for (const name of spareNames.filter((each) => !this.#spares.includes(each))) {
+    for (const name of spareNames.filter((each) => !this.#spareFileNames.includes(each))) {
       this.io.openNow(join(this.#folder, name), 'create').closeNow();
-      this.#spares.push(name);
+      this.#spareFileNames.push(name);
     }
   }
 
@@ -93,25 +93,25 @@ export class Reserve {
     return true;
   }
 
-  /** Called when the member stops, because operators copy the directory of a stopped member. */
+  /** Prevents reflinks to the reserve at shutdown, because operators often copy a stopped member's directory. */
   close(): void {
     this.io.preventReflinks(this.#path);
   }
 
   /** Releases one inode. Returns false if none is left. */
-  releaseFile(): boolean {
-    const name = this.#spares.pop();
+  releaseInode(): boolean {
+    const name = this.#spareFileNames.pop();
     if (name !== undefined) this.io.removeNow(join(this.#folder, name));
     return name !== undefined;
   }
 
-  /** Writes test files totalling `bytes`, and throws on failure. Nothing else detects a user's disk quota. */
+  /** Writes test files totalling `bytes`, and throws on failure. This is the only way to detect a disk quota. */
   probe(bytes: number): void {
     this.#makeFolder();
     const paths = Array.from({ length: probeFiles }, (_, i) => join(this.#folder, `probe-${i}`));
     try {
       for (const path of paths)
-        withFileNow(this.io, path, 'replace', (file) => fill(file, 0, Math.ceil(bytes / probeFiles)));
+        withFileNow(this.io, path, 'replace', (file) => writeFiller(file, 0, Math.ceil(bytes / probeFiles)));
     } finally {
       for (const path of paths) this.io.removeNow(path);
     }

@@ -1,5 +1,5 @@
 /**
- * A `Disk` whose writes survive a full disk: they get space from the reserve, or wait for it.
+ * A `Disk` whose writes survive a full disk: they get space from the reserve, or wait for free space.
  *
  * Retrying a write is safe, unlike retrying a sync. All of its bytes are written again, and all earlier ones were
  * durable before it began.
@@ -31,7 +31,7 @@ export class ReservedDisk extends NodeDisk {
     super.rename(from, to, (failure) => {
       if (failure === undefined) done(undefined);
       else
-        settle(
+        toCallback(
           this.#volume.retryWrite(failure, 0, () => this.renameNow(from, to)),
           done,
         );
@@ -52,7 +52,7 @@ class ReservedFile implements DiskFile {
   readonly #retryWrite = () => this.#file.writeNow(this.#bytes, this.#length, this.#offset);
   readonly #onWritten: Done = (failure) => {
     if (failure === undefined) this.#done(undefined);
-    else settle(this.#volume.retryWrite(failure, this.#length, this.#retryWrite), this.#done);
+    else toCallback(this.#volume.retryWrite(failure, this.#length, this.#retryWrite), this.#done);
   };
 
   constructor(file: DiskFile, volume: Volume) {
@@ -95,7 +95,7 @@ class ReservedFile implements DiskFile {
   }
 }
 
-function settle(work: Promise<void>, done: Done): void {
+function toCallback(work: Promise<void>, done: Done): void {
   void work.then(
     () => done(undefined),
     (cause: unknown) => {

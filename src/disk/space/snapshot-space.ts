@@ -31,13 +31,13 @@ export class SnapshotSpace {
   }
 
   setWaiting(isWaiting: boolean): void {
-    if (isWaiting) this.#deps.space.snapshotRejected();
+    if (isWaiting) this.#deps.space.onSnapshotRejected();
     else this.#deps.space.clearRejection();
   }
 
   databases(): StoredDatabase[] {
     const { io, folder } = this.#deps;
-    const names = this.#attempt(() => io.listNow(folder)) ?? [];
+    const names = this.#tryOrWarn(() => io.listNow(folder)) ?? [];
     return names
       .flatMap((name) => parseSnapDbName(name) ?? [])
       .map((index) => ({ index, hasSnapFile: names.some((name) => name.endsWith(`-${hex16(index)}.snap`)) }));
@@ -47,7 +47,7 @@ export class SnapshotSpace {
   removeDatabase(index: number): void {
     const { io, folder, log, diskFailed } = this.#deps;
     const discarded = join(folder, `tmp-${io.random(2 ** 32)}-${snapDbName(index)}`);
-    this.#attempt(() => {
+    this.#tryOrWarn(() => {
       io.renameNow(join(folder, snapDbName(index)), discarded);
       log.info('removing an unused snapshot to make room for another', { 'snapshot-index': index });
       // Without the sync, a crash could leave part of a folder under its final name.
@@ -61,8 +61,8 @@ export class SnapshotSpace {
     IncomingFiles.in(this.#deps.io, this.#deps.folder).remove();
   }
 
-  /** A call that fails here has changed nothing, and is repeated when the next snapshot does not fit. */
-  #attempt<T>(act: () => T): T | undefined {
+  /** Runs `act`, and only logs a failure. It changed nothing, and is retried when the next snapshot does not fit. */
+  #tryOrWarn<T>(act: () => T): T | undefined {
     try {
       return act();
     } catch (cause) {

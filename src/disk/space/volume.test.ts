@@ -53,7 +53,7 @@ test('a quota that statfs does not show is met from the reserve, until the reser
   await volume.retryWrite(quota, 100_000, failing(2, quota));
   ok(held() < mebibyte - 300_000 && held() > mebibyte - 400_000);
   equal(volume.headroomBytes, 0);
-  volume.recover();
+  volume.tryRecover();
   equal(held(), mebibyte);
   ok(volume.headroomBytes > 0);
 });
@@ -75,7 +75,7 @@ test('optional work leaves a part of the reserve, and a stopping member does not
   const { volume, held } = volumeOf(t);
   volume.refill(mebibyte);
   const full = failure('ENOSPC');
-  throws(() => volume.retryOptional(full, 100_000, failing(100, full)), full);
+  throws(() => volume.retryOptionalWrite(full, 100_000, failing(100, full)), full);
   equal(held(), mebibyte / 4);
   volume.stopWaiting();
   await rejects(volume.retryWrite(full, 100_000, failing(100, full)), full);

@@ -4,7 +4,7 @@
  *     | used | headroom | margin | reserve |
  *
  * The volume is low when the headroom is used up. The margin absorbs the writes in flight until the alarm stops them.
- * The reserve is a file, so other programs cannot take it: a write that fails gets a piece of it and is retried.
+ * The reserve is a file, so other programs cannot take its space. A failed write shrinks it and is retried.
  */
 import { errorText } from '../../base/error-text.js';
 import type { Logger } from '../../base/logger.js';
@@ -24,7 +24,7 @@ const overheadBytes = 8 << 10;
 /** The space to leave free when filling the reserve. Otherwise the next writes would immediately drain it again. */
 const keepFreeBytes = mebibyte;
 const probeBytes = 256 << 10;
-const freeFilesMin = 8;
+const freeInodesMin = 8;
 const retryMs = 200;
 
 export interface VolumeOptions {
@@ -50,17 +50,17 @@ export class Volume implements DiskReserve {
   readonly #io: Io;
   readonly #options: VolumeOptions;
   readonly #reserve: Reserve;
-  #freeFiles = Number.POSITIVE_INFINITY;
+  #freeInodes = Number.POSITIVE_INFINITY;
   /**
    * The reserve's size when a write failed for lack of space. The volume counts as low until the reserve regains this
    * size, because the reported free space ignores user quotas.
    */
   #reserveAtFailure: number | undefined;
-  #waiting = 0;
+  #waitingWrites = 0;
   #mayWait = true;
   #hasWarned = false;
   #isProbing = false;
-  #wantsMore = false;
+  #needsRefill = false;
 
   constructor(options: VolumeOptions) {
     this.path = options.path;
@@ -81,7 +81,7 @@ export class Volume implements DiskReserve {
     if (stats.blocks === 0) return;
     this.sizeBytes = stats.blocks * blockBytesOf(stats);
     this.availableBytes = stats.bavail * blockBytesOf(stats);
-    this.#freeFiles = stats.files > 0 ? stats.ffree : Number.POSITIVE_INFINITY;
+    this.#freeInodes = stats.files > 0 ? stats.ffree : Number.POSITIVE_INFINITY;
   }
 
   get reservedBytes(): number {
@@ -116,11 +116,11 @@ export class Volume implements DiskReserve {
   }
 
   get lacksInodes(): boolean {
-    return this.#freeFiles + this.#reserve.spareFiles < spareFilesMax + freeFilesMin;
+    return this.#freeInodes + this.#reserve.spareFiles < spareFilesMax + freeInodesMin;
   }
 
   get isWaiting(): boolean {
-    return this.#waiting > 0;
+    return this.#waitingWrites > 0;
   }
 
   stopWaiting(): void {
@@ -146,7 +146,7 @@ export class Volume implements DiskReserve {
       reserve.growTo(Math.max(reserve.bytes, Math.min(target, reserve.bytes + step)));
       return reserve.bytes < target;
     } catch (cause) {
-      this.#refillFailed(cause);
+      this.#onRefillError(cause);
       return false;
     } finally {
       this.measure();
@@ -163,11 +163,11 @@ export class Volume implements DiskReserve {
       this.#isProbing = true;
       void this.#io.touch(this.path).then(() => {
         this.#isProbing = false;
-        this.#wantsMore = this.#mayWait && this.refill(stepBytes);
+        this.#needsRefill = this.#mayWait && this.refill(stepBytes);
       });
     }
     // Beyond its minimum size, the reserve grows slowly, so that it does not compete with client writes.
-    return this.#wantsMore && this.#reserve.bytes < (this.#options.reserveBytes || this.#io.scaled(reserveBytesMin));
+    return this.#needsRefill && this.#reserve.bytes < (this.#options.reserveBytes || this.#io.scaled(reserveBytesMin));
   }
 
   get #isReserveFull(): boolean {
@@ -175,7 +175,7 @@ export class Volume implements DiskReserve {
     return this.#reserve.bytes >= target && (target === 0 || this.#reserve.spareFiles === spareFilesMax);
   }
 
-  #refillFailed(cause: unknown): void {
+  #onRefillError(cause: unknown): void {
     if (isDiskFull(cause)) this.#reserveAtFailure ??= this.#reserve.bytes;
     else if (!this.#hasWarned) {
       this.#hasWarned = true;
@@ -183,8 +183,8 @@ export class Volume implements DiskReserve {
     }
   }
 
-  /** After a rejected write, tests whether the disk accepts writes again. */
-  recover(): void {
+  /** Clears `isExhausted` once the reserve is refilled and a test write succeeds. */
+  tryRecover(): void {
     if (this.#reserveAtFailure === undefined || this.#reportedHeadroom === 0 || this.isWaiting) return;
     const goalBytes = Math.min(this.#reserveAtFailure, this.targetBytes);
     if (this.#reserve.bytes < goalBytes)
@@ -203,7 +203,7 @@ export class Volume implements DiskReserve {
       try {
         return create();
       } catch (cause) {
-        this.#noteDiskFull(cause);
+        this.#recordDiskFullOrThrow(cause);
         if (!this.#releaseForFile(overheadBytes)) throw cause;
       }
     }
@@ -211,8 +211,8 @@ export class Volume implements DiskReserve {
 
   /** Releases both an inode and blocks, because the error does not say which one ran out. */
   #releaseForFile(bytes: number): boolean {
-    const hasFile = this.#reserve.releaseFile();
-    return (this.#freeFiles > 0 && this.#reserve.release(bytes)) || hasFile;
+    const hasReleasedInode = this.#reserve.releaseInode();
+    return (this.#freeInodes > 0 && this.#reserve.release(bytes)) || hasReleasedInode;
   }
 
   async retryWrite(cause: unknown, bytes: number, write: () => void): Promise<void> {
@@ -237,7 +237,7 @@ export class Volume implements DiskReserve {
     let hasWaited = false;
     try {
       for (let cause = first; ; ) {
-        this.#noteDiskFull(cause);
+        this.#recordDiskFullOrThrow(cause);
         if (!release()) {
           if (!this.#mayWait) throw cause;
           if (!hasWaited) this.#beginWaiting(cause);
@@ -253,12 +253,12 @@ export class Volume implements DiskReserve {
         }
       }
     } finally {
-      if (hasWaited) this.#waiting--;
+      if (hasWaited) this.#waitingWrites--;
     }
   }
 
   #beginWaiting(cause: unknown): void {
-    this.#waiting++;
+    this.#waitingWrites++;
     this.#options.log.error('the disk is full and the reserve is used up; waiting for space', {
       path: this.path,
       error: errorText(cause),
@@ -266,9 +266,9 @@ export class Volume implements DiskReserve {
     });
   }
 
-  retryOptional(first: unknown, bytes: number, write: () => void): void {
+  retryOptionalWrite(first: unknown, bytes: number, write: () => void): void {
     for (let cause = first; ; ) {
-      this.#noteDiskFull(cause);
+      this.#recordDiskFullOrThrow(cause);
       const released = Math.min(bytes + overheadBytes, this.#optionalBytes);
       if (released === 0) throw cause;
       this.#reserve.release(released);
@@ -295,7 +295,7 @@ export class Volume implements DiskReserve {
   }
 
   /** Rethrows `cause` unless it is a disk-full error. */
-  #noteDiskFull(cause: unknown): void {
+  #recordDiskFullOrThrow(cause: unknown): void {
     if (!isDiskFull(cause)) throw cause;
     this.#reserveAtFailure ??= this.#reserve.bytes;
     this.measure();

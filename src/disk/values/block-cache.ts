@@ -1,6 +1,6 @@
 /**
- * A cache of recently read blocks, in memory that is allocated once. Each block can be in one slot only, so a lookup is
- * a single comparison. Of the blocks that are larger than a slot, only the last one is kept.
+ * A direct-mapped cache of recently read blocks, in memory that is allocated once. Blocks larger than a slot bypass it,
+ * except that the most recent one is kept.
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { type ByteView, byteView } from '../../wire/lz.js';
@@ -30,12 +30,12 @@ export interface BlockSource extends WindowSource {
   readonly dictionary: ByteView | undefined;
 }
 
-/** Two misses within this distance indicate that a reader is working its way through the file. */
+/** Two misses within this distance indicate a scan of the file, which enables read-ahead. */
 const nearBytes = 256 << 10;
 
 export class BlockCache {
   readonly #slots: number;
-  readonly #valueFiles: Float64Array;
+  readonly #fileNumbers: Float64Array;
   readonly #offsets: Float64Array;
   readonly #lengths: Uint16Array;
   readonly #arenas: (Arena | undefined)[] = [];
@@ -45,7 +45,7 @@ export class BlockCache {
   #missOffset = 0;
   /** Buffers for the last miss: its stored bytes, and its decoded bytes if they are too large for a slot. */
   #stored = byteView(noBytes);
-  #large: (ByteView & { readonly end: number }) | undefined;
+  #largeBlock: (ByteView & { readonly end: number }) | undefined;
 
   constructor(
     io: Io,
@@ -54,31 +54,31 @@ export class BlockCache {
   ) {
     this.#slots = Math.ceil(io.scaled(Math.max(slotsPerArenaMax * slotBytes, sizeBytes)) / slotBytes);
     this.#windows = new ReadWindows(io, reader);
-    this.#valueFiles = new Float64Array(this.#slots).fill(empty);
+    this.#fileNumbers = new Float64Array(this.#slots).fill(empty);
     this.#offsets = new Float64Array(this.#slots);
     this.#lengths = new Uint16Array(this.#slots);
   }
 
   /**
-   * Opens `block` on the bytes [offset, end) of the value file. They stay valid until the next call, so all calls must
-   * have the same `block`.
+   * Opens `block` on the bytes [offset, end) of the value file. The next call may overwrite those bytes, so always pass
+   * the same `block`.
    */
   read(source: BlockSource, offset: number, end: number, block: Block): void {
-    if (this.#large !== undefined && this.#missValueFile === source.number && this.#missOffset === offset)
-      return block.open(this.#large.bytes, this.#large.view, 0, this.#large.end);
+    if (this.#largeBlock !== undefined && this.#missValueFile === source.number && this.#missOffset === offset)
+      return block.open(this.#largeBlock.bytes, this.#largeBlock.view, 0, this.#largeBlock.end);
     const slot = ((offset >>> 6) ^ Math.imul(source.number, 0x9e3779b1)) & 0x7fff_ffff;
     const at = slot % this.#slots;
-    const isHit = this.#valueFiles[at] === source.number && this.#offsets[at] === offset;
+    const isHit = this.#fileNumbers[at] === source.number && this.#offsets[at] === offset;
     if (!isHit) this.#load(source, offset, end, block);
     if (!isHit && block.end > slotBytes) {
-      this.#large = { bytes: block.bytes, view: block.view, end: block.end };
+      this.#largeBlock = { bytes: block.bytes, view: block.view, end: block.end };
       return;
     }
     const arena = this.#arena(Math.floor(at / slotsPerArenaMax));
     const start = (at % slotsPerArenaMax) * slotBytes;
     if (!isHit) {
       arena.bytes.set(block.bytes.subarray(0, block.end), start);
-      this.#valueFiles[at] = source.number;
+      this.#fileNumbers[at] = source.number;
       this.#offsets[at] = offset;
       this.#lengths[at] = block.end;
     }
@@ -91,15 +91,15 @@ export class BlockCache {
       length <= slotBytes && this.#missValueFile === source.number && Math.abs(offset - this.#missOffset) < nearBytes;
     this.#missValueFile = source.number;
     this.#missOffset = offset;
-    this.#large = undefined;
-    // Not a `Buffer` either: callers copy values with `slice`, and `Buffer.slice` does not copy.
+    this.#largeBlock = undefined;
+    // Avoid `Buffer`: callers copy values with `slice`, and `Buffer.slice` does not copy.
     if (this.#stored.bytes.length < length) this.#stored = byteView(new Uint8Array(Math.max(length, 4 * slotBytes)));
     const { bytes } = this.#stored;
     const isRead =
       (isNear && this.#windows.copy(source, offset, end, bytes, 0)) ||
       this.reader.readNow(source, bytes, 0, length, offset) === length;
-    const damage = () => damagedBytes(source.path, offset, end);
-    if (!isRead || !block.openStored(this.#stored, 0, length, source.dictionary, damage)) throw damage();
+    const damageError = () => damagedBytes(source.path, offset, end);
+    if (!isRead || !block.openStored(this.#stored, 0, length, source.dictionary, damageError)) throw damageError();
   }
 
   #arena(number: number): Arena {

@@ -103,19 +103,19 @@ export class BlockIndex {
   }
 
   #resize(size: number): void {
-    const filled = <T extends Float64Array | Uint32Array | Uint8Array>(array: T, old: T) => {
+    const copyInto = <T extends Float64Array | Uint32Array | Uint8Array>(array: T, old: T) => {
       array.set(old.subarray(0, this.count));
       return array;
     };
-    this.#mains = filled(new Float64Array(size), this.#mains);
-    this.#subs = filled(new Uint32Array(size), this.#subs);
-    this.#offsets = filled(new Uint32Array(size), this.#offsets);
-    this.#rowsBefore = filled(new Uint32Array(size), this.#rowsBefore);
-    this.#dense = filled(new Uint8Array(size), this.#dense);
+    this.#mains = copyInto(new Float64Array(size), this.#mains);
+    this.#subs = copyInto(new Uint32Array(size), this.#subs);
+    this.#offsets = copyInto(new Uint32Array(size), this.#offsets);
+    this.#rowsBefore = copyInto(new Uint32Array(size), this.#rowsBefore);
+    this.#dense = copyInto(new Uint8Array(size), this.#dense);
   }
 }
 
-/** Whether a row is in a bit set of rows. */
+/** Whether bit `at` is set. Bits beyond the end of `bits` count as clear. */
 export function hasBit(bits: Uint32Array, at: number): boolean {
   const word = at >>> 5;
   return word < bits.length && ((bits[word] as number) & (1 << (at & 31))) !== 0;

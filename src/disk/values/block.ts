@@ -4,7 +4,7 @@
  *     block   checksum 4 | bytes of its rows 4 | rows
  *     row     main, low 4 | main, high 21 bits, and the top bit for a tombstone 4 | sub 4 | length 4 | value
  *
- * A compressed file begins with two copies of its dictionary. They, and each block that shrinks, are stored as:
+ * A compressed file begins with two copies of its dictionary. Those, and each block that compresses, are stored as:
  *
  *     packed  checksum 4 | bytes after this field, with the top bit set 4 | uncompressed bytes 4 | see `wire/lz.ts`
  *
@@ -37,7 +37,7 @@ const sectorBytes = 4096;
 const packedBit = 0x8000_0000;
 const tombstoneBit = 0x8000_0000;
 const highMask = 0x1f_ffff;
-const wordSize = 0x1_0000_0000;
+const twoPow32 = 0x1_0000_0000;
 
 const emptyView = byteView(noBytes);
 const decompressor = new Decompressor();
@@ -89,24 +89,24 @@ function addPackedRow(rows: Bytes, row: number, data: Bytes): void {
   packedRows.raw(data, 0, data.length);
 }
 
-/** Returns a finished block as a compressed file stores it, valid until the next call. A repair may have it padded to `lengthMin`. */
-export function packBlock(plain: Bytes, compressor: Compressor, lengthMin = 0): Bytes {
-  const rows = plain.subarray(blockHeaderBytes);
-  const data = plain.length > blockBytesMax ? compressEachRow(rows, compressor) : compressor.compress(rows);
-  return packIfSmaller(plain, data, lengthMin);
+/** Compresses a block if that shrinks it, padding it to `lengthMin` for repairs. Valid until the next call. */
+export function packBlock(uncompressed: Bytes, compressor: Compressor, lengthMin = 0): Bytes {
+  const rows = uncompressed.subarray(blockHeaderBytes);
+  const data = uncompressed.length > blockBytesMax ? compressEachRow(rows, compressor) : compressor.compress(rows);
+  return packIfSmaller(uncompressed, data, lengthMin);
 }
 
 /** Like `packBlock`, for a block above `blockBytesMax` with a single row. */
-export function* packBlockInSlices(plain: Bytes, compressor: Compressor, sliceBytes: number): Work<Bytes> {
-  const data = yield* compressor.compressInSlices(plain.subarray(blockHeaderBytes + rowHeaderBytes), sliceBytes);
+export function* packBlockInSlices(uncompressed: Bytes, compressor: Compressor, sliceBytes: number): Work<Bytes> {
+  const data = yield* compressor.compressInSlices(uncompressed.subarray(blockHeaderBytes + rowHeaderBytes), sliceBytes);
   packedRows.reset();
-  addPackedRow(plain, blockHeaderBytes, data);
-  return packIfSmaller(plain, packedRows.bytes.subarray(0, packedRows.at), 0);
+  addPackedRow(uncompressed, blockHeaderBytes, data);
+  return packIfSmaller(uncompressed, packedRows.bytes.subarray(0, packedRows.at), 0);
 }
 
-function packIfSmaller(plain: Bytes, data: Bytes, lengthMin: number): Bytes {
-  const packed = pack(data, plain.length - blockHeaderBytes, lengthMin);
-  return packed.length < plain.length || packed.length === lengthMin ? packed : plain;
+function packIfSmaller(uncompressed: Bytes, data: Bytes, lengthMin: number): Bytes {
+  const packed = pack(data, uncompressed.length - blockHeaderBytes, lengthMin);
+  return packed.length < uncompressed.length || packed.length === lengthMin ? packed : uncompressed;
 }
 
 /** Encodes two copies of the dictionary, padded so that they share no sector. */
@@ -116,8 +116,8 @@ export function encodeDictionary(dictionary: Bytes): Bytes {
   return concatBytes([copy, copy]);
 }
 
-/** Reads what precedes a file's first block. One copy of the dictionary may be on a bad sector. */
-export function readHead(file: OpenFile, length: number): Bytes {
+/** Reads both copies of a file's dictionary. Throws only if both reads fail, as one may be on a bad sector. */
+export function readDictionaryBytes(file: OpenFile, length: number): Bytes {
   const head = new Uint8Array(length);
   const failures: unknown[] = [];
   for (let at = 0; at < length; at += length / 2) {
@@ -148,7 +148,7 @@ interface PackedValues {
   readonly dictionary: ByteView;
   /** For each row, where its compressed value begins in `stored`, or 0 once it is unpacked. */
   readonly starts: number[];
-  readonly damage: (() => Error) | undefined;
+  readonly damageError: (() => Error) | undefined;
 }
 
 /** A cursor over the rows of one block. */
@@ -212,11 +212,11 @@ export class Block {
   }
 
   value(): Bytes {
-    if (!this.#unpackValue()) throw this.#packed?.damage?.();
+    if (!this.#unpackValue()) throw this.#packed?.damageError?.();
     return this.placeholder();
   }
 
-  /** Arbitrary bytes with the length of the current value. */
+  /** Returns bytes of the current value's length, without decompressing it. Their content is unspecified. */
   placeholder(): Bytes {
     const from = this.row + rowHeaderBytes;
     return this.bytes.subarray(from, from + this.valueLength);
@@ -255,7 +255,7 @@ export class Block {
 
   /**
    * Opens a block in its stored form. Returns false if it is damaged, or needs a dictionary that is missing. If
-   * `damage` is given, large values are unpacked when they are read, so `stored` must not change. An invalid one then
+   * `damageError` is given, large values are unpacked lazily, so `stored` must not change, and reading a corrupt value
    * throws that error.
    */
   openStored(
@@ -263,7 +263,7 @@ export class Block {
     start: number,
     end: number,
     dictionary: ByteView | undefined,
-    damage?: () => Error,
+    damageError?: () => Error,
   ): boolean {
     this.#packed = undefined;
     if (!isIntact(stored, start, end)) return false;
@@ -275,7 +275,7 @@ export class Block {
         this.#unpacked = byteView(new Uint8Array(Math.max(length, packedBlock.bytesMax)));
       this.open(this.#unpacked.bytes, this.#unpacked.view, 0, length);
       if (length > blockBytesMax)
-        return this.#openRows({ stored, dictionary, starts: [], damage }, start + packedHeaderBytes, end);
+        return this.#openRows({ stored, dictionary, starts: [], damageError }, start + packedHeaderBytes, end);
       if (
         !decompressor
           .open(stored, start + packedHeaderBytes, end)
@@ -297,20 +297,20 @@ export class Block {
       packed.starts.push(at + packedRowHeaderBytes);
       at += packedRowHeaderBytes + view.getUint32(at + rowHeaderBytes, true);
       if (at > end || this.row + rowHeaderBytes + this.valueLength > this.end) return false;
-      if (packed.damage === undefined && !this.#unpackValue()) return false;
+      if (packed.damageError === undefined && !this.#unpackValue()) return false;
     }
     this.#rewind();
     return true;
   }
 
-  /** Unpacks the current row's value ahead of `value`. If it is invalid, that is left for `value` to report. */
+  /** Unpacks the current row's value incrementally. If it is corrupt, the later call to `value` reports that. */
   *unpackInSlices(sliceBytes: number): Work<void> {
     const start = this.#packed?.starts[this.position] ?? 0;
     if (this.#packed === undefined || start === 0 || this.bytes !== this.#unpacked.bytes) return;
     const { stored, dictionary, starts } = this.#packed;
     const from = this.row + rowHeaderBytes;
     const target = { output: this.#unpacked, start: from, end: from + this.valueLength, dictionary };
-    // Others use the shared decompressor between the slices.
+    // Use a private decompressor, because other reads use the shared one between slices.
     const ownDecompressor = new Decompressor().open(stored, start, start + stored.view.getUint32(start - 4, true));
     if (yield* ownDecompressor.fillInSlices(target, sliceBytes)) starts[this.position] = 0;
   }
@@ -349,7 +349,7 @@ export class BlockWriter {
   readonly #slabBytes: number;
   readonly #bytesMax: number;
   readonly #packedBytesMax: number;
-  #spare: ArrayBufferLike[] = [];
+  #freeSlabs: ArrayBufferLike[] = [];
 
   constructor(
     slabBytes: number,
@@ -383,7 +383,7 @@ export class BlockWriter {
     check(this.isEmpty, 'a block lies within one slab');
     if (this.fits(valueLength)) return;
     const sizeBytes = Math.max(this.#slabBytes, blockHeaderBytes + rowHeaderBytes + valueLength);
-    const spare = sizeBytes === this.#slabBytes ? this.#spare.pop() : undefined;
+    const spare = sizeBytes === this.#slabBytes ? this.#freeSlabs.pop() : undefined;
     // Wrap reused memory in a new array, because `Block.reopen` identifies a block by its array.
     this.slab = new Uint8Array(spare ?? new ArrayBuffer(sizeBytes));
     this.view = new DataView(this.slab.buffer);
@@ -391,11 +391,11 @@ export class BlockWriter {
     this.end = blockHeaderBytes;
   }
 
-  /** Recycles slabs whose blocks have all been written. Most previously recycled slabs are released. */
+  /** Recycles slabs whose blocks have all been written. The free list is first halved, keeping at least four. */
   reuse(slabs: readonly Bytes[]): void {
     const usable = slabs.filter((slab) => slab !== this.slab && slab.length === this.#slabBytes);
-    this.#spare = [
-      ...this.#spare.slice(0, Math.max(4, this.#spare.length >> 1)),
+    this.#freeSlabs = [
+      ...this.#freeSlabs.slice(0, Math.max(4, this.#freeSlabs.length >> 1)),
       ...usable.map(({ buffer }) => buffer),
     ];
   }
@@ -403,7 +403,7 @@ export class BlockWriter {
   add(main: number, sub: number, tombstone: boolean, value: Bytes): void {
     const { view } = this;
     const at = this.end;
-    const high = Math.floor(main / wordSize);
+    const high = Math.floor(main / twoPow32);
     view.setUint32(at, main >>> 0, true);
     view.setUint32(at + 4, tombstone ? high | tombstoneBit : high, true);
     view.setUint32(at + 8, sub, true);

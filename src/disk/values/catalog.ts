@@ -56,14 +56,14 @@ export interface CatalogDeps {
   readonly io: Io;
   readonly reserve?: DiskReserve | undefined;
   readonly valueFile: (number: number) => ValueFile | undefined;
-  /** The committed drops of a file, one bit per row. Undefined while a commit is waiting. */
+  /** Returns a bitmap of the file's rows whose drop is committed, or undefined while a commit is pending. */
   readonly committedDrops: (valueFile: ValueFile) => Uint32Array | undefined;
-  /** Called when no checkpoint can succeed, because a value that only the file holds is damaged. */
-  readonly damaged: (cause: DamagedFile) => void;
+  /** Called when no checkpoint can succeed, because a large value that is not in memory is damaged on disk. */
+  readonly onDamage: (cause: DamagedFile) => void;
   /** Requests a call to `maintain`. */
   readonly wake: () => void;
   /** Called when a checkpoint has failed. */
-  readonly failed: (reason: string) => void;
+  readonly onCheckpointFailed: (reason: string) => void;
 }
 
 interface Checkpoint {
@@ -80,16 +80,16 @@ export class Catalog {
   /** The value files' entries. They change only immediately before a commit. */
   readonly #files: EntryTable;
   #committedRecords: readonly Page[];
-  #views = 0;
+  #openViews = 0;
   #checkpoint: Checkpoint | undefined;
   #writing: Promise<void> | undefined;
-  #failedAtBytes = 0;
+  #lengthAtFailure = 0;
   #isRetrying = false;
-  /** Set while a checkpoint is wanted because of damage. */
-  #rewriteFailed: (() => void) | undefined;
+  /** The failure callback of `rewrite`. While it is set, a checkpoint is due. */
+  #onRewriteFailed: (() => void) | undefined;
   /** The value file whose unreadable drop list has stopped a checkpoint. */
-  #toRelist: number | undefined;
-  /** Each file is relisted once per manifest, so that a disk that damages every write causes no loop. */
+  #fileToRelist: number | undefined;
+  /** Files whose drop lists were rewritten in this manifest. Once each, so that a failing disk cannot cause a loop. */
   readonly #relisted = new Set<number>();
 
   /** Creates the catalog if there is none, and migrates one of an older format. */
@@ -137,7 +137,7 @@ export class Catalog {
     this.#records.change(recordName(bucket, key), value && entryValueOf(value));
   }
 
-  /** Visits records in key order, starting at `from`, until the visitor returns false. It does not see its own changes. */
+  /** Visits records in key order, starting at `from`, until the visitor returns false. The scan reads a snapshot. */
   scan(bucket: string, from: Bytes, visit: RecordVisitor, pages = this.#records.snapshot()): void {
     scanPages(pages, recordName(bucket, from), utf8(`${bucket}\x01`), (name, value) =>
       visit(name.slice(bucket.length + 1), this.manifest.bytesOf(value)),
@@ -150,14 +150,14 @@ export class Catalog {
    */
   view(): RecordsView {
     const pages = this.#records.snapshot();
-    this.#views++;
+    this.#openViews++;
     const close = () => {
-      if (--this.#views === 0 && this.#rewriteFailed !== undefined) this.#deps.wake();
+      if (--this.#openViews === 0 && this.#onRewriteFailed !== undefined) this.#deps.wake();
     };
     return { scan: (bucket, from, visit) => this.scan(bucket, from, visit, pages), close };
   }
 
-  /** Separates the records of one commit from later ones. */
+  /** Captures the records for one commit. Later changes go to the next commit. */
   seal(): SealedRecords {
     return { changes: this.#records.takeChanges(), all: this.#records.snapshot() };
   }
@@ -202,16 +202,16 @@ export class Catalog {
     this.#checkpoint?.commits.push(changes);
   }
 
-  /** Replaces a damaged file from memory. That fails if the damage is in a large record that is still in use. */
-  rewrite(failed: () => void): void {
-    this.#rewriteFailed = failed;
+  /** Requests a checkpoint to replace a damaged manifest. Calls `onFailure` if a live large record is damaged. */
+  rewrite(onFailure: () => void): void {
+    this.#onRewriteFailed = onFailure;
     this.#deps.wake();
   }
 
   /** Begins or completes a checkpoint if that is due. No commit may run until this has settled. */
   async maintain(): Promise<void> {
     const { reserve, wake } = this.#deps;
-    const retry = reserve?.retryOptional.bind(reserve);
+    const retry = reserve?.retryOptionalWrite.bind(reserve);
     const [old, running] = [this.manifest, this.#checkpoint];
     if (running?.isWritten && running.next !== undefined) {
       const { next, commits } = running;
@@ -219,15 +219,15 @@ export class Catalog {
         await next.append(commits.flat(), retry, this.#readLarge);
         await next.replace(old, retry, () => {
           this.manifest = next;
-          this.#checkpoint = this.#rewriteFailed = undefined;
-          this.#failedAtBytes = 0;
+          this.#checkpoint = this.#onRewriteFailed = undefined;
+          this.#lengthAtFailure = 0;
           this.#isRetrying = false;
           this.#relisted.clear();
         });
       });
       if (this.manifest === next) await this.#deps.io.syncFolder(this.#folder);
-    } else if (running === undefined && this.#toRelist !== undefined) {
-      await this.#relist(this.#toRelist);
+    } else if (running === undefined && this.#fileToRelist !== undefined) {
+      await this.#rewriteDropLists(this.#fileToRelist);
     } else if (running === undefined && this.#isCheckpointDue) {
       const pages = [...this.#files.snapshot(), ...this.#committedRecords];
       const checkpoint: Checkpoint = { next: undefined, isWritten: false, commits: [] };
@@ -243,7 +243,7 @@ export class Catalog {
   }
 
   /** Replaces a file's drop lists from memory. The first gets all rows, and the others remain as empty lists. */
-  async #relist(number: number): Promise<void> {
+  async #rewriteDropLists(number: number): Promise<void> {
     const valueFile = this.#deps.valueFile(number);
     if (valueFile !== undefined) {
       const bits = this.#deps.committedDrops(valueFile);
@@ -255,11 +255,11 @@ export class Catalog {
       await this.commit();
     }
     this.#relisted.add(number);
-    this.#toRelist = undefined;
+    this.#fileToRelist = undefined;
     this.#deps.wake();
   }
 
-  /** Block indexes come from memory, so damage to them does not stop a checkpoint. */
+  /** Reads a large value for a checkpoint. Block indexes come from memory, so damage to them on disk is harmless. */
   readonly #readLarge: ReadLarge = (large, name) => {
     const chunk = indexChunkIn(name);
     const from = (chunk ?? 0) * blocksPerChunk;
@@ -269,17 +269,17 @@ export class Catalog {
     try {
       return this.manifest.bytesOf(large);
     } catch (cause) {
-      if (isDropList(name) && !this.#relisted.has(fileNumberIn(name))) this.#toRelist = fileNumberIn(name);
+      if (isDropList(name) && !this.#relisted.has(fileNumberIn(name))) this.#fileToRelist = fileNumberIn(name);
       throw codeOf(cause) === 'EIO' ? new DamagedFile(this.manifest.path, errorText(cause), { cause }) : cause;
     }
   };
 
   get #isCheckpointDue(): boolean {
     const { length } = this.manifest;
-    if (this.#views === 0 && this.#rewriteFailed !== undefined) return true;
+    if (this.#openViews === 0 && this.#onRewriteFailed !== undefined) return true;
     if (
-      this.#views > 0 ||
-      length < Math.max(2 * this.sizeBytes, this.#failedAtBytes) + this.#deps.io.scaled(outdatedBytesMin)
+      this.#openViews > 0 ||
+      length < Math.max(2 * this.sizeBytes, this.#lengthAtFailure) + this.#deps.io.scaled(outdatedBytesMin)
     )
       return false;
     return (this.#deps.reserve?.spareBytes() ?? Infinity) > this.sizeBytes;
@@ -291,16 +291,16 @@ export class Catalog {
     } catch (cause) {
       if (isBug(cause)) throw cause;
       this.#dropCheckpoint();
-      this.#deps.failed(errorText(cause));
-      if (this.#toRelist !== undefined) return this.#deps.wake();
-      const isDamage = cause instanceof DamagedFile && this.#rewriteFailed === undefined;
+      this.#deps.onCheckpointFailed(errorText(cause));
+      if (this.#fileToRelist !== undefined) return this.#deps.wake();
+      const isDamage = cause instanceof DamagedFile && this.#onRewriteFailed === undefined;
       // Try once more: the read may succeed, or the record may have been replaced meanwhile.
       this.#isRetrying = isDamage && !this.#isRetrying;
       if (this.#isRetrying) return this.#deps.wake();
-      this.#failedAtBytes = this.manifest.length;
-      if (isDamage) this.#deps.damaged(cause);
-      this.#rewriteFailed?.();
-      this.#rewriteFailed = undefined;
+      this.#lengthAtFailure = this.manifest.length;
+      if (isDamage) this.#deps.onDamage(cause);
+      this.#onRewriteFailed?.();
+      this.#onRewriteFailed = undefined;
     }
   }
 
@@ -322,7 +322,7 @@ export class Catalog {
 
 const dropListOf = (rows: readonly number[]): Bytes => new Uint8Array(Uint32Array.from(rows).buffer);
 
-/** `dropLists` is the number of lists that the catalog has for the file so far. */
+/** Returns the catalog entries that record `update`. `dropLists` is the file's current number of drop lists. */
 export function entriesOfUpdate(update: ValueFileUpdate, dropLists: number): [name: Bytes, value: Bytes][] {
   const { valueFile, fromBlock, blocks, dropped } = update;
   const { number, index } = valueFile;

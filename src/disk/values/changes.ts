@@ -1,5 +1,5 @@
 /**
- * Changes that the last commit does not cover, for each value file: finished blocks and dropped rows.
+ * Tracks each value file's uncommitted changes: finished blocks and dropped rows.
  *
  * Rule: a finished block stays readable here until its file contains it.
  */
@@ -79,7 +79,7 @@ export class Changes {
   }
 
   /** Called once the blocks of the oldest commits have been written to their files. */
-  written(blocks: readonly UnwrittenBlock[]): void {
+  onWritten(blocks: readonly UnwrittenBlock[]): void {
     const count = blocks.filter(({ valueFile, offset }) => offset >= valueFile.writtenBytes).length;
     this.#release(count, 0);
     this.#sealedBlocks -= count;
@@ -87,8 +87,8 @@ export class Changes {
   }
 
   /**
-   * Writes all blocks now, without a sync. One entry can change any amount of data, and no commit may begin in the
-   * middle of it. After a crash, startup truncates these bytes.
+   * Writes all buffered blocks to their files without a sync, to bound memory: one log entry can change any amount of
+   * data, and no commit can start until it is applied. After a crash, startup truncates these bytes.
    */
   spill(): void {
     if (this.#hasSpillFailed) return;
@@ -122,7 +122,7 @@ export class Changes {
   }
 
   /** Whether the file has blocks that are not assigned to a commit yet. */
-  hasBlocksOf(valueFile: ValueFile): boolean {
+  hasUnsealedBlocks(valueFile: ValueFile): boolean {
     const { count } = valueFile.index;
     return (this.#byValueFile.get(valueFile)?.fromBlock ?? count) !== count;
   }
@@ -137,7 +137,7 @@ export class Changes {
     return valueFile.plainBytes - valueFile.droppedBytes + (this.#byValueFile.get(valueFile)?.droppedBytes ?? 0);
   }
 
-  /** Called when another file has replaced this one. */
+  /** Discards the changes of a file that has been replaced by its copy. */
   forget(valueFile: ValueFile): void {
     this.#byValueFile.delete(valueFile);
   }

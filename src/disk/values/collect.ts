@@ -12,7 +12,7 @@ import type { ValueFile } from './value-file.js';
 import { type RetryWrite, writeWithReserve } from './write-blocks.js';
 
 /** Sync after this many bytes, because a larger sync would delay log syncs. */
-const syncBytes = 1 << 20;
+const syncIntervalBytes = 1 << 20;
 
 /** A value file that is being copied, and the rows to leave out. */
 export interface Source {
@@ -24,7 +24,7 @@ export interface Source {
 export interface RunRules {
   readonly fileBytes: number;
   /** Whether to also copy files that have only a few dropped rows. */
-  readonly eager: boolean;
+  readonly isEager: boolean;
   isEligible(valueFile: ValueFile): boolean;
   liveBytesOf(valueFile: ValueFile): number;
 }
@@ -36,7 +36,7 @@ export function pickRun(valueFiles: readonly ValueFile[], rules: RunRules): Valu
   for (const valueFile of valueFiles) {
     const live = rules.liveBytesOf(valueFile);
     const isSparse =
-      live < Math.max(rules.fileBytes, valueFile.plainBytes) / 2 || (rules.eager && valueFile.droppedRows > 0);
+      live < Math.max(rules.fileBytes, valueFile.plainBytes) / 2 || (rules.isEager && valueFile.droppedRows > 0);
     if (!isSparse || !rules.isEligible(valueFile) || liveBytes + live > rules.fileBytes) {
       if (isWorthwhile(run, rules)) return run;
       run = [];
@@ -49,16 +49,16 @@ export function pickRun(valueFiles: readonly ValueFile[], rules: RunRules): Valu
   return isWorthwhile(run, rules) ? run : [];
 }
 
-/** The file with the largest share of dropped bytes, if that is at least a tenth. */
+/** Picks the file with the largest share of dropped bytes, if that is at least a tenth. */
 export function pickSparsest(valueFiles: readonly ValueFile[], { isEligible, liveBytesOf }: RunRules): ValueFile[] {
   const liveShare = (file: ValueFile) => liveBytesOf(file) / file.plainBytes;
   const sparse = valueFiles.filter((file) => isEligible(file) && liveShare(file) <= 0.9);
   return sparse.sort((a, b) => liveShare(a) - liveShare(b)).slice(0, 1);
 }
 
-function isWorthwhile(run: readonly ValueFile[], { eager, liveBytesOf }: RunRules): boolean {
+function isWorthwhile(run: readonly ValueFile[], { isEager, liveBytesOf }: RunRules): boolean {
   if (run.length > 1) return true;
-  return run.some((file) => (eager ? file.droppedRows > 0 : liveBytesOf(file) < file.plainBytes / 2));
+  return run.some((file) => (isEager ? file.droppedRows > 0 : liveBytesOf(file) < file.plainBytes / 2));
 }
 
 /**
@@ -76,7 +76,7 @@ export async function copyLiveRows(
     await writeWithReserve(into.file, bytes, into.length, retry);
     into.index.unpack(index);
     Object.assign(into, { length: into.length + bytes.length, rows, plainBytes, isRecoded: true });
-    if (into.length - into.writtenBytes >= io.scaled(syncBytes)) {
+    if (into.length - into.writtenBytes >= io.scaled(syncIntervalBytes)) {
       await into.file.sync();
       into.writtenBytes = into.length;
     }
@@ -101,16 +101,16 @@ export function eachDroppedSince(
   let row = 0;
   for (const { valueFile, omitted } of sources) {
     for (let first = 0; first < valueFile.rows; first += 32) {
-      const out = omitted[first >>> 5] ?? 0;
+      const omittedWord = omitted[first >>> 5] ?? 0;
       const rows = Math.min(32, valueFile.rows - first);
-      if (valueFile.droppedWord(first >>> 5) !== out) {
+      if (valueFile.droppedWord(first >>> 5) !== omittedWord) {
         for (let old = first, to = row; old < first + rows; old++) {
           if (hasBit(omitted, old)) continue;
           if (valueFile.isDropped(old)) visit(to, valueFile, old);
           to++;
         }
       }
-      row += rows - popCount(out);
+      row += rows - popCount(omittedWord);
     }
   }
 }

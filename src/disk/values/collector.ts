@@ -23,7 +23,7 @@ import { type DiskReserve, isDiskFull } from '../space/disk-reserve.js';
 import type { Catalog } from './catalog.js';
 import { type Changes, updateOf } from './changes.js';
 import { copyLiveRows, eachDroppedSince, pickRun, pickSparsest, type RunRules, type Source } from './collect.js';
-import { type Debt, pauseMsOf, shareOf } from './debt.js';
+import { type Debt, dutyCycleOf, pauseMsOf } from './debt.js';
 import type { HeldFiles } from './held-files.js';
 import type { RecodeSource, RecodeTask } from './recode.js';
 import { Recoder } from './recoder.js';
@@ -37,41 +37,41 @@ export interface CollectorDeps {
   readonly catalog: Catalog;
   readonly valueFiles: ValueFiles;
   readonly changes: Changes;
-  /** Takes over the files that were replaced. */
+  /** Keeps replaced files on disk while views still read them. */
   readonly held: HeldFiles;
   readonly counters: DiskCounters;
   readonly freeBytes: () => number;
   readonly reserve: DiskReserve | undefined;
   readonly compression: Compression;
   readonly mayUseThread: boolean;
-  /** Grows with every write. */
+  /** The total bytes appended to the store, used to detect writes. */
   readonly appendedBytes: () => number;
-  /** How much more data views may keep on disk before the store nears its quota. */
+  /** How many more bytes open views may pin on disk before the store nears its quota. */
   readonly holdableBytes: () => number;
   /** Whether to copy files even if less than half of their data is dropped. */
   readonly isNearQuota: () => boolean;
   /** Requests the next `install` and `begin`, usually because a copy has finished or failed. */
   readonly wake: () => void;
   /** Called when a background copy fails. */
-  readonly failed: (reason: string) => void;
+  readonly onCopyFailed: (reason: string) => void;
 }
 
 /** `all` compresses every full file, `copies` only those that are copied anyway. With `undo`, `collectAll` decompresses. */
 export type Compression = 'all' | 'copies' | 'undo';
 
 /** Called on completion, with a one-line error message if it failed. */
-export type CollectCallback = (failed: string | undefined) => void;
+export type CollectCallback = (error: string | undefined) => void;
 
 /**
- * A copy leaves this much of the disk to the log and the commits, or its own size if that is less. A `DiskReserve`
- * applies its own margin instead.
+ * Caps the space that a copy must leave free for the log and commits, which is otherwise the size of the copy. A
+ * `DiskReserve` applies its own margin instead.
  */
 const marginBytesMax = 16 << 20;
 /** Background copies pause for this long after a failure. */
-const pauseMs = 30_000;
+const failureBackoffMs = 30_000;
 /** The store counts as idle after this long without a write. */
-const idleMs = 1000;
-/** Work can also become possible without a commit, when space is freed or a view closes. */
+const idleAfterMs = 1000;
+/** The polling interval for new work, which can appear without a commit when space is freed or a view closes. */
 const recheckMs = 5000;
 
 interface Copy {
@@ -94,9 +94,9 @@ export class Collector {
   readonly #deps: CollectorDeps;
   readonly #recoder: Recoder;
   /** When the last copy ended, and how long it took. */
-  #last = { endedMs: 0, tookMs: 0 };
+  #lastCopy = { endedMs: 0, tookMs: 0 };
   /** The last time at which new writes were seen. */
-  #written = { bytes: 0, atMs: Number.NEGATIVE_INFINITY };
+  #lastWrite = { bytes: 0, atMs: Number.NEGATIVE_INFINITY };
   #cancelRetry: (() => void) | undefined;
   #copy: Copy | undefined;
   #copying: Promise<void> | undefined;
@@ -126,7 +126,7 @@ export class Collector {
     this.#cancelRetry?.();
   }
 
-  /** Waits for the current copy and deletes it, when there will be no commit to install it. */
+  /** Waits for the copy in flight and deletes it. Call this once no further commit can install it. */
   async close(): Promise<void> {
     await this.#copying;
     this.#discard();
@@ -146,9 +146,9 @@ export class Collector {
   }
 
   /** Calls the callbacks of all `collectAll` calls. */
-  finish(failed?: string): void {
+  finishRequests(error?: string): void {
     this.#requestedFiles.clear();
-    for (const done of this.#requests.splice(0)) done(failed);
+    for (const done of this.#requests.splice(0)) done(error);
   }
 
   /** Replaces the copied files with a finished copy, and removes the files that have no live rows. */
@@ -171,7 +171,7 @@ export class Collector {
     await catalog.commit();
     const removals: Promise<void>[] = [];
     held.add(obsolete, (valueFile) => void removals.push(valueFile.remove()));
-    valueFiles.measure();
+    valueFiles.recomputeSize();
     // The space that is now free may let a failed copy succeed.
     if (dead.length > 0) this.#pausedUntilMs = Number.NEGATIVE_INFINITY;
     if (this.#requests.length > 0) await Promise.all(removals);
@@ -179,7 +179,7 @@ export class Collector {
   }
 
   #isCommitted(file: ValueFile): boolean {
-    return file !== this.#deps.valueFiles.last && !this.#deps.changes.hasBlocksOf(file);
+    return file !== this.#deps.valueFiles.last && !this.#deps.changes.hasUnsealedBlocks(file);
   }
 
   #isDead(file: ValueFile): boolean {
@@ -192,46 +192,50 @@ export class Collector {
   begin(): void {
     if (this.#copy !== undefined || this.#isStopped) return;
     const { io, changes, fileBytes, wake } = this.#deps;
-    const eager = this.#requests.length > 0;
+    const isEager = this.#requests.length > 0;
     const rules: RunRules = {
       fileBytes,
-      eager,
-      isEligible: (valueFile) => this.#isCommitted(valueFile) && (!eager || this.#requestedFiles.has(valueFile)),
+      isEager,
+      isEligible: (valueFile) => this.#isCommitted(valueFile) && (!isEager || this.#requestedFiles.has(valueFile)),
       liveBytesOf: (valueFile) => changes.liveBytesOf(valueFile),
     };
-    const isWriting = this.#isWriting();
+    const isWriting = this.#detectRecentWrites();
     const run = this.#runToReclaim(rules);
-    if (run.length === 0) this.finish();
+    if (run.length === 0) this.finishRequests();
     // The callbacks may have stopped the collector, or requested a commit.
-    if (run.length === 0 && eager) return wake();
-    const plain = run.length === 0 ? this.#fileToCompress(rules) : undefined;
+    if (run.length === 0 && isEager) return wake();
+    const toCompress = run.length === 0 ? this.#fileToCompress(rules) : undefined;
     this.#cancelRetry?.();
-    if (plain === undefined && run.length === 0) {
+    if (toCompress === undefined && run.length === 0) {
       this.#cancelRetry = io.after(recheckMs, wake);
       return;
     }
-    const share = eager ? 1 : this.#share();
-    const resumeAtMs = this.#last.endedMs + (isWriting ? pauseMsOf(this.#last.tookMs, share) : 0);
-    const delayMs = eager ? 0 : Math.max(resumeAtMs, this.#pausedUntilMs) - io.nowMs();
+    const share = isEager ? 1 : this.#dutyCycle();
+    const resumeAtMs = this.#lastCopy.endedMs + (isWriting ? pauseMsOf(this.#lastCopy.tookMs, share) : 0);
+    const delayMs = isEager ? 0 : Math.max(resumeAtMs, this.#pausedUntilMs) - io.nowMs();
     if (delayMs > 0) {
       // Check again later, because no commit may follow.
-      this.#cancelRetry = io.after(Math.min(delayMs, idleMs), wake);
+      this.#cancelRetry = io.after(Math.min(delayMs, idleAfterMs), wake);
       return;
     }
-    // Rows that have outlived their neighbours may soon be dropped too, so their compression is deferred.
-    const staysPlain = plain === undefined && isWriting && !eager && !run.some((file) => file.isCompressed);
+    // Under write load, defer compression, because the surviving rows may soon be dropped too.
+    const staysPlain = toCompress === undefined && isWriting && !isEager && !run.some((file) => file.isCompressed);
     try {
-      if (plain !== undefined) plain.isRecoded = true;
-      this.#start(plain ? [plain] : run, plain ? 'required' : staysPlain ? 'none' : 'optional', share === 1);
+      if (toCompress !== undefined) toCompress.isRecoded = true;
+      this.#startCopy(
+        toCompress ? [toCompress] : run,
+        toCompress ? 'required' : staysPlain ? 'none' : 'optional',
+        share === 1,
+      );
     } catch (cause) {
-      this.#copyFailed(cause, plain !== undefined);
+      this.#onCopyError(cause, toCompress !== undefined);
     }
   }
 
-  #isWriting(): boolean {
+  #detectRecentWrites(): boolean {
     const { io, appendedBytes } = this.#deps;
-    if (appendedBytes() !== this.#written.bytes) this.#written = { bytes: appendedBytes(), atMs: io.nowMs() };
-    return io.nowMs() - this.#written.atMs < idleMs;
+    if (appendedBytes() !== this.#lastWrite.bytes) this.#lastWrite = { bytes: appendedBytes(), atMs: io.nowMs() };
+    return io.nowMs() - this.#lastWrite.atMs < idleAfterMs;
   }
 
   get debt(): Debt {
@@ -245,9 +249,9 @@ export class Collector {
     return debt;
   }
 
-  #share(): number {
+  #dutyCycle(): number {
     const { fileBytes, freeBytes, isNearQuota } = this.#deps;
-    return isNearQuota() ? 1 : shareOf(this.debt, { fileBytes, freeBytes: freeBytes() });
+    return isNearQuota() ? 1 : dutyCycleOf(this.debt, { fileBytes, freeBytes: freeBytes() });
   }
 
   /** Picks the files to reclaim. If the best run does not fit on the disk, picks the file with the smallest copy. */
@@ -256,7 +260,7 @@ export class Collector {
     if (compression === 'undo')
       return valueFiles.all.filter((file) => file.isCompressed && rules.isEligible(file)).slice(0, 1);
     const run = pickRun(valueFiles.all, rules);
-    if (run.length === 0) return !rules.eager && isNearQuota() ? pickSparsest(valueFiles.all, rules) : run;
+    if (run.length === 0) return !rules.isEager && isNearQuota() ? pickSparsest(valueFiles.all, rules) : run;
     if (this.#copyBytesOf(run) <= freeBytes()) return run;
     const singles = valueFiles.all.filter((file) => pickRun([file], rules).length > 0);
     singles.sort((a, b) => this.#copyBytesOf([a]) - this.#copyBytesOf([b]));
@@ -271,8 +275,8 @@ export class Collector {
   }
 
   /**
-   * Picks a file to compress, if the copy fits on the disk. It skips recent values, which watchers read. A view keeps
-   * the original on disk, so a file in a view is picked only if that leaves the view enough space to finish.
+   * Picks a file to compress, if the copy fits on the disk. Skips recent values, which watchers read. An open view pins
+   * the original on disk, so such a file is picked only if the extra space will not get the view evicted.
    */
   #fileToCompress({ isEligible, fileBytes }: RunRules): ValueFile | undefined {
     const { valueFiles, compression, held, counters, freeBytes, holdableBytes } = this.#deps;
@@ -287,7 +291,7 @@ export class Collector {
     return waiting.find((file) => (held.isInView(file) ? mayBeHeld(file) : this.#copyBytesOf([file]) <= free));
   }
 
-  #start(run: readonly ValueFile[], requested: RecodeTask['compression'], isUrgent: boolean): void {
+  #startCopy(run: readonly ValueFile[], requested: RecodeTask['compression'], isUrgent: boolean): void {
     const { io, folder, valueFiles, changes, wake, reserve } = this.#deps;
     const startedMs = io.nowMs();
     const liveBytes = Math.round(run.reduce((bytes, file) => bytes + changes.liveBytesOf(file), 0));
@@ -308,15 +312,15 @@ export class Collector {
     };
     const onCopied = (isComplete: boolean) => {
       copy.isComplete = isComplete;
-      this.#last = { endedMs: io.nowMs(), tookMs: io.nowMs() - startedMs };
+      this.#lastCopy = { endedMs: io.nowMs(), tookMs: io.nowMs() - startedMs };
       if (requested === 'none') copy.into.isRecoded = false;
       if (!isComplete) this.#discard();
     };
     this.#copying = copyLiveRows(io, folder, pieces, copy.into, {
       checkAbort,
-      retry: reserve?.retryOptional.bind(reserve),
+      retry: reserve?.retryOptionalWrite.bind(reserve),
     })
-      .then(onCopied, (cause: unknown) => this.#copyFailed(cause, requested === 'required'))
+      .then(onCopied, (cause: unknown) => this.#onCopyError(cause, requested === 'required'))
       .finally(wake);
   }
 
@@ -327,17 +331,17 @@ export class Collector {
     throw new Error(`no space left on device: copying the values in ${this.#deps.folder} ${sizes}`);
   }
 
-  #copyFailed(cause: unknown, onlyCompresses: boolean): void {
+  #onCopyError(cause: unknown, isCompressionOnly: boolean): void {
     if (isBug(cause)) throw cause;
     // Retry only transient errors. A damaged file would fail again.
-    if (onlyCompresses && (isDiskFull(cause) || codeOf(cause) === 'EMFILE'))
+    if (isCompressionOnly && (isDiskFull(cause) || codeOf(cause) === 'EMFILE'))
       for (const { valueFile } of this.#copy?.sources ?? []) valueFile.isRecoded = false;
     this.#discard();
     if (this.#isStopped) return;
-    this.#pausedUntilMs = this.#deps.io.nowMs() + pauseMs;
+    this.#pausedUntilMs = this.#deps.io.nowMs() + failureBackoffMs;
     this.#cancelRetry = this.#deps.io.after(recheckMs, this.#deps.wake);
-    if (this.#requests.length > 0 && !onlyCompresses) this.finish(errorText(cause));
-    else this.#deps.failed(errorText(cause));
+    if (this.#requests.length > 0 && !isCompressionOnly) this.finishRequests(errorText(cause));
+    else this.#deps.onCopyFailed(errorText(cause));
   }
 
   #replace(copy: Copy): void {

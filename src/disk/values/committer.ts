@@ -3,7 +3,7 @@
  *
  *     blocks -> value files, synced -> records and updates in one transaction of the catalog, synced -> done
  *
- * The transaction is the commit. Bytes that a crash leaves in the files without it are cut off at the next start.
+ * The catalog transaction is the commit point. The next start truncates any bytes that a crash left uncommitted.
  *
  * Rule: one commit runs at a time. Those requested meanwhile are combined into the next.
  */
@@ -32,7 +32,7 @@ export interface CommitterDeps {
   /** Called when a write or sync failed. There will be no more commits. */
   readonly onFatal: (error: unknown) => void;
   /** Does work that must not overlap with a commit. Called when none is running or requested. */
-  readonly between: () => Promise<void>;
+  readonly betweenCommits: () => Promise<void>;
 }
 
 export class Committer {
@@ -40,15 +40,15 @@ export class Committer {
   #pending: Commit[] = [];
   #isRunning = false;
   #isWoken = false;
-  #failed = false;
+  #hasFailed = false;
   #runWaiters: (() => void)[] = [];
 
   constructor(deps: CommitterDeps) {
     this.#deps = deps;
   }
 
-  get failed(): boolean {
-    return this.#failed;
+  get hasFailed(): boolean {
+    return this.#hasFailed;
   }
 
   get isRunning(): boolean {
@@ -65,22 +65,22 @@ export class Committer {
     this.wake();
   }
 
-  /** Runs `between` at the next opportunity, even if no commit is requested. */
+  /** Runs `betweenCommits` at the next opportunity, even if no commit is requested. */
   wake(): void {
     this.#isWoken = true;
-    if (!this.#isRunning && !this.#failed) void this.#run();
+    if (!this.#isRunning && !this.#hasFailed) void this.#run();
   }
 
   /** Resolves when the current run ends, or the next one if none is active. Also resolves on a failure. */
-  runEnded(): Promise<void> {
+  waitForRun(): Promise<void> {
     return new Promise((resolve) => {
       this.#runWaiters.push(resolve);
     });
   }
 
   fail(error: unknown): void {
-    if (this.#failed) return;
-    this.#failed = true;
+    if (this.#hasFailed) return;
+    this.#hasFailed = true;
     this.#deps.onFatal(error);
     this.#notifyWaiters();
   }
@@ -94,8 +94,8 @@ export class Committer {
         this.#isWoken = false;
         if (commits.length > 0) await this.#commit(commits);
         for (const { done } of commits) done();
-        if (!this.hasPending) await this.#deps.between();
-      } while (this.#isWoken && !this.#failed);
+        if (!this.hasPending) await this.#deps.betweenCommits();
+      } while (this.#isWoken && !this.#hasFailed);
     } catch (error) {
       this.fail(error);
     }
@@ -114,7 +114,7 @@ export class Committer {
     if (blocks.length > 0) {
       await writeBlocks(blocks, reserve?.retryWrite.bind(reserve));
       if (blocks.some(({ offset }) => offset === 0)) await io.syncFolder(folder);
-      changes.written(blocks);
+      changes.onWritten(blocks);
     }
     const spillMs = io.nowMs();
     for (const { updates } of commits) for (const update of updates) catalog.writeUpdate(update);

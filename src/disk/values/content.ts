@@ -2,7 +2,7 @@
  * Opens the files of a value store, and connects the components that work on them in the background. `Committer` makes
  * changes durable. Between two commits, `Collector` reclaims space and the catalog maintains its files.
  */
-import { fullCaches } from '../../member/config/memory-plan.js';
+import { cacheSizesMax } from '../../member/config/memory-plan.js';
 import type { DiskReserve } from '../space/disk-reserve.js';
 import { BlockCache } from './block-cache.js';
 import { Catalog } from './catalog.js';
@@ -25,7 +25,7 @@ export interface ContentOptions {
   readonly reserve?: DiskReserve;
 }
 
-/** The parts of the store that outlive a replacement of its content, and accessors for its size. */
+/** The parts of the store that survive `StoredValues.replace`, and accessors for its size. */
 type ContentDeps = Pick<CollectorDeps, 'io' | 'folder' | 'fileBytes' | 'held' | 'counters'> &
   Pick<CollectorDeps, 'freeBytes' | 'appendedBytes' | 'holdableBytes' | 'isNearQuota'>;
 
@@ -48,28 +48,28 @@ export function openContent(options: ContentOptions, cacheBytes: number, deps: C
     reserve,
     valueFile: (number) => valueFiles.all.find((file) => file.number === number),
     committedDrops: (file) => (committer.hasPending ? undefined : file.droppedBits(changes.droppedIn(file))),
-    damaged: (cause) => committer.fail(cause),
+    onDamage: (cause) => committer.fail(cause),
     wake: () => committer.wake(),
-    failed,
+    onCheckpointFailed: failed,
   });
   let valueFiles: ValueFiles;
   try {
     valueFiles = new ValueFiles(io, folder, catalog, reserve);
   } catch (cause) {
-    // A value file is damaged, and Windows cannot quarantine a folder with open files.
+    // Close the catalog, because Windows cannot quarantine the damaged folder while a file in it is open.
     catalog.close();
     throw cause;
   }
   const changes = new Changes();
-  const between = async () => {
+  const betweenCommits = async () => {
     await collector.install();
     if (!collector.isStopped) await catalog.maintain();
     held.evictViews();
-    // A commit requested meanwhile has sealed its changes without writing them. The collector would mistake them for
-    // committed.
+    // Start no copy while a commit is pending: its changes are sealed but unwritten, and the collector would mistake
+    // them for committed.
     if (!committer.hasPending) collector.begin();
   };
-  const committer = new Committer({ io, folder, catalog, changes, counters, reserve, onFatal, between });
+  const committer = new Committer({ io, folder, catalog, changes, counters, reserve, onFatal, betweenCommits });
   const collector = new Collector({
     ...deps,
     catalog,
@@ -78,9 +78,9 @@ export function openContent(options: ContentOptions, cacheBytes: number, deps: C
     reserve,
     compression,
     // The cache size scales with the memory limit, and reaches this value at 1 GiB.
-    mayUseThread: cacheBytes >= fullCaches.valueBytes / 2,
+    mayUseThread: cacheBytes >= cacheSizesMax.valueBytes / 2,
     wake: () => committer.wake(),
-    failed,
+    onCopyFailed: failed,
   });
   const readAhead = new ReadAhead(io, valueFiles, options.pageCacheBytes ?? (() => 0));
   const cache = new BlockCache(io, cacheBytes, readAhead);
@@ -90,6 +90,6 @@ export function openContent(options: ContentOptions, cacheBytes: number, deps: C
 /** Stops the background work, and resolves once no commit or copy is running. The files stay open. */
 export async function stopContent({ committer, collector, catalog, readAhead }: Content): Promise<void> {
   collector.stop();
-  while (!committer.failed && (committer.isRunning || collector.isCopying)) await committer.runEnded();
+  while (!committer.hasFailed && (committer.isRunning || collector.isCopying)) await committer.waitForRun();
   await Promise.all([collector.close(), catalog.stop(), readAhead.stop()]);
 }

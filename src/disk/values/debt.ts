@@ -1,6 +1,6 @@
 /**
- * The policy for copying value files in the background. The debt is the space that copies could still free. The larger it
- * is, the larger the share of time that copies get while clients write. Without writes, they get all of it.
+ * The policy for copying value files in the background. The debt is the space that copies could still free. While
+ * clients write, copies get a share of the time that grows with the debt. Otherwise they never pause.
  */
 
 export interface Debt {
@@ -17,12 +17,12 @@ export interface DebtLimits {
 }
 
 const shareMin = 1 / 16;
-/** Copies never pause once the debt is this many files, or this part of the free space. */
+/** Copies never pause once the debt reaches the size of this many files, or this fraction of the free space. */
 const filesMax = 16;
 const freeShareMax = 1 / 8;
 
-/** The share of time, in (0, 1]. It also reaches 1 when there are as many dead bytes as live ones. */
-export function shareOf({ deadBytes, liveBytes, plainBytes }: Debt, { fileBytes, freeBytes }: DebtLimits): number {
+/** Returns the fraction of time to spend copying, in (0, 1]. It is also 1 once dead bytes equal live bytes. */
+export function dutyCycleOf({ deadBytes, liveBytes, plainBytes }: Debt, { fileBytes, freeBytes }: DebtLimits): number {
   const diskShare = (deadBytes + plainBytes) / Math.max(1, Math.min(filesMax * fileBytes, freeShareMax * freeBytes));
   const dataShare = deadBytes / Math.max(liveBytes, 2 * fileBytes);
   return Math.min(1, Math.max(shareMin, diskShare, dataShare));

@@ -28,7 +28,7 @@ export function defragment({ values, path, log }: DefragmentOptions, done: (erro
   });
 }
 
-/** `thresholdMegabytes` is `--bootstrap-defrag-threshold-megabytes`. 0 disables defragmentation at startup. */
+/** Defragments if that frees at least `--bootstrap-defrag-threshold-megabytes`. A threshold of 0 disables this. */
 export async function defragmentAtStart(options: DefragmentOptions, thresholdMegabytes: number): Promise<void> {
   if (thresholdMegabytes === 0) return;
   const { values, log } = options;

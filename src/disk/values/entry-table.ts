@@ -114,11 +114,11 @@ export class EntryTable {
   /** The total sizes of the pages and of the large values. */
   smallBytes = 0;
   largeBytes = 0;
-  /** No page is empty. */
+  /** The pages, in name order. None is empty. */
   readonly #pages: Page[] = [];
   #epoch = 0;
   readonly #changes: Page[] = [];
-  /** Pending large values, written after the other changes. One replaced before its commit is never written. */
+  /** Pending large values, written after the other changes. Any that is overwritten first is skipped. */
   readonly #largeChanges = new Map<LargeValue, Page>();
 
   get(name: Bytes): Value | undefined {
@@ -151,7 +151,7 @@ export class EntryTable {
     }
   }
 
-  /** Like `change`, for a change that is in the manifest already. */
+  /** Like `change`, but does not record the change, because the manifest already has it. */
   apply(name: Bytes, value: Value | undefined): void {
     const number = pageFor(this.#pages, name);
     const page = this.#pages[number];
@@ -175,7 +175,7 @@ export class EntryTable {
     const size = sizeOf(name, value);
     const fits = page !== undefined && !page.large && !isLarge(value) && page.end + size <= pageBytes;
     if (!fits && page !== undefined && at > 0) {
-      if (at < page.end) this.#pages.splice(number, 1, partOf(page, 0, at), partOf(page, at, page.end));
+      if (at < page.end) this.#pages.splice(number, 1, slicePage(page, 0, at), slicePage(page, at, page.end));
       // Insert the entry into the smaller half of the split page.
       return 2 * at < page.end ? this.#insert(number, at, name, value) : this.#insert(number + 1, 0, name, value);
     }
@@ -185,7 +185,7 @@ export class EntryTable {
     else this.#pages.splice(number, 0, pageOf(name, value));
   }
 
-  /** Moves the page's entries from `at` on. */
+  /** Shifts the entries from offset `at` on by `by` bytes. Copies the page first if it is shared or needs resizing. */
   #shift(number: number, at: number, by: number): Page {
     let page = this.#pages[number] as Page;
     const needed = page.end + Math.max(0, by);
@@ -200,7 +200,7 @@ export class EntryTable {
   }
 }
 
-const partOf = ({ bytes }: Page, from: number, to: number): Page => ({
+const slicePage = ({ bytes }: Page, from: number, to: number): Page => ({
   bytes: bytes.slice(from, to),
   end: to - from,
   large: undefined,

@@ -1,6 +1,6 @@
 /**
- * Value files that the store has replaced and only views still read. Each is removed when the last view that includes
- * it closes.
+ * Tracks the value files that the store has replaced but that open views still read. Each is removed when the last view
+ * that includes it closes.
  *
  * Views are closed early, oldest first, when they have not been read for ten minutes, or when the held files take more
  * space than the disk has left. The quota check closes views too before it rejects a write. A slow reader is left alone
@@ -13,7 +13,7 @@ import { blockBytesOf } from '../platform.js';
 import type { StoredView } from './stored-view.js';
 import type { ValueFile } from './value-file.js';
 
-const unreadMsMax = 10 * 60_000;
+const idleMsMax = 10 * 60_000;
 
 interface HeldFile {
   readonly valueFile: ValueFile;
@@ -25,7 +25,7 @@ export class HeldFiles {
   readonly #freeBytes: () => number;
   readonly #nowMs: () => number;
   readonly #counters: DiskCounters;
-  /** Oldest first, each with the callback to call when the view is closed early. */
+  /** The open views, oldest first, each with its eviction callback. */
   readonly #views = new Map<StoredView, () => void>();
   #held: readonly HeldFile[] = [];
   /** The uncompressed size of the held files. Kept up to date because every put checks the quota. */
@@ -49,12 +49,12 @@ export class HeldFiles {
     return [...this.#views.keys()].some((view) => view.holds(valueFile));
   }
 
-  opened(view: StoredView, onEvicted: () => void): void {
+  addView(view: StoredView, onEvicted: () => void): void {
     this.#views.set(view, onEvicted);
     this.#counters.openViews = this.#views.size;
   }
 
-  closed(view: StoredView): void {
+  removeView(view: StoredView): void {
     this.#views.delete(view);
     this.#counters.openViews = this.#views.size;
     this.#releaseUnused(this.#held);
@@ -68,16 +68,16 @@ export class HeldFiles {
     ]);
   }
 
-  /** Called before the folder is removed. The files are unlinked after that, so they only need to be closed. */
+  /** Marks the held files to be closed but not deleted on release, because their folder is about to be removed. */
   markUnlinked(): void {
     this.#held = this.#held.map(({ valueFile }) => ({ valueFile, release: () => valueFile.close() }));
   }
 
-  /** Closes views that are not worth the space they hold. */
+  /** Evicts idle views, then the oldest ones until the held files are no larger than the free disk space. */
   evictViews(): void {
     if (this.bytes === 0) return;
     for (const view of [...this.#views.keys()])
-      if (this.#nowMs() - view.readMs >= unreadMsMax && this.#holdsAny(view)) this.#evict(view);
+      if (this.#nowMs() - view.lastReadMs >= idleMsMax && this.#holdsAny(view)) this.#evict(view);
     while (this.#counters.heldBytes > this.#freeBytes() && this.evictOldest());
   }
 

@@ -3,7 +3,7 @@
 import type { Bytes } from '../../base/bytes.js';
 import { byteView } from '../../wire/lz.js';
 import { nodeIo } from '../node-io.js';
-import { Block, dictionaryIn, isIntact, readHead } from './block.js';
+import { Block, dictionaryIn, isIntact, readDictionaryBytes } from './block.js';
 import type { ListedFile } from './stopped-catalog.js';
 
 /** The minimum size of a read. */
@@ -20,23 +20,23 @@ export interface ListedBlock {
 }
 
 /**
- * Yields the file's blocks. `badCopy` is called for a damaged copy of the dictionary, which loses no rows if the other
- * copy is intact.
+ * Yields the file's blocks. `onBadCopy` is called for a damaged copy of the dictionary, which loses no rows if the
+ * other copy is intact.
  */
 export function* listedBlocks(
   path: string,
   { index, length }: ListedFile,
-  badCopy?: (offset: number, end: number) => void,
+  onBadCopy?: (offset: number, end: number) => void,
   io = nodeIo,
 ): Generator<ListedBlock> {
   const file = io.openNow(path, 'read');
   try {
     const block = new Block();
     const size = file.sizeNow();
-    let bytes: Bytes = readHead(file, index.dictionaryBytes);
+    let bytes: Bytes = readDictionaryBytes(file, index.dictionaryBytes);
     const dictionary = dictionaryIn(bytes);
     for (const { offset, end } of index.dictionaryCopies)
-      if (!isIntact(byteView(bytes), offset, end)) badCopy?.(offset, end);
+      if (!isIntact(byteView(bytes), offset, end)) onBadCopy?.(offset, end);
     let from = 0;
     let to = 0;
     for (let number = 0; number < index.count; number++) {

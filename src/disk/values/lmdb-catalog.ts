@@ -20,14 +20,14 @@ import { bootId } from '../platform.js';
 export type EntryVisitor = (name: Bytes, value: Bytes) => void;
 export type TreeName = 'records' | 'segments';
 
-const sumBytes = 4;
+const checksumBytes = 4;
 const checksumsKey = Buffer.from('checksums');
 const summaryKey = Buffer.from('committed');
 /** LMDB keys are limited to 1978 bytes. A longer key is stored as a prefix plus a hash. */
-const plainKeyBytesMax = 1024;
+const unhashedKeyBytesMax = 1024;
 
 const bufferOf = (bytes: Bytes): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-const sumOf = (name: Uint8Array, value: Uint8Array): number =>
+const checksumOf = (name: Uint8Array, value: Uint8Array): number =>
   checksum(value, 0, value.length, checksum(name, 0, name.length, 0));
 
 function uint32Bytes(number: number): Buffer {
@@ -36,14 +36,14 @@ function uint32Bytes(number: number): Buffer {
   return bytes;
 }
 
-const withSum = (name: Uint8Array, value: Uint8Array): Buffer =>
-  Buffer.concat([value, uint32Bytes(sumOf(name, value))]);
+const withChecksum = (name: Uint8Array, value: Uint8Array): Buffer =>
+  Buffer.concat([value, uint32Bytes(checksumOf(name, value))]);
 
 function storedName(name: Bytes): Buffer {
   const keyStart = name.indexOf(0) + 1;
-  if (name.length <= keyStart + plainKeyBytesMax) return bufferOf(name);
+  if (name.length <= keyStart + unhashedKeyBytesMax) return bufferOf(name);
   const hash = createHash('sha256').update(name.subarray(keyStart)).digest();
-  return Buffer.concat([name.subarray(0, keyStart + plainKeyBytesMax), hash]);
+  return Buffer.concat([name.subarray(0, keyStart + unhashedKeyBytesMax), hash]);
 }
 
 class Summary {
@@ -59,7 +59,7 @@ class Summary {
     const value = Buffer.alloc(12);
     value.writeDoubleLE(this.entries, 0);
     value.writeUInt32LE(this.#total, 8);
-    return withSum(summaryKey, value);
+    return withChecksum(summaryKey, value);
   }
 }
 
@@ -79,16 +79,16 @@ export function readLmdbCatalog(path: string, source: DatabaseSource, visit: Ent
   });
   const { hasSums, summary } = found;
   const seen = new Summary();
-  const checked = (name: Bytes, stored: Bytes) => {
-    const value = hasSums ? stored.subarray(0, -sumBytes) : stored;
-    const sum = sumOf(name, value);
-    if (hasSums && (stored.length < sumBytes || bufferOf(stored).readUInt32LE(value.length) !== sum))
+  const verifyEntry = (name: Bytes, stored: Bytes) => {
+    const value = hasSums ? stored.subarray(0, -checksumBytes) : stored;
+    const sum = checksumOf(name, value);
+    if (hasSums && (stored.length < checksumBytes || bufferOf(stored).readUInt32LE(value.length) !== sum))
       throw damagedEntry(name);
     seen.add(sum);
     return plainBytes(value);
   };
   file.scan('records', (name, stored) => {
-    const value = checked(name, stored);
+    const value = verifyEntry(name, stored);
     const keyEnd = 4 + bufferOf(value).readUInt32LE(0);
     const fullName = concatBytes([name.subarray(0, name.indexOf(0) + 1), value.subarray(4, keyEnd)]);
     // Without checksums, a damaged name can be detected only by comparing it with the key stored in the value.
@@ -97,7 +97,7 @@ export function readLmdbCatalog(path: string, source: DatabaseSource, visit: Ent
   });
   file.scan('segments', (name, stored) => {
     if (!checksumsKey.equals(name) && !summaryKey.equals(name))
-      visit(concatBytes([Uint8Array.of(0), name]), checked(name, stored));
+      visit(concatBytes([Uint8Array.of(0), name]), verifyEntry(name, stored));
   });
   if (isSalvage) return;
   // A crash during the first start may leave a catalog that lacks a tree.
@@ -118,8 +118,8 @@ export function writeLmdbCatalog(
 ): void {
   const summary = new Summary();
   const add = (tree: TreeName, name: Buffer, value: Uint8Array) => {
-    summary.add(sumOf(name, value));
-    put(tree, name, withSum(name, value));
+    summary.add(checksumOf(name, value));
+    put(tree, name, withChecksum(name, value));
   };
   entries.eachEntry((name, value) => {
     const key = name.subarray(name.indexOf(0) + 1);

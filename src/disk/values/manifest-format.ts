@@ -7,7 +7,7 @@
  * Numbers are little-endian. A frame's checksum is seeded with the salt and the frame's offset, so it is valid nowhere
  * else.
  *
- * Rule: the header's length is raised only after a sync. Anything wrong before it is damage. Beyond that length,
+ * Rule: the synced length advances only after a sync, so a bad frame below it is corruption. Beyond that length,
  * complete commits are valid, and the rest is a torn write.
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
@@ -54,22 +54,22 @@ export function decodeHeader(bytes: Bytes): Header | undefined {
 /** The length of the frame at the start of `bytes`. */
 export const frameBytesOf = (bytes: Bytes): number => frameHeaderBytes + (int32At(bytes, 4) & ~endsCommitBit);
 
-const sumOf = (frame: Bytes, offset: number, salt: number): number =>
+const frameChecksum = (frame: Bytes, offset: number, salt: number): number =>
   checksum(frame, 4, frame.length, (salt + offset) >>> 0) | 0;
 
 export const isValidFrame = (frame: Bytes, offset: number, salt: number): boolean =>
-  frame.length === frameBytesOf(frame) && int32At(frame, 0) === sumOf(frame, offset, salt);
+  frame.length === frameBytesOf(frame) && int32At(frame, 0) === frameChecksum(frame, offset, salt);
 
 export function sealFrame(frame: Bytes, offset: number, salt: number, endsCommit: boolean): Bytes {
   const { view } = byteView(frame);
   view.setInt32(4, (frame.length - frameHeaderBytes) | (endsCommit ? endsCommitBit : 0), true);
-  view.setInt32(0, sumOf(frame, offset, salt), true);
+  view.setInt32(0, frameChecksum(frame, offset, salt), true);
   return frame;
 }
 
 export const damagedAt = (offset: number): string => `the catalog is damaged at byte ${offset}`;
 
-/** Without an offset, a large value is kept in memory until it is written. */
+/** Builds an entry's `Value`. A large value that has no file offset yet is kept in memory until it is written. */
 export function entryValueOf(bytes: Bytes, offset?: number): Value {
   const { length } = bytes;
   if (length <= smallValueBytesMax) return bytes;
@@ -98,10 +98,10 @@ export interface ManifestContent extends Header {
 export type SkipListener = (from: number, to: number) => void;
 
 /**
- * Reads the manifest, and throws `DamagedFile` if it is damaged. With `skipped`, it continues past damaged frames,
- * which later frames have usually superseded.
+ * Reads the manifest, and throws `DamagedFile` if it is damaged. With `onSkip`, it continues past damaged frames, which
+ * later frames have usually superseded.
  */
-export function readManifest(path: string, source: DatabaseSource, skipped?: SkipListener): ManifestContent {
+export function readManifest(path: string, source: DatabaseSource, onSkip?: SkipListener): ManifestContent {
   const { sizeBytes } = source;
   const head = sizeBytes < headerBytes ? noBytes : source.read(0, headerBytes);
   const header = decodeHeader(head);
@@ -112,10 +112,10 @@ export function readManifest(path: string, source: DatabaseSource, skipped?: Ski
     const frame = offset + length > sizeBytes ? undefined : source.read(offset, length);
     return frame && isValidFrame(frame, offset, salt) ? frame : undefined;
   };
-  if (header === undefined && !(skipped && frameAt(headerBytes))) throw new DamagedFile(path, damagedAt(0));
-  if (sizeBytes < syncedBytes && !skipped)
+  if (header === undefined && !(onSkip && frameAt(headerBytes))) throw new DamagedFile(path, damagedAt(0));
+  if (sizeBytes < syncedBytes && !onSkip)
     throw new DamagedFile(path, `bytes ${sizeBytes} to ${syncedBytes} are missing`);
-  if (header === undefined) skipped?.(0, headerBytes);
+  if (header === undefined) onSkip?.(0, headerBytes);
   let length = syncedBytes;
   for (let at = length, frame = frameAt(at); frame !== undefined; frame = frameAt(at)) {
     at += frame.length;
@@ -125,11 +125,11 @@ export function readManifest(path: string, source: DatabaseSource, skipped?: Ski
   for (let at = headerBytes; at < length; ) {
     const frame = frameAt(at);
     if (frame !== undefined && applyFrame(frame, at, content)) at += frame.length;
-    else if (skipped === undefined) throw new DamagedFile(path, damagedAt(at));
+    else if (onSkip === undefined) throw new DamagedFile(path, damagedAt(at));
     else {
       const from = at++;
       while (at < length && !(mayBeginFrame(source, at) && frameAt(at))) at++;
-      skipped(from, at);
+      onSkip(from, at);
     }
   }
   return content;

@@ -87,7 +87,7 @@ export class Manifest {
       });
       flush();
       manifest.#writeNow(manifest.#header, 0, reserve);
-      manifest.#open.syncNow();
+      manifest.#openFile.syncNow();
       io.renameNow(tempPathOf(path), path);
       io.syncFolderNow(dirname(path));
     } finally {
@@ -103,8 +103,8 @@ export class Manifest {
   }
 
   /** Renames this file over `old`. If this fails, `old` is still in use. Otherwise the caller must sync the folder. */
-  async replace(old: Manifest, retry: RetryWrite | undefined, replaced: () => void): Promise<void> {
-    await writeWithReserve(this.#open, this.#header, 0, retry);
+  async replace(old: Manifest, retry: RetryWrite | undefined, onReplaced: () => void): Promise<void> {
+    await writeWithReserve(this.#openFile, this.#header, 0, retry);
     await this.sync();
     if (canMoveOpenFiles()) await this.io.rename(tempPathOf(this.path), this.path);
     else {
@@ -116,12 +116,12 @@ export class Manifest {
         throw cause;
       }
     }
-    this.#adoptValues();
-    replaced();
+    this.#switchValuesToDisk();
+    onReplaced();
     old.close();
   }
 
-  get #open(): OpenFile {
+  get #openFile(): OpenFile {
     check(this.#file !== undefined, 'the catalog is not used after it is closed');
     return this.#file;
   }
@@ -136,16 +136,16 @@ export class Manifest {
 
   readonly #read = ({ offset, length }: Pick<LargeValue, 'offset' | 'length'>): Bytes => {
     const bytes = new Uint8Array(length);
-    return length === 0 ? bytes : bytes.subarray(0, this.#open.readNow(bytes, 0, length, offset));
+    return length === 0 ? bytes : bytes.subarray(0, this.#openFile.readNow(bytes, 0, length, offset));
   };
 
   #writeNow(bytes: Bytes, offset: number, reserve: DiskReserve | undefined): void {
-    const write = () => this.#open.writeNow(bytes, offset);
+    const write = () => this.#openFile.writeNow(bytes, offset);
     try {
       write();
     } catch (cause) {
       if (reserve === undefined) throw cause;
-      reserve.retryOptional(cause, bytes.length, write);
+      reserve.retryOptionalWrite(cause, bytes.length, write);
     }
   }
 
@@ -153,20 +153,20 @@ export class Manifest {
   async commit(changes: readonly Page[], retry: RetryWrite | undefined): Promise<void> {
     await this.append(changes, retry);
     await this.sync();
-    this.#adoptValues();
-    // The header may lag. The next commit syncs it.
-    await writeFully(this.#open, this.#header, 0).catch((cause: unknown) => {
+    this.#switchValuesToDisk();
+    // Update the header without a sync. A stale header is safe, and the next commit syncs it.
+    await writeFully(this.#openFile, this.#header, 0).catch((cause: unknown) => {
       if (!isDiskFull(cause)) throw cause;
     });
   }
 
-  /** `read` supplies the large values that are no longer in memory. */
+  /** Appends the pages without syncing. `read` supplies the large values that are no longer in memory. */
   async append(pages: readonly Page[], retry: RetryWrite | undefined, read?: ReadLarge): Promise<void> {
-    for (const frame of this.#framesOf(pages, read)) await writeWithReserve(this.#open, frame, this.length, retry);
+    for (const frame of this.#framesOf(pages, read)) await writeWithReserve(this.#openFile, frame, this.length, retry);
   }
 
   async sync(): Promise<void> {
-    await this.#open.sync();
+    await this.#openFile.sync();
     this.syncedBytes = this.length;
   }
 
@@ -194,7 +194,7 @@ export class Manifest {
     }
   }
 
-  #adoptValues(): void {
+  #switchValuesToDisk(): void {
     for (const [large, offset] of this.#appendedValues.splice(0)) {
       large.bytes = undefined;
       large.offset = offset;

@@ -1,5 +1,5 @@
 /**
- * A member's values on disk, and the databases that the leader sends to replace them.
+ * Owns a member's value store, and installs the snapshot databases that the leader sends.
  *
  * Rule: values are never behind the snapshot that the log starts from. If a crash interrupts an installation, the next
  * start repeats it. The received database is kept until then.
@@ -35,7 +35,7 @@ export class MemberValues {
   async catchUp(index: number): Promise<boolean> {
     if (readRecordedNumber(this.store, appliedKey) >= index) return false;
     await this.restore(index).catch((cause: unknown) => {
-      throw cause instanceof BoltError ? new DamagedFile(this.#databaseOf(index), cause.message, { cause }) : cause;
+      throw cause instanceof BoltError ? new DamagedFile(this.#snapshotPathOf(index), cause.message, { cause }) : cause;
     });
     return true;
   }
@@ -51,18 +51,18 @@ export class MemberValues {
     return this.#restoring;
   }
 
-  /** Whether `close` can finish after a failed commit. It cannot during a restore, which waits for its commits. */
+  /** Whether `close` is safe after a failed commit. During a restore it would hang, waiting for that commit. */
   get canClose(): boolean {
     return !this.#isRestoring;
   }
 
   async #restore(index: number): Promise<void> {
-    const database = this.#databaseOf(index);
+    const database = this.#snapshotPathOf(index);
     await restoreValues({ values: this.store, folder: this.path, options: this.#options, path: database, index });
     await this.store.io.remove(database);
   }
 
-  #databaseOf(index: number): string {
+  #snapshotPathOf(index: number): string {
     return join(this.#snapFolder, snapDbName(index));
   }
 

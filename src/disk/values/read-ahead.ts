@@ -3,28 +3,28 @@
  * Ranges read in key order and files are in revision order, so the kernel sees random reads and rarely reads ahead.
  *
  * Rules:
- * - One read is in flight at most, so the log finds a free thread.
+ * - One read is in flight at most, so the WAL always has a free I/O thread.
  * - Prefetching may block the main thread's reads. So it runs no longer than those reads have already waited, plus a
- *   quarter of a second and one piece.
+ *   quarter of a second and one chunk.
  * - Prefetching continues only while the main thread still waits, and while all files fit in the page cache.
- * - Nothing depends on the result. A failure is left for the reader that needs those bytes.
+ * - Prefetching is best effort. Errors are ignored, and surface when the bytes are really read.
  */
 import type { Bytes } from '../../base/bytes.js';
 import { type Io, withFile } from '../io.js';
 import type { ValueFile } from './value-file.js';
 
-/** A read from the page cache takes a few microseconds, and copies several gigabytes a second. */
+/** A read slower than this is a cache miss. A hit takes a few microseconds, and copies several GB a second. */
 const cachedMsMax = (bytes: number) => 0.04 + bytes / 1e6;
-/** A preempted read looks like a wait, so a sample must contain several waits. */
+/** The window in which cache misses are counted. Several are required, because a preempted read looks like a miss. */
 const sample = { waitsMin: 16, readsMax: 256, msMax: 1000 };
-/** A piece cannot be canceled, and a quick one may have been cached. So all are small enough for the slowest disk. */
-const pieceBytes = 2 << 20;
-/** A longer wait counts only this much, because a throttled disk may still be paying for the last piece. */
+/** The size of one prefetch. It cannot be canceled, so it suits the slowest disk: a fast read may be a cache hit. */
+const chunkBytes = 2 << 20;
+/** The time budget for prefetching, earned by waits. Each wait is capped, as a prefetch may have throttled the disk. */
 const credit = { msMin: 50, msMax: 250, msMaxPerWait: 1 };
 /** Value files may take this share of the page cache. The rest is left for the log, and for copies of files. */
 const pageCacheShare = 0.75;
-/** If a file is cold again sooner than this, others are competing for the page cache. */
-const repeatMsMin = 60_000;
+/** A file is not reloaded sooner than this, because such a quick eviction means that the page cache is contended. */
+const reloadIntervalMsMin = 60_000;
 
 export type CachedFile = Pick<ValueFile, 'path' | 'file' | 'writtenBytes'>;
 
@@ -32,11 +32,11 @@ export class ReadAhead {
   readonly #queue = new Set<CachedFile>();
   /** The offset at which to resume each partly loaded file. */
   readonly #offsets = new WeakMap<CachedFile, number>();
-  readonly #triedMs = new WeakMap<CachedFile, number>();
-  #sampleMs = 0;
+  readonly #lastLoadMs = new WeakMap<CachedFile, number>();
+  #sampleStartMs = 0;
   #reads = 0;
   #waits = 0;
-  #waitedMs = 0;
+  #lastWaitMs = 0;
   #creditMs = credit.msMax;
   #running: Promise<void> | undefined;
   #isStopped = false;
@@ -57,23 +57,23 @@ export class ReadAhead {
 
   #observe(file: CachedFile, bytes: number, startedMs: number): void {
     const nowMs = this.io.nowMs();
-    if (++this.#reads > sample.readsMax || nowMs - this.#sampleMs > sample.msMax) {
-      this.#sampleMs = nowMs;
+    if (++this.#reads > sample.readsMax || nowMs - this.#sampleStartMs > sample.msMax) {
+      this.#sampleStartMs = nowMs;
       this.#reads = 1;
       this.#waits = 0;
     }
     if (nowMs - startedMs <= cachedMsMax(bytes) || ++this.#waits < sample.waitsMin) return;
-    this.#waitedMs = nowMs;
+    this.#lastWaitMs = nowMs;
     if (this.#running === undefined) {
       this.#creditMs = Math.min(this.#creditMs + Math.min(nowMs - startedMs, credit.msMaxPerWait), credit.msMax);
       if (this.#creditMs < credit.msMin) return;
     }
-    if (nowMs - (this.#triedMs.get(file) ?? Number.NEGATIVE_INFINITY) < repeatMsMin) return;
+    if (nowMs - (this.#lastLoadMs.get(file) ?? Number.NEGATIVE_INFINITY) < reloadIntervalMsMin) return;
     this.#queue.add(file);
     this.#running ??= this.#run();
   }
 
-  /** Resolves once no file is open, because Windows cannot move a folder with open files. */
+  /** Stops prefetching. Resolves once its file is closed, because Windows cannot move a folder with open files. */
   stop(): Promise<void> | undefined {
     this.#isStopped = true;
     return this.#running;
@@ -83,7 +83,7 @@ export class ReadAhead {
     for (const file of this.#queue) {
       if (await this.#load(file).catch(() => true)) {
         this.#offsets.delete(file);
-        this.#triedMs.set(file, this.io.nowMs());
+        this.#lastLoadMs.set(file, this.io.nowMs());
       }
       if (!this.#mayContinue()) break;
     }
@@ -92,15 +92,15 @@ export class ReadAhead {
   }
 
   /**
-   * Resolves to false if the rest of the file has to wait. It uses a descriptor of its own, because the store may close or
-   * delete the file meanwhile.
+   * Prefetches a file. Resolves to false if it had to pause before the end. Opens its own descriptor, because the store
+   * may close or delete the file meanwhile.
    */
   async #load(file: CachedFile): Promise<boolean> {
     if (!this.#mayRead(file)) return true;
     return withFile(this.io, file.path, 'read', async (opened) => {
       for (let at = this.#offsets.get(file) ?? 0, end = file.writtenBytes; at < end && this.#mayRead(file); ) {
         if (!this.#mayContinue()) return false;
-        const [startedMs, length] = [this.io.nowMs(), Math.min(pieceBytes, end - at)];
+        const [startedMs, length] = [this.io.nowMs(), Math.min(chunkBytes, end - at)];
         await opened.prefetch(at, length);
         at += length;
         this.#offsets.set(file, at);
@@ -111,7 +111,7 @@ export class ReadAhead {
   }
 
   #mayContinue(): boolean {
-    return this.#creditMs > 0 && this.io.nowMs() - this.#waitedMs <= sample.msMax;
+    return this.#creditMs > 0 && this.io.nowMs() - this.#lastWaitMs <= sample.msMax;
   }
 
   #mayRead(file: CachedFile): boolean {

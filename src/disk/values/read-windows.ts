@@ -7,7 +7,7 @@ import type { Io } from '../io.js';
 import type { CachedFile, ReadAhead } from './read-ahead.js';
 
 const windowBytesMax = 64 << 10;
-const windows = 16;
+const windowCount = 16;
 const empty = -1;
 
 /** The file to read. Bytes up to `writtenBytes` never change. */
@@ -18,17 +18,17 @@ export interface WindowSource extends CachedFile {
 export class ReadWindows {
   readonly #windowBytes: number;
   readonly #bytes: Bytes;
-  readonly #valueFiles = new Float64Array(windows).fill(empty);
+  readonly #fileNumbers = new Float64Array(windowCount).fill(empty);
   /** The file position and length of each window. */
-  readonly #positions = new Float64Array(windows);
-  readonly #lengths = new Float64Array(windows);
+  readonly #positions = new Float64Array(windowCount);
+  readonly #lengths = new Float64Array(windowCount);
 
   constructor(
     io: Io,
     private readonly reader: ReadAhead,
   ) {
     this.#windowBytes = io.scaled(windowBytesMax);
-    this.#bytes = new Uint8Array(this.#windowBytes * windows);
+    this.#bytes = new Uint8Array(this.#windowBytes * windowCount);
   }
 
   /** Copies [offset, end) of the file to `to`. Returns false when the bytes do not lie within one window. */
@@ -37,15 +37,15 @@ export class ReadWindows {
     const position = Math.floor(offset / windowBytes);
     const from = position * windowBytes;
     if (end > from + windowBytes) return false;
-    const window = (position + source.number) % windows;
+    const window = (position + source.number) % windowCount;
     const start = window * windowBytes;
-    const isCached = this.#valueFiles[window] === source.number && this.#positions[window] === position;
+    const isCached = this.#fileNumbers[window] === source.number && this.#positions[window] === position;
     if (!isCached || (this.#lengths[window] as number) < end - from) {
-      this.#valueFiles[window] = empty;
+      this.#fileNumbers[window] = empty;
       const length = Math.min(windowBytes, source.writtenBytes - from);
       this.#lengths[window] = this.reader.readNow(source, this.#bytes, start, length, from);
       this.#positions[window] = position;
-      this.#valueFiles[window] = source.number;
+      this.#fileNumbers[window] = source.number;
     }
     if ((this.#lengths[window] as number) < end - from) return false;
     to.set(this.#bytes.subarray(start + offset - from, start + end - from), at);

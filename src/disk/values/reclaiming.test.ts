@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { testIo } from '../fixtures/test-io.js';
-import { shareOf } from './debt.js';
+import { dutyCycleOf } from './debt.js';
 import { committed, openStoredValues, type StoredValuesOptions } from './stored-values.js';
 
 const valueBytes = 10_000;
@@ -69,7 +69,7 @@ test('files are compressed on a disk that has room for little more than a copy',
 
 test('the share of copies grows with their debt, and with a lack of space', () => {
   const share = (deadBytes: number, plainBytes: number, freeBytes = 1e6) =>
-    shareOf({ deadBytes, plainBytes, liveBytes: 800 }, { fileBytes: 100, freeBytes });
+    dutyCycleOf({ deadBytes, plainBytes, liveBytes: 800 }, { fileBytes: 100, freeBytes });
   deepEqual([share(0, 0), share(0, 400), share(0, 1600), share(0, 9000)], [1 / 16, 1 / 4, 1, 1]);
   deepEqual([share(400, 0), share(800, 0), share(0, 400, 3200)], [1 / 2, 1, 1]);
 });

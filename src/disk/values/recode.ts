@@ -1,6 +1,7 @@
 /**
- * Produces the content of a new value file from the remaining rows of others, and compresses it if that is worth it.
- * The dictionary is an even sample of the rows. It only reads, and usually runs in a thread: see `recoder.ts`.
+ * Copies the live rows of some value files into the content of a new one, compressed if that saves enough space. The
+ * dictionary is a uniform sample of the rows. This module writes no files, and usually runs in a thread: see
+ * `recoder.ts`.
  */
 import { type Bytes, concatBytes, noBytes } from '../../base/bytes.js';
 import type { Work } from '../../base/tasks/work.js';
@@ -53,21 +54,21 @@ export interface Piece {
   readonly plainBytes: number;
 }
 
-/** Yields the pieces only, for a thread that has nothing else to do. */
+/** Like `recodeInSlices`, but without the pauses. Used in a dedicated thread. */
 export function* recode(io: Io, task: RecodeTask): Generator<Piece, undefined> {
   for (const piece of recodeInSlices(io, task)) if (piece !== undefined) yield piece;
 }
 
-/** Also yields undefined, wherever a long step can pause without having a piece. */
+/** Yields the pieces of the new file, and undefined at each point where a long step can pause. */
 export function* recodeInSlices(io: Io, task: RecodeTask): Generator<Piece | undefined, undefined, undefined> {
   const { sources, liveBytes, compression, pieceBytes } = task;
   const readers = sources.map((source) => new SourceReader(io, source));
   const triesCompression = compression !== 'none' && liveBytes >= io.scaled(compressedBytesMin);
-  const packing = triesCompression ? yield* packingFor(readers, task) : undefined;
-  if (packing === undefined && compression === 'required') return;
-  const output = new Output(io, packing);
-  if (packing !== undefined) yield;
-  // A value of this size has a block to itself, and is compressed by itself.
+  const codec = triesCompression ? yield* tryCompression(readers, task) : undefined;
+  if (codec === undefined && compression === 'required') return;
+  const output = new OutputBuilder(io, codec);
+  if (codec !== undefined) yield;
+  // A value larger than this gets its own block, and is compressed separately.
   const largeBytes = Math.max(pieceBytes, blockBytesMax);
   let seenBytes = 0;
   for (const reader of readers) {
@@ -87,13 +88,13 @@ export function* recodeInSlices(io: Io, task: RecodeTask): Generator<Piece | und
   yield output.take();
 }
 
-interface Packing {
+interface Compression {
   readonly dictionary: Bytes;
   readonly compressor: Compressor;
 }
 
-/** Returns undefined unless a second sample shrinks enough with the first one as its dictionary. */
-function* packingFor(readers: readonly SourceReader[], task: RecodeTask): Work<Packing | undefined> {
+/** Builds a dictionary from one sample and tests it on another. Returns undefined if the ratio is too poor. */
+function* tryCompression(readers: readonly SourceReader[], task: RecodeTask): Work<Compression | undefined> {
   const sampler = new Sampler(readers, task.pieceBytes);
   const size = Math.min(dictionaryBytesMax, task.liveBytes >>> 5);
   const parts: Bytes[] = [];
@@ -168,7 +169,7 @@ class SourceReader {
     }
   }
 
-  /** The result is valid until the next call. */
+  /** Opens block `number`. The result is valid until the next call. */
   open(number: number, aheadBytes: number): Block {
     const [index, block, { path, length }] = [this.#index, this.#block, this.#source];
     if (index.dictionaryBytes > 0) this.#dictionary ??= dictionaryIn(this.#read(0, index.dictionaryBytes));
@@ -190,7 +191,7 @@ class SourceReader {
     return block.hasRow;
   }
 
-  /** The file is not kept open, because the thread may be ended at any time. */
+  /** Reads into the window. Reopens the file each time, because the thread may be terminated at any moment. */
   #read(offset: number, length: number): Bytes {
     if (this.#window.bytes.length < length) this.#window = byteView(new Uint8Array(length));
     this.#from = offset;
@@ -202,7 +203,7 @@ class SourceReader {
 
 const mismatch = () => new Error('a compressed block does not match its original');
 
-class Output {
+class OutputBuilder {
   readonly #compressor: Compressor | undefined;
   readonly #writer: BlockWriter;
   /** The dictionary, decoded as a reader of the file would decode it. */
@@ -216,10 +217,10 @@ class Output {
   #rows = 0;
   #plainBytes = 0;
 
-  constructor(io: Io, packing: Packing | undefined) {
-    this.#compressor = packing?.compressor;
-    this.#writer = new BlockWriter(16 << 10, packing !== undefined, io);
-    this.#bytes = packing ? encodeDictionary(packing.dictionary) : noBytes;
+  constructor(io: Io, codec: Compression | undefined) {
+    this.#compressor = codec?.compressor;
+    this.#writer = new BlockWriter(16 << 10, codec !== undefined, io);
+    this.#bytes = codec ? encodeDictionary(codec.dictionary) : noBytes;
     this.#dictionary = dictionaryIn(this.#bytes);
     this.#length = this.#end = this.#bytes.length;
   }
@@ -258,7 +259,7 @@ class Output {
     this.#verify(plain);
   }
 
-  /** The result is valid until the next row is added. */
+  /** Finishes and indexes the current block. Returns its bytes, which are valid until the next row is added. */
   #takeBlock(): Bytes {
     const writer = this.#writer;
     const plain = writer.slab.subarray(writer.start, writer.end);
@@ -270,7 +271,7 @@ class Output {
     return plain;
   }
 
-  /** Appends a block to the piece, and returns it in its place there. */
+  /** Appends a block to the piece, and returns a view of the appended bytes. */
   #store(block: Bytes): Bytes {
     if (this.#end + block.length > this.#bytes.length)
       this.#bytes = concatBytes([this.#bytes, new Uint8Array(Math.max(this.#end, block.length))]);

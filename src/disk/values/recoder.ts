@@ -3,7 +3,7 @@ import type { Io, RecodeWorker } from '../io.js';
 import { type Piece, type RecodeTask, recodeInSlices } from './recode.js';
 
 const inlineBytesMax = 512 << 10;
-/** The calling thread copies this much per turn, also of a single value. */
+/** The bytes that the calling thread copies per turn. A larger value is split across turns. */
 export const sliceBytes = 64 << 10;
 const idleMsMax = 2000;
 

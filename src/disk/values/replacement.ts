@@ -35,7 +35,8 @@ export function folderInUse(folder: string, io = nodeIo): string {
 }
 
 /**
- * `fill` writes everything to the new store and commits it, after `prepare` has put files into its folder. Nothing else may use `values` until the promise settles.
+ * Replaces the store with a new one. `prepare` puts files into the new folder, then `fill` writes and commits the data.
+ * Nothing else may use `values` until the promise settles.
  */
 export async function replaceValues(
   values: StoredValues,

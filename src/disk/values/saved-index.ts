@@ -37,10 +37,10 @@ const timeShareMax = 0.125;
 const retryDelayMs = 30_000;
 const tickMs = 500;
 /** How long to wait for a commit. A checkpoint is usable only once the values are committed up to its revision. */
-const commitMs = 200;
-const syncBytes = 8 << 20;
+const commitWaitMs = 200;
+const syncEveryBytes = 8 << 20;
 
-export const savedIndexIn = (valuesFolder: string): string => join(valuesFolder, 'index');
+export const savedIndexPath = (valuesFolder: string): string => join(valuesFolder, 'index');
 
 export interface IndexSaverDeps {
   readonly folder: string;
@@ -66,10 +66,10 @@ export class IndexSaver {
   /** Loads the checkpoint. Returns undefined if it is missing or does not match the values. */
   load(): SavedIndex | undefined {
     const { folder, values } = this.#deps;
-    const loaded = readIndex(savedIndexIn(folder), values);
+    const loaded = readIndex(savedIndexPath(folder), values);
     // Up to format 3, the file was one folder up.
-    for (const path of [`${savedIndexIn(folder)}.tmp`, savedIndexIn(join(folder, '..'))]) this.#io.removeNow(path);
-    if (loaded === undefined) this.#io.removeNow(savedIndexIn(folder));
+    for (const path of [`${savedIndexPath(folder)}.tmp`, savedIndexPath(join(folder, '..'))]) this.#io.removeNow(path);
+    if (loaded === undefined) this.#io.removeNow(savedIndexPath(folder));
     else this.#saved = { revision: loaded.revision, cost: 0, atMs: this.#io.nowMs() };
     return loaded && compactSaved(loaded, values);
   }
@@ -79,7 +79,7 @@ export class IndexSaver {
     this.#stopTimer = every(this.#io, tickMs, () => {
       const store = this.#running === undefined && this.#io.nowMs() >= this.#pausedUntilMs ? usableStore() : undefined;
       if (store === undefined || !this.#isDue(store)) return;
-      this.#running = this.#save(store, commitMs).then(() => {
+      this.#running = this.#save(store, commitWaitMs).then(() => {
         this.#running = undefined;
       });
     });
@@ -99,7 +99,7 @@ export class IndexSaver {
   }
 
   /** The cost of replaying everything appended since startup. */
-  get #cost(): number {
+  get #replayCost(): number {
     const { appendedBytes, appendedRows } = this.#deps.values;
     return appendedBytes + appendedRows * revisionBytes;
   }
@@ -110,17 +110,17 @@ export class IndexSaver {
     const isLargeEnough = values.sizeInUseBytes() + index.liveKeys * revisionBytes >= this.#io.scaled(replayBytesMin);
     if (saved === undefined || compactedRevision > saved.revision || this.#io.nowMs() - saved.atMs > ageMsMax)
       return isLargeEnough;
-    return this.#cost - saved.cost >= Math.max(this.#io.scaled(replayBytesMin), index.memoryBytes ?? 0);
+    return this.#replayCost - saved.cost >= Math.max(this.#io.scaled(replayBytesMin), index.memoryBytes ?? 0);
   }
 
   async #save(store: Store, delayMs: number): Promise<void> {
     const { folder, values, log } = this.#deps;
-    const path = savedIndexIn(folder);
+    const path = savedIndexPath(folder);
     const startedMs = this.#io.nowMs();
     try {
       const saved = indexToSave(store);
       if (saved === undefined) return;
-      const state = { revision: saved.revision, cost: this.#cost, atMs: startedMs };
+      const state = { revision: saved.revision, cost: this.#replayCost, atMs: startedMs };
       if (shouldRebuild(saved, values)) await this.#io.remove(path);
       else {
         await this.#write(`${path}.tmp`, saved);
@@ -152,7 +152,7 @@ export class IndexSaver {
           await writeFully(file, part, length);
           length += part.length;
         }
-        if (length - syncedLength < syncBytes) continue;
+        if (length - syncedLength < syncEveryBytes) continue;
         // One large sync at the end would hold up the log.
         await syncing;
         [syncing, syncedLength] = [file.sync().catch(() => {}), length];

@@ -71,7 +71,7 @@ export class ScanReader {
     if (this.hasBlock) this.block.seek(main, sub);
   }
 
-  /** Visits the rows that are live now. If `packed` is given, it takes the place of each value that is still compressed. */
+  /** Visits the rows that are live now. If `packed` is given, `visit` receives it instead of each compressed value. */
   visitRows<Packed = never>(endMain: number, visit: ValueVisitor<Bytes | Packed>, packed?: Packed): void {
     for (; this.hasBlock; this.nextBlock()) {
       const { block, valueFile, rowsBefore } = this;
@@ -109,7 +109,7 @@ export class ScanReader {
     this.#skippedBytes += rowHeaderBytes + this.block.valueLength;
   }
 
-  /** The cost of all that was skipped since the last call. */
+  /** Returns and resets the count of skipped bytes, which measures the scan's extra work. */
   takeSkippedBytes(): number {
     const bytes = this.#skippedBytes;
     this.#skippedBytes = 0;

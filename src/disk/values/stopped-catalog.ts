@@ -83,10 +83,10 @@ export class StoppedCatalog {
   }
 
   /** Visits all entries. Throws unless they match the last commit exactly. */
-  eachEntry(visit: EntryVisitor, skipped?: SkipListener): void {
+  eachEntry(visit: EntryVisitor, onSkip?: SkipListener): void {
     const [path, source] = [this.#path, this.#source];
-    if (isLmdb(path)) return readLmdbCatalog(path, source, visit, skipped !== undefined);
-    const { records, files } = readManifest(path, source, skipped);
+    if (isLmdb(path)) return readLmdbCatalog(path, source, visit, onSkip !== undefined);
+    const { records, files } = readManifest(path, source, onSkip);
     for (const table of [records, files]) {
       scanPages(table.snapshot(), noBytes, Uint8Array.of(0xff), (name, value) => {
         visit(
@@ -98,7 +98,7 @@ export class StoppedCatalog {
   }
 
   /** Visits the records, and returns the value files in the order of their revisions. */
-  verify(visit: RecordVisitor, skipped?: SkipListener): ListedFile[] {
+  verify(visit: RecordVisitor, onSkip?: SkipListener): ListedFile[] {
     const files: ListedFile[] = [];
     const byNumber = new Map<number, { index: BlockIndex; dropped: number[]; dropListsFound: number }>();
     this.eachEntry((name, value) => {
@@ -113,7 +113,7 @@ export class StoppedCatalog {
         file.dropListsFound++;
         eachRow(value, (row) => file.dropped.push(row));
       }
-    }, skipped);
+    }, onSkip);
     return files.sort(byFirstRevision);
   }
 }
@@ -122,13 +122,13 @@ export class StoppedCatalog {
 export function readCatalog(
   folder: string,
   visit: RecordVisitor = () => {},
-  skipped?: SkipListener,
+  onSkip?: SkipListener,
   io = nodeIo,
 ): ListedFile[] {
   const path = catalogIn(folder, io);
   const catalog = new StoppedCatalog(path, new DatabaseFile(path, io));
   try {
-    return catalog.verify(visit, skipped);
+    return catalog.verify(visit, onSkip);
   } finally {
     catalog.close();
   }

@@ -14,8 +14,8 @@ import { check } from '../../base/check.js';
 import { errorText } from '../../base/error-text.js';
 import { DiskCounters } from '../../base/metrics/counters.js';
 import type { DiskSpace } from '../../base/storage/disk-space.js';
-import { fullCaches } from '../../member/config/memory-plan.js';
-import type { PackedValue, RecordVisitor, ValueStore, ValueVisitor } from '../../mvcc/value-store.js';
+import { cacheSizesMax } from '../../member/config/memory-plan.js';
+import type { CompressedValue, RecordVisitor, ValueStore, ValueVisitor } from '../../mvcc/value-store.js';
 import { checksum } from '../checksum.js';
 import type { Io } from '../io.js';
 import { nodeIo } from '../node-io.js';
@@ -76,7 +76,7 @@ export class StoredValues implements ValueStore {
   readonly #unwrittenBytesMax: number;
   readonly #counters: DiskCounters;
   readonly #held: HeldFiles;
-  readonly #open: () => Content;
+  readonly #openContent: () => Content;
   #content: Content;
   /** The old files, if a failed `replace` left them in `#content`. `#held` owns and closes them. */
   #replaced: ValueFiles | undefined;
@@ -102,11 +102,11 @@ export class StoredValues implements ValueStore {
       Math.max(fileBytesMin, this.quotaBytes / 16),
     );
     this.#unwrittenBytesMax = options.unwrittenBytesMax ?? Number.POSITIVE_INFINITY;
-    const { cacheBytes = fullCaches.valueBytes } = options;
+    const { cacheBytes = cacheSizesMax.valueBytes } = options;
     this.#checksums = new ValueChecksums(() => this.#content.valueFiles.all, cacheBytes / 4);
     const freeBytes = () => options.reserve?.spareBytes() ?? freeBytesOf(folder, io);
     this.#held = new HeldFiles(freeBytes, () => io.nowMs(), this.#counters);
-    this.#open = () =>
+    this.#openContent = () =>
       openContent(options, cacheBytes, {
         io,
         folder,
@@ -118,9 +118,9 @@ export class StoredValues implements ValueStore {
         holdableBytes: () => nearQuotaShare * this.quotaBytes - this.sizeBytes(),
         isNearQuota: () => this.#isNearQuota(),
       });
-    this.#content = this.#open();
+    this.#content = this.#openContent();
     try {
-      this.#resume();
+      this.#prepareAppends();
     } catch (cause) {
       // The last block is damaged. Close the files, because the process keeps running while a repair quarantines them.
       this.#content.catalog.close();
@@ -134,8 +134,8 @@ export class StoredValues implements ValueStore {
   }
 
   /**
-   * Whether to reclaim space early, because monitoring for etcd compares the disk size with the quota. Reclaiming less
-   * than a tenth is not worth the copying, and gains nothing while a view holds the old files.
+   * Whether to reclaim space early, because etcd alerts compare the database size with the quota. Reclaiming under 10%
+   * is not worth the copying, and gains nothing while a view holds the old files.
    */
   #isNearQuota(): boolean {
     const size = this.sizeBytes();
@@ -168,9 +168,9 @@ export class StoredValues implements ValueStore {
     this.#scanBuffer = reader.buffer;
   }
 
-  scanPacked(main: number, sub: number, endMain: number, visit: ValueVisitor<Bytes | PackedValue>): void {
+  scanPacked(main: number, sub: number, endMain: number, visit: ValueVisitor<Bytes | CompressedValue>): void {
     const reader = this.#beginScan(main, sub);
-    reader.visitRows(endMain, visit, this.#checksums.follow(reader));
+    reader.visitRows(endMain, visit, this.#checksums.currentValueOf(reader));
     this.#scanBuffer = reader.buffer;
   }
 
@@ -218,11 +218,11 @@ export class StoredValues implements ValueStore {
       records: catalog.view(),
       nowMs: () => this.io.nowMs(),
       closed: () => {
-        this.#held.closed(view);
+        this.#held.removeView(view);
         if (!this.#held.hasViews) for (const close of this.#afterViews.splice(0)) close();
       },
     });
-    this.#held.opened(view, onEvicted);
+    this.#held.addView(view, onEvicted);
     return view;
   }
 
@@ -245,7 +245,7 @@ export class StoredValues implements ValueStore {
     return collector.isStopped ? undefined : valueFiles;
   }
 
-  /** Undefined while the store is closing or being replaced, and while a checkpoint replaces the manifest. */
+  /** The catalog's open file. Undefined while the store is closing, or the store or that file is being replaced. */
   get manifest(): Manifest | undefined {
     const { catalog } = this.#content;
     return this.files === undefined || catalog.isSwitching ? undefined : catalog.manifest;
@@ -312,7 +312,7 @@ export class StoredValues implements ValueStore {
     }
     this.#finishBlock();
     try {
-      if (valueFiles.last.index.count > 0) valueFiles.begin();
+      if (valueFiles.last.index.count > 0) valueFiles.rotate();
     } catch (cause) {
       this.io.soon(() => done(errorText(cause)));
       return;
@@ -344,16 +344,16 @@ export class StoredValues implements ValueStore {
     if (this.#held.hasViews) this.#afterViews.push(() => catalog.close());
     else catalog.close();
     swap();
-    this.#content = this.#open();
+    this.#content = this.#openContent();
     this.#replaced = undefined;
     this.#writer = this.#newWriter();
-    this.#resume();
+    this.#prepareAppends();
     // Complete pending defragmentations, because the old contents have been discarded.
-    collector.finish();
+    collector.finishRequests();
   }
 
   /** Prepares for appends at startup. They go to the last value file, and must follow its last revision. */
-  #resume(): void {
+  #prepareAppends(): void {
     const { valueFiles } = this.#content;
     const last = valueFiles.all.at(-1);
     if (last !== undefined && last.index.count > 0) {
@@ -367,7 +367,7 @@ export class StoredValues implements ValueStore {
         this.#writer.lastSub = this.#block.sub;
       }
     }
-    if (last === undefined || last.isCompressed || last.length >= this.#fileBytes) valueFiles.beginIfPossible();
+    if (last === undefined || last.isCompressed || last.length >= this.#fileBytes) valueFiles.tryRotate();
   }
 
   #finishBlock(): void {
@@ -377,7 +377,7 @@ export class StoredValues implements ValueStore {
     this.appendedBytes += writer.end - writer.start;
     this.appendedRows += writer.rows;
     changes.addBlock(valueFiles.last, writer);
-    if (valueFiles.last.length >= this.#fileBytes) valueFiles.beginIfPossible();
+    if (valueFiles.last.length >= this.#fileBytes) valueFiles.tryRotate();
   }
 
   /** Opens `#block` on the only block that can contain (main, sub), at any row. Returns its value file. */
@@ -403,7 +403,7 @@ export class StoredValues implements ValueStore {
     return valueFile;
   }
 
-  /** In a dense block, a row's position follows from its revision, so the block need not be read. */
+  /** Fast path: drops a row of a dense block without a read, because the revision gives the row's position. */
   #dropDense(main: number, sub: number, length: number): boolean {
     const { valueFiles, changes } = this.#content;
     const valueFile = valueFileOf(valueFiles.all, main, sub);

@@ -29,12 +29,11 @@ export class StoredView implements ValuesView {
   readonly #dropped = new Map<ValueFile, DroppedRows & { readonly bits: Uint32Array }>();
   #recordsClosed = false;
   #closed = false;
-  /** Time of the last read. */
-  readMs: number;
+  lastReadMs: number;
 
   constructor(deps: StoredViewDeps) {
     this.#deps = deps;
-    this.readMs = deps.nowMs();
+    this.lastReadMs = deps.nowMs();
     this.#reader = new ScanReader(
       deps.valueFiles,
       deps.unwritten,
@@ -63,13 +62,13 @@ export class StoredView implements ValuesView {
 
   /** Records activity for a caller that reads the files directly. Returns false if the view is closed. */
   markRead(): boolean {
-    this.readMs = this.#deps.nowMs();
+    this.lastReadMs = this.#deps.nowMs();
     return !this.#closed;
   }
 
   scan(main: number, sub: number, endMain: number, visit: ValueVisitor, lengthsOnly = false): void {
     check(!this.#closed, 'a view is not read after it is closed');
-    this.readMs = this.#deps.nowMs();
+    this.lastReadMs = this.#deps.nowMs();
     const reader = this.#reader;
     for (reader.begin(main, sub); reader.hasBlock; reader.nextBlock()) {
       const { block, valueFile, rowsBefore } = reader;

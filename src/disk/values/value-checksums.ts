@@ -1,20 +1,20 @@
 /**
- * Remembers the CRC-32C of values that are compressed one by one, so that a compaction can hash them without unpacking
- * them again.
+ * Caches the CRC-32C of individually compressed values, so that a compaction can hash them without unpacking them
+ * again.
  *
- * Rule: a checksum is used only for the stored bytes that it was computed from. It belongs to one file, and to the
- * checksum of its block, which each scan verifies. So a hash still shows a value that a copy or a repair has changed.
+ * Rule: a checksum is used only for the stored bytes that it was computed from. The cache is keyed by file and by block
+ * checksum, which each scan verifies. So the hash still detects a value that a copy or a repair changed.
  */
-import type { PackedValue } from '../../mvcc/value-store.js';
+import type { CompressedValue } from '../../mvcc/value-store.js';
 import { checksum } from '../checksum.js';
 import { packedBlock } from './block.js';
 import type { ScanReader } from './scan-reader.js';
 import type { ValueFile } from './value-file.js';
 
-/** A block's entry is its own checksum, followed by that of each value. */
+/** The size of a block's cache entry: the block's checksum, then one checksum per value. */
 const entryWords = 1 + packedBlock.rowsMax;
-/** A value whose checksum happens to be this is unpacked every time. */
-const unknown = 0;
+/** Marks an empty slot. A value whose real checksum is 0 is unpacked every time. */
+const notCached = 0;
 
 export class ValueChecksums {
   readonly #tables = new WeakMap<ValueFile, Uint32Array>();
@@ -24,12 +24,12 @@ export class ValueChecksums {
     private readonly bytesMax: number,
   ) {}
 
-  /** Returns an object that stands for the value at the reader's position, wherever the reader moves. */
-  follow(reader: ScanReader): PackedValue {
+  /** Returns a live handle to the reader's current value. It tracks the reader as it advances. */
+  currentValueOf(reader: ScanReader): CompressedValue {
     return new ScannedValue(reader, this);
   }
 
-  /** Undefined beyond `bytesMax`. No table is evicted, because each compaction scans all files in the same order. */
+  /** Returns the table, or undefined if it would exceed `bytesMax`. Eviction would thrash on sequential scans. */
   tableOf(valueFile: ValueFile): Uint32Array | undefined {
     if (!this.#tables.has(valueFile)) {
       const usedBytes = this.valueFiles().reduce((bytes, file) => bytes + (this.#tables.get(file)?.byteLength ?? 0), 0);
@@ -40,7 +40,7 @@ export class ValueChecksums {
   }
 }
 
-class ScannedValue implements PackedValue {
+class ScannedValue implements CompressedValue {
   #valueFile: ValueFile | undefined;
   #table: Uint32Array | undefined;
 
@@ -64,11 +64,11 @@ class ScannedValue implements PackedValue {
     if (table === undefined || block.position >= packedBlock.rowsMax) return this.#compute();
     const entry = blockNumber * entryWords;
     if (table[entry] !== storedChecksum) {
-      table.fill(unknown, entry, entry + entryWords);
+      table.fill(notCached, entry, entry + entryWords);
       table[entry] = storedChecksum;
     }
     const at = entry + 1 + block.position;
-    if (table[at] === unknown) table[at] = this.#compute();
+    if (table[at] === notCached) table[at] = this.#compute();
     return table[at] as number;
   }
 

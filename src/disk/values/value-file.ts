@@ -8,7 +8,7 @@ import type { ByteView } from '../../wire/lz.js';
 import { DamagedFile, damagedBytes, missingFileIn } from '../damage.js';
 import type { Io, OpenFile } from '../io.js';
 import { codeOf } from '../platform.js';
-import { type BlockWriter, dictionaryIn, readHead } from './block.js';
+import { type BlockWriter, dictionaryIn, readDictionaryBytes } from './block.js';
 import { BlockIndex, hasBit, packedEntryBytes } from './block-index.js';
 import type { UnwrittenBlock } from './write-blocks.js';
 
@@ -51,7 +51,7 @@ export class ValueFile {
   /** The compression dictionary, loaded on first use. */
   get dictionary(): ByteView | undefined {
     if (this.#dictionary !== undefined || !this.isCompressed) return this.#dictionary;
-    const head = readHead(this.file, this.index.dictionaryBytes);
+    const head = readDictionaryBytes(this.file, this.index.dictionaryBytes);
     this.#dictionary = dictionaryIn(head);
     if (this.#dictionary === undefined) throw damagedBytes(this.path, 0, head.length);
     return this.#dictionary;
@@ -69,7 +69,7 @@ export class ValueFile {
     return this.index.subOf(0);
   }
 
-  /** Compares both parts of the revision, because one main revision may span several files. */
+  /** Whether the first row is after (main, sub). `sub` matters, because a main revision may span several files. */
   beginsAfter(main: number, sub: number): boolean {
     return this.firstMain > main || (this.firstMain === main && this.firstSub > sub);
   }

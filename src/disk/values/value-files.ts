@@ -1,8 +1,8 @@
 /**
  * The store's value files, in order. Revisions are appended to the last one. When it is full, a new one follows.
  *
- * Rule: the catalog determines which files exist and how long each is. A start deletes or truncates everything else
- * that a crash has left.
+ * Rule: the catalog determines which files exist and how long each is. Startup deletes or truncates anything else that
+ * a crash left behind.
  */
 import { join } from 'node:path';
 import type { Io } from '../io.js';
@@ -15,7 +15,7 @@ export class ValueFiles {
   readonly #reserve: DiskReserve | undefined;
   readonly #all: ValueFile[] = [];
   #nextNumber = 1;
-  /** Size of all files but the last, including those replaced since the last `measure`. */
+  /** Size of all files but the last, including those replaced since the last `recomputeSize`. */
   #fullBytes = 0;
 
   constructor(
@@ -40,7 +40,7 @@ export class ValueFiles {
     }
     this.#all.sort((a, b) => a.firstMain - b.firstMain || a.firstSub - b.firstSub);
     this.#deleteUnknown();
-    this.measure();
+    this.recomputeSize();
   }
 
   #deleteUnknown(): void {
@@ -65,15 +65,15 @@ export class ValueFiles {
   }
 
   /** Starts a new file for further appends. */
-  begin(): void {
+  rotate(): void {
     this.#all.push(this.create());
-    this.measure();
+    this.recomputeSize();
   }
 
-  /** Like `begin`, but keeps appending to the last file if the disk is out of inodes. */
-  beginIfPossible(): void {
+  /** Like `rotate`, but keeps appending to the last file if the disk is out of inodes. */
+  tryRotate(): void {
     try {
-      this.begin();
+      this.rotate();
     } catch (cause) {
       if (!isDiskFull(cause) || this.#all.length === 0) throw cause;
     }
@@ -93,7 +93,7 @@ export class ValueFiles {
   }
 
   /** Recomputes the size without the files that were replaced. */
-  measure(): void {
+  recomputeSize(): void {
     this.#fullBytes = this.#all.slice(0, -1).reduce((bytes, { plainBytes }) => bytes + plainBytes, 0);
   }
 

@@ -1,7 +1,7 @@
 /**
  * A member's log on disk: recovers it at startup, appends to it, and reports when batches are durable.
  *
- * Rule: the process ends if the disk fails (`startWal`), so only a missing folder is reported.
+ * Rule: a disk failure exits the process (see `startWal`). The only error reported to the caller is a missing folder.
  */
 import { join } from 'node:path';
 import { errorText } from '../../base/error-text.js';
@@ -10,7 +10,7 @@ import { emptyLog, type RecoveredLog } from '../../member/log/recovered-log.js';
 import type { HardState } from '../../wire/raftpb/types.js';
 import type { WalBatch } from '../../wire/wal/batch.js';
 import type { LogFiles } from '../../wire/wal/entry-reader.js';
-import { damageAdvice, type OpenWal, type WalOpenError } from '../../wire/wal/open.js';
+import { damageAdvice, type OpenedWal, type WalOpenError } from '../../wire/wal/open.js';
 import { decodeMetadata, type WalMetadata } from '../../wire/wal/records.js';
 import type { WalWriter } from '../../wire/wal/writer.js';
 import { checksum } from '../checksum.js';
@@ -28,7 +28,7 @@ export type MemberLogOptions = Omit<WalOptions, 'persisted' | 'observe' | 'mayBl
 };
 
 /** Returns the member and cluster IDs in the log. Throws if they are missing. */
-export function identityOf({ tail }: OpenWal): WalMetadata {
+export function identityOf({ tail }: OpenedWal): WalMetadata {
   const identity = decodeMetadata(tail.metadata);
   if (identity === undefined) throw new DamagedFile(tail.directory, 'the log has no member ID');
   return identity;
@@ -40,7 +40,7 @@ export const recoveredOf = ({
   entries,
   omittedTo = 0,
   ambiguousTo = 0,
-}: OpenWal): RecoveredLog => ({
+}: OpenedWal): RecoveredLog => ({
   snapshot,
   hardState: hardState.term === 0 ? undefined : hardState,
   entries,
@@ -87,7 +87,7 @@ export class MemberLog {
         counters.recentSyncs.observe(tookMs);
         counters.walWriteSeconds.observe(tookMs / 1000);
         counters.walWriteBytes += bytes;
-        space?.logWritten(bytes);
+        space?.onLogWritten(bytes);
       },
     });
     if (!started.ok) throw damageOf(options.directory, started.refusal);
@@ -105,7 +105,7 @@ export class MemberLog {
       // Free the recovered entries. Raft has its own copy, but the host still references this array.
       wal.entries.length = 0;
       writer.release(index);
-      this.trimmer.released();
+      this.trimmer.onReleased();
       // Purge now unless the uploader needs the segments, because a bulk load writes gigabytes between periodic purges.
       if (this.trimmer.hold === undefined) purge(writer, options);
     };

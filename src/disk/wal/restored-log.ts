@@ -1,6 +1,6 @@
 /**
- * Recognizes the log of a member that was restored from a snapshot file. Like every log, it begins at the first entry.
- * But its entries do not contain the restored data.
+ * Recognizes the log of a member that was restored from a snapshot file. Such a log starts at the first entry like any
+ * other, but replaying it does not reproduce the restored data.
  *
  *     new member         entries with the first members, then requests
  *     restored member    entries with the first members, then a snapshot at the last of them, then requests
@@ -19,10 +19,10 @@ import type { RestoredSegment } from '../offline/copied-restore-plan.js';
 import { ReadOnlyDisk } from '../offline/read-only-disk.js';
 
 const disk = new ReadOnlyDisk();
-/** Most starts need only the first few records. */
+/** The read size. It is small, because startup usually needs only the first few records. */
 const windowBytes = 64 << 10;
 
-/** `directory` must contain the first log segment. */
+/** Whether a restore created the log. `directory` must still contain the first segment. */
 export function isRestoredLog(directory: string): boolean {
   const [first] = listSegments(disk.list(directory) ?? []).segments;
   return first !== undefined && readSegment(join(directory, first.name), false).restored !== undefined;
@@ -43,7 +43,7 @@ export function restoredSegmentIn(directory: string, { evenIfUsed = false } = {}
     restoredIndex: restored.index,
     lastIndex,
     isUnused,
-    // Our restore also puts the snapshot's digest into the ID.
+    // etcd derives the cluster ID from the voters alone. Quorate's restore also mixes in the snapshot's digest.
     isByEtcd: clusterId === clusterIdOf(restored.confState?.voters ?? []),
     later: second === undefined ? 'none' : isForeign(directory, second, found) ? 'foreign' : 'continuing',
   };

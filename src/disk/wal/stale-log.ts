@@ -1,6 +1,6 @@
 /**
- * A restore without `--wal-dir` puts its log into the data directory. If the member then starts with the `--wal-dir` that
- * it always had, it finds its old log there, and would apply that to the restored data a second time.
+ * A restore without `--wal-dir` puts its log into the data directory. If the member then starts with its usual
+ * `--wal-dir`, it finds the old log there, and would apply those entries to the restored data a second time.
  */
 
 import { Unservable } from '../../base/storage/unservable.js';
@@ -8,7 +8,7 @@ import { isFromBackup } from '../../member/log/recovered-log.js';
 import { withoutPayloads } from '../../wire/wal/replay.js';
 import { hasGoDatabase, isGoDataDir } from '../data-dir/go-data-dir.js';
 import { logFolderOf, valuesFolderOf } from '../data-dir/layout.js';
-import { appliedInDatabase } from '../offline/conversion.js';
+import { etcdAppliedIndexOf } from '../offline/conversion.js';
 import { openStoppedLog } from '../offline/stopped-log.js';
 import { folderInUse } from '../values/replacement.js';
 import { checkCatalog } from '../values/stopped-catalog.js';
@@ -26,7 +26,7 @@ export function rejectStaleLog(dataDir: string, walDir: string): void {
   if (restoredAt === undefined || restoredIndexOf(walDir) !== undefined) return;
   // A copied restore leaves both a database and a value store, and either may be the restored one.
   const applied = [
-    ...(hasGoDatabase(dataDir) ? [appliedInDatabase(dataDir)] : []),
+    ...(hasGoDatabase(dataDir) ? [etcdAppliedIndexOf(dataDir)] : []),
     ...(isGoDataDir(dataDir) ? [] : [checkCatalog(folderInUse(valuesFolderOf(dataDir)))]),
   ];
   if (applied.every((index) => index > restoredAt)) return;

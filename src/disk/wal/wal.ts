@@ -1,6 +1,5 @@
 /**
- * The log on this machine's disk: creates or opens it, writes to it, purges it, and ends the process when the disk
- * fails.
+ * Creates or opens the WAL, writes to it, purges old segments, and exits the process if the disk fails.
  *
  * A failed write or sync is never retried, except a write on a full disk (`space/reserved-disk.ts`). After a failure the kernel may mark pages as clean that never reached the
  * disk, so a second sync that succeeds proves nothing.
@@ -9,7 +8,7 @@ import type { Bytes } from '../../base/bytes.js';
 import type { Logger } from '../../base/logger.js';
 import type { DiskFailure } from '../../wire/wal/disk.js';
 import { segmentBytes as fullSegmentBytes } from '../../wire/wal/format.js';
-import { createWal, type OpenWal, openWalAt, type WalOpenError, walExists } from '../../wire/wal/open.js';
+import { createWal, type OpenedWal, openWalAt, type WalOpenError, walExists } from '../../wire/wal/open.js';
 import type { PayloadLimits, StartPosition } from '../../wire/wal/replay.js';
 import { WalWriter } from '../../wire/wal/writer.js';
 import { checksum } from '../checksum.js';
@@ -65,7 +64,7 @@ export interface WalOptions {
 export type WalStart =
   | {
       readonly ok: true;
-      readonly wal: OpenWal;
+      readonly wal: OpenedWal;
       readonly writer: WalWriter;
       readonly stop: (stopped: () => void) => void;
     }
@@ -109,7 +108,7 @@ export function startWal(options: WalOptions): WalStart {
   return { ok: true, wal, writer, stop };
 }
 
-function logOpened(wal: OpenWal, log: LogEvents): void {
+function logOpened(wal: OpenedWal, log: LogEvents): void {
   for (const path of wal.ignored) if (path !== logReserveName) log.warn('ignored file in WAL directory', { path });
   if (wal.repaired !== undefined) log.info('repaired', { ...wal.repaired, error: 'unexpected EOF' });
 }

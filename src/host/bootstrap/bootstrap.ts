@@ -102,7 +102,7 @@ async function hasNoQuota(
   return false;
 }
 
-/** Waits for the peers to confirm whether this member is new. */
+/** Creates a cluster, joins one, or replaces a lost member, once the peers confirm whether this member is new. */
 async function createOrJoin(options: BootstrapOptions): Promise<Bootstrap> {
   const { advertisePeerUrls, log, dialing, ports, replacement, walIdentity } = options;
   const config = await withResolver(
@@ -117,12 +117,15 @@ async function createOrJoin(options: BootstrapOptions): Promise<Bootstrap> {
   let isReplacing = false;
   if (members.length > 1) serveAsEmpty(ports, mayCreate ? clusterId : undefined, () => isReplacing);
   const hasOwnToken = options.token !== defaultClusterToken;
-  const decision = await pollPeers({ ...config, mayCreate, hasOwnToken, replaces: replacement !== undefined }, options);
+  const decision = await pollPeers(
+    { ...config, mayCreate, hasCustomToken: hasOwnToken, replacesLostMember: replacement !== undefined },
+    options,
+  );
   if (decision.kind === 'create') return { identity: { memberId: own.id, clusterId }, founders: members, members };
   if (decision.kind === 'join') return joinAs(decision, options);
   const { cluster } = decision;
   if (replacement === undefined)
-    throw alreadyBootstrapped(decision.kind === 'lost' ? decision.own : own, log, hasOtherIds(config, cluster));
+    throw alreadyBootstrappedError(decision.kind === 'lost' ? decision.own : own, log, hasOtherIds(config, cluster));
   isReplacing = true;
   if (decision.kind === 'lost')
     log.warn('this member has lost its data and is replacing itself', { 'lost-member-id': idToHex(decision.own.id) });
@@ -130,7 +133,7 @@ async function createOrJoin(options: BootstrapOptions): Promise<Bootstrap> {
   const http = { timeoutMs: options.requestTimeoutMs, dialing };
   // Check compatibility first, so that the old member is not removed for a replacement that cannot join.
   const others = cluster.members.filter((member) => decision.kind !== 'lost' || member !== decision.own);
-  const error = await incompatibilityWith(others, http, log);
+  const error = await checkCompatibility(others, http, log);
   if (error !== undefined && error.bound !== 'unknown') throw new Error(incompatible);
   const request = {
     own,
@@ -148,8 +151,8 @@ async function createOrJoin(options: BootstrapOptions): Promise<Bootstrap> {
   );
 }
 
-/** `mayRebuild` is true if the flags may describe a new cluster. */
-function alreadyBootstrapped({ id }: Member, log: Logger, mayRebuild = false): Error {
+/** Logs advice, and returns the error. `mayRebuild` adds a hint for an operator who may want a new cluster. */
+function alreadyBootstrappedError({ id }: Member, log: Logger, mayRebuild = false): Error {
   log.info('this member has run before, but its data is gone', {
     'what-to-do': 'check --data-dir; if the data is lost, start with --replace-lost-member',
   });
@@ -168,8 +171,8 @@ async function joinCluster(options: BootstrapOptions): Promise<Bootstrap> {
     () => [...cluster.members, ...config.members].flatMap(({ peerUrls }) => peerUrls),
     log,
   );
-  // etcd does not check this. An existing but empty log is safe: the member stopped before it acknowledged anything.
-  if (hasRun(own) && walIdentity?.memberId !== own.id) throw alreadyBootstrapped(own, log);
+  // Unlike etcd, reject a member that has run before, unless its log exists but is empty: it acknowledged nothing.
+  if (hasRun(own) && walIdentity?.memberId !== own.id) throw alreadyBootstrappedError(own, log);
   return joinAs({ cluster, own }, options);
 }
 
@@ -182,7 +185,7 @@ async function joinAs({ cluster, own }: JoinResult, options: BootstrapOptions): 
       `member ${idToHex(own.id)} was added as a voter: start it without --replica, or remove it and add it again with --replica`,
     );
   const others = cluster.members.filter(({ id }) => id !== own.id);
-  const error = await incompatibilityWith(others, { timeoutMs: requestTimeoutMs, dialing }, log);
+  const error = await checkCompatibility(others, { timeoutMs: requestTimeoutMs, dialing }, log);
   // A cluster that is still waiting for this member has no version yet.
   if (error !== undefined && (error.bound !== 'unknown' || replacement === undefined)) throw new Error(incompatible);
   if (cluster.members.filter(({ isLearner }) => isLearner).length > learnersMax) {
@@ -195,15 +198,15 @@ function bootstrapOf({ cluster, own }: JoinResult): Bootstrap {
   return { identity: { memberId: own.id, clusterId: cluster.id }, founders: [], members: cluster.members };
 }
 
-/** Tries first without resolving host names, because most clusters use the same names everywhere. */
+/** Calls `read` without DNS first, because the names usually match literally. On failure, retries with a resolver. */
 async function withResolver<T>(
   read: (resolve: Resolve) => Parsed<T>,
   urls: () => readonly string[],
   log: Logger,
 ): Promise<T> {
-  const plain = read(noResolve);
-  return plain.ok
-    ? plain.value
+  const unresolved = read(noResolve);
+  return unresolved.ok
+    ? unresolved.value
     : unwrap(read(await resolverFor(urls(), { log, canStop: (resolve) => read(resolve).ok })));
 }
 
@@ -224,7 +227,7 @@ function urlsOfOthers({ own, members }: InitialCluster): readonly string[] {
     .sort();
 }
 
-async function incompatibilityWith(others: readonly Member[], http: RequestOptions, log: Logger) {
+async function checkCompatibility(others: readonly Member[], http: RequestOptions, log: Logger) {
   const versions = await Promise.all(
     others.map(async (member) => {
       const body = parseJson((await fetchFromMember(member, '/version', http, log)) ?? '');

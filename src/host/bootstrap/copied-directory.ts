@@ -18,7 +18,7 @@ export interface ConfiguredMember {
   readonly isForced?: boolean;
 }
 
-/** Warns if the directory seems to be another member's. A name or a URL may change, but rarely both at once. */
+/** Warns of a copied directory if both the stored name and peer URLs differ from the flags. One alone may change. */
 export function warnIfCopied(
   { identity, values }: Pick<Storage, 'identity' | 'values'>,
   { name, advertisePeerUrls, isForced }: ConfiguredMember,

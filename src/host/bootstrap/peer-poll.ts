@@ -3,8 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { exponentialMs } from '../../base/backoff.js';
 import type { Logger } from '../../base/logger.js';
 import {
-  checkFirstStart,
   type Decision,
+  decideFirstStart,
   type FirstStart,
   findOwn,
   hasOtherToken,
@@ -17,14 +17,14 @@ import type { RequestOptions } from '../../net/http-client.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 import { currentStateOf, stateOf } from './peer-states.js';
 
-/** An unresponsive peer delays startup by one round. Its request stays open, so a late response still counts. */
+/** How long a round waits for responses. Requests stay open after that, so a late response still counts. */
 const roundMs = 2000;
 /** The timeout grows up to this limit, to allow for a slow name server. */
 const timeoutMsMax = 30_000;
 const pauseMsFirst = 25;
 const pauseMsMax = 250;
 const firstReportMs = 5000;
-const reportMs = 30_000;
+const reportIntervalMs = 30_000;
 
 export interface PollOptions {
   readonly dialing: SecureDialing;
@@ -40,7 +40,7 @@ export async function pollPeers(start: FirstStart, options: PollOptions): Promis
     const decision = await poll.round({ timeoutMs, dialing: options.dialing });
     if (decision.kind !== 'wait') return decision;
     if (performance.now() - startedMs >= reportAtMs) {
-      reportAtMs = performance.now() - startedMs + reportMs;
+      reportAtMs = performance.now() - startedMs + reportIntervalMs;
       options.log.warn('this member has no data; waiting for peers to confirm whether it has run before', {
         'waiting-for': decision.pending.map((member) => poll.reasonFor(member)),
         'what-to-do': 'start the other members; if most of them are lost for good, see docs/how-to/recovery.md',
@@ -56,9 +56,7 @@ type PollResult = PeerState | string | undefined;
 class PeerPoll {
   readonly #start: FirstStart;
   readonly #others: readonly Member[];
-  /**
-   * Each peer's reported state. It stays valid if the peer goes down, because it postdates this member's earlier runs.
-   */
+  /** Each peer's reported state. It stays valid if the peer goes down, as it is newer than our last run. */
   readonly #states = new Map<Member, PeerState>();
   readonly #errors = new Map<Member, string>();
 
@@ -73,11 +71,11 @@ class PeerPoll {
    */
   async round(http: RequestOptions): Promise<Decision> {
     await this.#pollEach(this.#others, (member) => stateOf(member, http));
-    const decision = checkFirstStart(this.#start, this.#states);
+    const decision = decideFirstStart(this.#start, this.#states);
     if (decision.kind !== 'wait') return decision;
     const running = this.#others.filter((member) => this.#states.get(member)?.kind === 'running');
     await this.#pollEach(running, (member) => currentStateOf(member, http));
-    return checkFirstStart(this.#start, this.#states);
+    return decideFirstStart(this.#start, this.#states);
   }
 
   reasonFor(member: Member): string {
@@ -102,7 +100,7 @@ class PeerPoll {
 
   #rankOf(state: PeerState | undefined): number {
     if (state?.kind !== 'running' || hasOtherToken(this.#start, state.cluster)) return 0;
-    const own = findOwn(this.#start.own, state.cluster.members, this.#start.replaces);
+    const own = findOwn(this.#start.own, state.cluster.members, this.#start.replacesLostMember);
     return own !== undefined && hasRun(own) ? 3 : state.isCurrent ? 2 : 1;
   }
 }

@@ -57,15 +57,15 @@ export interface EarlyPorts {
 }
 
 /** Responds to peers and probes until the server takes the ports over. */
-export function serveAsEmpty(ports: EarlyPorts, founds: ClusterId | undefined, isReplacing: () => boolean): void {
-  const headers = { [emptyHeader]: founds === undefined ? 'none' : idToHex(founds), Connection: 'close' };
+export function serveAsEmpty(ports: EarlyPorts, plannedId: ClusterId | undefined, isReplacing: () => boolean): void {
+  const headers = { [emptyHeader]: plannedId === undefined ? 'none' : idToHex(plannedId), Connection: 'close' };
   ports.servePeers(bodiless((_, respond) => respond(errorResponse(503, waitingText, headers))));
   ports.serveMetrics(bodiless(({ path }, respond) => respond(probeResponse(path, isReplacing()))));
 }
 
 /**
- * Serves the peers' startup requests before Raft runs here. Members that start together would otherwise wait for each
- * other's hash until their timeouts.
+ * Serves only `/members` and hash requests during the initial corruption check. Members that start together would
+ * otherwise wait for each other's hash until their timeouts.
  */
 export function serveWhileComparing(ports: Pick<EarlyPorts, 'servePeers'>, serve: Serve): void {
   const busy = errorResponse(503, 'this member is comparing its data with its peers', { Connection: 'close' });

@@ -14,7 +14,7 @@ import { loadMembers } from '../../member/records/recorded-members.js';
 import { fetchCluster } from '../../net/running-cluster.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 
-/** Short because lost members never respond, yet above the 2 s that TLS to another continent takes. */
+/** The peer request timeout. Short, as lost members never respond, but above the 2 s of intercontinental TLS. */
 const timeoutMs = 3500;
 
 function otherMembersOf({ identity, values }: Pick<Storage, 'identity' | 'values'>): readonly Member[] {
@@ -31,8 +31,8 @@ async function clusterSeenBy({ peerUrls }: Member, dialing: SecureDialing): Prom
 }
 
 /**
- * Rejects `--force-new-cluster` while other members of the cluster run. The forced member tells them that they have
- * been removed, which would stop a cluster that may be healthy. etcd does not check this.
+ * Rejects `--force-new-cluster` while other members of the cluster run. The forced member would tell them that they
+ * have been removed, which would stop a cluster that may be healthy. etcd does not check this.
  */
 export async function requireOthersStopped(storage: Storage, dialing: SecureDialing): Promise<void> {
   const others = otherMembersOf(storage);
@@ -81,8 +81,8 @@ export async function rejectLoneRestore(
     const ctl = shellCommand('quoratectl', { endpoints: others.join() || 'URL' });
     const removeStep = own === undefined ? '' : `${shellCommand(`${ctl} member remove`, idToHex(own.id))}, then `;
     const advice = `on another member: ${removeStep}${ctl} member add; start this one on an empty directory with --initial-cluster-state=existing`;
-    // The peers were restored from the same backup. This member could help elect a leader that lacks entries it has
-    // acknowledged.
+    // The peers were restored from the same backup. Restored a second time, this member could help elect a leader that
+    // lacks entries it has acknowledged.
     if (id === clusterId && own !== undefined && hasRun(own))
       throw new Unservable(
         `member ${idToHex(own.id)} has run in this cluster since the backup was restored, so starting it from the backup again would lose writes that it acknowledged`,

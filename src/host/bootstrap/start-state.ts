@@ -36,7 +36,7 @@ export interface StartStateDeps {
   readonly forceNewCluster: boolean;
   readonly dialing: SecureDialing;
   readonly peerUrls: readonly string[];
-  /** `--replace-lost-member`, with which a member's ID can change from one start to the next. */
+  /** True with `--replace-lost-member`. The member's ID can then change between starts. */
   readonly isReplacing: boolean;
   readonly initialCluster: () => string;
   /** Undefined for an in-memory member. */
@@ -47,7 +47,7 @@ export interface StartStateDeps {
 
 export async function startStateOf(storage: Storage, deps: StartStateDeps): Promise<StartState> {
   const stored = storage.takeRecovered();
-  const recovered = deps.directory?.opened(storage.identity, stored) ?? stored;
+  const recovered = deps.directory?.onLogOpened(storage.identity, stored) ?? stored;
   if (isEmpty(recovered)) {
     if (deps.forceNewCluster)
       deps.log.warn('--force-new-cluster found no data, so the cluster starts empty', { 'data-dir': deps.dataDir });
@@ -63,7 +63,7 @@ export async function startStateOf(storage: Storage, deps: StartStateDeps): Prom
   if (!deps.forceNewCluster) return { recovered, ...noBootstrap };
   await requireOthersStopped(storage, deps.dialing);
   deps.directory?.forceNewCluster();
-  return { recovered: await forceAlone(storage, recovered, deps.log), ...noBootstrap };
+  return { recovered: await persistSingleMemberLog(storage, recovered, deps.log), ...noBootstrap };
 }
 
 /** Whether the member has never persisted anything. */
@@ -84,7 +84,7 @@ function rejectForeignLog(stored: Identity, { identity, members }: Bootstrap, de
 }
 
 /** Rewrites the log for a cluster of one, and returns it once that is durable. */
-export async function forceAlone(
+export async function persistSingleMemberLog(
   storage: Pick<Storage, 'values' | 'identity' | 'append' | 'onPersisted'>,
   recovered: RecoveredLog,
   log: Logger,

@@ -18,7 +18,7 @@ export interface WaitingClients {
 export async function holdOrDisconnect({ isStarting, isServedElsewhere, pause, hold }: WaitingClients): Promise<void> {
   for (let wasServed = false; isStarting(); await pause()) {
     const isServed = await isServedElsewhere();
-    // Require two probes in a row, because a quorum that has just formed is about to let this member serve too.
+    // Disconnect only after two successful probes in a row. If the quorum just formed, this member will soon serve.
     hold(!(wasServed && isServed));
     wasServed = isServed;
   }

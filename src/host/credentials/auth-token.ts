@@ -10,7 +10,7 @@ import { JsonWebTokens, jwtAlgorithms } from './json-web-tokens.js';
 
 const invalidOptions = 'auth: invalid auth options';
 const jwtOptionNames = ['sign-method', 'pub-key', 'priv-key', 'ttl'];
-const jwtLifetime = '5m';
+const defaultJwtTtl = '5m';
 
 /** Returns undefined for simple tokens, which the member provides itself. Throws if the option is invalid. */
 export function tokensOf(option: string, log: Logger): Tokens | undefined {
@@ -45,7 +45,7 @@ function settingsOf(option: string, settings: readonly string[], log: Logger): R
 
 function jsonWebTokens(options: ReadonlyMap<string, string>, log: Logger): Tokens {
   const algorithm = options.get('sign-method') ?? '';
-  const lifetimeMs = parseDurationMs(options.get('ttl') || jwtLifetime);
+  const lifetimeMs = parseDurationMs(options.get('ttl') || defaultJwtTtl);
   const read = (name: string) => {
     const path = options.get(name);
     return path ? readFileSync(path) : undefined;

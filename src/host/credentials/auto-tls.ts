@@ -1,8 +1,8 @@
 /**
  * A member's self-signed certificate (`--auto-tls`, `--peer-auto-tls`), in `fixtures` in its data directory.
  *
- * It encrypts connections, but nobody can verify it without a copy of the file. As in etcd, a start reuses the files of
- * an earlier one. Unlike etcd, it replaces a certificate that has expired.
+ * It encrypts connections, but nobody can verify it without a copy of the file. As in etcd, existing files are reused
+ * at startup. Unlike in etcd, an expired certificate is replaced.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';

@@ -2,8 +2,8 @@
  * Signed tokens (JWT). They name the user and the auth revision of the login, so members need not remember them. After
  * any change of users, roles or permissions, they no longer give access to keys.
  *
- * Source: RFC 7515 and RFC 7518. The algorithm is configured. A token that names another one is invalid, so an attacker
- * can neither choose `none` nor have a public key used as a secret.
+ * Source: RFC 7515 and RFC 7518. The algorithm is configured. A token that names a different algorithm is invalid, so
+ * an attacker can neither choose `none` nor have a public key used as a secret.
  */
 import {
   constants,
@@ -90,7 +90,7 @@ export class JsonWebTokens implements Tokens {
     if (this.#signingKey !== undefined) this.#checkSigningKey(this.#signingKey);
   }
 
-  /** Tests the key at startup, because one that is too short would crash the process when a login is applied. */
+  /** Signs once at startup, because a key that is too short would crash the process when a login is applied. */
   #checkSigningKey(key: KeyObject): void {
     try {
       this.#sign(this.#header, key);
@@ -146,7 +146,7 @@ export class JsonWebTokens implements Tokens {
       throw new Error('token is malformed: token contains an invalid number of segments');
     if (decodePart(header, 'header').alg !== this.#options.algorithm)
       throw new Error('token is unverifiable: error while executing keyfunc: invalid signing method');
-    if (!this.#verifySignature(`${header}.${payload}`, bytesOf(signature, 'signature')))
+    if (!this.#verifySignature(`${header}.${payload}`, decodeBase64Url(signature, 'signature')))
       throw new Error('token signature is invalid');
     const { username, revision, exp, nbf } = decodePart(payload, 'claim');
     if (Date.now() < claimTimeMs(nbf, 0)) throw new Error('token has invalid claims: token is not valid yet');
@@ -165,7 +165,7 @@ export class JsonWebTokens implements Tokens {
   #verifySignature(text: string, signature: Buffer): boolean {
     const { family, digest } = this.#algorithm;
     const key = this.#verifyingKey;
-    // As in etcd, any length of salt is accepted, because several libraries sign with the longest one.
+    // Accept any salt length, as etcd does, because several libraries sign with the maximum length.
     const salt = family === 'PS' && { saltLength: constants.RSA_PSS_SALTLEN_AUTO };
     if (family !== 'HS') return verify(digest, Buffer.from(text), { key, ...paddings[family], ...salt }, signature);
     const expected = this.#sign(text, key);
@@ -227,13 +227,13 @@ function parseKey(file: Buffer, kind: 'private' | 'public', { family, curve }: K
 
 const encodePart = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
 
-function bytesOf(part: string, name: string): Buffer {
+function decodeBase64Url(part: string, name: string): Buffer {
   if (!/^[\w-]*$/.test(part)) throw new Error(`token is malformed: could not base64 decode ${name}`);
   return Buffer.from(part, 'base64url');
 }
 
 function decodePart(part: string, name: string): Readonly<Record<string, unknown>> {
-  const bytes = bytesOf(part, name);
+  const bytes = decodeBase64Url(part, name);
   try {
     // A JSON value that is not an object is treated as having no fields.
     return Object(JSON.parse(bytes.toString()));

@@ -29,7 +29,7 @@ export function watchPeerTrust({ client = {}, peer = {} }: MemberTls, urls: Urls
     return () => true;
   }
   if (!checksClients || !checksPeers || checksNames) return () => false;
-  // The listeners log the files that cannot be reloaded.
+  // Ignore reload errors here, because the listeners log them.
   const isShared = new FileBacked([client.ca, peer.ca], sharesCa, () => {});
   if (isShared.value)
     log.warn("the peer port accepts clients' certificates, and serves all data without checking permissions", {
@@ -39,7 +39,7 @@ export function watchPeerTrust({ client = {}, peer = {} }: MemberTls, urls: Urls
   return () => isShared.value;
 }
 
-/** A single server keeps the default peer URL, which no other machine can reach. */
+/** Whether `url` is a Unix socket or a loopback address, like the default peer URL of a standalone server. */
 function isLocal(url: string): boolean {
   const { host, path } = addressOfUrl(url);
   const ip = parseIp(host);

@@ -5,7 +5,7 @@ import { LogFile } from './log-file.js';
 import { DroppedLines } from './log-sink.js';
 import { LogWriter } from './log-writer.js';
 import { OldLogFiles, type Rotation } from './old-log-files.js';
-import { openStandard } from './open-logger.js';
+import { openStdioSink } from './open-logger.js';
 
 /** Lines are batched for this long, because one write costs more than formatting many lines. */
 const batchMs = 20;
@@ -19,13 +19,13 @@ export function openAuditFile(path: string, rotation: Rotation, log: Logger): { 
   const onError = (error: string) => log.warn('failed to rotate the log file', { output: path, error });
   const sink =
     path === 'stdout'
-      ? openStandard(path, dropped)
+      ? openStdioSink(path, dropped)
       : new LogWriter(new LogFile(path, new OldLogFiles(path, rotation), onError), dropped, batchMs);
   let last = { ms: 0, start: '' };
-  const write: AuditSink = (members) => {
+  const write: AuditSink = (jsonFields) => {
     const ms = Date.now();
     if (ms !== last.ms) last = { ms, start: `{"time":"${new Date(ms).toISOString()}",` };
-    sink.write(`${last.start}${members}}\n`, 'info');
+    sink.write(`${last.start}${jsonFields}}\n`, 'info');
   };
   const flush = () => {
     sink.flush?.();

@@ -30,7 +30,7 @@ export class Journal implements Sink {
   readonly #fallback: Sink;
   readonly #dropped: DroppedLines;
   #socket: Socket | undefined;
-  #dialAtMs = 0;
+  #nextDialMs = 0;
   /** Lines buffered while the socket is connecting. */
   #pending: { readonly line: string; readonly level: Level }[] = [];
 
@@ -51,7 +51,7 @@ export class Journal implements Sink {
     else this.#send(this.#socket, line, level);
   }
 
-  /** Flushes the lines that have not been handed to a connected socket. */
+  /** Writes the lines that are waiting for the connection to the fallback sink, and flushes it. */
   flush(): void {
     for (const { line, level } of this.#pending.splice(0)) this.#fallback.write(line, level);
     this.#fallback.flush?.();
@@ -59,8 +59,8 @@ export class Journal implements Sink {
 
   #dial(): Socket | undefined {
     const nowMs = performance.now();
-    if (nowMs < this.#dialAtMs) return undefined;
-    this.#dialAtMs = nowMs + redialMs;
+    if (nowMs < this.#nextDialMs) return undefined;
+    this.#nextDialMs = nowMs + redialMs;
     // The journal only reads, so it half-closes the connection immediately.
     const socket = connect({ path: this.#path, allowHalfOpen: true });
     socket.on('connect', () => {

@@ -32,7 +32,7 @@ export class LifecycleLog {
     readonly urls: MemberUrls,
   ) {}
 
-  /** The log and the values are open, and nothing has been applied yet. */
+  /** Called once the WAL and the value store are open, before any entry is applied. */
   opened({ memberId, clusterId }: Identity, { entries, hardState, snapshot }: RecoveredLog, forced: boolean): void {
     const ids = { 'cluster-id': idToHex(clusterId), 'local-member-id': idToHex(memberId) };
     if (entries.length === 0 && hardState === undefined && snapshot.index === 0) {

@@ -18,62 +18,63 @@ const closeFile = promisify(close);
 const checkIntervalMs = 1000;
 /** After a failure, rotation is not tried again for this long. */
 const rotateRetryMs = 60_000;
-/** Modes of new files. Sources: zap, and lumberjack for files that are rotated. */
-const plainMode = 0o666;
+/** Permissions of new log files: zap's without rotation, and lumberjack's with it. */
+const defaultMode = 0o666;
 const rotatedMode = 0o600;
 
 export class LogFile implements OpenFile {
   fd: number;
   size: number;
   readonly #path: string;
-  readonly #old: OldLogFiles | undefined;
+  readonly #oldFiles: OldLogFiles | undefined;
   readonly #onError: (error: string) => void;
   #inode: number;
-  #checkAtMs = 0;
+  #nextCheckMs = 0;
   #rotateAtMs = 0;
 
   /** Throws if the file cannot be opened. `onError` gets the reason if the file cannot be rotated. */
-  constructor(path: string, old: OldLogFiles | undefined, onError: (error: string) => void) {
+  constructor(path: string, oldFiles: OldLogFiles | undefined, onError: (error: string) => void) {
     this.#path = path;
-    this.#old = old;
+    this.#oldFiles = oldFiles;
     this.#onError = onError;
-    if (old !== undefined) mkdirSync(dirname(path), { recursive: true });
-    this.fd = openSync(path, 'a', old === undefined ? plainMode : rotatedMode);
+    if (oldFiles !== undefined) mkdirSync(dirname(path), { recursive: true });
+    this.fd = openSync(path, 'a', oldFiles === undefined ? defaultMode : rotatedMode);
     const { size, ino } = fstatSync(this.fd);
     this.size = size;
     this.#inode = ino;
-    void old?.prune();
+    void oldFiles?.prune();
   }
 
   prepare(bytes: number): Promise<void> | undefined {
     const nowMs = performance.now();
     const mustRotate = this.#isFull(bytes) && nowMs >= this.#rotateAtMs;
-    return nowMs >= this.#checkAtMs || mustRotate ? this.#check(nowMs, bytes) : undefined;
+    return nowMs >= this.#nextCheckMs || mustRotate ? this.#reopenOrRotate(nowMs, bytes) : undefined;
   }
 
   reopen(): void {
-    this.#checkAtMs = 0;
+    this.#nextCheckMs = 0;
   }
 
   #isFull(bytes: number): boolean {
-    return this.#old !== undefined && this.size > 0 && this.size + bytes > this.#old.rotation.bytesMax;
+    return this.#oldFiles !== undefined && this.size > 0 && this.size + bytes > this.#oldFiles.rotation.bytesMax;
   }
 
   /** Reopens the file if it was moved, and rotates it if it is full. */
-  async #check(nowMs: number, bytes: number): Promise<void> {
-    this.#checkAtMs = nowMs + checkIntervalMs;
+  async #reopenOrRotate(nowMs: number, bytes: number): Promise<void> {
+    this.#nextCheckMs = nowMs + checkIntervalMs;
     const stats = await stat(this.#path).catch(() => undefined);
     if (stats?.ino === this.#inode) this.size = stats.size;
     // If no new file can be opened, lines still go to the old one.
     else await this.#open(stats).catch(() => {});
-    if (this.#old !== undefined && stats !== undefined && this.#isFull(bytes)) await this.#rotate(this.#old, stats);
+    if (this.#oldFiles !== undefined && stats !== undefined && this.#isFull(bytes))
+      await this.#rotate(this.#oldFiles, stats);
   }
 
-  async #rotate(old: OldLogFiles, before: Stats): Promise<void> {
+  async #rotate(oldFiles: OldLogFiles, before: Stats): Promise<void> {
     try {
-      await rename(this.#path, old.nameAt(new Date()));
+      await rename(this.#path, oldFiles.nameAt(new Date()));
       await this.#open(before);
-      void old.prune();
+      void oldFiles.prune();
     } catch (cause) {
       this.#rotateAtMs = performance.now() + rotateRetryMs;
       this.#onError(errorText(cause));
@@ -85,7 +86,7 @@ export class LogFile implements OpenFile {
     const fd = await openFile(
       this.#path,
       'a',
-      (before?.mode ?? (this.#old === undefined ? plainMode : rotatedMode)) & plainMode,
+      (before?.mode ?? (this.#oldFiles === undefined ? defaultMode : rotatedMode)) & defaultMode,
     );
     const { size, ino, uid, gid } = fstatSync(fd);
     if (before !== undefined && (uid !== before.uid || gid !== before.gid))

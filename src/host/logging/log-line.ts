@@ -19,16 +19,16 @@ export type Entry = {
 export function jsonLine(entry: Entry): string {
   const logger = entry.logger === '' ? '' : `"logger":${JSON.stringify(entry.logger)},`;
   const head = `{"level":"${entry.level}","ts":"${entry.ts}",${logger}"caller":${JSON.stringify(entry.caller)}`;
-  const members = membersText(entry.fields, compact);
+  const fieldsJson = fieldsText(entry.fields, compact);
   const tail = entry.stacktrace === '' ? '' : `,"stacktrace":${JSON.stringify(entry.stacktrace)}`;
-  return `${head},"msg":${stringText(entry.msg)}${members === '' ? '' : `,${members}`}${tail}}\n`;
+  return `${head},"msg":${stringText(entry.msg)}${fieldsJson === '' ? '' : `,${fieldsJson}`}${tail}}\n`;
 }
 
 export function consoleLine(entry: Entry): string {
   const message = visibleText(withoutCredentials(entry.msg));
   const parts = [entry.ts, entry.level, entry.logger, entry.caller, message].filter((part) => part !== '');
-  const members = membersText(entry.fields, spaced);
-  if (members !== '') parts.push(`{${members}}`);
+  const fieldsJson = fieldsText(entry.fields, spaced);
+  if (fieldsJson !== '') parts.push(`{${fieldsJson}}`);
   return `${parts.join('\t')}\n${entry.stacktrace === '' ? '' : `${entry.stacktrace}\n`}`;
 }
 
@@ -39,8 +39,8 @@ interface Punctuation {
 const compact: Punctuation = { colon: ':', comma: ',' };
 const spaced: Punctuation = { colon: ': ', comma: ', ' };
 
-/** The members of a JSON object, without its braces. */
-function membersText(fields: Fields | undefined, punctuation: Punctuation): string {
+/** Formats `fields` as a JSON object, without the braces. */
+function fieldsText(fields: Fields | undefined, punctuation: Punctuation): string {
   let text = '';
   for (const key in fields) {
     const value = fields[key];
@@ -57,14 +57,14 @@ function valueText(value: FieldValue, punctuation: Punctuation): string {
   if (typeof value === 'bigint') return value.toString();
   if (value === null || typeof value !== 'object') return JSON.stringify(value) ?? 'null';
   if (isList(value)) return `[${value.map((item) => valueText(item, punctuation)).join(punctuation.comma)}]`;
-  return `{${membersText(value, punctuation)}}`;
+  return `{${fieldsText(value, punctuation)}}`;
 }
 
 /** Matches the usual strings, which need no escaping: printable ASCII without quotes, backslashes or a URL's `@`. */
-const plainText = /^[ !#-?A-[\]-~]*$/;
+const needsNoEscaping = /^[ !#-?A-[\]-~]*$/;
 
 const stringText = (text: string): string =>
-  plainText.test(text) ? `"${text}"` : visibleJson(JSON.stringify(withoutCredentials(text)));
+  needsNoEscaping.test(text) ? `"${text}"` : visibleJson(JSON.stringify(withoutCredentials(text)));
 
 function isList(value: readonly FieldValue[] | Fields): value is readonly FieldValue[] {
   return Array.isArray(value);

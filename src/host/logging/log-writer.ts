@@ -13,13 +13,13 @@ import { bufferBytesMax, type DroppedLines, type Sink } from './log-sink.js';
 
 const writeBytes = promisify(write);
 /** How long to wait at exit for the last background write. */
-const lastWriteMs = 1000;
+const exitWaitMs = 1000;
 const pollMs = 1;
 
 export interface OpenFile {
   readonly fd: number;
   size: number;
-  /** Called before each write. It may replace the descriptor. Returns undefined if there is nothing to wait for. */
+  /** Called before each write. It may reopen or rotate the file, and returns a promise if the write must wait. */
   prepare?(bytes: number): Promise<void> | undefined;
   reopen?(): void;
 }
@@ -32,10 +32,9 @@ export class LogWriter implements Sink {
   #pending: string[] = [];
   #pendingBytes = 0;
   #busy = false;
-  /** Bytes of the write in progress. */
-  #inFlight = 0;
+  #inFlightBytes = 0;
   /** True if a full disk left a partial line at the end of the file. */
-  #torn = false;
+  #hasPartialLine = false;
 
   /** Each write first waits `batchMs` for more lines. */
   constructor(file: OpenFile, dropped: DroppedLines, batchMs = 0) {
@@ -76,7 +75,7 @@ export class LogWriter implements Sink {
       } catch (cause) {
         this.#dropped.add(lines, errorText(cause));
       }
-      this.#inFlight = 0;
+      this.#inFlightBytes = 0;
     }
     this.#busy = false;
   }
@@ -85,25 +84,25 @@ export class LogWriter implements Sink {
     const lines = this.#pending;
     this.#pending = [];
     this.#pendingBytes = 0;
-    return { lines: lines.length, bytes: Buffer.from((this.#torn ? '\n' : '') + lines.join('')) };
+    return { lines: lines.length, bytes: Buffer.from((this.#hasPartialLine ? '\n' : '') + lines.join('')) };
   }
 
   async #append(bytes: Buffer): Promise<void> {
     for (let at = 0; at < bytes.length; ) {
-      this.#inFlight = bytes.length - at;
-      const { bytesWritten } = await writeBytes(this.#file.fd, bytes, at, this.#inFlight);
+      this.#inFlightBytes = bytes.length - at;
+      const { bytesWritten } = await writeBytes(this.#file.fd, bytes, at, this.#inFlightBytes);
       at += bytesWritten;
       this.#file.size += bytesWritten;
-      this.#torn = at < bytes.length;
+      this.#hasPartialLine = at < bytes.length;
     }
   }
 
   /** Waits for the write in progress by polling the file size, because the event loop has stopped. */
   #awaitWrite(): void {
-    if (this.#inFlight === 0) return;
-    const sizeAfter = this.#file.size + this.#inFlight;
-    const never = new Int32Array(new SharedArrayBuffer(4));
-    for (let ms = 0; ms < lastWriteMs && fstatSync(this.#file.fd).size < sizeAfter; ms += pollMs)
-      Atomics.wait(never, 0, 0, pollMs);
+    if (this.#inFlightBytes === 0) return;
+    const sizeAfter = this.#file.size + this.#inFlightBytes;
+    const sleepCell = new Int32Array(new SharedArrayBuffer(4));
+    for (let ms = 0; ms < exitWaitMs && fstatSync(this.#file.fd).size < sizeAfter; ms += pollMs)
+      Atomics.wait(sleepCell, 0, 0, pollMs);
   }
 }

@@ -63,24 +63,24 @@ export class LineLogger implements Logger {
   }
 
   debug(msg: string, fields?: Fields): void {
-    if (this.debugEnabled) this.#line('debug', msg, fields, this.debug);
+    if (this.debugEnabled) this.#writeLine('debug', msg, fields, this.debug);
   }
 
   info(msg: string, fields?: Fields): void {
-    this.#line('info', msg, fields, this.info);
+    this.#writeLine('info', msg, fields, this.info);
   }
 
   warn(msg: string, fields?: Fields): void {
-    this.#line('warn', msg, fields, this.warn);
+    this.#writeLine('warn', msg, fields, this.warn);
   }
 
   error(msg: string, fields?: Fields): void {
-    this.#line('error', msg, fields, this.error);
+    this.#writeLine('error', msg, fields, this.error);
   }
 
   /** Logs at a level that is chosen at run time. After a fatal line, the caller must end the process. */
   log(level: Level, msg: string, fields?: Fields): void {
-    this.#line(level, msg, fields, this.log);
+    this.#writeLine(level, msg, fields, this.log);
   }
 
   named(name: string): LineLogger {
@@ -101,11 +101,11 @@ export class LineLogger implements Logger {
     for (const sink of this.#core.sinks) sink.reopen?.();
   }
 
-  #line(level: Level, msg: string, fields: Fields | undefined, from: Caller): void {
+  #writeLine(level: Level, msg: string, fields: Fields | undefined, from: Caller): void {
     const { sinks, format } = this.#core;
     if (rank[level] < rank[this.#core.level]) return;
     const nowMs = performance.timeOrigin + performance.now();
-    const sample = this.#count(level + msg, nowMs);
+    const sample = this.#countSample(level + msg, nowMs);
     if (sample.count > sampleFirst && (sample.count - sampleFirst) % sampleThereafter !== 0) return;
     const isSevere = rank[level] >= rank.error;
     // Avoid capturing the stack for repeats: it is the most expensive part of a line, and an overloaded member repeats
@@ -125,7 +125,7 @@ export class LineLogger implements Logger {
     for (const sink of sinks) sink.write(line, level);
   }
 
-  #count(key: string, nowMs: number): Sample {
+  #countSample(key: string, nowMs: number): Sample {
     const { samples } = this.#core;
     let sample = samples.get(key);
     if (sample === undefined) {

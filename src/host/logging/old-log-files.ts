@@ -25,14 +25,13 @@ export interface Rotation {
 
 interface OldFile {
   readonly name: string;
-  /** The file name without `.gz`. */
-  readonly plainName: string;
+  readonly uncompressedName: string;
   readonly unixMs: number;
 }
 
 const dayMs = 24 * 60 * 60 * 1000;
 const minuteMs = 60_000;
-const compressed = '.gz';
+const gzipSuffix = '.gz';
 
 export class OldLogFiles {
   readonly rotation: Rotation;
@@ -67,13 +66,13 @@ export class OldLogFiles {
     const { filesMax, daysMax, compress } = this.rotation;
     const files = await this.#list();
     // A file and its compressed copy count as one.
-    const names = [...new Set(files.map(({ plainName }) => plainName))];
+    const names = [...new Set(files.map(({ uncompressedName }) => uncompressedName))];
     const kept = new Set(filesMax > 0 ? names.slice(0, filesMax) : names);
     const oldestMs = daysMax > 0 ? nowMs - daysMax * dayMs : Number.NEGATIVE_INFINITY;
-    for (const { name, plainName, unixMs } of files) {
+    for (const { name, uncompressedName, unixMs } of files) {
       const path = join(this.#dir, name);
-      if (!kept.has(plainName) || unixMs < oldestMs) await rm(path, { force: true });
-      else if (compress && name === plainName) await compressFile(path);
+      if (!kept.has(uncompressedName) || unixMs < oldestMs) await rm(path, { force: true });
+      else if (compress && name === uncompressedName) await compressFile(path);
     }
   }
 
@@ -81,12 +80,12 @@ export class OldLogFiles {
   async #list(): Promise<readonly OldFile[]> {
     const files: OldFile[] = [];
     for (const name of await readdir(this.#dir)) {
-      const plainName = name.endsWith(compressed) ? name.slice(0, -compressed.length) : name;
-      if (!plainName.startsWith(this.#prefix) || !plainName.endsWith(this.#extension)) continue;
-      const time = plainName.slice(this.#prefix.length, plainName.length - this.#extension.length);
+      const uncompressedName = name.endsWith(gzipSuffix) ? name.slice(0, -gzipSuffix.length) : name;
+      if (!uncompressedName.startsWith(this.#prefix) || !uncompressedName.endsWith(this.#extension)) continue;
+      const time = uncompressedName.slice(this.#prefix.length, uncompressedName.length - this.#extension.length);
       const [, day, hour, minute, second] = /^(\d{4}-\d\d-\d\d)T(\d\d)-(\d\d)-(\d\d\.\d{3})$/.exec(time) ?? [];
       const unixMs = Date.parse(`${day}T${hour}:${minute}:${second}Z`);
-      if (!Number.isNaN(unixMs)) files.push({ name, plainName, unixMs });
+      if (!Number.isNaN(unixMs)) files.push({ name, uncompressedName, unixMs });
     }
     return files.sort((a, b) => b.unixMs - a.unixMs);
   }
@@ -94,7 +93,7 @@ export class OldLogFiles {
 
 /** Compresses a file in Node's thread pool. Overwrites any partial output from an earlier process. */
 async function compressFile(path: string): Promise<void> {
-  const copy = `${path}${compressed}`;
+  const copy = `${path}${gzipSuffix}`;
   const { mode } = await stat(path);
   try {
     await pipeline(createReadStream(path), createGzip(), createWriteStream(copy, { mode }));

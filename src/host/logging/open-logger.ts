@@ -23,8 +23,8 @@ export interface LogSettings {
 export function openLogger({ level, format, outputs, rotation }: LogSettings): LineLogger {
   const sinks = outputs.map((output) => {
     const dropped = new DroppedLines((loss) => log.warn('lost log lines', { output, ...loss }));
-    if (output === 'stderr' || output === 'stdout') return standardSink(output, dropped);
-    if (output === journalOutput) return new Journal(standardSink('stderr', dropped), dropped);
+    if (output === 'stderr' || output === 'stdout') return sharedStdioSink(output, dropped);
+    if (output === journalOutput) return new Journal(sharedStdioSink('stderr', dropped), dropped);
     const old = rotation && new OldLogFiles(output, rotation);
     const onError = (error: string) => log.warn('failed to rotate the log file', { output, error });
     return new LogWriter(new LogFile(output, old, onError), dropped);
@@ -35,18 +35,18 @@ export function openLogger({ level, format, outputs, rotation }: LogSettings): L
 }
 
 /** All loggers of a process share these, so that their lines keep their order. */
-const standardSinks = new Map<string, Sink>();
+const stdioSinks = new Map<string, Sink>();
 
-function standardSink(name: 'stderr' | 'stdout', dropped: DroppedLines): Sink {
-  const sink = standardSinks.get(name) ?? openStandard(name, dropped);
-  standardSinks.set(name, sink);
+function sharedStdioSink(name: 'stderr' | 'stdout', dropped: DroppedLines): Sink {
+  const sink = stdioSinks.get(name) ?? openStdioSink(name, dropped);
+  stdioSinks.set(name, sink);
   return sink;
 }
 
-export function openStandard(name: 'stderr' | 'stdout', dropped: DroppedLines): Sink {
+export function openStdioSink(name: 'stderr' | 'stdout', dropped: DroppedLines): Sink {
   const fd = name === 'stdout' ? 1 : 2;
   const stats = fstatSync(fd);
-  // Node would write to a file synchronously.
+  // If the stream is redirected to a file, use our own writer, because Node would write synchronously.
   if (stats.isFile()) return new LogWriter({ fd, size: stats.size }, dropped);
   return new LogStream(process[name], dropped);
 }

@@ -1,4 +1,4 @@
-/** Reports why the process exits: in the log, and in plain words if a person is watching. */
+/** Reports why the process exits: in the log, and as plain text if stderr is a terminal. */
 import { isatty } from 'node:tty';
 import type { Fields, Level } from '../../base/logger.js';
 import { withoutCredentials } from '../../base/text/redact.js';
@@ -9,12 +9,12 @@ export interface Failure {
   readonly level: Level;
   readonly msg: string;
   readonly fields?: Fields | undefined;
-  /** For the terminal. The default is the field `error`, or else the message. */
+  /** The reason printed on the terminal. Defaults to `fields.error`, or else `msg`. */
   readonly cause?: string;
   readonly whatToDo: string;
 }
 
-/** The caller must exit afterwards. */
+/** Logs the failure, flushes the log, and prints it on a terminal. The caller must exit afterwards. */
 export function reportFailure(log: LineLogger, { level, msg, fields = {}, cause, whatToDo }: Failure): void {
   log.log(level, msg, { ...fields, 'what-to-do': whatToDo });
   log.flush();

@@ -1,4 +1,4 @@
-/** Records how long the garbage collector stops the process. */
+/** Records GC pause times. */
 import { constants, type PerformanceEntry, PerformanceObserver, performance } from 'node:perf_hooks';
 import { exponentialBuckets, HistogramVec } from '../../base/metrics/histogram.js';
 
@@ -28,7 +28,7 @@ export interface Pause {
 /** The number of recent pauses to keep, as in Go. */
 const recentMax = 256;
 
-export class GarbageCollections {
+export class GcStats {
   readonly seconds = new HistogramVec<CollectionKind>(exponentialBuckets(0.0001, 14));
   count = 0;
   totalMs = 0;

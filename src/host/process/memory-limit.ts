@@ -32,10 +32,10 @@ export function pageCacheBytes(read: Read = readOrEmpty, availableBytes = freeme
   return Math.min(availableBytes, ...unused);
 }
 
-/** Returns a function for the current limit, which Kubernetes and systemd can change in place. It is cheap to call. */
+/** Returns a cached getter for the memory limit, which Kubernetes and systemd can change at run time. */
 export const trackMemoryLimit = (): (() => number) => cached(memoryLimitBytes);
 
-/** Returns a function for the memory available to the page cache, capped at `limitBytes` minus this process's RSS. */
+/** Returns a getter for the memory available to the page cache, capped at `limitBytes` minus this process's RSS. */
 export function trackPageCache(limitBytes: () => number): () => number {
   return cached(() => {
     try {
@@ -47,7 +47,7 @@ export function trackPageCache(limitBytes: () => number): () => number {
   });
 }
 
-/** Returns a function for the memory that a proxy's connections may take: as much as those of a member without data. */
+/** Returns a getter for a proxy's connection memory budget, which equals that of a member without data. */
 export function trackConnectionBytes(): () => number {
   return cached(() => connectionBytesOf(memoryPlanOf({ memoryLimitBytes: memoryLimitBytes() })));
 }
@@ -60,10 +60,10 @@ function cached(measure: () => number): () => number {
   };
 }
 
-/** In version 1, only `memory.stat` shows the limit of a parent that the container does not see. */
+/** Parses a limit file or `memory.stat`. In cgroup v1, only the latter shows a limit set outside the container. */
 const parseLimit = (text: string): number => Number(/^hierarchical_memory_limit (\d+)$/m.exec(text)?.[1] ?? text);
 
-/** `groups` has lines such as `4:memory:/docker/1f2e` in version 1, and `0::/system.slice/quorate.service` in version 2. */
+/** Returns the limit files. `groups` has lines such as `4:memory:/docker/1f2e` (v1) or `0::/a.slice` (v2). */
 function limitFiles(groups: string): string[] {
   const [, v1] = /^\d+:(?:[^:\n]*,)?memory(?:,[^:\n]*)?:(.*)$/m.exec(groups) ?? [];
   if (v1 !== undefined) {

@@ -1,11 +1,11 @@
 /** Memory statistics for `/debug/vars`, named after Go's `runtime.MemStats`. Fields that V8 lacks are 0. */
 import { getHeapStatistics } from 'node:v8';
 import type { JsonOut } from '../../base/text/json.js';
-import type { GarbageCollections, Pause } from './garbage-collections.js';
+import type { GcStats, Pause } from './garbage-collections.js';
 
 const nanos = (ms: number) => BigInt(Math.round(ms * 1000)) * 1000n;
 
-export function memoryStats({ count, totalMs, recent }: GarbageCollections): JsonOut {
+export function memoryStats({ count, totalMs, recent }: GcStats): JsonOut {
   const heap = getHeapStatistics();
   const last = recent[(count - 1) % recent.length];
   const each = (read: (pause: Pause) => number) => Array.from({ length: 256 }, (_, i) => nanosOf(recent[i], read));

@@ -16,12 +16,12 @@ function reopenOnUse(name: 'stdout' | 'stderr', path: string): void {
   const inherited = Object.getOwnPropertyDescriptor(process, name)?.get;
   if (inherited === undefined) return;
   let stream: unknown;
-  Object.defineProperty(process, name, { get: () => (stream ??= reopened(path) ?? inherited.call(process)) });
+  Object.defineProperty(process, name, { get: () => (stream ??= reopenPipe(path) ?? inherited.call(process)) });
 }
 
-function reopened(path: string): Socket | undefined {
+function reopenPipe(path: string): Socket | undefined {
   try {
-    // A named pipe can get a new reader, and only Node's own stream goes on after an error.
+    // Reopen only anonymous pipes. A FIFO can get a new reader, and only Node's own stream survives a write error.
     if (!readlinkSync(path).startsWith('pipe:')) return undefined;
     return new Socket({ fd: openSync(path, constants.O_WRONLY), readable: false, writable: true });
   } catch {

@@ -10,7 +10,7 @@ import { readOrEmpty } from './memory-limit.js';
 
 export function processMemory(limitBytes: () => number, read = readOrEmpty, loadTrim = loadMallocTrim): ProcessMemory {
   let loaded: { readonly trim: (() => void) | undefined } | undefined;
-  // Most processes never need the native library.
+  // Load the native library lazily, because most processes never need it.
   const nativeTrim = () => {
     loaded ??= { trim: loadTrim() };
     return loaded.trim;

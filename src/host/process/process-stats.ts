@@ -10,7 +10,7 @@ import { redactArguments } from '../../base/text/redact.js';
 import type { ProcessStats } from '../../http/metrics/process-metrics.js';
 import type { ProcessView } from '../../server/endpoints.js';
 import { timestamp } from '../logging/log-line.js';
-import { GarbageCollections } from './garbage-collections.js';
+import { GcStats } from './garbage-collections.js';
 import { heapLimitBytesOf } from './garbage-limit.js';
 import { LoopDelay } from './loop-delay.js';
 import { memoryLimitBytes } from './memory-limit.js';
@@ -32,7 +32,7 @@ export class ProcessWatch implements ProcessView {
   readonly fdLimit = fdLimit();
   readonly #host: HostStats;
   readonly #delay = new LoopDelay();
-  readonly #collections = new GarbageCollections();
+  readonly #collections = new GcStats();
   readonly #virtualBytesMax = softLimit('Max address space');
 
   constructor(host: HostStats) {
@@ -58,7 +58,7 @@ export class ProcessWatch implements ProcessView {
       heapTotalBytes: memory.heapTotal,
       heapLimitBytes: heapLimitBytesOf(memoryLimitBytes()),
       externalBytes: memory.external,
-      collectionSeconds: this.#collections.seconds,
+      gcPauseSeconds: this.#collections.seconds,
       loopDelaySeconds: this.#delay.seconds,
       loopBusySeconds: performance.eventLoopUtilization().active / 1000,
       clientConnections: this.#host.clientConnections(),
@@ -88,7 +88,7 @@ export class ProcessWatch implements ProcessView {
   }
 }
 
-/** Since Linux 6.2, the folder's size is the number of open descriptors. Listing thousands of them takes milliseconds. */
+/** Counts open descriptors. Since Linux 6.2 the directory's size is the count, which avoids a slow listing. */
 function openFds(): number {
   const folder = '/proc/self/fd';
   try {
@@ -105,28 +105,28 @@ export function fdLimit(): number {
 /** Whether virtual memory can be reserved without limit: no rlimit applies, and the kernel overcommits. */
 export const canReserveFreely = (): boolean =>
   ['Max address space', 'Max data size'].every((name) => softLimit(name) === unlimited) &&
-  /^[01]/.test(proc('../sys/vm/overcommit_memory'));
+  /^[01]/.test(readProcFile('../sys/vm/overcommit_memory'));
 
 function softLimit(name: string): number {
-  const [, limit = '0'] = new RegExp(`^${name}\\s+(\\S+)`, 'm').exec(proc('limits')) ?? [];
+  const [, limit = '0'] = new RegExp(`^${name}\\s+(\\S+)`, 'm').exec(readProcFile('limits')) ?? [];
   return limit === 'unlimited' ? unlimited : Number(limit) || 0;
 }
 
 function virtualBytes(): number {
-  const [, kilobytes] = /^VmSize:\s+(\d+) kB/m.exec(proc('status')) ?? [];
+  const [, kilobytes] = /^VmSize:\s+(\d+) kB/m.exec(readProcFile('status')) ?? [];
   return Number(kilobytes ?? 0) * 1024;
 }
 
 /** The traffic of the whole network namespace, as in Go. */
 function networkBytes(): readonly [received: number, sent: number] {
-  const [names = [], values = []] = [...proc('net/netstat').matchAll(/^IpExt: (.*)$/gm)].map(([, row = '']) =>
+  const [names = [], values = []] = [...readProcFile('net/netstat').matchAll(/^IpExt: (.*)$/gm)].map(([, row = '']) =>
     row.split(' '),
   );
   const bytesOf = (name: string) => Number(values[names.indexOf(name)]) || 0;
   return [bytesOf('InOctets'), bytesOf('OutOctets')];
 }
 
-function proc(file: string): string {
+function readProcFile(file: string): string {
   try {
     return readFileSync(`/proc/self/${file}`, 'utf8');
   } catch {

@@ -12,7 +12,7 @@ import type { CallFrame, CpuProfile, HeapNode, HeapProfile, Profiler } from '../
 import type { Exchange, Receiver } from '../../http/exchange.js';
 import { cpuPprof, heapPprof } from './pprof-file.js';
 
-/** A long recording takes fewer samples per second, so that its profile stays small. */
+/** The sample limit of a CPU profile. A long recording lowers its sampling rate to stay within it. */
 const samplesMax = 10_000;
 const intervalMicrosMin = 1000;
 /** The average number of bytes between heap samples. Go uses 512 KiB, but our heaps are usually small. */
@@ -24,13 +24,13 @@ export type SourceOf = (frame: CallFrame) => Pick<CallFrame, 'url' | 'lineNumber
 export class V8Profiler implements Profiler {
   readonly pprof = { cpu: cpuPprof, heap: heapPprof };
   readonly #sourceOf: SourceOf;
-  readonly #heap = new Session();
+  readonly #heapSession = new Session();
   #isRecording = false;
 
   constructor(sourceOf: SourceOf) {
     this.#sourceOf = sourceOf;
-    this.#heap.connect();
-    this.#heap.post('HeapProfiler.startSampling', { samplingInterval: heapIntervalBytes });
+    this.#heapSession.connect();
+    this.#heapSession.post('HeapProfiler.startSampling', { samplingInterval: heapIntervalBytes });
   }
 
   recordCpu(seconds: number, done: (profile: CpuProfile) => void): (() => void) | undefined {
@@ -60,7 +60,7 @@ export class V8Profiler implements Profiler {
   heap(): HeapProfile {
     let head: HeapNode | undefined;
     // The callback runs before `post` returns.
-    this.#heap.post('HeapProfiler.getSamplingProfile', (_, { profile }) => {
+    this.#heapSession.post('HeapProfiler.getSamplingProfile', (_, { profile }) => {
       head = profile.head;
     });
     check(head !== undefined, 'heap sampling has been running since startup');

@@ -1,2 +1,2 @@
-/** The diagnostics channel that tells other code in this process that the server is ready, such as the image's health check. */
+/** The diagnostics channel that announces readiness in-process, for example to the image's health check. */
 export const readyChannel = 'quorate:ready';

@@ -20,7 +20,7 @@ const isWindows = (): boolean => process.platform === 'win32';
 /** The exit code that a shell reports for a process killed by `signal`. */
 const exitCodeOf = (signal: Signal): number => 128 + constants.signals[signal];
 
-/** Calls `stop` once, and waits for it without a timeout. */
+/** On the first signal, calls `stop`, waits for it without a timeout, and exits. */
 export function stopOnSignals(log: Logger, stop: () => Promise<void>): void {
   const signals: readonly Signal[] = isWindows() ? ['SIGINT', 'SIGTERM', 'SIGBREAK', 'SIGHUP'] : ['SIGINT', 'SIGTERM'];
   const handle = (signal: Signal) => {
@@ -41,8 +41,8 @@ export function stopOnSignals(log: Logger, stop: () => Promise<void>): void {
 const hasNoTerminal = (): boolean => !isWindows() && ![0, 1, 2].some((descriptor) => isatty(descriptor));
 
 /**
- * Node undoes `nohup` at its start, because it resets all signals. But bash and zsh name the program that they have started
- * in `_`, and a script that runs under `nohup` ignores SIGHUP itself.
+ * Detects `nohup` indirectly, because Node resets all signal handlers at startup. bash and zsh set `$_` to the command
+ * that they ran, and a parent script under `nohup` still ignores SIGHUP.
  */
 const isUnderNohup = (): boolean =>
   hasNoTerminal() && (process.env._?.endsWith('/nohup') === true || parentIgnoresHangup());
@@ -55,10 +55,10 @@ function parentIgnoresHangup(): boolean {
   }
 }
 
-/** Decided once by `honorNohup`, because the terminal and the parent may be gone later. */
+/** Whether SIGHUP is ignored. `honorNohup` sets it once, because the terminal and the parent may be gone later. */
 export let outlivesHangup = false;
 
-/** Ignores SIGHUP under `nohup`. If unsure, a server stays, but a client exits: it may hold a dead script's lock. */
+/** Ignores SIGHUP under `nohup`. If unsure, servers ignore it, but clients exit, to free any lock they hold. */
 export function honorNohup(role: 'server' | 'client'): void {
   outlivesHangup = role === 'server' ? hasNoTerminal() : isUnderNohup();
   if (outlivesHangup) process.on('SIGHUP', () => {});

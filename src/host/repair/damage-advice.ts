@@ -34,8 +34,8 @@ interface ExitContext {
 }
 
 /** Returns the error that a member exits with, or undefined for a clean exit. */
-export function failureOf(ending: StopReason, { directory, autoRepair, hasServer }: ExitContext): unknown {
-  switch (ending.kind) {
+export function exitErrorOf(stopReason: StopReason, { directory, autoRepair, hasServer }: ExitContext): unknown {
+  switch (stopReason.kind) {
     case 'requested':
       return undefined;
     case 'removed': {
@@ -45,15 +45,15 @@ export function failureOf(ending: StopReason, { directory, autoRepair, hasServer
         : new Unservable(why, 'its files are unchanged; move the data directory aside before you add the member again');
     }
     case 'failed':
-      return ending.cause;
+      return stopReason.cause;
     case 'diskFull':
-      return new DiskFull(ending.path);
+      return new DiskFull(stopReason.path);
     case 'diverged':
-      return new Unservable(ending.conflict.error, conflictAdvice);
+      return new Unservable(stopReason.conflict.error, conflictAdvice);
     case 'damaged':
       return new DamagedFile(
-        ending.damage.path,
-        ending.damage.error,
+        stopReason.damage.path,
+        stopReason.damage.error,
         directory && { advice: adviceFor(directory, autoRepair) },
       );
   }

@@ -19,7 +19,7 @@ import type { SnapshotStore } from '../../net/peers/peer-deps.js';
 /** Smaller changes in free space are ignored, because other programs can cause them. */
 const freedBytesMin = 1 << 20;
 
-/** Returns `receiver` itself unless a repair is under way. */
+/** During a repair, wraps `receiver` so that its errors appear in the repair status. Otherwise returns it unchanged. */
 export function reportingReceiver(
   receiver: DatabaseReceiver,
   directory: RepairDirectory | undefined,
@@ -29,9 +29,9 @@ export function reportingReceiver(
   const { progress, options } = directory;
   const freeBytes = freeBytesOf(snapFolderIn(options), io);
   // Keep reporting the failure until noticeably more space is free.
-  if (freeBytes > (progress.status?.freeBytes ?? 0) + freedBytesMin) progress.unblocked();
+  if (freeBytes > (progress.status?.freeBytes ?? 0) + freedBytesMin) progress.clearFailure();
   const report = (error: string) =>
-    progress.blocked(isDiskFullText(error) ? noSpaceFailure : 'the received database was refused', freeBytes);
+    progress.recordFailure(isDiskFullText(error) ? noSpaceFailure : 'the received database was refused', freeBytes);
   return {
     write: (piece, done) =>
       receiver.write(piece, (error) => {
@@ -40,7 +40,7 @@ export function reportingReceiver(
       }),
     finish: (done) =>
       receiver.finish((error) => {
-        if (error === undefined) progress.unblocked();
+        if (error === undefined) progress.clearFailure();
         else report(error);
         done(error);
       }),
@@ -86,7 +86,7 @@ function countingReceiver(
 ): DatabaseReceiver {
   makeDurableFolders(snapFolderIn(options), io);
   const receiver = new ReceivedDatabase(snapFolderIn(options), index, { io, counters }, transfer);
-  // An earlier snapshot of this index may be the damaged one.
+  // Overwrite any existing snapshot with this index, because it may be the damaged file.
   receiver.replacesExisting = true;
   let receivedBytes = 0;
   return {
@@ -123,14 +123,15 @@ export function reportingFileReceiver(
   if (receiver === undefined || directory?.progress.isActive !== true) return receiver;
   const { progress, options } = directory;
   const report = (cause: unknown) => {
-    if (isDiskFullText(errorText(cause))) progress.blocked(noSpaceFailure, freeBytesOf(snapFolderIn(options), io));
+    if (isDiskFullText(errorText(cause)))
+      progress.recordFailure(noSpaceFailure, freeBytesOf(snapFolderIn(options), io));
     throw cause;
   };
   const count = (bytes: number) => progress.update({ receivedBytes: (progress.status?.receivedBytes ?? 0) + bytes });
   return {
     async begin(lengths) {
       const result = await receiver.begin(lengths).catch(report);
-      progress.unblocked();
+      progress.clearFailure();
       progress.update({ receivedBytes: 0 });
       return result;
     },

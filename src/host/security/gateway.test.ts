@@ -76,7 +76,7 @@ test('CVE-2020-15114: while it runs', async () => {
   const good = at('127.0.0.1', await listen(createServer((socket) => socket.end('from the cluster'))));
   for (const listen of ['127.0.0.1', '0.0.0.0']) {
     const gateway = await gatewayOn(listen);
-    const { port } = gateway.own;
+    const { port } = gateway.ownAddress;
     const names = { '_etcd-client._tcp.loop.test': [{ name: 'localhost', port, priority: 0, weight: 0 }] };
     await using nameServer = await NameServer.start(names);
     const dns = new Resolver();
@@ -85,10 +85,10 @@ test('CVE-2020-15114: while it runs', async () => {
     const bySrv = (await srv.lookUp()) ?? [];
     for (const loop of [at('127.0.0.1', port), at('localhost', port), at('::ffff:127.0.0.1', port), ...bySrv]) {
       log.lines.length = 0;
-      await gateway.use([{ ...loop, priority: 0 }]);
+      await gateway.setEndpoints([{ ...loop, priority: 0 }]);
       equal(await greet(port), '');
       match(String(log.find('deactivated endpoint')?.error), /should not resolve to the gateway listen addr/);
-      await gateway.use([loop, good]);
+      await gateway.setEndpoints([loop, good]);
       deepEqual([await greet(port), await greet(port)], ['from the cluster', 'from the cluster']);
     }
   }
@@ -97,9 +97,9 @@ test('CVE-2020-15114: while it runs', async () => {
 test('CVE-2020-15114: two gateways that forward to each other', async () => {
   const [one, other] = [await gatewayOn('127.0.0.1', 300), await gatewayOn('127.0.0.1', 300)];
   const before = sockets();
-  await one.use([at('127.0.0.1', other.own.port)]);
-  await other.use([at('127.0.0.1', one.own.port)]);
-  equal(await greet(one.own.port), '');
+  await one.setEndpoints([at('127.0.0.1', other.ownAddress.port)]);
+  await other.setEndpoints([at('127.0.0.1', one.ownAddress.port)]);
+  equal(await greet(one.ownAddress.port), '');
   // Connections would otherwise follow each other in circles forever.
   while (sockets() > before) await nextTurn();
 });

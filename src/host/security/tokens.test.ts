@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
-import { AuthStore, root } from '../../auth/store.js';
+import { AuthStore, rootName } from '../../auth/store.js';
 import { noTokens } from '../../auth/tokens.js';
 import { UserGuard } from '../../auth/user-guard.js';
 import { type Bytes, noBytes, text, utf8 } from '../../base/bytes.js';
@@ -40,7 +40,7 @@ async function enableAuth(url: string, ...names: readonly string[]): Promise<voi
   using setup = await UserClient.dial(url);
   for (const name of names) {
     equal(await setup.call(userAdd, { name, password: name }).rejection, '');
-    equal(await setup.call(userGrantRole, { user: name, role: root }).rejection, '');
+    equal(await setup.call(userGrantRole, { user: name, role: rootName }).rejection, '');
   }
   equal(await setup.call(authEnable, {}).rejection, '');
 }
@@ -64,8 +64,8 @@ async function checkReuse(authToken: string, ended: string, afterRestart: readon
   {
     await using member = await startMember({ dir, authToken });
     const url = member.clientUrl;
-    await enableAuth(url, root, 'ada', 'eve');
-    using chief = await UserClient.login(url, root, root);
+    await enableAuth(url, rootName, 'ada', 'eve');
+    using chief = await UserClient.login(url, rootName, rootName);
     using ada = await UserClient.login(url, 'ada', 'ada');
     using eve = await UserClient.login(url, 'eve', 'eve');
     for (const { token } of [chief, ada, eve]) deepEqual(await errors(url, token), none);
@@ -74,7 +74,7 @@ async function checkReuse(authToken: string, ended: string, afterRestart: readon
     equal(await chief.call(userDelete, { name: 'eve' }).rejection, '');
     deepEqual(await errors(url, eve.token), all);
     equal(await chief.call(userAdd, { name: 'eve', password: 'eve' }).rejection, '');
-    equal(await chief.call(userGrantRole, { user: 'eve', role: root }).rejection, '');
+    equal(await chief.call(userGrantRole, { user: 'eve', role: rootName }).rejection, '');
     deepEqual(await errors(url, eve.token), all, 'a new user of the same name is somebody else');
     using again = await UserClient.login(url, 'ada', 'new');
     deepEqual(await errors(url, again.token), none);
@@ -97,8 +97,8 @@ test('signed tokens used again after a new password, a deletion or a restart', (
 test('signed tokens without a signature, or signed with the public key', async () => {
   await using member = await startMember({ authToken: jwt });
   const url = member.clientUrl;
-  await enableAuth(url, root);
-  using chief = await UserClient.login(url, root, root);
+  await enableAuth(url, rootName);
+  using chief = await UserClient.login(url, rootName, rootName);
   const [header = '', claims = '', signature = ''] = (chief.token ?? '').split('.');
   const headerOf = (alg: string) => Buffer.from(JSON.stringify({ alg, typ: 'JWT' })).toString('base64url');
   const confused = `${headerOf('HS256')}.${claims}`;
@@ -120,8 +120,8 @@ const ofServer = testCa.issue({ commonName: 'server', hosts: ['127.0.0.1'], ...v
 /** The guard of a member with `--client-cert-auth`. */
 function certificateGuard(): UserGuard {
   const store = new AuthStore(new MemoryValues(), noTokens);
-  store.addUser(root, utf8('hash'));
-  store.grantRole(root, root);
+  store.addUser(rootName, utf8('hash'));
+  store.grantRole(rootName, rootName);
   store.enable();
   return new UserGuard({ store, tokens: noTokens, usersByCertificate: true });
 }
@@ -149,7 +149,7 @@ async function securePort(t: TestContext): Promise<string> {
 // gateway had the permissions of this user.
 test('CVE-2018-16886', async (t) => {
   const url = await securePort(t);
-  const { key, cert } = testCa.issue({ commonName: root, ...validity });
+  const { key, cert } = testCa.issue({ commonName: rootName, ...validity });
   const dialer = new Dialer();
   t.after(() => dialer.close());
   const connection = await dialer.dial({ port: Number(new URL(url).port), tls: { ca: testCa.cert, key, cert } });
@@ -160,14 +160,14 @@ test('CVE-2018-16886', async (t) => {
         resolve(text(bytes.slice(start, end)));
       connection.call(head, noBytes, { message, ended: (_call, _code, error) => resolve(error) });
     });
-  equal(await responseTo([]), root);
+  equal(await responseTo([]), rootName);
   equal(await responseTo([{ name: 'grpcgateway-accept', value: '*/*' }]), 'nobody');
   equal(await responseTo([{ name: 'sec-fetch-site', value: 'cross-site' }]), 'nobody');
 });
 
 test("root's certificate opens no HTTP route to the clients of a proxy", () => {
   const isRoot = (headers: Record<string, string>) =>
-    checkRootAccess(certificateGuard(), { headers, commonName: root }) === undefined;
+    checkRootAccess(certificateGuard(), { headers, commonName: rootName }) === undefined;
   equal(isRoot({}), true);
   equal(isRoot({ via: '1.1 proxy' }), false);
 });

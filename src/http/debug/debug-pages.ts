@@ -32,7 +32,7 @@ export interface DebugDeps {
    * Used by a proxy, which has no user database. Asks the cluster whether the token is root's, and reports the reason
    * if not.
    */
-  readonly askCluster?: (token: string | undefined, done: (error: string | undefined) => void) => void;
+  readonly verifyRoot?: (token: string | undefined, done: (error: string | undefined) => void) => void;
 }
 
 const prefix = '/debug/pprof/';
@@ -60,10 +60,13 @@ export function debugRoutes(deps: DebugDeps): Routes {
     ...simple.map(([name, handler]) => [`${prefix}${name}`, bodiless(onlyGet(handler))] as const),
     [
       `${prefix}profile`,
-      recording(profiler, (profile, respond) => pprof('profile', profiler.pprof.cpu(profile), respond)),
+      serveCpuProfile(profiler, (profile, respond) => pprof('profile', profiler.pprof.cpu(profile), respond)),
     ],
-    [`${prefix}cpu.cpuprofile`, recording(profiler, (profile, respond) => json('cpu.cpuprofile', profile, respond))],
-    [`${prefix}heap.heapsnapshot`, snapshotServe(deps)],
+    [
+      `${prefix}cpu.cpuprofile`,
+      serveCpuProfile(profiler, (profile, respond) => json('cpu.cpuprofile', profile, respond)),
+    ],
+    [`${prefix}heap.heapsnapshot`, serveHeapSnapshot(deps)],
   ]);
 }
 
@@ -85,12 +88,12 @@ const fileResponse = (name: string, body: string | Bytes): HttpResponse => ({
 
 /** Also handles requests for Go's other profiles, such as `goroutine`. */
 const indexHandler: Handler = ({ path }, respond) => {
-  respond(path === prefix ? pageResponse('text/html; charset=utf-8', index) : unknownProfile);
+  respond(path === prefix ? pageResponse('text/html; charset=utf-8', indexPage) : unknownProfile);
 };
 const unknownProfile = errorResponse(404, 'Unknown profile', pprofHeader);
 
 /** Records for `?seconds=N`, or until the client leaves. */
-function recording(profiler: Profiler, send: (profile: CpuProfile, respond: Respond) => void): Serve {
+function serveCpuProfile(profiler: Profiler, send: (profile: CpuProfile, respond: Respond) => void): Serve {
   return (exchange) => {
     let end: (() => void) | undefined;
     return {
@@ -121,7 +124,7 @@ function secondsOf(query: string): number {
  * Serves a heap snapshot. It requires root when authentication is enabled, because the heap contains tokens and
  * passwords.
  */
-function snapshotServe({ profiler, guard, beforePause, askCluster }: DebugDeps): Serve {
+function serveHeapSnapshot({ profiler, guard, beforePause, verifyRoot }: DebugDeps): Serve {
   return (exchange) => {
     let sending: Receiver = {};
     let permission: CallPermission | undefined;
@@ -136,11 +139,11 @@ function snapshotServe({ profiler, guard, beforePause, askCluster }: DebugDeps):
       received() {
         const { head } = exchange;
         if (head.method !== 'GET') return exchange.respond(methodNotAllowed);
-        if (askCluster !== undefined)
-          return askCluster(head.headers.authorization, (error) => (error === undefined ? send() : reject(error)));
+        if (verifyRoot !== undefined)
+          return verifyRoot(head.headers.authorization, (error) => (error === undefined ? send() : reject(error)));
         const caller = rootCaller(guard, head);
         if (typeof caller === 'string') return reject(errors[caller].text);
-        permission = new CallPermission(guard, caller, (present) => guard.root(present));
+        permission = new CallPermission(guard, caller, (present) => guard.checkRoot(present));
         beforePause(send);
       },
       drained() {
@@ -153,7 +156,7 @@ function snapshotServe({ profiler, guard, beforePause, askCluster }: DebugDeps):
   };
 }
 
-const index = `<!DOCTYPE html>
+const indexPage = `<!DOCTYPE html>
 <html lang="en">
 <title>${prefix}</title>
 <style>

@@ -37,7 +37,7 @@ test('the level', () => {
 test('only root may use it', () => {
   const log = LineLogger.to([], 'info', 'json');
   const stranger: Guard = { ...allowAllGuard, allowsAll: false, identify: () => 'userEmpty' };
-  const user: Guard = { ...allowAllGuard, allowsAll: false, root: () => 'permissionDenied' };
+  const user: Guard = { ...allowAllGuard, allowsAll: false, checkRoot: () => 'permissionDenied' };
   for (const method of ['GET', 'PUT']) {
     equal(ask(log, stranger, method, '{"Level":"debug"}')[0], 401);
     equal(ask(log, user, method, '{"Level":"debug"}')[0], 403);

@@ -24,11 +24,13 @@ export function logLevelHandler({ log, guard }: { readonly log: Logger; readonly
     if (error !== undefined) {
       return respond(errorResponse(error === 'permissionDenied' ? 403 : 401, errors[error].text));
     }
-    respond(method === 'PUT' ? change(log, request) : jsonResponse(`${jsonText({ level: log.level ?? 'unknown' })}\n`));
+    respond(
+      method === 'PUT' ? setLevel(log, request) : jsonResponse(`${jsonText({ level: log.level ?? 'unknown' })}\n`),
+    );
   };
 }
 
-function change(log: Logger, { body, peer = '' }: HttpRequest): HttpResponse {
+function setLevel(log: Logger, { body, peer = '' }: HttpRequest): HttpResponse {
   const name = levelNameIn(text(body));
   if (name === undefined) return errorResponse(400, 'Invalid json body');
   const level = levelOf(name);

@@ -22,7 +22,7 @@ function valuesOf(known: string): Uint8Array {
   return values;
 }
 
-/** Encodes `bytes[start, end)`. Only the last part of a text may have a length that 3 does not divide. */
+/** Encodes `bytes[start, end)`. The length must be a multiple of 3, except in the last piece of a value. */
 export function writeBase64(to: Writer, bytes: Bytes, start: number, end: number): void {
   to.reserve(Math.ceil((end - start) / 3) * 4);
   const out = to.bytes;
@@ -47,10 +47,10 @@ export function writeBase64(to: Writer, bytes: Bytes, start: number, end: number
 }
 
 /**
- * Decodes the text from `start` to its closing quote into a field. Returns the offset after the quote, or 0 if the text
- * is not in the standard alphabet with padding.
+ * Fast path: decodes the text from `start` to its closing quote into a field. Returns the offset after the quote, or 0
+ * if the text is not in the standard alphabet with padding.
  */
-export function writePlainBase64(
+export function decodeStandardField(
   to: Writer,
   { tag, isExplicit }: Pick<Field, 'tag' | 'isExplicit'>,
   text: Bytes,
@@ -70,13 +70,13 @@ export function writePlainBase64(
 /** Decodes `text[start, end)` into a field with this tag. Returns false if it is not base64. */
 export function writeBytesField(to: Writer, tag: number, text: Bytes, start: number, end: number): boolean {
   const isPadded = (end - start) % 4 === 0;
-  if (writeEither(to, tag, text.subarray(start, end), isPadded)) return true;
+  if (decodeEitherAlphabet(to, tag, text.subarray(start, end), isPadded)) return true;
   // Go skips line ends, but counts them when it decides whether there is padding.
   const letters = text.slice(start, end).filter((byte) => byte !== 0x0a && byte !== 0x0d);
-  return letters.length < end - start && writeEither(to, tag, letters, isPadded);
+  return letters.length < end - start && decodeEitherAlphabet(to, tag, letters, isPadded);
 }
 
-function writeEither(to: Writer, tag: number, text: Bytes, isPadded: boolean): boolean {
+function decodeEitherAlphabet(to: Writer, tag: number, text: Bytes, isPadded: boolean): boolean {
   if (isPadded && text.length % 4 !== 0) return false;
   let { length } = text;
   if (isPadded) for (let i = 0; i < 2 && text[length - 1] === padding; i++) length--;

@@ -25,7 +25,7 @@ const partBytes = 65_536;
 /** Converts messages that are complete. */
 const sharedJson = new ResponseJson();
 
-/** A watch response is measured in slices of this many parts, so that it does not block the other clients. */
+/** Parts of a watch response whose JSON length is computed per slice, so that other clients are not blocked. */
 const measuredPartsMax = 16;
 
 export class GatewayCall implements Call {
@@ -56,7 +56,7 @@ export class GatewayCall implements Call {
   #partsJson: ResponseJson | undefined;
   #part: Bytes | undefined;
   #responseBytes = 0;
-  /** The rest of a long message, which is converted as the client reads, and whatever was sent after it. */
+  /** Deferred writes: the rest of a long message, converted as the client reads, and all later messages. */
   #backlog: (() => void)[] = [];
 
   constructor(exchange: Exchange, head: GatewayHead, method: Method) {
@@ -77,11 +77,11 @@ export class GatewayCall implements Call {
     return this.#exchange.head.peer ?? '@';
   }
 
-  get client(): unknown {
+  get cachedCaller(): unknown {
     return this.#head.client;
   }
 
-  set client(client: unknown) {
+  set cachedCaller(client: unknown) {
     this.#head.client = client;
   }
 
@@ -99,7 +99,7 @@ export class GatewayCall implements Call {
   }
 
   metadata(name: string): string | undefined {
-    // To the guard, this header means that the certificate belongs to a gateway and not to the user.
+    // Hide this header, because the guard would take the certificate for a gateway's rather than the user's.
     if (name === 'grpcgateway-accept' && this.commonName !== undefined) return undefined;
     return metadataOf(this.#exchange.head.headers, name);
   }
@@ -126,12 +126,12 @@ export class GatewayCall implements Call {
 
   reply(message: Bytes, start = 0, end = message.length): void {
     if (this.ended) return;
-    this.#endpoint.state.slow.ended(this, message, start, end);
+    this.#endpoint.state.slow.reportEnd(this, message, start, end);
     this.observer?.replied(message, start, end);
     this.#convert(message, start, end);
     this.#finish(grpcCode.ok);
     this.#exchange.reply({ status: 200, headers: okHeaders }, sharedJson.out.bytes.subarray(0, sharedJson.out.at));
-    sharedJson.release();
+    sharedJson.clearOutput();
   }
 
   send(message: Bytes, start = 0, end = message.length): void {
@@ -145,10 +145,10 @@ export class GatewayCall implements Call {
   beginMessage(lengthBytes: number): void {
     if (this.ended) return;
     if (this.#backlog.length > 0) return void this.#backlog.push(() => this.beginMessage(lengthBytes));
-    if (!this.#isStream) this.#endpoint.state.slow.reached('started', this, lengthBytes);
+    if (!this.#isStream) this.#endpoint.state.slow.reportStage('started', this, lengthBytes);
     this.#responseBytes = lengthBytes;
     this.#sendHead();
-    this.#count(lengthBytes);
+    this.#countSent(lengthBytes);
     if (this.#isStream) return;
     this.#partsJson = new ResponseJson();
     this.#partsJson.begin(this.#endpoint.response, lengthBytes);
@@ -171,13 +171,13 @@ export class GatewayCall implements Call {
     if (this.#bufferedBytes < this.#responseBytes) return;
     this.#bufferedBytes = 0;
     const parts = this.#buffered.splice(0);
-    // Thousands of watchers may be sent this message in one turn, so little of it is measured at once.
+    // Thousands of watchers may be sent this message in one turn, so measure only one part now.
     this.#measureLine(parts, this.#lineOf(parts), 0, 1);
   }
 
   /**
-   * Measures a line before it is sent. Some clients parse each HTTP chunk or WebSocket frame alone, so a line must be
-   * exactly one, which starts with its length. The line is converted twice, so that it is never in memory at once.
+   * Computes a line's length, then sends it as exactly one HTTP chunk or WebSocket frame, because some clients parse
+   * each chunk alone. Converting the line twice avoids holding all of it in memory.
    */
   #measureLine(parts: readonly Bytes[], line: Generator<ResponseJson>, measuredBytes: number, partsMax: number): void {
     const { taskQueue } = this.#endpoint.state.options;
@@ -199,7 +199,7 @@ export class GatewayCall implements Call {
     if (!this.ended) this.drained();
   }
 
-  /** Yields whenever there is more of the line to take. */
+  /** Converts `parts` to one JSON line, and yields after each piece of output. */
   *#lineOf(parts: readonly Bytes[]): Generator<ResponseJson> {
     const json = new ResponseJson();
     json.out.raw(lineStart, 0, lineStart.length);
@@ -213,7 +213,7 @@ export class GatewayCall implements Call {
     }
   }
 
-  /** Writes a line, pausing on backpressure. Only watches need that: watchers share the protobuf, but not the JSON. */
+  /** Writes a line. Watches pause on backpressure, because watchers share the protobuf but each has its own JSON. */
   #writeLine(line: Generator<ResponseJson>): void {
     for (let next = line.next(); next.done !== true; next = line.next()) {
       this.#exchange.write(next.value.take());
@@ -225,7 +225,7 @@ export class GatewayCall implements Call {
 
   end(): void {
     if (this.ended) return;
-    if (!this.#isStream) this.#endpoint.state.slow.reached('sent', this, this.#responseBytes);
+    if (!this.#isStream) this.#endpoint.state.slow.reportStage('sent', this, this.#responseBytes);
     this.#finish(grpcCode.ok);
     if (!this.#hasSentHead) this.#exchange.begin(200, {});
     this.#exchange.end();
@@ -233,7 +233,7 @@ export class GatewayCall implements Call {
 
   fail(code: GrpcCode, text: string): void {
     if (this.ended) return;
-    if (!this.#isStream) this.#endpoint.state.slow.ended(this, noBytes, 0, 0, text);
+    if (!this.#isStream) this.#endpoint.state.slow.reportEnd(this, noBytes, 0, 0, text);
     this.#finish(code, text);
     if (this.#isStream && this.#backlog.length === 0) sendStreamError(this.#exchange, { code, text });
     else if (this.#hasSentHead) this.#exchange.abort();
@@ -257,7 +257,7 @@ export class GatewayCall implements Call {
     if (!this.ended && this.#backlog.length === 0) this.method.drained?.(this);
   }
 
-  /** The connection has ended. */
+  /** Cancels the call because its connection has closed. */
   cancel(byServer?: boolean): void {
     if (this.ended) return;
     this.#finish(grpcCode.canceled);
@@ -281,15 +281,15 @@ export class GatewayCall implements Call {
     this.#exchange.begin(200, okHeaders);
   }
 
-  /** Leaves the JSON in `sharedJson`. */
+  /** Converts a complete message to JSON, into `sharedJson`. */
   #convert(message: Bytes, start: number, end: number): void {
-    this.#count(end - start);
+    this.#countSent(end - start);
     if (this.#isStream) sharedJson.out.raw(lineStart, 0, lineStart.length);
     sharedJson.convert(this.#endpoint.response, message, start, end);
     if (this.#isStream) sharedJson.out.raw(lineEnd, 0, lineEnd.length);
   }
 
-  #count(sentBytes: number): void {
+  #countSent(sentBytes: number): void {
     this.#endpoint.counters.sent++;
     if (this.usage !== undefined) this.usage.sentBytes += sentBytes;
     this.#endpoint.state.options.traffic.sentBytes += sentBytes;

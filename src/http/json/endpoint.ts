@@ -8,14 +8,14 @@ import type { Method, Services } from '../../wire/grpc/service.js';
 import { type SlowCallOptions, SlowCalls } from '../../wire/grpc/slow-calls.js';
 import type { GatewayCall } from './call.js';
 import { methodPathOf } from './paths.js';
-import { type Shape, shapeOf } from './shape.js';
+import { type MessageSchema, schemaOf } from './shape.js';
 
-/** Calls are limited, counted and logged as over gRPC, so these are options of the gRPC server. */
+/** Options shared with the gRPC server, so that gateway calls are limited, counted and logged in the same way. */
 export interface GatewayOptions {
   readonly counters: ReadonlyMap<string, MethodCounters>;
   readonly traffic: ClientCounters;
   readonly messageBytesMax: number;
-  /** Limit for the memory of all incomplete requests. Once it is reached, only short ones are accepted. */
+  /** Limits the memory of all partly received requests. At the limit, only small requests are accepted. */
   readonly incompleteBytesMax?: number;
   readonly decisions?: { record(reason: 'connectionMemory'): void };
   readonly slow: SlowCallOptions;
@@ -51,8 +51,8 @@ export class GatewayState {
 export class Endpoint {
   /** `/etcdserverpb.KV/Put` */
   readonly path: string;
-  readonly request: Shape;
-  readonly response: Shape;
+  readonly request: MessageSchema;
+  readonly response: MessageSchema;
   readonly counters: MethodCounters;
 
   constructor(
@@ -60,8 +60,8 @@ export class Endpoint {
     readonly state: GatewayState,
   ) {
     this.path = methodPathOf(desc);
-    this.request = shapeOf(desc.input);
-    this.response = shapeOf(desc.output);
+    this.request = schemaOf(desc.input);
+    this.response = schemaOf(desc.output);
     this.counters = state.options.counters.get(this.path) ?? new MethodCounters(this.path, 'unary');
   }
 

@@ -31,7 +31,7 @@ export const jsonHeaders = { 'Content-Type': 'application/json' } as const;
 
 /** Responds with an error. The response must not have started. */
 export function sendError(exchange: Exchange, { code, text }: ApiError): void {
-  // A header must not contain line ends, and authentication errors have none.
+  // The text is safe in a header, because authentication errors contain no line breaks.
   const challenge = code === grpcCode.unauthenticated ? { 'WWW-Authenticate': text } : {};
   exchange.respond({
     status: httpStatus[code],

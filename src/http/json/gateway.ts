@@ -17,11 +17,11 @@ import { Endpoint, type GatewayOptions, GatewayState } from './endpoint.js';
 import { sendError } from './error-response.js';
 import { GatewayHead } from './head.js';
 import { validateMetadata } from './metadata.js';
-import { OneRequest } from './one-request.js';
+import { UnaryRequest } from './one-request.js';
 import { gatewayPaths, ownPaths } from './paths.js';
 import { RequestStream } from './request-stream.js';
 import { isWebSocketUpgrade } from './web-socket/handshake.js';
-import { overWebSocket } from './web-socket/web-socket.js';
+import { serveWebSocket } from './web-socket/web-socket.js';
 
 /** The gateway ignores certificate names, except for the dashboard, so it rejects clients that rely on one. */
 const commonNameText =
@@ -46,21 +46,21 @@ export class Gateway {
     const { headers, commonName = '' } = exchange.head;
     if (commonName !== '' && !this.#state.options.guard.allowsAll && !isFromDashboard(exchange.head))
       return rejectCommonName(exchange);
-    return isWebSocketUpgrade(headers) ? overWebSocket(exchange, this.#call) : this.#call(exchange);
+    return isWebSocketUpgrade(headers) ? serveWebSocket(exchange, this.#call) : this.#call(exchange);
   };
 
   readonly #call: Serve = (exchange) => {
     const { method, path, headers, commonName = '' } = exchange.head;
     const endpoint = this.#endpoints.get(path);
-    if (endpoint === undefined) return rejecting(exchange, notFound);
-    if (method !== 'POST') return rejecting(exchange, wrongMethod);
+    if (endpoint === undefined) return rejectAfterBody(exchange, notFound);
+    if (method !== 'POST') return rejectAfterBody(exchange, wrongMethod);
     const reason = validateMetadata(headers);
-    if (reason !== undefined) return rejecting(exchange, { code: grpcCode.invalidArgument, text: reason });
+    if (reason !== undefined) return rejectAfterBody(exchange, { code: grpcCode.invalidArgument, text: reason });
     const head = new GatewayHead(endpoint, exchange.head);
     if (endpoint.method.kind === 'bidi') return new RequestStream(exchange, head);
-    // A client with a certificate may be rejected later, once authentication is enabled.
-    if (commonName === '') exchange.cacheRoute((next) => new OneRequest(next, head));
-    return new OneRequest(exchange, head);
+    // Do not cache the route for a client with a certificate: it may be rejected once authentication is enabled.
+    if (commonName === '') exchange.cacheRoute((next) => new UnaryRequest(next, head));
+    return new UnaryRequest(exchange, head);
   };
 
   /** Ends calls whose deadline has passed. Must be called a few times a second. */
@@ -77,6 +77,6 @@ export class Gateway {
 }
 
 /** Sends the error once the request is complete, because the client may not read before that. */
-function rejecting(exchange: Exchange, error: ApiError): Receiver {
+function rejectAfterBody(exchange: Exchange, error: ApiError): Receiver {
   return { received: () => sendError(exchange, error) };
 }

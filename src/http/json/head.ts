@@ -10,7 +10,7 @@ export class GatewayHead {
   readonly count: RequestCount;
   /** The user that a certificate names. Only requests of the dashboard have one. */
   readonly commonName: string | undefined;
-  /** See `Call.client`. */
+  /** See `Call.cachedCaller`. */
   client: unknown = undefined;
 
   constructor(

@@ -15,17 +15,17 @@ export type IntegerKind = keyof typeof ranges;
 /** Integers with up to this many digits are exact as numbers, and in the range of their kind. */
 export const exactDigitsOf = (kind: IntegerKind): number => (kind === 'enum' || kind === 'uint32' ? 9 : 15);
 
-/** The exponent may lack its digits at the end of a string, and anything may follow a complete number there. */
-const number = /^(-?)(0|[1-9]\d*)(?:\.(\d+))?(?:[eE](?=[\s\S])((?:[-+](?=[\s\S]))?\d*))?(?![-+._a-zA-Z0-9])/;
+/** As lenient as Go is for quoted numbers: the exponent may lack digits, and other text may follow the number. */
+const numberPattern = /^(-?)(0|[1-9]\d*)(?:\.(\d+))?(?:[eE](?=[\s\S])((?:[-+](?=[\s\S]))?\d*))?(?![-+._a-zA-Z0-9])/;
 const exponentMax = 2 ** 31;
 /** The largest integer has this many digits. */
 const digitsMax = 20;
 
 /** Returns undefined if the text is not an integer, or is out of range for `kind`. */
 export function parseInteger(text: string, kind: IntegerKind): bigint | undefined {
-  const [, sign = '', intPart = '', fraction = '', exponent = ''] = number.exec(text) ?? [];
+  const [, sign = '', intPart = '', fraction = '', exponent = ''] = numberPattern.exec(text) ?? [];
   const digits =
-    intPart === '' ? undefined : shifted(intPart === '0' ? '' : intPart, fraction.replace(/0+$/, ''), exponent);
+    intPart === '' ? undefined : applyExponent(intPart === '0' ? '' : intPart, fraction.replace(/0+$/, ''), exponent);
   if (digits === undefined) return undefined;
   const value = sign === '-' ? -BigInt(digits) : BigInt(digits);
   const { min, max } = ranges[kind];
@@ -33,7 +33,7 @@ export function parseInteger(text: string, kind: IntegerKind): bigint | undefine
 }
 
 /** The digits of `intPart.fraction` times ten to the power of `exponent`; undefined if that is not an integer. */
-function shifted(intPart: string, fraction: string, exponent: string): string | undefined {
+function applyExponent(intPart: string, fraction: string, exponent: string): string | undefined {
   if (intPart === '' && fraction === '') return '0';
   const places = exponent === '' ? 0 : /\d$/.test(exponent) ? Number(exponent) : Number.NaN;
   if (Number.isNaN(places) || Math.abs(places) > exponentMax) return undefined;

@@ -57,8 +57,8 @@ export class JsonScanner {
   #open: ('array' | 'object')[] = [];
   #isName = false;
   #hexLeft = 0;
-  #word = '';
-  #wordAt = 0;
+  #literal = '';
+  #literalAt = 0;
   #hasStarted = false;
 
   reset(): void {
@@ -77,29 +77,29 @@ export class JsonScanner {
   scan(bytes: Bytes, start: number, end: number): number | undefined {
     let at = start;
     while (at < end) {
-      if (this.#expects === 'text') at = plainEnd(bytes, at, end);
+      if (this.#expects === 'text') at = skipStringChars(bytes, at, end);
       if (at === end) break;
       const byte = bytes[at] as number;
-      // A number ends with the byte after it, which is looked at again.
+      // Only the following byte ends a number, so scan that byte again in the new state.
       if (numberEnds.has(this.#expects) && !this.#continuesNumber(byte)) {
-        this.#completed();
+        this.#endValue();
         if (this.#expects === 'nothing') return at;
         continue;
       }
       at++;
-      this.#take(byte);
+      this.#step(byte);
       if (this.error !== undefined) return undefined;
       if (this.#expects === 'nothing') return at;
     }
     return undefined;
   }
 
-  /** The input has ended. Returns true if that completes a value: nothing else marks the end of a number. */
+  /** Call at the end of the input. Returns true if that completes a top-level number, which has no terminator. */
   finish(): boolean {
     return this.#open.length === 0 && numberEnds.has(this.#expects);
   }
 
-  #take(byte: number): void {
+  #step(byte: number): void {
     const state = this.#expects;
     if (byte <= 0x20 && isBetweenTokens(state) && isSpace(byte)) return;
     this.#hasStarted = true;
@@ -122,7 +122,7 @@ export class JsonScanner {
       case 'element':
         return byte === closeBracket ? this.#close() : this.#expect(byte === comma, byte, 'value');
       case 'text':
-        if (byte === quote) return this.#completed();
+        if (byte === quote) return this.#endValue();
         return this.#expect(byte === backslash, byte, 'escape');
       case 'escape':
         this.#hexLeft = 4;
@@ -130,7 +130,7 @@ export class JsonScanner {
       case 'hex':
         return this.#expect(isHex(byte), byte, --this.#hexLeft === 0 ? 'text' : 'hex');
       case 'letter':
-        return this.#letter(byte);
+        return this.#stepLiteral(byte);
       case 'integer':
         return this.#expect(isDigit(byte), byte, byte === zero ? 'afterZero' : 'digits');
       case 'fraction':
@@ -160,10 +160,10 @@ export class JsonScanner {
     } else if (byte === minus) this.#expects = 'integer';
     else if (isDigit(byte)) this.#expects = byte === zero ? 'afterZero' : 'digits';
     else {
-      const word = words.get(byte);
+      const word = literals.get(byte);
       if (word === undefined) return this.#fail(byte);
-      this.#word = word;
-      this.#wordAt = 1;
+      this.#literal = word;
+      this.#literalAt = 1;
       this.#expects = 'letter';
     }
   }
@@ -177,11 +177,11 @@ export class JsonScanner {
   #close(): void {
     this.#open.pop();
     this.#isName = false;
-    this.#completed();
+    this.#endValue();
   }
 
-  /** A name, a value, or an array or object is complete. */
-  #completed(): void {
+  /** Moves to the state that follows a complete key or value. */
+  #endValue(): void {
     const container = this.#open[this.#open.length - 1];
     if (this.#isName) this.#expects = 'colon';
     else if (container === undefined) this.#expects = 'nothing';
@@ -189,12 +189,12 @@ export class JsonScanner {
     this.#isName = false;
   }
 
-  #letter(byte: number): void {
-    const letter = this.#word.charAt(this.#wordAt++);
+  #stepLiteral(byte: number): void {
+    const letter = this.#literal.charAt(this.#literalAt++);
     if (String.fromCharCode(byte) !== letter) {
-      return this.#fail(byte, `in literal ${this.#word} (expecting '${letter}')`);
+      return this.#fail(byte, `in literal ${this.#literal} (expecting '${letter}')`);
     }
-    if (this.#wordAt === this.#word.length) this.#completed();
+    if (this.#literalAt === this.#literal.length) this.#endValue();
   }
 
   #continuesNumber(byte: number): boolean {
@@ -221,7 +221,7 @@ export class JsonScanner {
   }
 }
 
-const words = new Map(['true', 'false', 'null'].map((word) => [word.charCodeAt(0), word]));
+const literals = new Map(['true', 'false', 'null'].map((word) => [word.charCodeAt(0), word]));
 
 function isBetweenTokens(state: Expected): boolean {
   return (
@@ -235,8 +235,8 @@ function isBetweenTokens(state: Expected): boolean {
   );
 }
 
-/** The offset of the first byte from `at` on that is not an ordinary part of a string. */
-function plainEnd(bytes: Bytes, start: number, end: number): number {
+/** Returns the offset of the next quote, backslash or control character, or `end` if there is none. */
+function skipStringChars(bytes: Bytes, start: number, end: number): number {
   let at = start;
   while (at < end) {
     const byte = bytes[at] as number;

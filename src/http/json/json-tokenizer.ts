@@ -18,8 +18,8 @@ export const closeBracket = 0x5d;
 export const backslash = 0x5c;
 export const comma = 0x2c;
 const letterU = 0x75;
-/** `\ud83d`: half of a surrogate pair. */
-const halfBytes = 6;
+/** The length of an escape such as `\ud83d`. */
+const unicodeEscapeBytes = 6;
 
 const charactersByLetter = { b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', '"': '"', '\\': '\\', '/': '/' };
 const escapes = new Map(
@@ -39,7 +39,7 @@ export class JsonTokenizer {
   #end = 0;
   readonly #unescaped = new Writer(256);
 
-  /** The value is `bytes[start, end)`, without spaces before it. */
+  /** Starts reading the value in `bytes[start, end)`, which must have no leading whitespace. */
   open(bytes: Bytes, start: number, end: number): void {
     this.bytes = bytes;
     this.at = this.#start = start;
@@ -60,12 +60,12 @@ export class JsonTokenizer {
     const { bytes } = this;
     const start = this.at + 1;
     let at = start;
-    let letters = 0;
+    let combinedBits = 0;
     for (let byte = bytes[at] as number; byte !== quote; byte = bytes[++at] as number) {
       if (byte === backslash) return this.#readEscaped(start);
-      letters |= byte;
+      combinedBits |= byte;
     }
-    if (letters >= 0x80 && !isUtf8(bytes, start, at)) return this.#fail('invalid UTF-8 in string');
+    if (combinedBits >= 0x80 && !isUtf8(bytes, start, at)) return this.#fail('invalid UTF-8 in string');
     this.#setString(bytes, start, at);
     this.at = at + 1;
     return true;
@@ -149,24 +149,24 @@ export class JsonTokenizer {
       return at + 2;
     }
     const code = this.#hex(at + 2);
-    const after = at + halfBytes;
+    const after = at + unicodeEscapeBytes;
     if (code < 0xd800 || code > 0xdfff) {
       this.#write(String.fromCharCode(code));
       return after;
     }
-    if (this.#end - after < halfBytes) {
+    if (this.#end - after < unicodeEscapeBytes) {
       this.error = 'unexpected EOF';
       return 0;
     }
     const isEscape = this.bytes[after] === backslash && this.bytes[after + 1] === letterU;
     const pair = String.fromCharCode(code, isEscape ? this.#hex(after + 2) : 0);
     if (pair.codePointAt(0) === code) {
-      const found = text(this.bytes.subarray(after, after + halfBytes));
+      const found = text(this.bytes.subarray(after, after + unicodeEscapeBytes));
       this.#fail(`invalid escape code ${quoted(found)} in string`);
       return 0;
     }
     this.#write(pair);
-    return after + halfBytes;
+    return after + unicodeEscapeBytes;
   }
 
   #hex(at: number): number {

@@ -1,6 +1,6 @@
 /**
- * The length of a message whose content is not known yet. It always takes four bytes, so that the content need not be
- * moved once its length is known.
+ * Writes the length prefix of a nested protobuf message after its content. The varint is padded to four bytes, so the
+ * content never has to move.
  */
 import type { Writer } from '../../wire/proto/writer.js';
 

@@ -1,16 +1,16 @@
-/** The headers of a request as metadata of a gRPC call. Source: grpc-gateway's `AnnotateContext`. */
+/** Maps HTTP request headers to gRPC metadata. Source: grpc-gateway's `AnnotateContext`. */
 
-import { base64Error } from '../../wire/grpc/request-head.js';
+import { invalidBase64Offset } from '../../wire/grpc/request-head.js';
 import { timeoutUnitMs } from '../../wire/grpc/status.js';
 import type { HttpHead } from '../message.js';
 
 type Headers = HttpHead['headers'];
 
 const prefix = 'grpc-metadata-';
-/** Source: grpc-gateway's `isPermanentHTTPHeader`. No service reads any of these but `accept`, see `UserGuard`. */
+/** Prefix of standard HTTP headers (grpc-gateway's `isPermanentHTTPHeader`). Only `accept` is read, by `UserGuard`. */
 const permanentPrefix = 'grpcgateway-';
 
-/** A header of the client by its name in gRPC. The prefix `Grpc-Metadata-` turns any header into metadata. */
+/** Returns the value of the metadata key `name`. The prefix `Grpc-Metadata-` turns any header into metadata. */
 export function metadataOf(headers: Headers, name: string): string | undefined {
   if (name === 'authorization' && headers.authorization !== undefined) return headers.authorization;
   if (name.startsWith(permanentPrefix)) return headers[name.slice(permanentPrefix.length)];
@@ -26,7 +26,7 @@ export function validateMetadata(headers: Headers): string | undefined {
   if (timeout !== undefined && Number.isNaN(timeoutMsOf(headers))) return `invalid grpc-timeout: ${timeout}`;
   for (const [name, value = ''] of Object.entries(headers)) {
     if (!name.startsWith(prefix) || !name.endsWith('-bin')) continue;
-    const at = base64Error(value);
+    const at = invalidBase64Offset(value);
     if (at >= 0) return `invalid binary header ${canonical(name)}: illegal base64 data at input byte ${at}`;
   }
   return undefined;

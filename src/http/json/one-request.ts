@@ -5,7 +5,7 @@
  */
 
 import { type Bytes, concatBytes } from '../../base/bytes.js';
-import { fullPlan } from '../../member/config/memory-plan.js';
+import { unlimitedPlan } from '../../member/config/memory-plan.js';
 import type { ApiError } from '../../wire/errors.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import type { Exchange, Receiver } from '../exchange.js';
@@ -16,7 +16,7 @@ import type { GatewayHead } from './head.js';
 import { JsonScanner, skipSpaces } from './json-scanner.js';
 import { RequestJson } from './request-json.js';
 
-const shortBytes = 65_536;
+const smallBodyBytesMax = 65_536;
 /**
  * Many clients read nothing until they have sent their body, so an oversized body is drained before it is rejected. If
  * the excess is longer than this, it is rejected at once.
@@ -26,14 +26,14 @@ export const discardedBytesMax = 64 << 20;
 const scanner = new JsonScanner();
 const json = new RequestJson();
 
-export class OneRequest implements Receiver {
+export class UnaryRequest implements Receiver {
   readonly #exchange: Exchange;
   readonly #head: GatewayHead;
   readonly #endpoint: Endpoint;
   #pieces: Bytes[] = [];
   #bufferedBytes = 0;
   #receivedBytes = 0;
-  /** The rest of the body is discarded. */
+  /** True once a limit is exceeded. The rest of the body is then discarded. */
   #isTruncated = false;
   #isHandled = false;
   #call: GatewayCall | undefined;
@@ -44,13 +44,13 @@ export class OneRequest implements Receiver {
     this.#endpoint = head.endpoint;
   }
 
-  /** What exceeds the limits is discarded. */
+  /** Buffers a chunk of the body, or discards it once a limit is exceeded. */
   data(bytes: Bytes, start: number, end: number): void {
     if (this.#isHandled) return;
     this.#receivedBytes += end - start;
     if (!this.#isTruncated) {
       this.#pieces.push(bytes.slice(start, end));
-      this.#hold(end - start);
+      this.#addBufferedBytes(end - start);
       this.#isTruncated = this.#exceedsLimit;
     }
     if (this.#bodyBytes > this.#exchange.bodyBytesMax + discardedBytesMax) this.received();
@@ -62,10 +62,10 @@ export class OneRequest implements Receiver {
 
   get #exceedsLimit(): boolean {
     const { bodyBytesMax } = this.#exchange;
-    if (this.#bufferedBytes <= shortBytes) return this.#bufferedBytes > bodyBytesMax;
+    if (this.#bufferedBytes <= smallBodyBytesMax) return this.#bufferedBytes > bodyBytesMax;
     const { incompleteBytes, options } = this.#endpoint.state;
     if (this.#bodyBytes > bodyBytesMax) return true;
-    const isFull = incompleteBytes > (options.incompleteBytesMax ?? fullPlan.incompleteJsonBytes);
+    const isFull = incompleteBytes > (options.incompleteBytesMax ?? unlimitedPlan.incompleteJsonBytes);
     if (isFull) options.decisions?.record('connectionMemory');
     return isFull;
   }
@@ -113,13 +113,13 @@ export class OneRequest implements Receiver {
     const { request, state } = this.#endpoint;
     const { messageBytesMax } = state.options;
     scanner.reset();
-    const found = scanner.scan(body, 0, body.length);
+    const valueEnd = scanner.scan(body, 0, body.length);
     if (scanner.error !== undefined) return invalid(scanner.error);
-    const isComplete = found !== undefined || scanner.finish();
+    const isComplete = valueEnd !== undefined || scanner.finish();
     if (!isComplete && isTruncated) return tooLarge(this.#bodyBytes, messageBytesMax);
     if (!isComplete && scanner.hasStarted) return invalid('unexpected EOF');
-    if (!isComplete) return json.empty();
-    if (!json.convert(request, body, skipSpaces(body, 0), found ?? body.length)) return invalid(json.error);
+    if (!isComplete) return json.setEmpty();
+    if (!json.convert(request, body, skipSpaces(body, 0), valueEnd ?? body.length)) return invalid(json.error);
     return json.out.at > messageBytesMax ? tooLarge(json.out.at, messageBytesMax) : undefined;
   }
 
@@ -130,13 +130,13 @@ export class OneRequest implements Receiver {
     if (!call.ended) call.deliver(json.out.bytes, json.out.at);
   }
 
-  #hold(bytes: number): void {
+  #addBufferedBytes(bytes: number): void {
     this.#bufferedBytes += bytes;
     this.#endpoint.state.incompleteBytes += bytes;
   }
 
   #release(): void {
-    this.#hold(-this.#bufferedBytes);
+    this.#addBufferedBytes(-this.#bufferedBytes);
     this.#pieces = [];
   }
 }

@@ -7,12 +7,12 @@
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { Writer } from '../../wire/proto/writer.js';
-import { writePlainBase64 } from './base64.js';
+import { decodeStandardField } from './base64.js';
 import { exactDigitsOf, parseInteger } from './integer.js';
 import { isSpace } from './json-scanner.js';
 import { backslash, closeBrace, closeBracket, comma, openBrace, openBracket, quote } from './json-tokenizer.js';
 import { reserveLength, writeLength } from './message-length.js';
-import type { Field, Shape } from './shape.js';
+import type { Field, MessageSchema } from './shape.js';
 
 const colon = 0x3a;
 const space = 0x20;
@@ -24,19 +24,19 @@ const depthMax = 8;
 const wordTrue = Uint8Array.from('true', (letter) => letter.charCodeAt(0));
 const wordFalse = Uint8Array.from('false', (letter) => letter.charCodeAt(0));
 
-export class QuickRequest {
+export class RequestFastPath {
   #out = new Writer(0);
   #bytes: Bytes = noBytes;
   #at = 0;
   #end = 0;
 
   /** Appends the message to `out`. If it returns false, the appended bytes are invalid. */
-  convert(out: Writer, shape: Shape, bytes: Bytes, start: number, end: number): boolean {
+  convert(out: Writer, schema: MessageSchema, bytes: Bytes, start: number, end: number): boolean {
     this.#out = out;
     this.#bytes = bytes;
     this.#at = start;
     this.#end = end;
-    return this.#next() === openBrace && this.#message(shape, 1);
+    return this.#next() === openBrace && this.#message(schema, 1);
   }
 
   /** Moves to the next token, and returns its first byte. Returns -1 at the end. */
@@ -50,13 +50,13 @@ export class QuickRequest {
   }
 
   /** Reads a message from its opening brace on. */
-  #message(shape: Shape, depth: number): boolean {
+  #message(schema: MessageSchema, depth: number): boolean {
     let fields = 0;
     let oneofs = 0;
     this.#at++;
-    if (this.#next() === closeBrace) return this.#skip();
+    if (this.#next() === closeBrace) return this.#skipByte();
     while (this.#next() === quote) {
-      const field = this.#name(shape);
+      const field = this.#name(schema);
       if (field === undefined || (fields & field.bit) !== 0 || (oneofs & field.oneofBit) !== 0) return false;
       fields |= field.bit;
       oneofs |= field.oneofBit;
@@ -64,19 +64,19 @@ export class QuickRequest {
       this.#at++;
       if (!(field.isList ? this.#list(field, depth) : this.#value(field, depth))) return false;
       const after = this.#next();
-      if (after === closeBrace) return this.#skip();
+      if (after === closeBrace) return this.#skipByte();
       if (after !== comma) return false;
       this.#at++;
     }
     return false;
   }
 
-  #skip(): true {
+  #skipByte(): true {
     this.#at++;
     return true;
   }
 
-  #name({ names }: Shape): Field | undefined {
+  #name({ names }: MessageSchema): Field | undefined {
     const bytes = this.#bytes;
     const start = this.#at;
     for (const { quoted, field } of names) {
@@ -93,10 +93,10 @@ export class QuickRequest {
   #list(field: Field, depth: number): boolean {
     if (this.#next() !== openBracket) return false;
     this.#at++;
-    if (this.#next() === closeBracket) return this.#skip();
+    if (this.#next() === closeBracket) return this.#skipByte();
     while (this.#value(field, depth)) {
       const after = this.#next();
-      if (after === closeBracket) return this.#skip();
+      if (after === closeBracket) return this.#skipByte();
       if (after !== comma) return false;
       this.#at++;
     }
@@ -107,7 +107,7 @@ export class QuickRequest {
     const first = this.#next();
     switch (field.kind) {
       case 'message':
-        return first === openBrace && depth < depthMax && this.#inner(field, depth);
+        return first === openBrace && depth < depthMax && this.#nestedMessage(field, depth);
       case 'bytes':
       case 'string':
         return first === quote && this.#string(field);
@@ -122,11 +122,11 @@ export class QuickRequest {
     }
   }
 
-  #inner(field: Field, depth: number): boolean {
+  #nestedMessage(field: Field, depth: number): boolean {
     const out = this.#out;
     out.varint(field.tag);
     const start = reserveLength(out);
-    if (!this.#message(field.shape, depth + 1)) return false;
+    if (!this.#message(field.schema, depth + 1)) return false;
     writeLength(out, start);
     return true;
   }
@@ -148,7 +148,7 @@ export class QuickRequest {
   #string(field: Field): boolean {
     const start = ++this.#at;
     if (field.kind === 'bytes') {
-      this.#at = writePlainBase64(this.#out, field, this.#bytes, start, this.#end);
+      this.#at = decodeStandardField(this.#out, field, this.#bytes, start, this.#end);
       return this.#at > 0;
     }
     if (!this.#findQuote()) return false;

@@ -1,6 +1,6 @@
 /**
- * Converts a complete response from protobuf to JSON in a single pass. `ResponseJson` converts all others to the same
- * text: those that arrive in parts, and deeply nested ones.
+ * Converts a complete response from protobuf to JSON in a single pass. `ResponseJson` is the slow path, with the same
+ * output, for responses that arrive in parts or are deeply nested.
  */
 import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
@@ -10,42 +10,42 @@ import { Writer } from '../../wire/proto/writer.js';
 import { writeBase64 } from './base64.js';
 import { closeBrace, closeBracket, comma, openBrace, openBracket, quote } from './json-tokenizer.js';
 import { readNumber, writeEscaped, writeNumber } from './json-values.js';
-import type { Field, FieldKind, Shape } from './shape.js';
+import type { Field, FieldKind, MessageSchema } from './shape.js';
 
 const depthMax = 8;
 
-export class QuickResponse {
+export class ResponseFastPath {
   readonly #reader = new Reader();
   #out = new Writer(0);
 
   /** Appends the text of `bytes[start, end)` to `out`. If it returns false, the appended bytes are invalid. */
-  convert(out: Writer, shape: Shape, bytes: Bytes, start: number, end: number): boolean {
+  convert(out: Writer, schema: MessageSchema, bytes: Bytes, start: number, end: number): boolean {
     this.#out = out;
     this.#reader.open(bytes, start, end);
-    const isWritten = this.#message(shape, end, 1);
+    const isWritten = this.#message(schema, end, 1);
     check(this.#reader.failure === decodeFailure.none, 'our own responses are well-formed');
     return isWritten;
   }
 
-  #message(shape: Shape, end: number, depth: number): boolean {
+  #message(schema: MessageSchema, end: number, depth: number): boolean {
     const out = this.#out;
     const reader = this.#reader;
     let list: Field | undefined;
-    let before = openBrace;
+    let separator = openBrace;
     while (reader.at < end) {
-      const field = shape.byNumber[reader.tag() >>> 3];
+      const field = schema.byNumber[reader.tag() >>> 3];
       check(field !== undefined, 'our own responses have known fields');
       if (list !== undefined && list !== field) {
         out.byte(closeBracket);
         list = undefined;
       }
       const { kind } = field;
-      const isLong = kind === 'message' || kind === 'bytes' || kind === 'string';
-      const value = isLong ? reader.bytesField() : readNumber(reader, field);
-      const isZero = isLong ? kind !== 'message' && value === reader.fieldStart : value === 0;
+      const isDelimited = kind === 'message' || kind === 'bytes' || kind === 'string';
+      const value = isDelimited ? reader.bytesField() : readNumber(reader, field);
+      const isZero = isDelimited ? kind !== 'message' && value === reader.fieldStart : value === 0;
       if (isZero && !field.isExplicit) continue;
-      out.byte(before);
-      before = comma;
+      out.byte(separator);
+      separator = comma;
       if (list === undefined) {
         out.raw(field.key, 0, field.key.length);
         if (field.isList) out.byte(openBracket);
@@ -53,12 +53,12 @@ export class QuickResponse {
       }
       if (kind === 'message') {
         reader.at = reader.fieldStart;
-        if (depth === depthMax || !this.#message(field.shape, Number(value), depth + 1)) return false;
-      } else if (isLong) this.#text(kind, reader.fieldStart, reader.at);
+        if (depth === depthMax || !this.#message(field.schema, Number(value), depth + 1)) return false;
+      } else if (isDelimited) this.#text(kind, reader.fieldStart, reader.at);
       else writeNumber(out, field, value);
     }
     if (list !== undefined) out.byte(closeBracket);
-    if (before === openBrace) out.byte(openBrace);
+    if (separator === openBrace) out.byte(openBrace);
     out.byte(closeBrace);
     return true;
   }

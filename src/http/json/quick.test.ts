@@ -11,7 +11,7 @@ import { JsonScanner, skipSpaces } from './json-scanner.js';
 import { gatewayPaths } from './paths.js';
 import { RequestJson } from './request-json.js';
 import { ResponseJson } from './response-json.js';
-import { type Shape, shapeOf } from './shape.js';
+import { type MessageSchema, schemaOf } from './shape.js';
 
 const scanner = new JsonScanner();
 const careful = new RequestJson();
@@ -19,7 +19,7 @@ const quick = new RequestJson();
 const methods = Object.values(gatewayPaths);
 
 /** The message, or undefined if the request is refused. */
-function convertCarefully(shape: Shape, json: Bytes): Bytes | undefined {
+function convertCarefully(shape: MessageSchema, json: Bytes): Bytes | undefined {
   scanner.reset();
   const end = scanner.scan(json, 0, json.length);
   if (end === undefined || !careful.convert(shape, json, skipSpaces(json, 0), end)) return undefined;
@@ -27,7 +27,7 @@ function convertCarefully(shape: Shape, json: Bytes): Bytes | undefined {
 }
 
 /** The message, or undefined if this request needs the careful way. */
-function convertQuickly(shape: Shape, json: Bytes): Bytes | undefined {
+function convertQuickly(shape: MessageSchema, json: Bytes): Bytes | undefined {
   return quick.quick(shape, json, 0, json.length) ? quick.out.copy() : undefined;
 }
 
@@ -72,10 +72,10 @@ test('what is converted quickly is converted carefully to the same bytes', () =>
       enumAsInteger: random.oneIn(2),
     });
     const json = damaged(random, JSON.stringify(message, null, random.below(3)));
-    const found = convertQuickly(shapeOf(input), utf8(json));
+    const found = convertQuickly(schemaOf(input), utf8(json));
     if (found === undefined) return;
     quicklyConverted++;
-    deepEqual(found, convertCarefully(shapeOf(input), utf8(json)), json);
+    deepEqual(found, convertCarefully(schemaOf(input), utf8(json)), json);
   });
   equal(quicklyConverted > 1000, true, `${quicklyConverted}`);
 });
@@ -95,7 +95,7 @@ const ordinary: readonly [string, string][] = [
 
 test('ordinary requests are converted quickly', () => {
   for (const [path, json] of ordinary) {
-    const shape = shapeOf((gatewayPaths[path] as (typeof methods)[number]).input);
+    const shape = schemaOf((gatewayPaths[path] as (typeof methods)[number]).input);
     const found = convertQuickly(shape, utf8(json));
     equal(found !== undefined, true, json);
     deepEqual(found, convertCarefully(shape, utf8(json)));
@@ -107,10 +107,10 @@ test('a response has the same text in one piece and in parts', () => {
   forSeeds(1000, (random) => {
     const { output } = random.pick(methods);
     const bytes = toBinary(output, randomMessage(random, output));
-    json.begin(shapeOf(output), bytes.length);
+    json.begin(schemaOf(output), bytes.length);
     json.add(bytes, 0, bytes.length);
     const expected = text(json.take());
-    json.convert(shapeOf(output), bytes, 0, bytes.length);
+    json.convert(schemaOf(output), bytes, 0, bytes.length);
     equal(text(json.take()), expected);
   });
 });

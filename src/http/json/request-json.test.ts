@@ -9,14 +9,14 @@ import { PutRequestSchema, RangeRequestSchema, TxnRequestSchema } from '../../ge
 import { randomMessage } from '../../server/fixtures/random-message.js';
 import { gatewayPaths } from './paths.js';
 import { RequestJson } from './request-json.js';
-import { shapeOf } from './shape.js';
+import { schemaOf } from './shape.js';
 
 const converter = new RequestJson();
 
 /** Returns the message, or the text of the refusal. */
 function convert<Type extends DescMessage>(type: Type, json: string) {
   const bytes = utf8(json);
-  if (!converter.convert(shapeOf(type), bytes, 0, bytes.length)) return converter.error;
+  if (!converter.convert(schemaOf(type), bytes, 0, bytes.length)) return converter.error;
   return fromBinary(type, converter.out.copy());
 }
 
@@ -76,7 +76,7 @@ test('transactions may be nested thousands of levels deep', () => {
   const levels = 3000;
   const json = `${'{"success":[{"requestTxn":'.repeat(levels)}{}${'}]}'.repeat(levels)}`;
   const bytes = utf8(json);
-  equal(converter.convert(shapeOf(TxnRequestSchema), bytes, 0, bytes.length), true, converter.error);
+  equal(converter.convert(schemaOf(TxnRequestSchema), bytes, 0, bytes.length), true, converter.error);
 });
 
 test('a large request leaves no large buffer behind', () => {

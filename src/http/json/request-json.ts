@@ -11,8 +11,8 @@ import { writeBytesField } from './base64.js';
 import { exactDigitsOf, type IntegerKind, parseInteger } from './integer.js';
 import { closeBrace, closeBracket, JsonTokenizer, openBrace, openBracket, quote } from './json-tokenizer.js';
 import { reserveLength, writeLength } from './message-length.js';
-import { QuickRequest } from './quick-request.js';
-import type { Field, Shape } from './shape.js';
+import { RequestFastPath } from './quick-request.js';
+import type { Field, MessageSchema } from './shape.js';
 
 const letterF = 0x66;
 const letterN = 0x6e;
@@ -30,7 +30,7 @@ class Frame {
   oneofs = 0;
 
   constructor(
-    readonly shape: Shape,
+    readonly schema: MessageSchema,
     /** Where the content begins in the output. */
     readonly start: number,
     /** The list that this message is an element of. */
@@ -43,22 +43,22 @@ export class RequestJson {
   out = new Writer(4096);
   /** Why the last request was rejected. */
   error = '';
-  readonly #quick = new QuickRequest();
+  readonly #fastPath = new RequestFastPath();
   readonly #json = new JsonTokenizer();
   #frames: Frame[] = [];
 
-  /** Converts the value at the beginning of `bytes[start, end)`, if that is complete and contains nothing unusual. */
-  quick(shape: Shape, bytes: Bytes, start: number, end: number): boolean {
-    this.#release();
-    return this.#quick.convert(this.out, shape, bytes, start, end);
+  /** Converts the first value in `bytes[start, end)`. Returns false if it is incomplete or needs the slow path. */
+  quick(schema: MessageSchema, bytes: Bytes, start: number, end: number): boolean {
+    this.#resetOutput();
+    return this.#fastPath.convert(this.out, schema, bytes, start, end);
   }
 
   /** Converts the value in `bytes[start, end)`, which has no spaces before it. Returns false if it is invalid. */
-  convert(shape: Shape, bytes: Bytes, start: number, end: number): boolean {
-    this.#release();
+  convert(schema: MessageSchema, bytes: Bytes, start: number, end: number): boolean {
+    this.#resetOutput();
     this.#frames = [];
     this.#json.open(bytes, start, end);
-    if (!this.#enter(shape, undefined)) return false;
+    if (!this.#enter(schema, undefined)) return false;
     for (let frame = this.#frame; frame !== undefined; frame = this.#frame) {
       const isRead = this.#json.next() === closeBrace ? this.#leave(frame) : this.#member(frame);
       if (!isRead) return false;
@@ -66,13 +66,12 @@ export class RequestJson {
     return true;
   }
 
-  #release(): void {
+  #resetOutput(): void {
     if (this.out.bytes.length > reusedBytesMax) this.out = new Writer(4096);
     this.out.reset();
   }
 
-  /** Makes the message an empty one. */
-  empty(): undefined {
+  setEmpty(): undefined {
     this.out.reset();
   }
 
@@ -80,11 +79,11 @@ export class RequestJson {
     return this.#frames[this.#frames.length - 1];
   }
 
-  #enter(shape: Shape, list: Field | undefined): boolean {
+  #enter(schema: MessageSchema, list: Field | undefined): boolean {
     const json = this.#json;
     if (json.next() !== openBrace) return this.#unexpected();
     json.at++;
-    this.#frames.push(new Frame(shape, this.out.at, list));
+    this.#frames.push(new Frame(schema, this.out.at, list));
     return true;
   }
 
@@ -92,14 +91,14 @@ export class RequestJson {
     this.#json.at++;
     this.#frames.pop();
     if (this.#frames.length > 0) writeLength(this.out, start);
-    return list === undefined || this.#element(list);
+    return list === undefined || this.#listElements(list);
   }
 
   #member(frame: Frame): boolean {
     const json = this.#json;
     const nameAt = json.at;
     if (!json.readString()) return this.#fail(json.error);
-    const field = frame.shape.byName.get(nameOf(json.string, json.stringStart, json.stringEnd));
+    const field = frame.schema.byName.get(nameOf(json.string, json.stringStart, json.stringEnd));
     const first = json.next();
     if (field === undefined) return json.skip() || this.#fail(json.error);
     const failAtName = (text: string) => this.#fail(`${json.position(nameAt)}: ${text}`);
@@ -112,7 +111,7 @@ export class RequestJson {
     if (field.isList) {
       if (first !== openBracket) return this.#unexpected();
       json.at++;
-      return this.#element(field);
+      return this.#listElements(field);
     }
     if ((frame.oneofs & field.oneofBit) !== 0) {
       return failAtName(`error parsing ${json.tokenText(nameAt)}, oneof ${field.oneof} is already set`);
@@ -122,7 +121,7 @@ export class RequestJson {
   }
 
   /** Reads the elements of a list, up to the next one that is a message. */
-  #element(list: Field): boolean {
+  #listElements(list: Field): boolean {
     const json = this.#json;
     while (json.next() !== closeBracket) {
       if (!this.#value(list, list)) return false;
@@ -138,7 +137,7 @@ export class RequestJson {
     if (this.#json.next() !== openBrace) return this.#unexpected();
     out.varint(field.tag);
     reserveLength(out);
-    return this.#enter(field.shape, list);
+    return this.#enter(field.schema, list);
   }
 
   #scalar(field: Field): boolean {
@@ -215,7 +214,7 @@ export class RequestJson {
   }
 }
 
-/** Most integers have only digits. Returns undefined for all others. */
+/** Fast path: parses an integer that consists only of digits. Returns undefined for any other form. */
 function plainInteger(digits: Bytes): number | undefined {
   const { length } = digits;
   if (length === 0 || (digits[0] === digitZero && length > 1)) return undefined;
@@ -227,7 +226,7 @@ function plainInteger(digits: Bytes): number | undefined {
   return value;
 }
 
-/** Returns the empty string if no field can have this name. */
+/** Decodes a field or enum name. Returns the empty string if it is too long to be one. */
 function nameOf(bytes: Bytes, start: number, end: number): string {
   let name = '';
   if (end - start > nameBytesMax) return name;

@@ -1,8 +1,8 @@
 /**
  * Receives a stream of requests: one JSON object after the other, with or without spaces between them.
  *
- * As in etcd, the end of the body only means that no further requests follow. So does the first invalid request, which
- * gets no response.
+ * As in etcd, the end of the body only half-closes the stream. An invalid request also half-closes it, and gets no
+ * response.
  */
 import type { Bytes } from '../../base/bytes.js';
 import { Writer } from '../../wire/proto/writer.js';
@@ -26,7 +26,7 @@ export class RequestStream implements Receiver {
   readonly #input = new Writer(256);
   #start = 0;
   #scanned = 0;
-  /** Nothing follows: the client has ended its side, or sent something invalid. */
+  /** True once the client has half-closed the stream or sent an invalid request. */
   #isInputEnded = false;
   #isClosed = false;
   #isDelivering = false;

@@ -8,7 +8,7 @@ import { RangeResponseSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import { randomMessage } from '../../server/fixtures/random-message.js';
 import { gatewayPaths } from './paths.js';
 import { ResponseJson } from './response-json.js';
-import { shapeOf } from './shape.js';
+import { schemaOf } from './shape.js';
 
 const types = Object.values(gatewayPaths).map(({ output }) => output);
 const json = new ResponseJson();
@@ -19,7 +19,7 @@ test('agrees with @bufbuild/protobuf, in any parts', () => {
     const message = randomMessage(random, type);
     const bytes = toBinary(type, message);
     const written = [];
-    json.begin(shapeOf(type), bytes.length);
+    json.begin(schemaOf(type), bytes.length);
     for (let at = 0; at < bytes.length; ) {
       const end = at + 1 + random.below(random.oneIn(2) ? bytes.length - at : Math.min(8, bytes.length - at));
       json.add(bytes, at, end);
@@ -35,12 +35,12 @@ test('agrees with @bufbuild/protobuf, in any parts', () => {
 test('names are those of the protocol, and zeros are omitted', () => {
   const message = create(RangeResponseSchema, { kvs: [{ key: utf8('a'), modRevision: 2n, version: 0n }], count: 1n });
   const bytes = toBinary(RangeResponseSchema, message);
-  json.begin(shapeOf(RangeResponseSchema), bytes.length);
+  json.begin(schemaOf(RangeResponseSchema), bytes.length);
   json.add(bytes, 0, bytes.length);
   equal(text(json.take()), '{"kvs":[{"key":"YQ==","mod_revision":"2"}],"count":"1"}');
 });
 
 test('an empty message', () => {
-  json.begin(shapeOf(RangeResponseSchema), 0);
+  json.begin(schemaOf(RangeResponseSchema), 0);
   equal(text(json.take()), '{}');
 });

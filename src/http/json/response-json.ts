@@ -18,8 +18,8 @@ import { Writer } from '../../wire/proto/writer.js';
 import { writeBase64 } from './base64.js';
 import { closeBrace, closeBracket, comma, openBrace, openBracket, quote } from './json-tokenizer.js';
 import { readNumber, writeEscaped, writeNumber } from './json-values.js';
-import { QuickResponse } from './quick-response.js';
-import type { Field, Shape } from './shape.js';
+import { ResponseFastPath } from './quick-response.js';
+import type { Field, MessageSchema } from './shape.js';
 
 /** A tag and the varint after it have at most this many bytes. */
 const headBytesMax = 20;
@@ -34,20 +34,20 @@ class Frame {
   isEmpty = true;
 
   constructor(
-    readonly shape: Shape,
+    readonly schema: MessageSchema,
     /** Where the message ends, counted from the beginning of the response. */
-    readonly stop: number,
+    readonly endPosition: number,
   ) {}
 }
 
 export class ResponseJson {
-  readonly #quick = new QuickResponse();
+  readonly #fastPath = new ResponseFastPath();
   readonly #reader = new Reader();
   /** The open messages, from the outside in. */
   readonly #frames: Frame[] = [];
   #lengthBytes = 0;
   /** What must be added to an offset in the current part to get the position in the response. */
-  #origin = 0;
+  #partOffset = 0;
   /** The end of the last part, if it was too short for a complete field. */
   #leftover: Bytes = noBytes;
   /** The string or bytes field whose content is being written, and how much of it is missing. */
@@ -58,19 +58,19 @@ export class ResponseJson {
   out = new Writer(4096);
 
   /** Converts a complete response. */
-  convert(shape: Shape, bytes: Bytes, start: number, end: number): void {
+  convert(schema: MessageSchema, bytes: Bytes, start: number, end: number): void {
     const before = this.out.at;
-    if (this.#quick.convert(this.out, shape, bytes, start, end)) return;
+    if (this.#fastPath.convert(this.out, schema, bytes, start, end)) return;
     this.out.at = before;
-    this.begin(shape, end - start);
+    this.begin(schema, end - start);
     this.add(bytes, start, end);
   }
 
-  begin(shape: Shape, lengthBytes: number): void {
+  begin(schema: MessageSchema, lengthBytes: number): void {
     this.#lengthBytes = lengthBytes;
-    this.#origin = 0;
+    this.#partOffset = 0;
     this.#reader.open(noBytes, 0, 0);
-    this.#enter(shape, lengthBytes);
+    this.#enter(schema, lengthBytes);
     this.#leave();
   }
 
@@ -81,14 +81,14 @@ export class ResponseJson {
 
   add(bytes: Bytes, start: number, end: number): void {
     const reader = this.#reader;
-    const position = reader.at + this.#origin;
+    const position = reader.at + this.#partOffset;
     if (this.#leftover.length === 0) reader.open(bytes, start, end);
     else {
       const joined = concatBytes([this.#leftover, bytes.subarray(start, end)]);
       this.#leftover = noBytes;
       reader.open(joined, 0, joined.length);
     }
-    this.#origin = position - reader.at;
+    this.#partOffset = position - reader.at;
     while (reader.at < reader.end) {
       if (this.#contentLeft > 0 ? !this.#writeContent() : !this.#field()) break;
       this.#leave();
@@ -100,24 +100,23 @@ export class ResponseJson {
   /** Returns the output so far, and clears it. */
   take(): Bytes {
     const taken = this.out.copy();
-    this.release();
+    this.clearOutput();
     return taken;
   }
 
-  /** Clears the output. */
-  release(): void {
+  clearOutput(): void {
     if (this.out.bytes.length > reusedBytesMax) this.out = new Writer(4096);
     this.out.reset();
   }
 
-  /** Returns false if the field may be incomplete. */
+  /** Starts converting the next field. Returns false if its tag and varint may not have arrived in full. */
   #field(): boolean {
     const reader = this.#reader;
-    const isLast = reader.end + this.#origin === this.#lengthBytes;
+    const isLast = reader.end + this.#partOffset === this.#lengthBytes;
     if (!isLast && reader.end - reader.at < headBytesMax) return false;
     const tag = reader.tag();
     const frame = this.#frames[this.#frames.length - 1];
-    const field = frame?.shape.byNumber[tag >>> 3];
+    const field = frame?.schema.byNumber[tag >>> 3];
     check(frame !== undefined && field !== undefined, 'our own responses have known fields');
     if (frame.list !== undefined && frame.list !== field) this.#endList(frame);
     if (field.kind !== 'message' && field.kind !== 'string' && field.kind !== 'bytes') {
@@ -128,7 +127,7 @@ export class ResponseJson {
     const length = reader.lo;
     if (field.kind === 'message') {
       this.#name(frame, field);
-      this.#enter(field.shape, length);
+      this.#enter(field.schema, length);
     } else if (length > 0 || field.isExplicit) {
       this.#name(frame, field);
       this.out.byte(quote);
@@ -139,12 +138,12 @@ export class ResponseJson {
     return true;
   }
 
-  /** Writes what has arrived of a string or bytes field. Returns false if that is too little. */
+  /** Writes the available bytes of a string or bytes field. Returns false if it needs more input. */
   #writeContent(): boolean {
     const reader = this.#reader;
     const isText = this.#content?.kind === 'string';
     let length = Math.min(this.#contentLeft, reader.end - reader.at);
-    // Three bytes yield four letters.
+    // Base64 encodes groups of three bytes.
     if (!isText && length < this.#contentLeft) length -= length % 3;
     if (length === 0) return false;
     const end = reader.at + length;
@@ -180,16 +179,16 @@ export class ResponseJson {
     frame.list = undefined;
   }
 
-  #enter(shape: Shape, lengthBytes: number): void {
+  #enter(schema: MessageSchema, lengthBytes: number): void {
     this.out.byte(openBrace);
-    this.#frames.push(new Frame(shape, this.#reader.at + this.#origin + lengthBytes));
+    this.#frames.push(new Frame(schema, this.#reader.at + this.#partOffset + lengthBytes));
   }
 
   /** Closes all messages that end here. */
   #leave(): void {
-    const position = this.#reader.at + this.#origin;
+    const position = this.#reader.at + this.#partOffset;
     if (this.#contentLeft > 0) return;
-    for (let frame = this.#frames.at(-1); frame?.stop === position; frame = this.#frames.at(-1)) {
+    for (let frame = this.#frames.at(-1); frame?.endPosition === position; frame = this.#frames.at(-1)) {
       if (frame.list !== undefined) this.#endList(frame);
       this.out.byte(closeBrace);
       this.#frames.pop();

@@ -1,5 +1,5 @@
 /**
- * The fields of a message as JSON needs them: by name for requests, by number for responses. They are compiled from the
+ * Field lookup tables for JSON conversion: by name for requests, by number for responses. They are compiled from the
  * generated descriptors, once for each message type.
  */
 import { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf';
@@ -27,25 +27,25 @@ export class Field {
   readonly isList: boolean;
   /** The tag as it is encoded: field number times 8 plus wire type. */
   readonly tag: number;
-  /** A bit of its own among the fields of the message. */
+  /** This field's bit in a bitmask of the message's fields. */
   readonly bit: number;
   /** `keysOnly`, as in error texts. */
   readonly jsonName: string;
   /** `"keys_only":`, as in responses. */
   readonly key: Bytes;
-  /** The field is written even if its value is zero or empty. */
+  /** True if the field is written even when its value is zero or empty. */
   readonly isExplicit: boolean;
   /** The full name of the oneof that the field belongs to; empty if there is none. */
   readonly oneof: string;
   /** The bit of the oneof's first field, which stands for the entire oneof. */
   readonly oneofBit: number;
   readonly #desc: DescField;
-  #shape: Shape | undefined;
+  #schema: MessageSchema | undefined;
   readonly #numbers = new Map<string, number>();
   /** Quoted names of an enum's values. */
   readonly #names = new Map<number, Bytes>();
-  #wide = 0n;
-  #wideDigits: Bytes = noBytes;
+  #cachedBigint = 0n;
+  #cachedDigits: Bytes = noBytes;
 
   constructor(desc: DescField, index: number) {
     this.#desc = desc;
@@ -66,19 +66,19 @@ export class Field {
   }
 
   /** The message type of the field. Compiled when it is first needed, because types may contain themselves. */
-  get shape(): Shape {
+  get schema(): MessageSchema {
     check(this.#desc.message !== undefined, 'only messages have a shape');
-    this.#shape ??= shapeOf(this.#desc.message);
-    return this.#shape;
+    this.#schema ??= schemaOf(this.#desc.message);
+    return this.#schema;
   }
 
-  /** The digits of a value that is too large for a number. Most are ids, which are the same in every response. */
+  /** Formats a bigint in decimal. Caches the last result, because most are ids that repeat in every response. */
   digitsOf(value: bigint): Bytes {
-    if (value !== this.#wide) {
-      this.#wide = value;
-      this.#wideDigits = utf8(`${value}`);
+    if (value !== this.#cachedBigint) {
+      this.#cachedBigint = value;
+      this.#cachedDigits = utf8(`${value}`);
     }
-    return this.#wideDigits;
+    return this.#cachedDigits;
   }
 
   /** The number of an enum value; undefined if the name is unknown. */
@@ -92,7 +92,7 @@ export class Field {
   }
 }
 
-export class Shape {
+export class MessageSchema {
   /** Under both spellings: `keys_only` and `keysOnly`. */
   readonly byName = new Map<string, Field>();
   readonly byNumber: (Field | undefined)[] = [];
@@ -111,14 +111,14 @@ export class Shape {
   }
 }
 
-const compiled = new Map<DescMessage, Shape>();
+const compiled = new Map<DescMessage, MessageSchema>();
 
-export function shapeOf(message: DescMessage): Shape {
+export function schemaOf(message: DescMessage): MessageSchema {
   const cached = compiled.get(message);
   if (cached !== undefined) return cached;
-  const shape = new Shape(message);
-  compiled.set(message, shape);
-  return shape;
+  const schema = new MessageSchema(message);
+  compiled.set(message, schema);
+  return schema;
 }
 
 function kindOf(desc: DescField): FieldKind {

@@ -28,9 +28,9 @@ export function diagnosisFamilies(certificates: Expirations, hasAutoCompaction: 
   ];
 }
 
-/** Except for the clocks, these have samples only while something is wrong. */
+/** Metrics about peer misconfiguration. All but the clock offset have samples only while a problem exists. */
 export function peeringFamilies(
-  own: Member | undefined,
+  self: Member | undefined,
   advertised: readonly string[],
   { peers }: PeerCounters,
 ): readonly Family[] {
@@ -39,7 +39,7 @@ export function peeringFamilies(
       name: peerMetrics.unlistedUrls,
       help: "1 if none of the peer URLs that this member is configured to advertise is in the cluster's member list.",
       type: 'gauge',
-      samples: () => (own && hasStalePeerUrls(own, advertised) ? [[{ urls: advertised.join() }, 1]] : []),
+      samples: () => (self && hasStalePeerUrls(self, advertised) ? [[{ urls: advertised.join() }, 1]] : []),
     },
     {
       name: peerMetrics.rejectedCertificate,
@@ -62,8 +62,8 @@ export function peeringFamilies(
   ];
 }
 
-/** Reads counters and gauges without printing them first. */
-export function samplesAmong(families: readonly Family[]): SamplesOf {
+/** Returns a function that looks up the samples of a counter or gauge by name, without rendering text. */
+export function sampleLookupOf(families: readonly Family[]): SamplesOf {
   return (metric) => {
     const family = families.find(({ name }) => name === metric);
     return family === undefined || family.type === 'histogram' ? [] : [...family.samples()];

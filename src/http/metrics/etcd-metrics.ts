@@ -286,7 +286,7 @@ const clientRows: Rows<ClientCounters> = [
 ];
 
 /** What the metrics need to know about the member. It is read again for each scrape. */
-export interface Identity {
+export interface MemberInfo {
   /** Lower-case hexadecimal. */
   readonly memberId: string;
   /** `3.7.0`; undefined until the cluster has decided on a version. */
@@ -299,7 +299,7 @@ export interface Identity {
   features(): readonly (readonly [name: string, stage: string, on: boolean])[];
 }
 
-export function etcdFamilies(counters: Counters, identity: Identity, extensive: boolean): readonly Family[] {
+export function etcdFamilies(counters: Counters, info: MemberInfo, extensive: boolean): readonly Family[] {
   return [
     ...rowFamilies(counters.server, serverRows),
     ...rowFamilies(counters.disk, diskRows),
@@ -309,9 +309,9 @@ export function etcdFamilies(counters: Counters, identity: Identity, extensive: 
     ...ownFamilies(counters),
     clientFamily(counters.client),
     promoteFailuresFamily(counters.server),
-    ...peerFamilies(counters.peers, identity.memberId),
+    ...peerFamilies(counters.peers, info.memberId),
     ...timingFamilies(counters.server),
-    ...identityFamilies(identity),
+    ...memberInfoFamilies(info),
     ...grpcFamilies(counters.methods, extensive),
   ];
 }
@@ -335,10 +335,10 @@ function promoteFailuresFamily({ learnerPromoteFailures }: ServerCounters): Fami
 }
 
 function timingFamilies(server: ServerCounters): readonly Family[] {
-  const samplesOf = (kinds: HistogramVec<RequestOutcome>, label: string, more: Labels) => () =>
+  const samplesOf = (kinds: HistogramVec<RequestOutcome>, label: string, extraLabels: Labels) => () =>
     [...kinds.entries()].map(([key, histogram]) => {
       const [kind = '', success = ''] = key.split(' ');
-      return [{ [label]: kind, success, ...more }, histogram] as const;
+      return [{ [label]: kind, success, ...extraLabels }, histogram] as const;
     });
   return [
     {
@@ -363,14 +363,14 @@ function timingFamilies(server: ServerCounters): readonly Family[] {
   ];
 }
 
-function identityFamilies(identity: Identity): readonly Family[] {
+function memberInfoFamilies(info: MemberInfo): readonly Family[] {
   const gauge = (name: string, help: string, samples: () => Iterable<Sample>): Family => ({
     name,
     help,
     type: 'gauge',
     samples,
   });
-  const local = identity.memberId;
+  const local = info.memberId;
   return [
     gauge(
       'etcd_server_id',
@@ -384,20 +384,20 @@ function identityFamilies(identity: Identity): readonly Family[] {
       'etcd_cluster_version',
       "Which version is running. 1 for 'cluster_version' label with current cluster version",
       () => {
-        const version = identity.clusterVersion();
+        const version = info.clusterVersion();
         return version === undefined ? [] : [[{ cluster_version: version.replace(/\.\d+$/, '') }, 1]];
       },
     ),
     gauge('etcd_network_known_peers', 'The current number of known peers.', () =>
-      identity.knownPeers().map((remote) => [{ Local: local, Remote: remote }, 1]),
+      info.knownPeers().map((remote) => [{ Local: local, Remote: remote }, 1]),
     ),
     gauge(
       'etcd_debugging_server_alarms',
       "Alarms for every member in cluster. 1 for 'server_id' label with current ID. 2 for 'alarm_type' label with type of this alarm",
-      () => identity.alarms().map(([server_id, alarm_type]) => [{ server_id, alarm_type }, 1]),
+      () => info.alarms().map(([server_id, alarm_type]) => [{ server_id, alarm_type }, 1]),
     ),
     gauge('etcd_server_feature_enabled', 'Whether or not a feature is enabled. 1 is enabled, 0 is not.', () => {
-      return identity.features().map(([name, stage, on]) => [{ name, stage }, on ? 1 : 0]);
+      return info.features().map(([name, stage, on]) => [{ name, stage }, on ? 1 : 0]);
     }),
   ];
 }

@@ -18,7 +18,7 @@ const types: Readonly<Record<Method['kind'], MethodCounters['type']>> = {
 };
 
 /** Creates a counter for every method of the server. The gRPC connections update them. */
-export function countMethods(counters: Counters, services: Services): ReadonlyMap<string, MethodCounters> {
+export function createMethodCounters(counters: Counters, services: Services): ReadonlyMap<string, MethodCounters> {
   const byPath = new Map<string, MethodCounters>();
   for (const [path, method] of services) {
     const counter = new MethodCounters(path, types[method.kind]);

@@ -1,8 +1,8 @@
 /**
  * Prometheus' text format 0.0.4, and OpenMetrics 1.0. Numbers are printed as Go prints them.
  *
- * The package prom-client is not used, because it counts in maps of label objects. That takes about 300 ns per count,
- * and a plain number takes 1 ns. All that remains is printing, which is this file.
+ * prom-client is not used, because an increment in its maps of label objects takes about 300 ns, against 1 ns for a
+ * plain number. So this file only has to print the numbers.
  */
 import type { Histogram } from '../../base/metrics/histogram.js';
 
@@ -17,32 +17,32 @@ export type Family = {
 );
 
 /** What the two formats do differently. */
-interface Dialect {
-  /** The name of a family in its `HELP` and `TYPE`, and that of its samples. */
-  family(family: Family): string;
-  sample(family: Family): string;
+interface TextFormat {
+  /** Returns the name for the `HELP` and `TYPE` lines, which may differ from the name of the samples. */
+  familyName(family: Family): string;
+  sampleName(family: Family): string;
   help(text: string): string;
   value(value: number): string;
-  /** How often something was observed. */
+  /** Formats the observation count of a histogram or bucket. */
   count(value: number): string;
   readonly end: string;
 }
 
 const suffix = '_total';
 
-export const prometheusText: Dialect = {
-  family: ({ name }) => name,
-  sample: ({ name }) => name,
+export const prometheusText: TextFormat = {
+  familyName: ({ name }) => name,
+  sampleName: ({ name }) => name,
   help: escapeHelp,
   value: goFloat,
   count: goFloat,
   end: '',
 };
 
-/** All samples of counters end in `_total` here, whatever their name is elsewhere. */
-export const openMetrics: Dialect = {
-  family: ({ name, type }) => (type === 'counter' && name.endsWith(suffix) ? name.slice(0, -suffix.length) : name),
-  sample: ({ name, type }) => (type === 'counter' && !name.endsWith(suffix) ? `${name}${suffix}` : name),
+/** OpenMetrics requires the suffix `_total` on counter samples, and omits it from the family name. */
+export const openMetrics: TextFormat = {
+  familyName: ({ name, type }) => (type === 'counter' && name.endsWith(suffix) ? name.slice(0, -suffix.length) : name),
+  sampleName: ({ name, type }) => (type === 'counter' && !name.endsWith(suffix) ? `${name}${suffix}` : name),
   help: escapeLabel,
   value: (value) => goFloat(value).replace(/^-?\d+$/, '$&.0'),
   count: String,
@@ -50,33 +50,33 @@ export const openMetrics: Dialect = {
 };
 
 /** Prints the families sorted by name. Like Go's client, it omits those without samples. */
-export function metricsText(families: readonly Family[], dialect = prometheusText): string {
+export function metricsText(families: readonly Family[], format = prometheusText): string {
   const lines: string[] = [];
   for (const family of [...families].sort((a, b) => (a.name < b.name ? -1 : 1))) {
     const before = lines.length;
-    const name = dialect.family(family);
-    lines.push(`# HELP ${name} ${dialect.help(family.help)}`, `# TYPE ${name} ${family.type}`);
+    const name = format.familyName(family);
+    lines.push(`# HELP ${name} ${format.help(family.help)}`, `# TYPE ${name} ${family.type}`);
     if (family.type === 'histogram') {
-      for (const [labels, histogram] of family.samples()) pushHistogram(lines, dialect, name, labels, histogram);
+      for (const [labels, histogram] of family.samples()) pushHistogram(lines, format, name, labels, histogram);
     } else {
-      const sampleName = dialect.sample(family);
+      const sampleName = format.sampleName(family);
       for (const [labels, value] of family.samples())
-        lines.push(`${sampleName}${labelText(labels)} ${dialect.value(value)}`);
+        lines.push(`${sampleName}${labelText(labels)} ${format.value(value)}`);
     }
     if (lines.length === before + 2) lines.length = before;
   }
-  return `${lines.join('\n')}\n${dialect.end}`;
+  return `${lines.join('\n')}\n${format.end}`;
 }
 
-function pushHistogram(lines: string[], dialect: Dialect, name: string, labels: Labels, histogram: Histogram): void {
+function pushHistogram(lines: string[], format: TextFormat, name: string, labels: Labels, histogram: Histogram): void {
   let total = 0;
   for (const [i, bound] of histogram.bounds.entries()) {
     total += histogram.counts[i] as number;
-    lines.push(`${name}_bucket${labelText({ ...labels, le: dialect.value(bound) })} ${dialect.count(total)}`);
+    lines.push(`${name}_bucket${labelText({ ...labels, le: format.value(bound) })} ${format.count(total)}`);
   }
-  const count = dialect.count(histogram.count);
+  const count = format.count(histogram.count);
   lines.push(`${name}_bucket${labelText({ ...labels, le: '+Inf' })} ${count}`);
-  lines.push(`${name}_sum${labelText(labels)} ${dialect.value(histogram.sum)}`);
+  lines.push(`${name}_sum${labelText(labels)} ${format.value(histogram.sum)}`);
   lines.push(`${name}_count${labelText(labels)} ${count}`);
 }
 
@@ -95,8 +95,8 @@ function escapeLabel(text: string): string {
   return escapeHelp(text).replace(/"/g, '\\"');
 }
 
-/** Go prints numbers from this power of ten on with an exponent. */
-const exponentFrom = 6;
+/** Go switches to scientific notation at this power of ten. */
+const scientificExponentMin = 6;
 
 /** Like `strconv.FormatFloat(value, 'g', -1, 64)`: `0.001`, `123456`, `1.234567e+06`, `4e-05`. */
 export function goFloat(value: number): string {
@@ -104,7 +104,7 @@ export function goFloat(value: number): string {
   if (!Number.isFinite(value)) return Number.isNaN(value) ? 'NaN' : value > 0 ? '+Inf' : '-Inf';
   const [mantissa = '', power = ''] = value.toExponential().split('e');
   const exponent = Number(power);
-  if (exponent >= -4 && exponent < exponentFrom) return String(value);
+  if (exponent >= -4 && exponent < scientificExponentMin) return String(value);
   const size = String(Math.abs(exponent)).padStart(2, '0');
   return `${mantissa}e${exponent < 0 ? '-' : '+'}${size}`;
 }

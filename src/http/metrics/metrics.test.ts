@@ -7,7 +7,7 @@ import { Histogram } from '../../base/metrics/histogram.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import { V2Store } from '../../v2/store.js';
 import { storeFamilies } from '../v2/metrics.js';
-import { etcdFamilies, type Identity } from './etcd-metrics.js';
+import { etcdFamilies, type MemberInfo } from './etcd-metrics.js';
 import { goFloat, metricsText } from './metrics-text.js';
 
 test("numbers are printed in Go's shortest form", () => {
@@ -49,7 +49,7 @@ test('a histogram is cumulative, and its bounds are inclusive', () => {
   );
 });
 
-const identity: Identity = {
+const identity: MemberInfo = {
   memberId: '96bb8698f482fc24',
   clusterVersion: () => '3.7.0',
   knownPeers: () => ['96bb8698f482fc24'],

@@ -1,14 +1,14 @@
 /** Reads the request headers `Accept` and `Accept-Encoding`. Source: RFC 9110, section 12.5. */
 
-export interface Accepted {
+export interface AcceptEntry {
   /** In lower case: `text/plain`, `gzip`, `*`. */
   readonly value: string;
-  /** From 0, which rules the value out, to 1. */
+  /** The `q` weight, from 0 (not acceptable) to 1. */
   readonly quality: number;
 }
 
 /** `text/plain;version=0.0.4;q=0.5, *` lists `text/plain` with quality 0.5, and `*` with 1. */
-export function acceptedOf(header: string): readonly Accepted[] {
+export function parseAccept(header: string): readonly AcceptEntry[] {
   return header
     .split(',')
     .map((item) => item.split(';').map((part) => part.trim().toLowerCase()))
@@ -22,7 +22,7 @@ export function acceptedOf(header: string): readonly Accepted[] {
 
 /** Whether the response should be compressed. As in Prometheus' Go client, a tie goes to the uncompressed form. */
 export function prefersGzip(header: string): boolean {
-  const accepted = acceptedOf(header);
+  const accepted = parseAccept(header);
   const best = (names: readonly string[]) =>
     Math.max(0, ...accepted.filter(({ value }) => names.includes(value)).map(({ quality }) => quality));
   return best(['gzip', '*']) > best(['identity', '*']);

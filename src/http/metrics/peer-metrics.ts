@@ -45,8 +45,8 @@ const histogramRows: readonly (readonly [string, Label, HistogramField, string])
 ];
 
 /**
- * As in etcd, a series appears with its first count. Only the gauge of active peers appears as soon as the peer has
- * been seen.
+ * As in etcd, a series is omitted while it is zero. Only the gauge of active peers appears as soon as the peer has been
+ * seen.
  */
 export function peerFamilies({ peers, receiveFailures }: PeerCounters, local: string): readonly Family[] {
   const labels = (label: Label, id: string): Labels =>

@@ -13,7 +13,7 @@ export type ProcessStats = {
   readonly virtualBytes: number;
   readonly virtualBytesMax: number;
   readonly startTimeSeconds: number;
-  /** By all processes on the same network. */
+  /** Network traffic of all processes in the same network namespace. */
   readonly receivedBytes: number;
   readonly sentBytes: number;
   readonly heapUsedBytes: number;
@@ -22,7 +22,7 @@ export type ProcessStats = {
   readonly heapLimitBytes: number;
   readonly externalBytes: number;
   /** How long each garbage collection stopped the process. */
-  readonly collectionSeconds: HistogramVec<string>;
+  readonly gcPauseSeconds: HistogramVec<string>;
   /** How long events waited for the event loop. */
   readonly loopDelaySeconds: Histogram;
   readonly loopBusySeconds: number;
@@ -97,7 +97,7 @@ export function processFamilies(stats: ProcessStats): readonly Family[] {
       name: 'quorate_gc_pause_seconds',
       help: 'Time for which a garbage collection stopped the process.',
       type: 'histogram',
-      samples: () => [...stats.collectionSeconds.entries()].map(([kind, histogram]) => [{ kind }, histogram] as const),
+      samples: () => [...stats.gcPauseSeconds.entries()].map(([kind, histogram]) => [{ kind }, histogram] as const),
     },
     {
       name: 'quorate_server_node_version',

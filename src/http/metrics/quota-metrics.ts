@@ -13,8 +13,8 @@ export function quotaFamilies(
     | 'checksum'
     | 'source'
     | 'isCounting'
-    | 'highestShares'
-    | 'excesses'
+    | 'peakUsages'
+    | 'violations'
     | 'lacksUsers'
     | 'bytesPerSecondMax'
     | 'unratedRule'
@@ -69,14 +69,14 @@ export function quotaFamilies(
       help: 'The share of a limit that the fullest tenant of a rule uses. Rules are numbered from 1.',
       type: 'gauge',
       samples: () =>
-        [...quotas.highestShares()].map(([{ number }, limit, share]): Sample => [{ limit, rule: `${number}` }, share]),
+        [...quotas.peakUsages()].map(([{ number }, limit, share]): Sample => [{ limit, rule: `${number}` }, share]),
     },
     {
       name: 'quorate_tenant_exceeded_total',
       help: 'Requests that a rule has refused, or has warned of, since the rules last changed.',
       type: 'counter',
       samples: () =>
-        quotas.rules.map((rule): Sample => [{ rule: `${rule.number}` }, quotas.excesses.get(rule)?.count ?? 0]),
+        quotas.rules.map((rule): Sample => [{ rule: `${rule.number}` }, quotas.violations.get(rule)?.count ?? 0]),
     },
   ];
 }

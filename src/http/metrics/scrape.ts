@@ -1,26 +1,26 @@
 /**
  * `/metrics`: prints all metrics in the format that the client asks for, compressed if the client accepts gzip.
  *
- * Prometheus accepts both formats, and gets its own one, as from etcd. OpenMetrics would rename counters such as
+ * As in etcd, the Prometheus text format is preferred. OpenMetrics would rename counters such as
  * `etcd_server_health_failures`, and dashboards would lose them. So only clients that accept nothing else get it.
  */
 import type { Bytes } from '../../base/bytes.js';
 import type { Handler, HttpResponse } from '../message.js';
 import { type Family, metricsText, openMetrics, prometheusText } from './metrics-text.js';
-import { acceptedOf, prefersGzip } from './negotiation.js';
+import { parseAccept, prefersGzip } from './negotiation.js';
 
 /** Compresses outside of this thread, and calls `done` in a later turn. */
 export type Gzip = (content: string | Bytes, done: (compressed: Bytes) => void) => void;
 
-/** Requests for `/metrics`, named as by Prometheus' client for Go. */
-export class Scrapes {
-  done = 0;
-  running = 0;
+/** Counts requests for `/metrics`, under the metric names of Prometheus' Go client. */
+export class ScrapeCounters {
+  completed = 0;
+  inFlight = 0;
 
   families(): readonly Family[] {
-    // A failed scrape would be a bug, and end the process.
+    // The error codes are always 0, because a failed scrape would crash the process.
     const codes = () => [
-      [{ code: '200' }, this.done] as const,
+      [{ code: '200' }, this.completed] as const,
       ...['500', '503'].map((code) => [{ code }, 0] as const),
     ];
     return [
@@ -34,21 +34,21 @@ export class Scrapes {
         name: 'promhttp_metric_handler_requests_in_flight',
         help: 'Current number of scrapes being served.',
         type: 'gauge',
-        samples: () => [[{}, this.running]],
+        samples: () => [[{}, this.inFlight]],
       },
     ];
   }
 }
 
 export function scrapeHandler(families: () => readonly Family[], gzip: Gzip | undefined): Handler {
-  const scrapes = new Scrapes();
+  const scrapes = new ScrapeCounters();
   return ({ headers: { accept = '', 'accept-encoding': encodings = '' } }, respond) => {
-    scrapes.running++;
+    scrapes.inFlight++;
     const { dialect, type } = formatFor(accept);
     const text = metricsText([...families(), ...scrapes.families()], dialect);
     const send = (body: HttpResponse['body'], headers = {}) => {
-      scrapes.running--;
-      scrapes.done++;
+      scrapes.inFlight--;
+      scrapes.completed++;
       respond({ status: 200, headers: { ...headers, 'Content-Type': type }, body });
     };
     if (gzip === undefined || !prefersGzip(encodings)) return send(text);
@@ -62,7 +62,7 @@ const textTypes = new Set(['text/plain', 'text/*', '*/*']);
 function formatFor(accept: string) {
   // No name needs escaping, so every escaping scheme gives the same text.
   const escaping = /\bescaping=(allow-utf-8|dots|values)\b/.exec(accept)?.[1] ?? 'underscores';
-  const accepted = acceptedOf(accept).filter(({ quality }) => quality > 0);
+  const accepted = parseAccept(accept).filter(({ quality }) => quality > 0);
   const acceptsOpenMetrics = accepted.some(({ value }) => value === openMetricsType);
   return acceptsOpenMetrics && !accepted.some(({ value }) => textTypes.has(value))
     ? { dialect: openMetrics, type: `${openMetricsType}; version=1.0.0; charset=utf-8; escaping=${escaping}` }

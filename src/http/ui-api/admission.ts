@@ -14,32 +14,32 @@ import { checkOrigin } from './origin-check.js';
 import type { ViewDeps } from './view-deps.js';
 import type { Access, Setting } from './views.js';
 
-interface Admitted {
+interface AuthorizedCaller {
   readonly caller: Caller;
   readonly login: Access['login'];
   readonly readable: readonly KeyRange[];
 }
 
-type UserHandler = (request: HttpRequest, respond: Respond, admitted: Admitted) => void;
+type UserHandler = (request: HttpRequest, respond: Respond, authorized: AuthorizedCaller) => void;
 /** Returns the key ranges that a caller may read, or an error if access is denied. */
-type Allow = (caller: Caller) => readonly KeyRange[] | ErrorName;
+type Authorize = (caller: Caller) => readonly KeyRange[] | ErrorName;
 /** The port that a request arrived on. Peers forward the user's token, because their certificates identify no user. */
 type Port = 'peers' | { readonly rules: AccessRules; readonly localLogins: LocalLogins };
 
 const peerRules: AccessRules = { cors: [], hostWhitelist: [] };
 
 /** Wraps a handler so that it requires a user when authentication is enabled. */
-export function forUsers(
+export function requireUser(
   { guard, member, members }: Pick<ViewDeps, 'guard' | 'member' | 'members'>,
   port: Port,
-  allow: Allow,
+  authorize: Authorize,
 ) {
   const { rules = peerRules, localLogins = undefined } = port === 'peers' ? {} : port;
   return (handle: UserHandler, onlyMethod = onlyGet): Handler =>
     onlyMethod((request, respond) => {
       const clientUrls = members.list().flatMap((each) => (port === 'peers' ? each.peerUrls : each.clientUrls));
-      const crossSite = checkOrigin(request, { rules, hasUsers: !guard.allowsAll, clientUrls });
-      if (crossSite !== undefined) return respond(errorResponse(403, crossSite));
+      const originError = checkOrigin(request, { rules, hasUsers: !guard.allowsAll, clientUrls });
+      if (originError !== undefined) return respond(errorResponse(403, originError));
       const token = request.headers.authorization;
       const commonName = port === 'peers' ? undefined : trustedCommonName(request);
       const credentials = credentialsOf({ ...request, commonName });
@@ -47,7 +47,7 @@ export function forUsers(
         const local = localLogins?.callerOf({ ...credentials, path: request.path, metadata: () => token });
         const caller = local ?? guard.identify(credentials);
         if (typeof caller === 'string') return respond(authError(caller));
-        const readable = allow(caller);
+        const readable = authorize(caller);
         if (typeof readable === 'string') return respond(authError(readable));
         const { allowsAll: isOpen, revision } = guard;
         const login = isOpen ? 'none' : local !== undefined ? 'local' : token === undefined ? 'certificate' : 'token';
@@ -72,12 +72,12 @@ const authError = (error: ErrorName) => errorResponse(error === 'permissionDenie
 export function accessOf(
   { guard, settings }: { readonly guard: Guard; readonly settings: readonly Setting[] },
   { secure, commonName }: HttpRequest,
-  { caller, login }: Omit<Admitted, 'readable'>,
+  { caller, login }: Omit<AuthorizedCaller, 'readable'>,
 ): Access {
   const isSet = (flag: string) => !/^(""|\[\]|)$/.test(settings.find((each) => each.flag === flag)?.value ?? '');
   return {
     user: guard.allowsAll ? '' : caller.username,
-    isRoot: guard.root(caller) === undefined,
+    isRoot: guard.checkRoot(caller) === undefined,
     login,
     needsCertificate: secure && (commonName !== undefined || isSet('trusted-ca-file')),
     servesGrpc: !isSet('listen-client-http-urls'),

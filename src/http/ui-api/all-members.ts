@@ -25,18 +25,18 @@ export interface MemberQuery {
   readonly token?: string | undefined;
 }
 
-/** Queries all members. `own` is this member's response. Calls `done` when all have responded or timed out. */
+/** Queries all members. `localJson` is this member's response. Calls `done` when all have responded or timed out. */
 export function queryMembers(
   { member, members, peers }: Pick<ViewDeps, 'member' | 'members' | 'peers'>,
   { path, token }: MemberQuery,
-  own: string,
+  localJson: string,
   done: (responses: readonly MemberResponse[]) => void,
 ): void {
   const request = { ...getRequest(path, timeoutMs), headers: token === undefined ? {} : { Authorization: token } };
   const listed = members.list();
   const isConnected = (id: MemberId) => id === member.memberId || peers.activeSinceMs(id) !== undefined;
   const query = (id: MemberId, settle: (reply: Reply) => void) => {
-    if (id === member.memberId) settle({ state: 'answers', json: own });
+    if (id === member.memberId) settle({ state: 'answers', json: localJson });
     else if (isConnected(id)) peers.request(id, request, (response) => settle(replyOf(response)));
     else settle(silent);
   };
@@ -59,7 +59,7 @@ export const membersJson = (responses: readonly MemberResponse[], name: string):
 type Reply = { readonly state: Member['state']; readonly json: string };
 const silent: Reply = { state: 'silent', json: 'null' };
 
-/** A body counts only if it is valid JSON, because it is forwarded verbatim. */
+/** Classifies a peer's response. The body must be valid JSON, because it is forwarded verbatim. */
 function replyOf(response: PeerResponse | undefined): Reply {
   if (response === undefined || response.status === 503) return silent;
   const json = response.status === 200 ? text(response.body) : '';

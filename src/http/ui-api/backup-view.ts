@@ -9,7 +9,7 @@ import { errorResponse, jsonResponse, type Respond } from '../message.js';
 import type { ViewDeps } from './view-deps.js';
 import type { BackupReport } from './views.js';
 
-/** Empty without `--backup-to`. */
+/** Returns this member's backup report as a list of one, or an empty list without `--backup-to`. */
 export function backupReports(backup: BackupCounters): readonly BackupReport[] {
   const {
     place,

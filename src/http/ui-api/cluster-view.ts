@@ -12,7 +12,7 @@ import type { Meter } from '../../rpc/clients/meter.js';
 import { membersJson, queryMembers } from './all-members.js';
 import { memberView, type SampleCounts, sampleCountsOf } from './member-view.js';
 import type { Recorder } from './recorder.js';
-import { RepairWatch } from './repair-watch.js';
+import { RepairPoller } from './repair-watch.js';
 import type { SlowRequests } from './slow-requests.js';
 import type { ViewDeps } from './view-deps.js';
 import type { Cluster, Setting } from './views.js';
@@ -38,16 +38,16 @@ export interface ViewSources {
 /** Identical requests within this time share one response, because querying all members takes milliseconds. */
 const cacheMs = 400;
 
-export class ClusterViews {
+export class ClusterViewCache {
   readonly #deps: ViewDeps;
   readonly #sources: ViewSources;
-  readonly #repairs: RepairWatch;
+  readonly #repairs: RepairPoller;
   #last: { readonly query: string; readonly json: string; readonly startedMs: number } | undefined;
 
   constructor(deps: ViewDeps, sources: ViewSources) {
     this.#deps = deps;
     this.#sources = sources;
-    this.#repairs = new RepairWatch(deps);
+    this.#repairs = new RepairPoller(deps);
   }
 
   /** Calls `done` with the JSON text. */
@@ -63,7 +63,7 @@ export class ClusterViews {
 
 function clusterView(
   deps: ViewDeps,
-  sources: ViewSources & { readonly repairs: RepairWatch },
+  sources: ViewSources & { readonly repairs: RepairPoller },
   counts: SampleCounts,
   done: (json: string) => void,
 ): void {

@@ -2,25 +2,25 @@
  * Downsamples metrics for a longer time range, such as a day. Each row aggregates several seconds, so every range has
  * the same number of rows and memory use is constant.
  */
-import { type Columns, Samples } from './samples.js';
+import { type SampleRow, Samples } from './samples.js';
 import { type MetricName, metricNames } from './views.js';
 
 /** These metrics keep their maximum, so that short spikes stay visible. */
-const highest = new Set<MetricName>(['writeP99', 'readP99', 'syncP99', 'commitP99', 'leads']);
-const newest = new Set<MetricName>(['sizeBytes', 'revision', 'compacted', 'term']);
+const maxMetrics = new Set<MetricName>(['writeP99', 'readP99', 'syncP99', 'commitP99', 'leads']);
+const lastValueMetrics = new Set<MetricName>(['sizeBytes', 'revision', 'compacted', 'term']);
 
 export class Downsampler {
   readonly periodSeconds: number;
   readonly samples: Samples<MetricName>;
   /** The per-second rows of the current period. */
-  #rows: Columns<MetricName>[] = [];
+  #rows: SampleRow<MetricName>[] = [];
 
   constructor(periodSeconds: number, length: number) {
     this.periodSeconds = periodSeconds;
     this.samples = new Samples(metricNames, length);
   }
 
-  add(second: number, row: Columns<MetricName>): void {
+  add(second: number, row: SampleRow<MetricName>): void {
     const period = Math.floor(second / this.periodSeconds);
     this.#rows.push(row);
     if (period === this.samples.last) return;
@@ -29,7 +29,7 @@ export class Downsampler {
   }
 }
 
-function aggregate(rows: readonly Columns<MetricName>[]): Columns<MetricName> {
+function aggregate(rows: readonly SampleRow<MetricName>[]): SampleRow<MetricName> {
   const result = {} as Record<MetricName, number>;
   for (const name of metricNames)
     result[name] = aggregateValue(
@@ -40,9 +40,9 @@ function aggregate(rows: readonly Columns<MetricName>[]): Columns<MetricName> {
 }
 
 function aggregateValue(name: MetricName, values: readonly number[]): number {
-  if (newest.has(name)) return values.at(-1) ?? Number.NaN;
+  if (lastValueMetrics.has(name)) return values.at(-1) ?? Number.NaN;
   if (values.length === 0) return Number.NaN;
-  if (highest.has(name)) return Math.max(...values);
+  if (maxMetrics.has(name)) return Math.max(...values);
   const sum = values.reduce((all, value) => all + value, 0);
   return name === 'failures' ? sum : sum / values.length;
 }

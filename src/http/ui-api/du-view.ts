@@ -6,7 +6,7 @@ import type { Work } from '../../base/tasks/work.js';
 import { visibleText } from '../../base/text/visible-text.js';
 import type { SizeCursor, SizeVisitor } from '../../mvcc/key-index.js';
 import type { Tenant } from '../../quotas/tenant.js';
-import { within } from './key-tree.js';
+import { intersectRanges } from './key-tree.js';
 import { covers, type KeyView, type KeyViewDeps } from './key-view.js';
 import type { DiskUsage, Sizes } from './views.js';
 
@@ -23,14 +23,14 @@ export const duView: KeyView = (deps, query, done) => {
   if (!Number.isInteger(depth) || depth < 1 || depth > depthMax)
     return done({ error: `depth must be from 1 to ${depthMax}` });
   deps.taskQueue.compute(
-    () => measure(deps, under, new Rows(under, depth, query.limit)),
+    () => measure(deps, under, new PrefixAggregator(under, depth, query.limit)),
     (json) => done({ json }),
     deps.usage,
   );
 };
 
-function* measure({ store, readable, quotas }: KeyViewDeps, under: Bytes, rows: Rows): Work<DiskUsage> {
-  for (const { start, end } of within(readable, { start: under, end: endOfPrefix(under) })) {
+function* measure({ store, readable, quotas }: KeyViewDeps, under: Bytes, rows: PrefixAggregator): Work<DiskUsage> {
+  for (const { start, end } of intersectRanges(readable, { start: under, end: endOfPrefix(under) })) {
     for (let at: SizeCursor | undefined = { key: start, until: Infinity }; at !== undefined; ) {
       at = store.index.measure(at, end, rows.add, revisionsPerSlice);
       yield;
@@ -44,7 +44,7 @@ function* measure({ store, readable, quotas }: KeyViewDeps, under: Bytes, rows: 
     if (overlaps && covers(readable, { start: name, end: endOfPrefix(name) })) visible.push(tenant);
     if (at % tenantsPerSlice === 0) yield;
   }
-  return { ...rows.finish(), quotas: quotas.fullest(rows.limit, visible) };
+  return { ...rows.finish(), quotas: quotas.closestToLimit(rows.limit, visible) };
 }
 
 type Sums = { -readonly [Name in keyof Sizes]: number };
@@ -61,8 +61,8 @@ function addTo(sums: Sums, more: Sizes): Sums {
   return sums;
 }
 
-/** Keys arrive in order, so a row is complete as soon as a key lacks its prefix. */
-class Rows {
+/** Sums sizes into one row per prefix. Keys arrive sorted, so a row is complete at the first key outside it. */
+class PrefixAggregator {
   /** The unfinished rows. Each one's prefix is a prefix of the next. */
   readonly #open: Row[] = [];
   readonly #largest: Row[] = [];

@@ -12,8 +12,8 @@ const eventsMax = 200;
 /** A temporary condition, with the events to record when it starts and ends. */
 interface Condition {
   readonly about: string;
-  readonly begins?: ClusterEvent['kind'];
-  readonly ends?: ClusterEvent['kind'];
+  readonly startEvent?: ClusterEvent['kind'];
+  readonly endEvent?: ClusterEvent['kind'];
 }
 
 export class EventList {
@@ -28,8 +28,8 @@ export class EventList {
     const add = (kind: ClusterEvent['kind'] | undefined, about: string) => {
       if (kind !== undefined) this.newest.unshift({ second, kind, about });
     };
-    for (const [key, { ends, about }] of before) if (!conditions.has(key)) add(ends, about);
-    for (const [key, { begins, about }] of conditions) if (!before.has(key)) add(begins, about);
+    for (const [key, { endEvent: ends, about }] of before) if (!conditions.has(key)) add(ends, about);
+    for (const [key, { startEvent: begins, about }] of conditions) if (!before.has(key)) add(begins, about);
     this.newest.splice(eventsMax);
   }
 }
@@ -42,13 +42,13 @@ function* conditionsOf({
 }: Pick<ViewDeps, 'member' | 'members' | 'alarms' | 'store'>): Iterable<[key: string, fact: Condition]> {
   const nameOf = (id: MemberId) => members.member(id)?.name || idToHex(id);
   for (const { id, isLearner } of members.list()) {
-    yield [`member ${id}`, { about: nameOf(id), begins: 'added', ends: 'removed' }];
-    if (!isLearner) yield [`voter ${id}`, { about: nameOf(id), begins: 'votes' }];
+    yield [`member ${id}`, { about: nameOf(id), startEvent: 'added', endEvent: 'removed' }];
+    if (!isLearner) yield [`voter ${id}`, { about: nameOf(id), startEvent: 'votes' }];
   }
-  if (member.leader === noMember) yield ['leaderless', { about: '', begins: 'leaderless' }];
-  else yield [`term ${member.term}`, { about: nameOf(member.leader), begins: 'leads' }];
+  if (member.leader === noMember) yield ['leaderless', { about: '', startEvent: 'leaderless' }];
+  else yield [`term ${member.term}`, { about: nameOf(member.leader), startEvent: 'leads' }];
   for (const { alarm } of alarms.list(AlarmType.NONE))
-    yield [`alarm ${alarm}`, { about: AlarmType[alarm] ?? String(alarm), begins: 'alarm', ends: 'disarmed' }];
+    yield [`alarm ${alarm}`, { about: AlarmType[alarm] ?? String(alarm), startEvent: 'alarm', endEvent: 'disarmed' }];
   const compacted = store.compactedRevision;
-  if (compacted > 0) yield [`compacted ${compacted}`, { about: String(compacted), begins: 'compacted' }];
+  if (compacted > 0) yield [`compacted ${compacted}`, { about: String(compacted), startEvent: 'compacted' }];
 }

@@ -14,7 +14,7 @@ import type { JsonOut } from '../../base/text/json.js';
 import { KeySearch } from './key-search.js';
 import { countWithin, listFolder, type TreeEntry, type TreePage } from './key-tree.js';
 import { checkRevision, type KeyResult, type KeyViewDeps } from './key-view.js';
-import { type CompileResult, literalPattern, patternOf } from './pattern/pattern.js';
+import { type CompileResult, compilePattern, literalPattern } from './pattern/pattern.js';
 import type { Query } from './query.js';
 
 const patternBytesMax = 1000;
@@ -25,14 +25,14 @@ export function folderView(deps: KeyViewDeps, query: Query, done: (result: KeyRe
   const revision = query.revision === 0 ? store.revision : query.revision;
   const prefix = query.get('under') ?? noBytes;
   const folder = { prefix, from: query.get('from') ?? noBytes, limit, revision };
-  const checkRange = () => checkRevision(store, revision);
+  const checkReadRevision = () => checkRevision(store, revision);
   const sendPage = ({ entries, next }: TreePage, keys: number | undefined) => {
-    const error = checkRange();
+    const error = checkReadRevision();
     if (error !== undefined) return query.revision === 0 ? folderView(deps, query, done) : done({ error });
     done({ json: { revision, keys, entries: entries.map(entryJson), next: next && base64Encode(next) } });
   };
   const compiled = patternIn(query);
-  const error = checkRange() ?? (compiled?.ok === false ? `invalid pattern: ${compiled.error}` : undefined);
+  const error = checkReadRevision() ?? (compiled?.ok === false ? `invalid pattern: ${compiled.error}` : undefined);
   if (error !== undefined) done({ error });
   else if (compiled?.ok)
     taskQueue.start(
@@ -42,7 +42,7 @@ export function folderView(deps: KeyViewDeps, query: Query, done: (result: KeyRe
     );
   else {
     const range = { start: prefix, end: endOfPrefix(prefix) };
-    // While a transaction is partly applied, the index's counts include its changes.
+    // Avoid the index's latest counts (revision 0) while they include a partly applied transaction.
     const at = query.revision || store.indexRevisionOf(revision);
     sendPage(
       listFolder(store.index, readable, { ...folder, revision: at }),
@@ -61,8 +61,8 @@ function entryJson(entry: TreeEntry): JsonOut {
 
 /** Compiles the query's search pattern. Returns undefined if there is none. */
 function patternIn(query: Query): CompileResult | undefined {
-  const [part, expression] = [query.get('contains'), query.get('matches')];
-  if (((part ?? expression)?.length ?? 0) > patternBytesMax) return { ok: false, error: 'it is too long' };
-  if (part !== undefined) return literalPattern(part);
-  return expression && patternOf(text(expression));
+  const [substring, expression] = [query.get('contains'), query.get('matches')];
+  if (((substring ?? expression)?.length ?? 0) > patternBytesMax) return { ok: false, error: 'it is too long' };
+  if (substring !== undefined) return literalPattern(substring);
+  return expression && compilePattern(text(expression));
 }

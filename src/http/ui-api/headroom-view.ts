@@ -1,13 +1,13 @@
 /**
- * `/quorate/quota-room`: the enforced rules and the usage of the prefixes that the caller may fully read, or write to.
- * A rejected write would reveal the same.
+ * `/quorate/quota-room`: the enforced quota rules and the usage of each prefix that the caller may fully read or write
+ * to. This leaks nothing, because a rejected write reveals the same figures.
  */
 import { base64Encode } from '@bufbuild/protobuf/wire';
 import { type Bytes, noBytes, startsWith, utf8 } from '../../base/bytes.js';
 import { endOfPrefix } from '../../base/keys/range-ends.js';
 import type { Work } from '../../base/tasks/work.js';
 import { exceptedPrefixes, isForUsers } from '../../quotas/rules.js';
-import { within } from './key-tree.js';
+import { intersectRanges } from './key-tree.js';
 import { covers, type KeyView, type KeyViewDeps } from './key-view.js';
 
 export type Headroom = {
@@ -39,9 +39,10 @@ export const headroomView: KeyView = (deps, query, done) => {
 
 function* headroomOf({ quotas, readable, writer }: KeyViewDeps, under: Bytes): Work<Headroom> {
   const overlaps = (prefix: Bytes) => startsWith(prefix, under) || startsWith(under, prefix);
-  const isPartlyVisible = (prefix: Bytes) => overlaps(prefix) && [...within(readable, rangeOf(prefix))].length > 0;
+  const isPartlyVisible = (prefix: Bytes) =>
+    overlaps(prefix) && [...intersectRanges(readable, rangeOf(prefix))].length > 0;
   const isWritable = (prefix: Bytes) =>
-    [...within(readable, rangeOf(prefix))].some(({ start }) => writer?.mayPut(start));
+    [...intersectRanges(readable, rangeOf(prefix))].some(({ start }) => writer?.mayPut(start));
   const isVisible = (prefix: Bytes) => overlaps(prefix) && (covers(readable, rangeOf(prefix)) || isWritable(prefix));
   const limits = (quotas?.rules ?? []).flatMap((rule) => {
     const eachChild = rule.subject === 'eachChildOf';

@@ -1,6 +1,6 @@
 /**
- * `/quorate/history`: the uncompacted changes of one key, newest first. It reads the index directly, because ranges
- * cannot see past a deletion, and a watch would scan the changes of all keys.
+ * `/quorate/history`: the uncompacted changes of one key, newest first. It reads the index directly, because Range
+ * requests cannot see past a deletion, and a watch would scan the changes of all keys.
  */
 import { noLease } from '../../base/ids.js';
 import { endOfKey } from '../../base/keys/range-ends.js';

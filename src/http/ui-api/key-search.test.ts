@@ -10,9 +10,9 @@ import { Random } from '../../base/random.js';
 import { type Task, TaskQueue } from '../../base/tasks/task-queue.js';
 import { MemoryCluster } from '../../server/fixtures/memory-cluster.js';
 import { KeySearch, type SearchDeps } from './key-search.js';
-import type { Folder, TreePage } from './key-tree.js';
+import type { FolderQuery, TreePage } from './key-tree.js';
 import type { Pattern } from './pattern/pattern.js';
-import { patternOf } from './pattern/pattern.js';
+import { compilePattern } from './pattern/pattern.js';
 
 function memberWith(count: number) {
   const few = new MemoryCluster(1);
@@ -24,14 +24,14 @@ function memberWith(count: number) {
 }
 
 function patternFor(source: string) {
-  const found = patternOf(source);
+  const found = compilePattern(source);
   if (!found.ok) throw new Error(found.error);
   return found.pattern;
 }
 
 function startSearch(
   deps: SearchDeps,
-  folder: Folder,
+  folder: FolderQuery,
   pattern: Pattern,
   done: (page: TreePage | undefined) => void,
 ): Task {

@@ -9,24 +9,24 @@ import type { Slices } from '../../base/tasks/task-queue.js';
 import type { Store } from '../../mvcc/store.js';
 import {
   entryOf,
-  type Folder,
+  type FolderQuery,
+  intersectRanges,
   type KeyEntry,
-  laterOf,
+  maxKey,
   pageKeyBytesMax,
-  shortestFrom,
+  shortestResumeKey,
   type TreePage,
-  within,
 } from './key-tree.js';
 import type { Pattern } from './pattern/pattern.js';
 
 const sliceMs = 2;
 /** The number of keys between clock checks. */
 const keysPerScan = 500;
-const pageMs = 1000;
-/** The matching budget between clock checks. It takes up to a millisecond. */
+const pageTimeoutMs = 1000;
+/** The pattern's step budget between clock checks. Spending it takes up to a millisecond. */
 const stepsPerScan = 2000;
 /** The search fails if a single key exhausts the budget more often than this. No realistic pattern does. */
-const budgetsMax = 500;
+const budgetsPerKeyMax = 500;
 
 export interface SearchDeps {
   readonly store: Store;
@@ -36,17 +36,17 @@ export interface SearchDeps {
 
 export class KeySearch {
   readonly #deps: SearchDeps;
-  readonly #folder: Folder;
+  readonly #folder: FolderQuery;
   readonly #pattern: Pattern;
   readonly #entries: KeyEntry[] = [];
   /** How many budgets the current key has used up. */
   #budgetsUsed = 0;
-  #hasReadKey = false;
+  #hasFinishedKey = false;
   #keyBytes = 0;
   /** True if a matching key did not fit in the page. */
   #isPageFull = false;
 
-  constructor(deps: SearchDeps, folder: Folder, pattern: Pattern) {
+  constructor(deps: SearchDeps, folder: FolderQuery, pattern: Pattern) {
     this.#deps = deps;
     this.#folder = folder;
     this.#pattern = pattern;
@@ -55,16 +55,16 @@ export class KeySearch {
   /** `done` receives undefined if the pattern took too long to match. */
   *slices(done: (page: TreePage | undefined) => void): Slices {
     const { prefix, from, limit } = this.#folder;
-    const isDone = () => this.#isPageFull || this.#entries.length >= limit || this.#budgetsUsed > budgetsMax;
-    let at: Bytes | undefined = laterOf(prefix, from);
+    const isDone = () => this.#isPageFull || this.#entries.length >= limit || this.#budgetsUsed > budgetsPerKeyMax;
+    let at: Bytes | undefined = maxKey(prefix, from);
     const sinceMs = yield;
     for (let nowMs = sinceMs; ; nowMs = yield) {
       while (at !== undefined && !isDone() && this.#deps.nowMs() - nowMs < sliceMs) at = this.#scan(at);
       // The next page restarts at the unfinished key, so finish at least one key to guarantee progress.
-      const isLate = nowMs - sinceMs >= pageMs && (this.#hasReadKey || this.#budgetsUsed === 0);
+      const isLate = nowMs - sinceMs >= pageTimeoutMs && (this.#hasFinishedKey || this.#budgetsUsed === 0);
       if (at === undefined || isDone() || isLate) break;
     }
-    done(this.#budgetsUsed > budgetsMax ? undefined : { entries: this.#entries, next: at });
+    done(this.#budgetsUsed > budgetsPerKeyMax ? undefined : { entries: this.#entries, next: at });
   }
 
   /** Searches a few keys, starting at `from`. Returns the key to continue from. */
@@ -72,7 +72,7 @@ export class KeySearch {
     const { store, readable } = this.#deps;
     const { prefix, revision, limit } = this.#folder;
     const budget = { left: stepsPerScan };
-    for (const { start, end } of within(readable, { start: from, end: endOfPrefix(prefix) })) {
+    for (const { start, end } of intersectRanges(readable, { start: from, end: endOfPrefix(prefix) })) {
       let stop: Bytes | undefined;
       const resumeKey = store.index.scan(
         start,
@@ -82,11 +82,11 @@ export class KeySearch {
           const isMatch = this.#pattern.matches(key, budget);
           this.#budgetsUsed = isMatch === undefined ? this.#budgetsUsed + 1 : 0;
           if (isMatch === undefined) stop = key.slice();
-          else this.#hasReadKey = true;
+          else this.#hasFinishedKey = true;
           if (!isMatch) return isMatch === false;
           this.#isPageFull = this.#keyBytes >= pageKeyBytesMax;
           if (this.#isPageFull) {
-            stop = shortestFrom(endOfKey(this.#entries.at(-1)?.key ?? from), key);
+            stop = shortestResumeKey(endOfKey(this.#entries.at(-1)?.key ?? from), key);
             return false;
           }
           this.#keyBytes += key.length;

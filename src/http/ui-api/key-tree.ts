@@ -6,9 +6,9 @@
  *     /registry/pods/default/b
  *     /registry/leader
  *
- * The index counts a subfolder without visiting its keys, so a folder of millions costs as much as one of two. At an
- * older revision it cannot, and only small folders are counted. Keys that the caller may not read are neither listed
- * nor counted.
+ * The index counts a subfolder without visiting its keys, so the cost does not depend on its size. That works only at
+ * the latest revision; at older ones, only small folders are counted. Keys that the caller may not read are neither
+ * listed nor counted.
  */
 
 import type { KeyRange } from '../../auth/key-range.js';
@@ -54,7 +54,7 @@ const summedMax = 20_000;
 /** The number of keys per index scan. */
 const keysPerScan = 20;
 
-export interface Folder {
+export interface FolderQuery {
   readonly prefix: Bytes;
   /** The key at which the page starts. Any key before the prefix selects the first page. */
   readonly from: Bytes;
@@ -63,36 +63,36 @@ export interface Folder {
   readonly revision: number;
 }
 
-export function listFolder(index: KeyIndex, readable: readonly KeyRange[], folder: Folder): TreePage {
+export function listFolder(index: KeyIndex, readable: readonly KeyRange[], folder: FolderQuery): TreePage {
   const { prefix, from, limit, revision } = folder;
   const end = endOfPrefix(prefix);
   const entries: TreeEntry[] = [];
-  let at = laterOf(prefix, from);
-  const scans = new Scans(index, revision, skippedMax);
+  let at = maxKey(prefix, from);
+  const scanner = new LimitedScanner(index, revision, skippedMax);
   let keyBytes = 0;
   let next: Bytes | undefined;
-  const sums = new Sums(index, readable, revision);
-  for (const range of within(readable, { start: at, end })) {
-    at = laterOf(at, range.start);
+  const sizer = new FolderSizer(index, readable, revision);
+  for (const range of intersectRanges(readable, { start: at, end })) {
+    at = maxKey(at, range.start);
     while (range.end === undefined || compareBytes(at, range.end) < 0) {
-      if (entries.length >= limit || scans.left <= 0) return { entries, next: at };
-      let below: Bytes | undefined;
-      const resumeKey = scans.scan(at, range.end, (key, state) => {
+      if (entries.length >= limit || scanner.left <= 0) return { entries, next: at };
+      let subfolder: Bytes | undefined;
+      const resumeKey = scanner.scan(at, range.end, (key, state) => {
         if (keyBytes >= pageKeyBytesMax) {
-          next = shortestFrom(at, key);
+          next = shortestResumeKey(at, key);
           return false;
         }
-        below = folderOf(key, prefix);
-        keyBytes += (below ?? key).length;
-        if (below !== undefined) return false;
+        subfolder = folderOf(key, prefix);
+        keyBytes += (subfolder ?? key).length;
+        if (subfolder !== undefined) return false;
         at = endOfKey(key);
         entries.push(entryOf(key, state));
         return entries.length < limit;
       });
       if (next !== undefined) return { entries, next };
-      if (below !== undefined) {
-        const subtree = { start: below, end: endOfPrefix(below) };
-        entries.push({ kind: 'folder', key: below, ...sums.of(subtree) });
+      if (subfolder !== undefined) {
+        const subtree = { start: subfolder, end: endOfPrefix(subfolder) };
+        entries.push({ kind: 'folder', key: subfolder, ...sizer.of(subtree) });
         if (subtree.end === undefined) return { entries, next: undefined };
         at = subtree.end;
       } else if (resumeKey !== undefined) at = resumeKey;
@@ -103,7 +103,7 @@ export function listFolder(index: KeyIndex, readable: readonly KeyRange[], folde
 }
 
 /** The shortest prefix of `key` that sorts at or after `from`. It is kept short to fit in the next request's URL. */
-export function shortestFrom(from: Bytes, key: Bytes): Bytes {
+export function shortestResumeKey(from: Bytes, key: Bytes): Bytes {
   let shared = 0;
   while (shared < from.length && from[shared] === key[shared]) shared++;
   return key.slice(0, shared + 1);
@@ -111,12 +111,12 @@ export function shortestFrom(from: Bytes, key: Bytes): Bytes {
 
 export function countWithin(index: KeyIndex, readable: readonly KeyRange[], bounds: KeyRange): number {
   let keys = 0;
-  for (const { start, end } of within(readable, bounds)) keys += index.count(start, end, 0);
+  for (const { start, end } of intersectRanges(readable, bounds)) keys += index.count(start, end, 0);
   return keys;
 }
 
 /** Index scans that share one limit on the number of keys visited. */
-class Scans {
+class LimitedScanner {
   constructor(
     readonly index: KeyIndex,
     readonly revision: number,
@@ -137,29 +137,29 @@ class Scans {
   }
 }
 
-class Sums {
-  readonly #scans: Scans;
+class FolderSizer {
+  readonly #scanner: LimitedScanner;
 
   constructor(
     readonly index: KeyIndex,
     readonly readable: readonly KeyRange[],
     readonly revision: number,
   ) {
-    this.#scans = new Scans(index, revision, summedMax);
+    this.#scanner = new LimitedScanner(index, revision, summedMax);
   }
 
   of(folder: KeyRange): { readonly keys: number | undefined; readonly storedBytes: number | undefined } {
     const counted = this.revision === 0 ? countWithin(this.index, this.readable, folder) : undefined;
     const unknown = { keys: counted, storedBytes: undefined };
-    if ((counted ?? 1) > this.#scans.left) return unknown;
+    if ((counted ?? 1) > this.#scanner.left) return unknown;
     let [keys, storedBytes] = [0, 0];
     const add = (_: Bytes, state: KeyState) => {
       keys++;
       storedBytes += state.storedBytes;
       return true;
     };
-    for (const { start, end } of within(this.readable, folder))
-      if (this.#scans.scan(start, end, add) !== undefined) return unknown;
+    for (const { start, end } of intersectRanges(this.readable, folder))
+      if (this.#scanner.scan(start, end, add) !== undefined) return unknown;
     return { keys, storedBytes };
   }
 }
@@ -176,12 +176,12 @@ function folderOf(key: Bytes, prefix: Bytes): Bytes | undefined {
 }
 
 /** Intersects `ranges` with `bounds`. */
-export function* within(ranges: readonly KeyRange[], bounds: KeyRange): Iterable<KeyRange> {
+export function* intersectRanges(ranges: readonly KeyRange[], bounds: KeyRange): Iterable<KeyRange> {
   for (const range of ranges) {
-    const start = laterOf(range.start, bounds.start);
+    const start = maxKey(range.start, bounds.start);
     const end = compareEnds(range.end, bounds.end) < 0 ? range.end : bounds.end;
     if (end === undefined || compareBytes(start, end) < 0) yield { start, end };
   }
 }
 
-export const laterOf = (a: Bytes, b: Bytes): Bytes => (compareBytes(a, b) < 0 ? b : a);
+export const maxKey = (a: Bytes, b: Bytes): Bytes => (compareBytes(a, b) < 0 ? b : a);

@@ -19,7 +19,7 @@ export interface KeyViewDeps {
   readonly readable: readonly KeyRange[];
   readonly taskQueue: TaskQueue;
   readonly quotas?: Quotas | undefined;
-  /** The caller, as the quotas see it. */
+  /** The caller's quota user and write permission. Undefined without quotas. */
   readonly writer?: { readonly user: User | undefined; mayPut(key: Bytes): boolean } | undefined;
   /** The usage counters of the requesting client. */
   readonly usage?: Usage | undefined;

@@ -10,7 +10,7 @@ import { type Bytes, noBytes, text, utf8 } from '../../base/bytes.js';
 import { noLease } from '../../base/ids.js';
 import { endOfPrefix } from '../../base/keys/range-ends.js';
 import { type Budget, cost, type Work } from '../../base/tasks/work.js';
-import { instanceOf } from '../../diagnosis/holders.js';
+import { parseInstance } from '../../diagnosis/holders.js';
 import { lockKeyOf } from '../../diagnosis/locks.js';
 import { KeyState } from '../../mvcc/key-index.js';
 import { KeyValue } from '../../wire/messages/key-value.js';
@@ -20,7 +20,7 @@ import type { Locks } from './views.js';
 
 /** A lease with more keys mostly holds expiring data, such as Kubernetes events, so only a sample of them is examined. */
 const keysMax = 500;
-const sampleKeys = 16;
+const sampleSize = 16;
 const workerKey = /^(.+)\/worker\/(.+)$/s;
 
 export const locksView: KeyView = (deps, { limit }, done) =>
@@ -43,7 +43,7 @@ function* locksOf({ leases, store, readable }: KeyViewDeps, limit: number, budge
   const exists = (key: string) => store.index.find(utf8(key), new KeyState());
   for (let slot = 0; slot < leases.slotsEnd && !isFull(); slot++) {
     const id = leases.idOf(slot);
-    const { keys, isAll } = id === noLease ? { keys: [], isAll: true } : leases.sampleKeysOf(slot, keysMax, sampleKeys);
+    const { keys, isAll } = id === noLease ? { keys: [], isAll: true } : leases.sampleKeysOf(slot, keysMax, sampleSize);
     for (const bytes of keys) {
       const key = text(bytes);
       const [, queue, item] = workerKey.exec(key) ?? [];
@@ -51,7 +51,7 @@ function* locksOf({ leases, store, readable }: KeyViewDeps, limit: number, budge
       if (queue !== undefined && exists(`${queue}/taken/${item}`)) add(queues, queue);
       else if (lock !== undefined) add(locks, text(lock.name));
       else if (mayBeInstance(key) && !services.has(key.slice(0, key.lastIndexOf('/')))) {
-        const service = instanceOf(key, text(valueAt(store, bytes, budget)))?.service;
+        const service = parseInstance(key, text(valueAt(store, bytes, budget)))?.service;
         if (service !== undefined) add(services, service);
       }
     }
@@ -63,7 +63,7 @@ function* locksOf({ leases, store, readable }: KeyViewDeps, limit: number, budge
   return { locks: [...locks].sort(), queues: [...queues].sort(), services: [...services].sort(), isAll };
 }
 
-/** Values are read only for keys that have an address in them. */
+/** True if the key looks like `NAME/HOST:PORT`. This avoids reading the values of other keys. */
 const mayBeInstance = (key: string): boolean => key.includes('/') && key.includes(':', key.indexOf('/'));
 
 function valueAt(store: KeyViewDeps['store'], key: Bytes, budget: Budget): Bytes {

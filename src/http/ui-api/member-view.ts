@@ -2,7 +2,7 @@
 
 import { idToHex, noMember } from '../../base/ids.js';
 import { productVersion } from '../../base/version.js';
-import { keptVersion } from '../../cluster/version.js';
+import { unfinalizedVersion } from '../../cluster/version.js';
 import { parseRepair } from '../../diagnosis/repair.js';
 import type { ViewSources } from './cluster-view.js';
 import { minutesMax, type Recorder, secondsMax } from './recorder.js';
@@ -14,7 +14,7 @@ import { type Follower, longPeriods, type Row, type Series, type View } from './
 export interface SampleCounts {
   readonly seconds: number;
   readonly minutes: number;
-  /** One of `longPeriods`, or 0. */
+  /** Selects a downsampled series by its seconds per row (one of `longPeriods`). 0 selects none. */
   readonly period: number;
 }
 
@@ -32,8 +32,8 @@ export function memberView(deps: ViewDeps, { recorder, vitalsReader }: ViewSourc
   const { member, hub, members, options } = deps;
   const state = deps.summary.stats;
   const { quotaBytes } = options;
-  const kept = keptVersion(members.version, members.downgrade);
-  const long = recorder.longer.find(({ periodSeconds }) => periodSeconds === counts.period);
+  const kept = unfinalizedVersion(members.version, members.downgrade);
+  const long = recorder.downsamplers.find(({ periodSeconds }) => periodSeconds === counts.period);
   const { vitals, cpuCores } = vitalsReader.read(member.nowMs());
   return {
     program: `quorate ${productVersion}`,

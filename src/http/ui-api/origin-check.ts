@@ -25,20 +25,20 @@ type RequestOrigin = Pick<HttpHead, 'headers' | 'host' | 'secure'>;
 export function checkOrigin({ headers, host, secure }: RequestOrigin, { rules, hasUsers, clientUrls }: OriginPolicy) {
   const { origin } = headers;
   if (origin !== undefined && rules.cors.includes(origin)) return undefined;
-  if (isCrossSite({ headers, host })) return otherSite;
+  if (isCrossSite({ headers, host })) return crossSiteError;
   if (secure || hasUsers || rules.hostWhitelist.some((name) => name !== '*')) return undefined;
   const name = hostNameOf(host);
-  const isKnown = isAddress(name) || isLocal(name) || clientUrls.some((url) => hostNameOf(url) === name);
-  return isKnown ? undefined : unknownName(name);
+  const isKnown = isIpAddress(name) || isLocal(name) || clientUrls.some((url) => hostNameOf(url) === name);
+  return isKnown ? undefined : unknownHostError(name);
 }
 
-const otherSite = 'this request comes from another site, which --cors does not allow';
+const crossSiteError = 'this request comes from another site, which --cors does not allow';
 
-const unknownName = (name: string): string =>
+const unknownHostError = (name: string): string =>
   `${name} is not a known host name of this cluster. A web page could use it to read cluster data (DNS rebinding).
 Enable authentication, serve clients over TLS, or add the host to --advertise-client-urls or --host-whitelist.`;
 
-const isAddress = (name: string) => /^[\d.]+$/.test(name) || name.includes(':');
+const isIpAddress = (name: string) => /^[\d.]+$/.test(name) || name.includes(':');
 const isLocal = (name: string) => name === 'localhost' || name.endsWith('.localhost') || name === '';
 
 const hostOf = (url: string) => url.replace(/^[a-z]+:\/\//, '');

@@ -8,7 +8,7 @@ import type { Bytes } from '../../base/bytes.js';
 import { jsonText } from '../../base/text/json.js';
 import { bodiless, type Serve } from '../exchange.js';
 import { errorResponse, type Handler, notFound } from '../message.js';
-import { acceptedOf } from '../metrics/negotiation.js';
+import { parseAccept } from '../metrics/negotiation.js';
 
 export interface PageFile {
   readonly type: string;
@@ -63,11 +63,11 @@ export function withRootRedirect(inner: Serve): Serve {
   return (exchange) => {
     const { method, path, headers } = exchange.head;
     const isBrowser = path === '/' && method === 'GET' && headers.accept?.includes('application/xhtml+xml') === true;
-    return isBrowser ? toPage(exchange) : inner(exchange);
+    return isBrowser ? redirectToDashboard(exchange) : inner(exchange);
   };
 }
 
-const toPage = bodiless((_, respond) =>
+const redirectToDashboard = bodiless((_, respond) =>
   respond({ status: 302, headers: { ...pageHeaders, 'Cache-Control': 'no-store', Location: 'ui/' }, body: '' }),
 );
 
@@ -82,7 +82,7 @@ function pageHandler(page: Page): Handler {
     const file = page.file(name);
     if (file === undefined) return respond(name === 'index.html' ? notBuilt : notFound);
     const { plain, gzip, type } = file;
-    const isGzip = acceptedOf(headers['accept-encoding'] ?? '').some(
+    const isGzip = parseAccept(headers['accept-encoding'] ?? '').some(
       ({ value, quality }) => (value === 'gzip' || value === '*') && quality > 0,
     );
     const shared = { ...headersOf(type, hashedName.test(name)), Vary: 'Accept-Encoding' };

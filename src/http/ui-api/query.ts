@@ -19,7 +19,7 @@ export class Query {
     return this.#values.get(name);
   }
 
-  /** `NaN` if it is not a number. */
+  /** The page size, with the default and the cap applied. `NaN` if it is invalid. */
   get limit(): number {
     const limit = this.#number('limit');
     return limit === 0 ? entriesDefault : Math.min(limit, entriesMax);

@@ -1,7 +1,7 @@
 /**
  * Records this member's metrics: a row each second for the last ten minutes, as many rows for the last hour and the
- * last day, and its size and revision each minute for a day. It costs a few microseconds a second. Requests are only
- * counted where they end (`RecentTimes`).
+ * last day, and its size and revision each minute for a day. It costs a few microseconds a second. The request path
+ * only records each request's duration in `RecentTimes`.
  */
 
 import type { MemberId } from '../../base/ids.js';
@@ -21,7 +21,7 @@ const stalledMs = 500;
 export class Recorder {
   readonly seconds = new Samples(metricNames, secondsMax);
   /** The series for the last hour and the last day. */
-  readonly longer: readonly Downsampler[] = longPeriods.map((seconds) => new Downsampler(seconds, secondsMax));
+  readonly downsamplers: readonly Downsampler[] = longPeriods.map((seconds) => new Downsampler(seconds, secondsMax));
   readonly minutes = new Samples(['sizeBytes', 'revision'], minutesMax);
   readonly events = new EventList();
   /** Each follower's latest acknowledgement latency. Empty unless this member is the leader. */
@@ -29,8 +29,8 @@ export class Recorder {
   readonly #deps: ViewDeps;
   readonly #wallMs: () => number;
   #sampledMs: number;
-  #events = 0;
-  #failures = 0;
+  #eventsBefore = 0;
+  #failuresBefore = 0;
 
   constructor(deps: ViewDeps, wallMs: () => number) {
     this.#deps = deps;
@@ -45,10 +45,10 @@ export class Recorder {
     this.#sampledMs = nowMs;
     const row = this.#row(nowMs, perSecond);
     this.seconds.add(second, row);
-    for (const long of this.longer) long.add(second, row);
+    for (const long of this.downsamplers) long.add(second, row);
     const minute = Math.floor(second / 60);
     if (minute !== this.minutes.last) this.minutes.add(minute, row);
-    // The row is recorded during a restore too, but the members and alarms are incomplete then.
+    // Skip event detection during a restore, when the members and alarms are incomplete.
     if (this.#deps.mode.current === 'running') this.events.poll(this.#deps, second);
     this.#updateAckTimes();
   }
@@ -60,9 +60,9 @@ export class Recorder {
     const reads = counters.server.recentReads.take();
     const syncs = syncsOf(nowMs, counters.disk);
     const commits = appendTimes.commits.take();
-    const [events, failures] = [hub.eventsSent - this.#events, member.failedProposals - this.#failures];
-    this.#events += events;
-    this.#failures += failures;
+    const [events, failures] = [hub.eventsSent - this.#eventsBefore, member.failedProposals - this.#failuresBefore];
+    this.#eventsBefore += events;
+    this.#failuresBefore += failures;
     return {
       writes: writes.count * perSecond,
       writeP50: writes.p50Ms,

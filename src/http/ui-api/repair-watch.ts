@@ -12,10 +12,10 @@ import type { MemberResponse } from './all-members.js';
 import type { ViewDeps } from './view-deps.js';
 
 const timeoutMs = 900;
-/** Older responses are stale, which happens when no dashboard has been polling. */
-const validMs = 3000;
+/** Cached progress expires after this long. It goes stale when no dashboard is polling. */
+const cacheTtlMs = 3000;
 
-export class RepairWatch {
+export class RepairPoller {
   readonly #deps: Pick<ViewDeps, 'member' | 'members' | 'peers'>;
   /** The latest repair progress, by hex member ID. */
   readonly #progress = new Map<string, { readonly repair: RepairProgress; readonly atMs: number }>();
@@ -31,7 +31,7 @@ export class RepairWatch {
       if (info.state === 'answers') return response;
       this.#query(info.id);
       const cached = this.#progress.get(info.id);
-      if (cached === undefined || this.#deps.member.nowMs() - cached.atMs > validMs) return response;
+      if (cached === undefined || this.#deps.member.nowMs() - cached.atMs > cacheTtlMs) return response;
       return { json, info: { ...info, state: 'silent', repair: cached.repair } };
     });
   }

@@ -13,10 +13,10 @@ import type { AccessRules } from '../access.js';
 import { errorResponse, type Handler, type HttpResponse, jsonResponse, methodNotAllowed } from '../message.js';
 import { credentialsOf } from '../root-access.js';
 import { onlyGet } from '../router.js';
-import { accessOf, forUsers } from './admission.js';
+import { accessOf, requireUser } from './admission.js';
 import { membersJson, queryMembers } from './all-members.js';
 import { backupReports, requestSnapshot } from './backup-view.js';
-import { ClusterViews, memberPath, type ViewSources } from './cluster-view.js';
+import { ClusterViewCache, memberPath, type ViewSources } from './cluster-view.js';
 import { duView } from './du-view.js';
 import { folderView } from './folder-view.js';
 import { headroomView } from './headroom-view.js';
@@ -38,7 +38,7 @@ const memberReports: Readonly<Record<string, (sources: ViewSources, deps: ViewDe
   configuration: ({ settings }) => settings,
   backups: (_, { counters }) => backupReports(counters.backup),
   quotas: ({ quotas }): QuotaReport[] =>
-    quotas === undefined ? [] : [{ fault: quotas.source.fault ?? null, rows: quotas.fullest(usageRowsMax) }],
+    quotas === undefined ? [] : [{ fault: quotas.source.fault ?? null, rows: quotas.closestToLimit(usageRowsMax) }],
   usage: ({ meter }, { member }) => [
     { clients: busiestIn(meter.clients, member.nowMs()), prefixes: busiestIn(meter.prefixes, member.nowMs()) },
   ],
@@ -69,14 +69,14 @@ const keyViews = {
 /** The routes that other members query on the peer port. */
 export function peerViewRoutes(deps: ViewDeps, sources: ViewSources): readonly HttpRoute[] {
   const { guard } = deps;
-  const forRoot = forUsers(deps, 'peers', (caller) => guard.root(caller) ?? []);
+  const forRoot = requireUser(deps, 'peers', (caller) => guard.checkRoot(caller) ?? []);
   const view = (query: string) => jsonText(memberView(deps, sources, sampleCountsOf(query)));
   return [
     [memberPath, onlyGet(({ query }, respond) => respond(jsonResponse(view(query))))],
     ...Object.entries(memberReports).map(
-      ([name, own]): HttpRoute => [
+      ([name, localReport]): HttpRoute => [
         `${memberPath}/${name}`,
-        forRoot(({ query }, respond) => respond(jsonResponse(jsonText(own(sources, deps, query))))),
+        forRoot(({ query }, respond) => respond(jsonResponse(jsonText(localReport(sources, deps, query))))),
       ],
     ),
   ];
@@ -85,10 +85,10 @@ export function peerViewRoutes(deps: ViewDeps, sources: ViewSources): readonly H
 export function viewRoutes(deps: ViewDeps, sources: ViewSources, rules: AccessRules): readonly HttpRoute[] {
   const { store, leases, mode, member, guard } = deps;
   const { taskQueue, recorder, localLogins, settings, quotas } = sources;
-  const clusterViews = new ClusterViews(deps, sources);
+  const clusterViews = new ClusterViewCache(deps, sources);
   const port = { rules, localLogins };
-  const forReaders = forUsers(deps, port, (caller) => guard.readable(caller));
-  const forRoot = forUsers(deps, port, (caller) => guard.root(caller) ?? []);
+  const forReaders = requireUser(deps, port, (caller) => guard.readableRanges(caller));
+  const forRoot = requireUser(deps, port, (caller) => guard.checkRoot(caller) ?? []);
   return [
     [
       '/quorate/cluster',
@@ -116,7 +116,7 @@ export function viewRoutes(deps: ViewDeps, sources: ViewSources, rules: AccessRu
           if (Number.isNaN(query.limit)) return respond(errorResponse(400, 'limit is not a number'));
           const writer = quotas && {
             user: userOf(quotas, guard, request, caller),
-            mayPut: (key: Bytes) => guard.write(caller, key, noBytes) === undefined,
+            mayPut: (key: Bytes) => guard.checkWrite(caller, key, noBytes) === undefined,
           };
           view(
             { store, leases, readable, taskQueue, usage, quotas, writer, nowMs: () => member.nowMs() },
@@ -132,13 +132,13 @@ export function viewRoutes(deps: ViewDeps, sources: ViewSources, rules: AccessRu
       ],
     ),
     ...Object.entries(memberReports).map(
-      ([name, own]): HttpRoute => [
+      ([name, localReport]): HttpRoute => [
         `/quorate/${name}`,
         forRoot(({ headers, query }, respond) =>
           queryMembers(
             deps,
-            { path: `${memberPath}/${name}${forwarded(query)}`, token: headers.authorization },
-            jsonText(own(sources, deps, query)),
+            { path: `${memberPath}/${name}${forwardedQuery(query)}`, token: headers.authorization },
+            jsonText(localReport(sources, deps, query)),
             (responses) => respond(viewResponse(`{"members":${membersJson(responses, 'told')}}`)),
           ),
         ),
@@ -147,7 +147,7 @@ export function viewRoutes(deps: ViewDeps, sources: ViewSources, rules: AccessRu
   ];
 }
 
-const forwarded = (query: string): string => (query === '' ? '' : `?ids=${leaseIdsIn(query).join()}`);
+const forwardedQuery = (query: string): string => (query === '' ? '' : `?ids=${leaseIdsIn(query).join()}`);
 
 const onlyPost =
   (handler: Handler): Handler =>

@@ -6,7 +6,7 @@
  *
  * Rows are numbered by period, so that the samples of different members line up.
  */
-export type Columns<Name extends string> = Readonly<Record<Name, number>>;
+export type SampleRow<Name extends string> = Readonly<Record<Name, number>>;
 
 export interface SampleSeries<Name extends string> {
   /** The number of the last period: seconds or minutes since 1970. */
@@ -27,8 +27,8 @@ export class Samples<Name extends string> {
     this.#columns = new Map(names.map((name) => [name, new Float64Array(length)]));
   }
 
-  add(period: number, row: Columns<Name>): void {
-    // The clock was set back, so the old rows are in the future.
+  add(period: number, row: SampleRow<Name>): void {
+    // Discard the old rows if the clock was set back, or jumped ahead by more than the ring holds.
     if (this.last === 0 || period <= this.last || period - this.last > this.#length) this.#first = period;
     else for (let missed = this.last + 1; missed < period; missed++) this.#write(missed, undefined);
     this.#write(period, row);
@@ -47,7 +47,7 @@ export class Samples<Name extends string> {
     return { last, columns };
   }
 
-  #write(period: number, row: Columns<Name> | undefined): void {
+  #write(period: number, row: SampleRow<Name> | undefined): void {
     for (const [name, ring] of this.#columns) ring[period % this.#length] = row?.[name] ?? Number.NaN;
   }
 }

@@ -4,7 +4,7 @@ import { endOfPrefix } from '../../base/keys/range-ends.js';
 import type { Work } from '../../base/tasks/work.js';
 import type { KeyState } from '../../mvcc/key-index.js';
 import { atOneRevision } from '../../mvcc/one-revision.js';
-import { within } from './key-tree.js';
+import { intersectRanges } from './key-tree.js';
 import type { KeyView, KeyViewDeps } from './key-view.js';
 
 /** A slice of this size takes about half a millisecond. */
@@ -28,7 +28,7 @@ function* sizeOf(
     sum.storedBytes += storedBytes;
     return true;
   };
-  for (const { start, end } of within(readable, { start: prefix, end: endOfPrefix(prefix) })) {
+  for (const { start, end } of intersectRanges(readable, { start: prefix, end: endOfPrefix(prefix) })) {
     for (let at: Bytes | undefined = start; at !== undefined; ) {
       at = store.index.scan(at, end, store.indexRevisionOf(revision), add, keysPerSlice)?.slice();
       yield;

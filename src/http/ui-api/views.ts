@@ -32,9 +32,9 @@ export type MetricName = (typeof metricNames)[number];
 /** Seconds per row in the series for the last hour and the last day. Each series has 600 rows. */
 export const longPeriods = [6, 144] as const;
 
-/** Oldest first. Null if nothing was measured. */
+/** One metric's values, oldest first. A value is null if nothing was measured. */
 export type Row = readonly (number | null)[];
-/** `last` is the number of the last period: seconds or minutes since 1970. */
+/** A time series per metric. `last` is the time of the newest value, in periods (such as seconds) since 1970. */
 export type Series<Name extends string> = { readonly last: number } & Readonly<Record<Name, Row>>;
 
 export type Follower = {
@@ -129,7 +129,8 @@ export type BackupReport = {
 };
 
 /**
- * The response of `/quorate/slow`, `/quorate/backups` and `/quorate/configuration`. Members without a report have null.
+ * The response of `/quorate/slow`, `/quorate/backups` and `/quorate/configuration`. `told` is each member's report, or
+ * null if it sent none.
  */
 export type MemberReports<T> = {
   readonly members: readonly (Omit<Member, 'view'> & { readonly told: readonly T[] | null })[];

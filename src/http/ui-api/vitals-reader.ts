@@ -10,8 +10,8 @@ export interface VitalsReading {
 }
 
 const cacheMs = 900;
-/** The longest time to average over. A longer average would misrepresent the current load. */
-const spanMsMax = 10_000;
+/** The longest window for averaging CPU use. A longer average would misrepresent the current load. */
+const cpuWindowMsMax = 10_000;
 
 export class VitalsReader {
   readonly #collect: () => SamplesOf;
@@ -27,7 +27,7 @@ export class VitalsReader {
     if (last !== undefined && spanMs < cacheMs) return last;
     const vitals = vitalsOf(this.#collect());
     const usedMs = 1000 * ((vitals.cpuSeconds ?? 0) - (last?.vitals.cpuSeconds ?? 0));
-    this.#last = { vitals, atMs, cpuCores: spanMs > spanMsMax ? null : usedMs / spanMs };
+    this.#last = { vitals, atMs, cpuCores: spanMs > cpuWindowMsMax ? null : usedMs / spanMs };
     return this.#last;
   }
 }

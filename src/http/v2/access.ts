@@ -27,14 +27,14 @@ type Requirement = KeyAccess | 'root' | 'members';
 type Identity = Caller | User | 'guest' | undefined;
 
 /** Matches only complete base64 groups, because others cannot be decoded. */
-const basic = /^basic ((?:[\w+/]{4})*(?:[\w+/]{2}==|[\w+/]{3}=)?)$/i;
+const basicAuthPattern = /^basic ((?:[\w+/]{4})*(?:[\w+/]{2}==|[\w+/]{3}=)?)$/i;
 
 const modeTexts = {
   halted: 'etcdserver: server stopped',
   restoring: 'etcdserver: this member is receiving a snapshot',
 };
 
-export class Access {
+export class AccessControl {
   readonly #deps: AccessDeps;
 
   constructor(deps: AccessDeps) {
@@ -42,23 +42,23 @@ export class Access {
   }
 
   /**
-   * `decided` gets the caller for the log, or undefined if the request is rejected. The decision holds until `decided`
-   * returns. From then on, `exchange.isAllowed` checks it again.
+   * Authorizes a key request. `decided` gets the caller to propose as, or undefined if access is denied. Once it has
+   * returned, use `exchange.isAllowed` to recheck.
    */
-  authorizeKey(exchange: Exchange, use: KeyAccess, decided: (caller: Caller | undefined) => void): void {
-    if (!this.rejectIfNoStore(exchange)) this.#decide(exchange, use, decided);
+  authorizeKey(exchange: Exchange, required: KeyAccess, decided: (caller: Caller | undefined) => void): void {
+    if (!this.rejectIfNoStore(exchange)) this.#decide(exchange, required, decided);
   }
 
-  #decide(exchange: Exchange, need: Requirement, decided: (caller: Caller | undefined) => void): void {
+  #decide(exchange: Exchange, required: Requirement, decided: (caller: Caller | undefined) => void): void {
     const { store, guard } = this.#deps;
     const admit = (caller: Caller | undefined, identity: Identity) => {
       exchange.isAllowed = always;
       decided(caller);
-      exchange.isAllowed = () => this.#isStillAllowed(exchange, need, identity);
+      exchange.isAllowed = () => this.#isStillAllowed(exchange, required, identity);
     };
     if (store.isEnabled)
       return this.#identify(exchange, (user) =>
-        admit(user && this.#permits(user, need) ? guard.self : undefined, user),
+        admit(user && this.#permits(user, required) ? guard.internalCaller : undefined, user),
       );
     const caller = this.#v3RootCaller(exchange);
     admit(caller, caller);
@@ -72,11 +72,11 @@ export class Access {
     return cause !== false;
   }
 
-  #permits(user: User | 'guest', use: Requirement): boolean {
-    if (typeof use === 'string') return user !== 'guest' && user.roles?.includes(rootName) === true;
+  #permits(user: User | 'guest', required: Requirement): boolean {
+    if (typeof required === 'string') return user !== 'guest' && user.roles?.includes(rootName) === true;
     const names = user === 'guest' ? [guestName] : (user.roles ?? []);
     // The rule for recursive requests does not apply to guests.
-    const effective = user === 'guest' ? { ...use, recursive: false } : use;
+    const effective = user === 'guest' ? { ...required, recursive: false } : required;
     return names.some((name) => {
       const role = this.#deps.store.role(name);
       return role !== undefined && permits(role, effective);
@@ -87,21 +87,21 @@ export class Access {
    * Rechecks a request against the current users and roles. `admitted` is its identity at admission. Password checks
    * are slow, so a login stays valid while its user's hash is unchanged.
    */
-  #isStillAllowed(exchange: Exchange, use: Requirement, admitted: Identity): boolean {
+  #isStillAllowed(exchange: Exchange, required: Requirement, admitted: Identity): boolean {
     const { store, guard } = this.#deps;
-    if (use === 'members' && !this.mayChangeMembers(exchange)) return false;
+    if (required === 'members' && !this.mayChangeMembers(exchange)) return false;
     if (!store.isEnabled) {
       if (guard.allowsAll) return true;
       const caller = admitted instanceof Caller ? guard.refresh(admitted) : this.#v3RootCaller(exchange);
-      return typeof caller === 'object' && guard.root(caller) === undefined;
+      return typeof caller === 'object' && guard.checkRoot(caller) === undefined;
     }
     if (typeof admitted !== 'object' || admitted instanceof Caller)
-      return this.#permits(this.#withoutPassword(exchange), use);
+      return this.#permits(this.#certificateUserOrGuest(exchange), required);
     const user = store.user(admitted.user);
-    return user !== undefined && isSamePassword(admitted.password, user.password) && this.#permits(user, use);
+    return user !== undefined && isSamePassword(admitted.password, user.password) && this.#permits(user, required);
   }
 
-  #withoutPassword({ head: { commonName } }: Exchange): User | 'guest' {
+  #certificateUserOrGuest({ head: { commonName } }: Exchange): User | 'guest' {
     const { store, usersByCertificate } = this.#deps;
     return (usersByCertificate && commonName !== undefined ? store.user(commonName) : undefined) ?? 'guest';
   }
@@ -110,21 +110,21 @@ export class Access {
    * Serves or rejects a non-key request. It requires root, unless the endpoint is public in etcd. Call this again if a
    * wait ends with `permissionDenied`: authentication may have been enabled, and the password is then still unchecked.
    */
-  whenPermitted(exchange: Exchange, isPublic: boolean, serve: () => void, need: Requirement = 'root'): void {
+  whenPermitted(exchange: Exchange, isPublic: boolean, serve: () => void, required: Requirement = 'root'): void {
     if (!isPublic && this.rejectIfNoStore(exchange)) return;
     if (isPublic && this.#deps.store.isEnabled) return serve();
-    this.#decide(exchange, need, (caller) =>
+    this.#decide(exchange, required, (caller) =>
       caller === undefined ? exchange.respond(messageResponse(401, 'Insufficient credentials')) : serve(),
     );
   }
 
-  /** A member receives all v3 data. So, as in etcd, the v2 root is not enough once v3 authentication is enabled. */
+  /** Requires the v3 root if v3 authentication is on, as in etcd, because a new member receives all v3 data. */
   mayChangeMembers(exchange: Exchange): boolean {
     return this.#v3RootCaller(exchange) !== undefined;
   }
 
   #v3RootCaller({ head }: Exchange): Caller | undefined {
-    // As in etcd, the clients of a v2 proxy are the user that its certificate names.
+    // As in etcd, requests through a v2 proxy run as the user in the proxy's certificate.
     const caller = rootCaller(this.#deps.guard, head, true);
     return typeof caller === 'string' ? undefined : caller;
   }
@@ -133,8 +133,8 @@ export class Access {
   #identify(exchange: Exchange, identified: (user: User | 'guest' | undefined) => void): void {
     const { store, passwords } = this.#deps;
     const { headers } = exchange.head;
-    if (!headers.authorization) return identified(this.#withoutPassword(exchange));
-    const [, encoded] = basic.exec(headers.authorization) ?? [];
+    if (!headers.authorization) return identified(this.#certificateUserOrGuest(exchange));
+    const [, encoded] = basicAuthPattern.exec(headers.authorization) ?? [];
     const [, name, password] = /^([^:]*):(.*)$/s.exec(encoded === undefined ? '' : text(base64Decode(encoded))) ?? [];
     if (name === undefined || password === undefined) return identified(undefined);
     const user = store.user(name);

@@ -4,8 +4,8 @@ import { idToHex } from '../../base/ids.js';
 import type { JsonOut } from '../../base/text/json.js';
 import { isV2Error, type V2Result } from '../../v2/store.js';
 import {
-  changedRole,
-  changedUser,
+  applyRoleChange,
+  applyUserChange,
   guestName,
   guestRole,
   isEmpty,
@@ -19,22 +19,22 @@ import {
 import type { ErrorName } from '../../wire/errors.js';
 import { buffered, type Exchange, type Serve } from '../exchange.js';
 import type { HttpRequest, HttpResponse } from '../message.js';
-import { type Access, passwordCall } from './access.js';
+import { type AccessControl, passwordCall } from './access.js';
 import type { V2Deps } from './deps.js';
 import { jsonReply, messageResponse, v2ErrorResponse, wrongMethod } from './responses.js';
 import { readRole, readUser } from './user-json.js';
 import { isConflict, isDuplicate, isMissing, type UserStore } from './user-store.js';
 import { toV2Error } from './writes.js';
 
-const empty: HttpResponse = { status: 200, headers: { 'Content-Type': 'application/json' }, body: '' };
+const emptyResponse: HttpResponse = { status: 200, headers: { 'Content-Type': 'application/json' }, body: '' };
 const methods = ['GET', 'PUT', 'DELETE'];
 
 export function authRoutes(
   deps: V2Deps,
   store: UserStore,
-  access: Access,
+  access: AccessControl,
 ): readonly (readonly [path: string, serve: Serve])[] {
-  const auth = new Auth(deps, store, access);
+  const auth = new AuthHandlers(deps, store, access);
   const endpoint = (serve: (request: HttpRequest, exchange: Exchange) => void, isPublic = false): Serve => {
     return (exchange) =>
       buffered((request, respond) => {
@@ -61,18 +61,18 @@ export function authRoutes(
   ];
 }
 
-class Auth {
+class AuthHandlers {
   readonly #deps: V2Deps;
   readonly #store: UserStore;
-  readonly #access: Access;
+  readonly #access: AccessControl;
 
-  constructor(deps: V2Deps, store: UserStore, access: Access) {
+  constructor(deps: V2Deps, store: UserStore, access: AccessControl) {
     this.#access = access;
     this.#deps = deps;
     this.#store = store;
   }
 
-  /** Changes depend on the current state, so this member must be up to date. */
+  /** Runs `then` after a read index, so that a change is never based on stale users or roles. */
   #afterReadIndex(exchange: Exchange, then: () => void): void {
     const failed = (error: ErrorName) =>
       error === 'permissionDenied'
@@ -87,7 +87,7 @@ class Auth {
     this.#afterReadIndex(exchange, () => {
       const enable = method === 'PUT';
       if (store.isEnabled === enable) return reject(exchange, 409, `auth: already ${enable ? 'en' : 'dis'}abled`);
-      const applied = onApplied(exchange, () => empty);
+      const applied = onApplied(exchange, () => emptyResponse);
       const set = () => store.enable(enable, exchange, applied);
       if (!enable) return set();
       if (store.user(rootName) === undefined)
@@ -107,12 +107,12 @@ class Auth {
     const change = readUser(text(body));
     if (change === undefined) return reject(exchange, 400, 'Invalid JSON in request body.');
     if (change.user !== name) return reject(exchange, 400, 'User JSON name does not match the name in the URL');
-    const isChange = hasItems(change.grant) || hasItems(change.revoke);
-    if (isChange && hasItems(change.roles))
+    const hasGrantOrRevoke = hasItems(change.grant) || hasItems(change.revoke);
+    if (hasGrantOrRevoke && hasItems(change.roles))
       return reject(exchange, 400, 'User JSON contains both roles and grant/revoke');
     this.#afterReadIndex(exchange, () => {
       const old = this.#store.user(name);
-      if (!isChange && (hasItems(change.roles) || old === undefined)) this.#createUser(change, exchange);
+      if (!hasGrantOrRevoke && (hasItems(change.roles) || old === undefined)) this.#createUser(change, exchange);
       else if (old === undefined) reject(exchange, 404, `auth: User ${name} does not exist.`);
       else this.#changeUser(old, change, exchange);
     });
@@ -146,10 +146,10 @@ class Auth {
 
   #changeUser(old: User, change: UserChange, exchange: Exchange): void {
     const put = (hash?: string) => {
-      // Its roles may have changed while the password was hashed.
+      // Reread the user, whose roles may have changed while the password was hashed.
       const current = this.#store.user(old.user);
       if (current === undefined) return reject(exchange, 404, `auth: User ${old.user} does not exist.`);
-      const changed = changedUser(current, change, hash);
+      const changed = applyUserChange(current, change, hash);
       if (isUserError(changed)) return reject(exchange, changed.status, changed.reason);
       const { user, roles } = changed;
       const retry = () => put(hash);
@@ -168,7 +168,7 @@ class Auth {
     };
   }
 
-  /** The request may wait for seconds, so its caller is checked again. */
+  /** Hashes a password, then authorizes the caller again, because hashing may queue for seconds. */
   #hash(exchange: Exchange, password: string, then: (hash: string) => void, current?: string): void {
     const hashed = (hash: string | undefined) =>
       hash === undefined
@@ -197,14 +197,14 @@ class Auth {
     if (method === 'PUT') {
       if (change === undefined) return reject(exchange, 400, 'Invalid JSON in request body.');
       if (change.role !== name) return reject(exchange, 400, 'Role JSON name does not match the name in the URL');
-      if (isChange(change) && !isEmpty(change.permissions))
+      if (hasGrantOrRevoke(change) && !isEmpty(change.permissions))
         return reject(exchange, 400, 'Role JSON contains both permissions and grant/revoke');
     }
     if (name === rootName) return reject(exchange, 403, 'auth: Cannot modify role root: is root role.');
     this.#afterReadIndex(exchange, () => {
       if (change === undefined)
         store.deleteRole(name, exchange, onDeleted(exchange, `auth: Role ${name} doesn't exist.`));
-      else if (isChange(change)) this.#changeRole(change, exchange);
+      else if (hasGrantOrRevoke(change)) this.#changeRole(change, exchange);
       else this.#createRole(change, exchange);
     });
   }
@@ -220,7 +220,7 @@ class Auth {
   #changeRole(change: RoleChange, exchange: Exchange): void {
     const old = this.#store.role(change.role);
     if (old === undefined) return reject(exchange, 404, `auth: Role ${change.role} does not exist.`);
-    const changed = changedRole(old, change);
+    const changed = applyRoleChange(old, change);
     if (isUserError(changed)) return reject(exchange, changed.status, changed.reason);
     const retry = () => this.#changeRole(change, exchange);
     this.#store.putRole(changed, false, exchange, this.#onUpdated(exchange, changed, retry));
@@ -228,7 +228,7 @@ class Auth {
 }
 
 const hasItems = (list: readonly string[] | null): boolean => list !== null && list.length > 0;
-const isChange = ({ grant, revoke }: RoleChange): boolean => !isEmpty(grant) || !isEmpty(revoke);
+const hasGrantOrRevoke = ({ grant, revoke }: RoleChange): boolean => !isEmpty(grant) || !isEmpty(revoke);
 const listOrNull = (list: readonly JsonOut[]): JsonOut => (list.length === 0 ? null : list);
 
 /** `/v2/auth/users/ada` names a user, and `/v2/auth/users/` does not. */
@@ -243,6 +243,6 @@ function onApplied(exchange: Exchange, response: () => HttpResponse): (result: V
 }
 
 function onDeleted(exchange: Exchange, missing: string): (result: V2Result) => void {
-  const applied = onApplied(exchange, () => empty);
+  const applied = onApplied(exchange, () => emptyResponse);
   return (result) => (isMissing(result) ? reject(exchange, 404, missing) : applied(result));
 }

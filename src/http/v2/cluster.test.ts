@@ -9,7 +9,7 @@ import { buckets } from '../../mvcc/buckets.js';
 import { MemoryCluster, type TestMember } from '../../server/fixtures/memory-cluster.js';
 import { requestV2, serveV2, type V2Response } from '../../server/fixtures/v2-member.js';
 import { memberMarker, storeLease } from '../../v2/marker-leases.js';
-import { plainV2Request, writeV2Request } from '../../wire/messages/v2-request.js';
+import { defaultV2Request, writeV2Request } from '../../wire/messages/v2-request.js';
 import { Writer } from '../../wire/proto/writer.js';
 
 function send(member: TestMember, method: string, target: string, body = ''): V2Response {
@@ -169,7 +169,7 @@ test('requests that mean nothing change nothing, and end no member', () => {
   const { v2 } = few.member(1).assembled;
   const writer = new Writer();
   for (const odd of [{ method: 'QGET', path: '/1/a' }, { path: '/' }, { method: '' }]) {
-    writeV2Request(writer, { ...plainV2Request, ...odd });
+    writeV2Request(writer, { ...defaultV2Request, ...odd });
     few.member(1).propose(requestField.v2, writer.copy());
     few.settle();
     deepEqual([few.member(1).isUp, v2.index], [true, 4]);

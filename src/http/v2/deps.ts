@@ -11,7 +11,7 @@ import type { Mode } from '../../member/ports/mode.js';
 import type { Admission } from '../../member/proposals/admission.js';
 import type { Meter } from '../../rpc/clients/meter.js';
 import type { V2Store } from '../../v2/store.js';
-import type { KeyRequests } from './metrics.js';
+import type { KeyRequestMetrics } from './metrics.js';
 
 /** What the v2 API needs of its member. */
 export interface V2Deps {
@@ -26,7 +26,7 @@ export interface V2Deps {
   readonly taskQueue: TaskQueue;
   readonly passwords: Passwords;
   readonly meter: Meter;
-  readonly requests: KeyRequests;
+  readonly requests: KeyRequestMetrics;
   /** `--client-cert-auth` */
   readonly usersByCertificate: boolean;
   readonly admission: Admission;

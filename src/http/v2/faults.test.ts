@@ -17,7 +17,7 @@ function recordsOf({ values, assembled }: TestMember): string[] {
   store.load(Number.POSITIVE_INFINITY, { opened: true, applied: 0 });
   const root = store.read('', { recursive: true, sorted: true }, 0);
   ok(!isV2Error(root));
-  const events = Array.from({ length: store.index }, (_, i) => store.pastEvent('', true, i + 1));
+  const events = Array.from({ length: store.index }, (_, i) => store.findPastEvent('', true, i + 1));
   const lines = events.flatMap((event) => (event === undefined || isV2Error(event) ? [] : [text(event.line)]));
   return [text(root.take(Number.POSITIVE_INFINITY)), ...lines];
 }

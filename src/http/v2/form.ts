@@ -5,7 +5,7 @@ import { quote } from '../../base/text/go-text.js';
 import { isUtf8 } from '../../wire/proto/utf8.js';
 import type { HttpHead } from '../message.js';
 
-/** Of several values of a parameter, the first counts. Bytes that are not UTF-8 become U+FFFD. */
+/** Decoded parameters. If one is repeated, its first value wins. Bytes that are not UTF-8 become U+FFFD. */
 export class Form {
   /** The parameter `value`. It may be large, and goes into the log as bytes. */
   value: Bytes | undefined = undefined;
@@ -22,19 +22,19 @@ export class Form {
 }
 
 const badEscape = /%(?![0-9a-f]{2}).{0,2}/is;
-const isFormType = /^\s*application\/x-www-form-urlencoded\s*(;|$)/i;
+const formContentType = /^\s*application\/x-www-form-urlencoded\s*(;|$)/i;
 const valueName = utf8('value=');
 const [space, percent, ampersand, plus, semicolon] = [0x20, 0x25, 0x26, 0x2b, 0x3b];
 /** By byte: the value of a hexadecimal digit, or -1. */
-const digits = Int8Array.from({ length: 0x100 }, (_, byte) =>
+const hexDigitValues = Int8Array.from({ length: 0x100 }, (_, byte) =>
   '0123456789abcdef'.indexOf(String.fromCharCode(byte).toLowerCase()),
 );
 const slab = new Slab();
 
-/** Returns the text of the error if something cannot be decoded. The result does not reference `body`. */
+/** Parses the parameters, or returns an error text. The result does not reference `body`. */
 export function readForm({ method, query, headers }: HttpHead, body: Bytes): Form | string {
   const form = new Form();
-  const hasForm = (method === 'PUT' || method === 'POST') && isFormType.test(headers['content-type'] ?? '');
+  const hasForm = (method === 'PUT' || method === 'POST') && formContentType.test(headers['content-type'] ?? '');
   return (hasForm ? addBody(form, body) : undefined) ?? addQuery(form, query) ?? form;
 }
 
@@ -82,11 +82,11 @@ function unescapedText(escaped: string): string {
   return text(unescaped(bytes, 0, bytes.length) ?? bytes);
 }
 
-/** Undefined if `escaped[start, end)` has a semicolon or an invalid escape. */
+/** Percent-decodes `escaped[start, end)`. Returns undefined if it has a semicolon or an invalid escape. */
 function unescaped(escaped: Bytes, start: number, end: number): Bytes | undefined {
   const bytes = slab.allocate(end - start);
   let length = 0;
-  let all = 0;
+  let combinedBits = 0;
   for (let at = start; at < end; at++) {
     let byte = escaped[at] as number;
     if (byte <= semicolon) {
@@ -98,10 +98,10 @@ function unescaped(escaped: Bytes, start: number, end: number): Bytes | undefine
       }
     }
     bytes[length++] = byte;
-    all |= byte;
+    combinedBits |= byte;
   }
   const used = length === bytes.length ? bytes : bytes.subarray(0, length);
-  return all < 0x80 || isUtf8(used, 0, length) ? used : utf8(text(used));
+  return combinedBits < 0x80 || isUtf8(used, 0, length) ? used : utf8(text(used));
 }
 
-const digitAt = (bytes: Bytes, at: number): number => digits[bytes[at] as number] as number;
+const digitAt = (bytes: Bytes, at: number): number => hexDigitValues[bytes[at] as number] as number;

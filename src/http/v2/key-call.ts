@@ -11,32 +11,32 @@ import type { Task } from '../../base/tasks/task-queue.js';
 import { workSizes } from '../../base/tasks/work-sizes.js';
 import { jsonText } from '../../base/text/json.js';
 import { isV2Error, type V2Result } from '../../v2/store.js';
-import { plainV2Request, type V2Request } from '../../wire/messages/v2-request.js';
-import { clientOf } from '../audited-routes.js';
+import { defaultV2Request, type V2Request } from '../../wire/messages/v2-request.js';
+import { clientUsageOf } from '../audited-routes.js';
 import { BufferedBody, type Exchange } from '../exchange.js';
 import type { HttpResponse } from '../message.js';
 import { type KeyRequest, requestError } from './key-request.js';
-import type { Keys } from './keys.js';
+import type { KeysEndpoint } from './keys.js';
 import { sendLargeListing } from './large-listing.js';
 import { v2ErrorResponse } from './responses.js';
 import { toV2Error, type Write } from './writes.js';
 
 const nsPerMs = 1_000_000n;
 const nsPerSecond = 1_000_000_000n;
-const shortActions: ReadonlySet<string> = new Set(['set', 'compareAndSwap', 'create', 'update']);
+const noValueActions: ReadonlySet<string> = new Set(['set', 'compareAndSwap', 'create', 'update']);
 const slab = new Slab();
 
 export class KeyCall extends BufferedBody implements Write {
-  readonly #keys: Keys;
+  readonly #keys: KeysEndpoint;
   #params: KeyRequest | undefined;
   #startedMs = 0;
   #usage: Usage | undefined;
   #listingTask: Task | undefined;
   readonly context = this.exchange;
-  request: V2Request = plainV2Request;
+  request: V2Request = defaultV2Request;
 
   /** Without `params`, the parameters are read from the body. */
-  constructor(keys: Keys, exchange: Exchange, params: KeyRequest | undefined) {
+  constructor(keys: KeysEndpoint, exchange: Exchange, params: KeyRequest | undefined) {
     super(exchange, params === undefined);
     this.#keys = keys;
     this.#params = params;
@@ -64,8 +64,8 @@ export class KeyCall extends BufferedBody implements Write {
     const { context } = this;
     const { method } = context.head;
     this.#startedMs = member.nowMs();
-    requests.received(this.#name);
-    this.#count(params);
+    requests.received(this.#methodLabel);
+    this.#recordUsage(params);
     if (method === 'HEAD' || (method === 'GET' && !params.quorum)) return this.#list(params);
     if (method === 'GET') {
       // The v2 API has no deadlines, so that error means that the client has left.
@@ -79,18 +79,17 @@ export class KeyCall extends BufferedBody implements Write {
     this.#keys.writes.add(this);
   }
 
-  #count({ path, value }: KeyRequest): void {
+  #recordUsage({ path, value }: KeyRequest): void {
     const { meter } = this.#keys.deps;
     const bytes = path.length + value.length;
-    this.#usage = clientOf(meter, this.exchange);
+    this.#usage = clientUsageOf(meter, this.exchange);
     this.#usage.requests++;
     this.#usage.receivedBytes += bytes;
     const weight = meter.sampleWeight();
     if (weight > 0) meter.countKey(utf8(path), weight, bytes);
   }
 
-  /** The method in the metrics. */
-  get #name(): string {
+  get #methodLabel(): string {
     const { method } = this.exchange.head;
     return method === 'GET' && this.#params?.quorum === true ? 'QGET' : method;
   }
@@ -122,8 +121,8 @@ export class KeyCall extends BufferedBody implements Write {
   settled(result: V2Result): void {
     if (isV2Error(result)) return this.#respond(v2ErrorResponse(result));
     const { action, line, isCreation } = result;
-    const isShort = this.#params?.noValueOnSuccess === true && shortActions.has(action);
-    this.#reply(isCreation ? 201 : 200, isShort ? slab.utf8(`${jsonText({ action })}\n`) : line);
+    const omitsValue = this.#params?.noValueOnSuccess === true && noValueActions.has(action);
+    this.#reply(isCreation ? 201 : 200, omitsValue ? slab.utf8(`${jsonText({ action })}\n`) : line);
   }
 
   #reply(status: number, body: Bytes): void {
@@ -139,7 +138,7 @@ export class KeyCall extends BufferedBody implements Write {
 
   #recordEnd(status: number): void {
     const { member, requests } = this.#keys.deps;
-    requests.ended(this.#name, status, (member.nowMs() - this.#startedMs) / 1000);
+    requests.ended(this.#methodLabel, status, (member.nowMs() - this.#startedMs) / 1000);
   }
 }
 

@@ -1,4 +1,4 @@
-/** Reads the parameters of a request to `/v2/keys`. They are checked in etcd's order, which picks the error. */
+/** Reads the parameters of a request to `/v2/keys`. Checks run in etcd's order, to return the same error. */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { parseBoolean } from '../../base/text/go-text.js';
 import type { V2Error, V2ErrorName } from '../../v2/errors.js';
@@ -23,7 +23,7 @@ export interface KeyRequest {
   readonly value: Bytes;
 }
 
-/** Never escapes this file. It is thrown because almost every parameter can be invalid. */
+/** Thrown for an invalid parameter, which saves a check after each one. `readKeyRequest` catches it. */
 class InvalidParam {
   constructor(
     readonly error: V2ErrorName,
@@ -91,7 +91,7 @@ function number(form: Form, name: string, error: V2ErrorName): bigint | undefine
   return value;
 }
 
-/** etcd's text has quotes around some names. */
+/** Parses a boolean parameter. `quote` surrounds the name in the error, because etcd quotes only some names. */
 function boolean(form: Form, name: string, quote = ''): boolean | undefined {
   const raw = form.get(name);
   if (raw === undefined) return undefined;

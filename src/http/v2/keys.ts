@@ -3,7 +3,7 @@
  *
  *     GET ?wait=true       -> `LongPoll`, which lasts until the change comes
  *     GET                  -> this member's store, after a read index if `quorum=true`
- *     PUT, POST, DELETE    -> `Writes`, through the log
+ *     PUT, POST, DELETE    -> `WriteProposer`, through the log
  */
 
 import type { Caller } from '../../auth/caller.js';
@@ -14,45 +14,45 @@ import { isPrivate, isValidPath, levelsMax } from '../../v2/node.js';
 import { isV2Error } from '../../v2/store.js';
 import { bodiless, type Exchange, type Receiver, type ResponseHeaders, type Serve } from '../exchange.js';
 import type { HttpHead, HttpResponse } from '../message.js';
-import type { Access } from './access.js';
+import type { AccessControl } from './access.js';
 import type { V2Deps } from './deps.js';
 import { readForm } from './form.js';
 import { KeyCall } from './key-call.js';
 import { type KeyRequest, readKeyRequest, requestError } from './key-request.js';
 import { LongPoll } from './poll.js';
 import { v2ErrorResponse, wrongMethod } from './responses.js';
-import { unauthorized, type Writes } from './writes.js';
+import { unauthorized, type WriteProposer } from './writes.js';
 
 const prefix = '/v2/keys';
 const indexHeader = 'X-Etcd-Index';
 const methods = ['HEAD', 'GET', 'PUT', 'POST', 'DELETE'];
 
-export function keysEndpoint(deps: V2Deps, writes: Writes, access: Access): Serve {
-  const keys = new Keys(deps, writes, access);
+export function keysEndpoint(deps: V2Deps, writes: WriteProposer, access: AccessControl): Serve {
+  const keys = new KeysEndpoint(deps, writes, access);
   return (exchange) => keys.serve(exchange);
 }
 
-export class Keys {
+export class KeysEndpoint {
   readonly deps: V2Deps;
-  readonly writes: Writes;
-  readonly #access: Access;
-  readonly #ownHeaders: ResponseHeaders;
-  #batch = { committed: -1, term: -1, headers: {} };
+  readonly writes: WriteProposer;
+  readonly #access: AccessControl;
+  readonly #clusterIdHeader: ResponseHeaders;
+  #headerCache = { committed: -1, term: -1, headers: {} };
 
-  constructor(deps: V2Deps, writes: Writes, access: Access) {
+  constructor(deps: V2Deps, writes: WriteProposer, access: AccessControl) {
     this.deps = deps;
     this.writes = writes;
     this.#access = access;
-    this.#ownHeaders = { 'X-Etcd-Cluster-Id': idToHex(deps.member.clusterId) };
+    this.#clusterIdHeader = { 'X-Etcd-Cluster-Id': idToHex(deps.member.clusterId) };
   }
 
   serve(exchange: Exchange): Receiver {
     const { method } = exchange.head;
-    if (!methods.includes(method)) return responding(exchange, wrongMethod(...methods));
-    exchange.addHeaders(this.#ownHeaders);
+    if (!methods.includes(method)) return respondWith(exchange, wrongMethod(...methods));
+    exchange.addHeaders(this.#clusterIdHeader);
     if (method === 'PUT' || method === 'POST') return new KeyCall(this, exchange, undefined);
     const params = this.read(exchange.head, noBytes);
-    if (isV2Error(params)) return responding(exchange, v2ErrorResponse(params));
+    if (isV2Error(params)) return respondWith(exchange, v2ErrorResponse(params));
     return params.wait ? this.#watch(exchange, params) : new KeyCall(this, exchange, params);
   }
 
@@ -80,22 +80,22 @@ export class Keys {
 
   /** Headers of a response that is not an error. */
   headers(): ResponseHeaders {
-    return { ...this.#batchHeaders(), [indexHeader]: String(this.deps.v2.index) };
+    return { ...this.#raftHeaders(), [indexHeader]: String(this.deps.v2.index) };
   }
 
   /** Sends a response that is not an error. */
   reply(exchange: Exchange, status: number, body: Bytes): void {
-    exchange.reply({ status, headers: this.#batchHeaders(), counter: indexHeader }, body, this.deps.v2.index);
+    exchange.reply({ status, headers: this.#raftHeaders(), countHeader: indexHeader }, body, this.deps.v2.index);
   }
 
-  /** The same object for all entries that were committed together. */
-  #batchHeaders(): ResponseHeaders {
+  /** Returns the Raft headers, which are cached until the commit index or the term changes. */
+  #raftHeaders(): ResponseHeaders {
     const { committed, term } = this.deps.member;
-    if (committed !== this.#batch.committed || term !== this.#batch.term) {
+    if (committed !== this.#headerCache.committed || term !== this.#headerCache.term) {
       const headers = { 'Content-Type': 'application/json', 'X-Raft-Index': `${committed}`, 'X-Raft-Term': `${term}` };
-      this.#batch = { committed, term, headers };
+      this.#headerCache = { committed, term, headers };
     }
-    return this.#batch.headers;
+    return this.#headerCache.headers;
   }
 
   #watch(exchange: Exchange, params: KeyRequest): Receiver {
@@ -109,7 +109,7 @@ export class Keys {
   #startWatch(exchange: Exchange, poll: LongPoll, waitIndex: bigint): void {
     const { v2 } = this.deps;
     v2.stats.watchRequests++;
-    const missed = v2.pastEvent(poll.path, poll.recursive, Number(waitIndex));
+    const missed = v2.findPastEvent(poll.path, poll.recursive, Number(waitIndex));
     if (missed !== undefined && isV2Error(missed)) return exchange.respond(v2ErrorResponse(missed));
     poll.since = waitIndex === 0n ? v2.index + 1 : Number(waitIndex);
     exchange.begin(200, this.headers());
@@ -120,6 +120,6 @@ export class Keys {
   }
 }
 
-function responding(exchange: Exchange, response: HttpResponse): Receiver {
+function respondWith(exchange: Exchange, response: HttpResponse): Receiver {
   return bodiless((_, respond) => respond(response))(exchange);
 }

@@ -61,7 +61,7 @@ test('a few large values are listed in slices, too', () => {
   few.until(() => writes.every(({ status }) => status === 201), 'all keys');
   const listing = requestV2(serve, 'GET', '/keys/d');
   let turns = 0;
-  for (; taskQueue.busy; turns++) runTasks(taskQueue, few.nowMs);
+  for (; taskQueue.hasActiveTasks; turns++) runTasks(taskQueue, few.nowMs);
   ok(turns >= writes.length, `${turns} turns`);
   equal(JSON.parse(listing.body).node.nodes.length, writes.length);
 });
@@ -130,7 +130,7 @@ test('a client that does not read gets one piece, and later the rest as it was',
   const { nodes } = JSON.parse(text(concatBytes(client.pieces))).node;
   ok(['0', '1', '2'].every((digit, at) => nodes[at].value === digit.repeat(300_000)));
   equal(listings.retainedBytes, 0);
-  ok(!taskQueue.busy);
+  ok(!taskQueue.hasActiveTasks);
 });
 
 test('a client that has stopped reading is cut off when much is kept, and one that has left is forgotten', () => {
@@ -144,7 +144,7 @@ test('a client that has stopped reading is cut off when much is kept, and one th
     runTasks(taskQueue, 1000);
     equal(client.isCutOff, !hasLeft);
     equal(listings.retainedBytes, retainedBytesHigh);
-    ok(!taskQueue.busy);
+    ok(!taskQueue.hasActiveTasks);
   }
 });
 

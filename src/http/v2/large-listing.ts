@@ -21,7 +21,7 @@ interface LargeListingDeps {
 /** Sends the rest of a listing that started in this turn. The caller wakes the task when the client reads. */
 export function sendLargeListing(exchange: Exchange, listing: Listing, deps: LargeListingDeps): Task {
   const { listings, taskQueue, usage } = deps;
-  /** The client sees that the response is incomplete. */
+  /** Aborts the connection, so that the client can tell that the response is incomplete. */
   const abort = () => {
     if (!exchange.ended) exchange.abort();
   };

@@ -7,7 +7,7 @@ import type { Member } from '../../cluster/member.js';
 import type { ErrorName } from '../../wire/errors.js';
 import { bodiless, buffered, type Exchange, type Serve } from '../exchange.js';
 import { errorResponse, type HttpRequest, type HttpResponse, textType } from '../message.js';
-import type { Access } from './access.js';
+import type { AccessControl } from './access.js';
 import { parseBody } from './body-json.js';
 import type { V2Deps } from './deps.js';
 import { jsonReply, messageResponse, wrongMethod } from './responses.js';
@@ -15,7 +15,7 @@ import { jsonReply, messageResponse, wrongMethod } from './responses.js';
 const prefix = '/v2/members';
 const methods = ['GET', 'POST', 'DELETE', 'PUT'];
 
-export function machinesEndpoint({ members }: Pick<V2Deps, 'members'>, access: Access): Serve {
+export function machinesEndpoint({ members }: Pick<V2Deps, 'members'>, access: AccessControl): Serve {
   return (exchange) =>
     bodiless(({ method }, respond) => {
       if (method !== 'GET' && method !== 'HEAD') return respond(wrongMethod('GET', 'HEAD'));
@@ -26,7 +26,7 @@ export function machinesEndpoint({ members }: Pick<V2Deps, 'members'>, access: A
     })(exchange);
 }
 
-export function membersEndpoint(deps: V2Deps, access: Access): Serve {
+export function membersEndpoint(deps: V2Deps, access: AccessControl): Serve {
   return (exchange) =>
     buffered((request, respond) => {
       const { method } = request;
@@ -50,7 +50,7 @@ type RouteDeps = V2Deps & { authorize(): void };
 function route(deps: RouteDeps, request: HttpRequest, exchange: Exchange): void {
   const { method, path } = request;
   const name = path.slice(prefix.length).replace(/^\//, '');
-  if (method === 'GET') return exchange.respond(listing(deps, name));
+  if (method === 'GET') return exchange.respond(listResponse(deps, name));
   if (method === 'POST') return add(deps, request, exchange);
   if (name === '') return exchange.respond(errorResponse(405, 'Method Not Allowed'));
   const id = idFromHex(name) as MemberId | undefined;
@@ -61,7 +61,7 @@ function route(deps: RouteDeps, request: HttpRequest, exchange: Exchange): void 
 
 const noContent: HttpResponse = { status: 204, headers: {}, body: '' };
 
-function listing({ members, member }: V2Deps, name: string): HttpResponse {
+function listResponse({ members, member }: V2Deps, name: string): HttpResponse {
   if (name === '') return jsonReply({ members: members.list().map(memberJson) });
   if (name !== 'leader') return messageResponse(404, 'Not found');
   const leader = member.leader === noMember ? undefined : members.member(member.leader);
@@ -98,7 +98,7 @@ function peerUrlsOf({ headers, body }: HttpRequest): readonly string[] | HttpRes
   return urls.ok ? urls.value : messageResponse(400, urls.why);
 }
 
-/** As in Go, the name may be written in any case. */
+/** Extracts `peerURLs` from the JSON. As in Go, the field name is case-insensitive. */
 function peerUrlsIn(json: string): readonly string[] | undefined {
   try {
     const body: unknown = parseBody(json);

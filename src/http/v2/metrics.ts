@@ -4,8 +4,8 @@ import type { RequestKind } from '../../v2/stats.js';
 import type { V2Store } from '../../v2/store.js';
 import type { Family, Sample } from '../metrics/metrics-text.js';
 
-/** Requests that do not wait for changes. `QGET` is a read with `quorum=true`. */
-export class KeyRequests {
+/** Counts key requests other than watches, by method. `QGET` is a read with `quorum=true`. */
+export class KeyRequestMetrics {
   readonly started = new Map<string, number>();
   /** By method and status: `PUT 412`. */
   readonly failed = new Map<string, number>();
@@ -31,7 +31,7 @@ const writes: readonly (readonly [RequestKind, action: string])[] = [
   ['compareAndDelete', 'compareAndDelete'],
 ];
 
-/** Dashboards for etcd ask for three of these metrics whether there is a v2 store or not. */
+/** The v2 store's metrics. etcd dashboards query three of them even if v2 is disabled. */
 export function storeFamilies({ stats, watchers }: Pick<V2Store, 'stats' | 'watchers'>): readonly Family[] {
   const reads = (): Sample[] => [
     [{ action: 'get' }, stats.total('gets') - stats.recursiveReads],
@@ -71,7 +71,7 @@ export function storeFamilies({ stats, watchers }: Pick<V2Store, 'stats' | 'watc
   ];
 }
 
-export function keyRequestFamilies({ started, failed, seconds }: KeyRequests): readonly Family[] {
+export function keyRequestFamilies({ started, failed, seconds }: KeyRequestMetrics): readonly Family[] {
   return [
     {
       name: 'etcd_http_received_total',
@@ -98,5 +98,5 @@ export function keyRequestFamilies({ started, failed, seconds }: KeyRequests): r
   ];
 }
 
-/** As in etcd, an action's series appears with its first count. */
+/** As in etcd, an action's series is omitted while it is zero. */
 const nonZero = (samples: readonly Sample[]): readonly Sample[] => samples.filter(([, count]) => count > 0);

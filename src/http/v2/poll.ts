@@ -6,7 +6,7 @@ import type { Exchange, Receiver } from '../exchange.js';
 
 /** The limit on queued events for a slow client. Source: etcd's buffer for each watcher. */
 const unreadMax = 100;
-/** An event may have several megabytes. */
+/** The queue is also limited in bytes, because one event may be several megabytes. */
 const unreadBytesMax = 32 << 20;
 
 type Watched = Pick<Watcher, 'path' | 'recursive' | 'stream'>;
@@ -33,14 +33,14 @@ export class LongPoll implements Receiver, Watcher {
 
   notify({ line }: V2Event): void {
     const exchange = this.#exchange;
-    // The head has been sent already. The client learns the reason from its next request.
-    if (!exchange.isAllowed()) return this.cleared();
+    // Access was revoked. The status is already sent, so end the response; the next request gets the error.
+    if (!exchange.isAllowed()) return this.onClear();
     if (!this.stream) return exchange.end(line);
     if (exchange.writable && this.#unread === undefined) return exchange.write(line);
     this.#unread ??= [];
     this.#unread.push(line);
     this.#unreadBytes += line.length;
-    if (this.#unread.length > unreadMax || this.#unreadBytes > unreadBytesMax) this.cleared();
+    if (this.#unread.length > unreadMax || this.#unreadBytes > unreadBytesMax) this.onClear();
   }
 
   drained(): void {
@@ -50,21 +50,21 @@ export class LongPoll implements Receiver, Watcher {
     for (const line of unread) this.#exchange.write(line);
   }
 
-  cleared(): void {
+  onClear(): void {
     this.#unread = undefined;
     this.#watchers.remove(this);
     this.#exchange.end();
   }
 
   /** As in etcd, the response is aborted, so that the client cannot mistake it for an empty result. */
-  stopping(): void {
+  onShutdown(): void {
     this.#watchers.remove(this);
     this.#exchange.abort();
   }
 
-  /** As in Go's server, a client that ends its side of the connection has left. */
+  /** As in Go's server, a half-close counts as a disconnect. */
   halfClosed(): void {
-    this.cleared();
+    this.onClear();
   }
 
   canceled(): void {

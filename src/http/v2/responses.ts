@@ -5,7 +5,7 @@ import { errorResponse, type HttpResponse } from '../message.js';
 
 const json = { 'Content-Type': 'application/json' };
 
-/** The error of a request for keys. */
+/** Builds an error response in the format of `/v2/keys`. */
 export function v2ErrorResponse({ error, cause, index }: V2Error): HttpResponse {
   const { code: errorCode, status, message } = v2Errors[error];
   const body = `${jsonText({ errorCode, message, cause: cause || undefined, index })}\n`;
@@ -18,7 +18,7 @@ export const jsonReply = (value: JsonOut, status = 200, end = '\n'): HttpRespons
   body: jsonText(value) + end,
 });
 
-/** The error of a request for anything else. */
+/** Builds an error response in the format of all endpoints other than `/v2/keys`. */
 export const messageResponse = (status: number, message: string): HttpResponse => jsonReply({ message }, status, '');
 
 export function wrongMethod(...allowed: readonly string[]): HttpResponse {

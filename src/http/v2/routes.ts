@@ -1,18 +1,18 @@
 /** The endpoints of etcd's v2 API, which `--enable-v2` serves beside all others. */
 import { bodilessRoutes, type Routes } from '../router.js';
-import { Access } from './access.js';
+import { AccessControl } from './access.js';
 import { authRoutes } from './auth.js';
 import type { V2Deps } from './deps.js';
 import { keysEndpoint } from './keys.js';
 import { machinesEndpoint, membersEndpoint } from './members.js';
 import { type StatsDeps, statsRoutes } from './stats.js';
 import { UserStore } from './user-store.js';
-import { Writes } from './writes.js';
+import { WriteProposer } from './writes.js';
 
-export function v2Api(deps: V2Deps & StatsDeps): { readonly routes: Routes; readonly writes: Writes } {
-  const writes = new Writes(deps);
+export function v2Api(deps: V2Deps & StatsDeps): { readonly routes: Routes; readonly writes: WriteProposer } {
+  const writes = new WriteProposer(deps);
   const store = new UserStore(deps, writes);
-  const access = new Access({ ...deps, store });
+  const access = new AccessControl({ ...deps, store });
   const keys = keysEndpoint(deps, writes, access);
   const members = membersEndpoint(deps, access);
   const routes = new Map([

@@ -34,7 +34,7 @@ export function statsRoutes(deps: StatsDeps): readonly (readonly [path: string, 
 
 function selfStats({ member, node, members, wallMs, counters }: StatsDeps, startedMs: number): JsonOut {
   const { role } = node.basicStatus().softState;
-  const ledMs = member.nowMs() - member.leaderSinceMs;
+  const leaderUptimeMs = member.nowMs() - member.leaderSinceMs;
   return {
     name: members.member(member.memberId)?.name ?? '',
     id: idToHex(member.memberId),
@@ -42,8 +42,8 @@ function selfStats({ member, node, members, wallMs, counters }: StatsDeps, start
     startTime: timeText(startedMs),
     leaderInfo: {
       leader: member.leader === noMember ? '' : idToHex(member.leader),
-      uptime: printDuration(ledMs),
-      startTime: timeText(Math.round(wallMs() - ledMs)),
+      uptime: printDuration(leaderUptimeMs),
+      startTime: timeText(Math.round(wallMs() - leaderUptimeMs)),
     },
     recvAppendRequestCnt: counters.server.appendsReceived,
     sendAppendRequestCnt: counters.server.appendsSent,

@@ -2,49 +2,49 @@
 import type { Permissions, RoleChange, UserChange } from '../../v2/users.js';
 import { parseBody } from './body-json.js';
 
-type Members = Readonly<Record<string, unknown>>;
+type JsonFields = Readonly<Record<string, unknown>>;
 type List = readonly string[] | null;
 
 export function readUser(json: string): UserChange | undefined {
-  return tryRead(json, (members) => ({
-    user: optionalString(members.user),
-    password: optionalString(members.password) || undefined,
-    roles: listOf(members.roles),
-    grant: listOf(members.grant),
-    revoke: listOf(members.revoke),
+  return tryRead(json, (fields) => ({
+    user: optionalString(fields.user),
+    password: optionalString(fields.password) || undefined,
+    roles: listOf(fields.roles),
+    grant: listOf(fields.grant),
+    revoke: listOf(fields.revoke),
   }));
 }
 
 export function readRole(json: string): RoleChange | undefined {
-  return tryRead(json, (members) => ({
-    role: optionalString(members.role),
-    permissions: permissionsOf(members.permissions),
-    grant: members.grant == null ? undefined : permissionsOf(members.grant),
-    revoke: members.revoke == null ? undefined : permissionsOf(members.revoke),
+  return tryRead(json, (fields) => ({
+    role: optionalString(fields.role),
+    permissions: permissionsOf(fields.permissions),
+    grant: fields.grant == null ? undefined : permissionsOf(fields.grant),
+    revoke: fields.revoke == null ? undefined : permissionsOf(fields.revoke),
   }));
 }
 
-/** Never escapes this file. */
+/** Thrown for a value of the wrong JSON type. `tryRead` catches it. */
 class InvalidShape {}
 
-function tryRead<Result>(json: string, read: (members: Members) => Result): Result | undefined {
+function tryRead<Result>(json: string, read: (fields: JsonFields) => Result): Result | undefined {
   try {
-    return read(membersOf(parseBody(json)));
+    return read(fieldsOf(parseBody(json)));
   } catch (cause) {
     if (cause instanceof InvalidShape || cause instanceof SyntaxError) return undefined;
     throw cause;
   }
 }
 
-/** As in Go, names may be written in any case, and null counts as absent. */
-function membersOf(value: unknown): Members {
+/** Returns an object's fields with lower-case names, because Go ignores their case. Null counts as absent. */
+function fieldsOf(value: unknown): JsonFields {
   if (value === null || value === undefined) return {};
   if (typeof value !== 'object' || Array.isArray(value)) throw new InvalidShape();
   return Object.fromEntries(Object.entries(value).map(([name, member]) => [name.toLowerCase(), member]));
 }
 
 function permissionsOf(value: unknown): Permissions {
-  const { read, write } = membersOf(membersOf(value).kv);
+  const { read, write } = fieldsOf(fieldsOf(value).kv);
   return { kv: { read: listOf(read), write: listOf(write) } };
 }
 

@@ -7,10 +7,10 @@ import { jsonText } from '../../base/text/json.js';
 import { privateRoot } from '../../v2/node.js';
 import { isV2Error, type V2Result } from '../../v2/store.js';
 import { enabledPath, isAuthEnabled, type Role, rootName, rootRole, type User, withRootRole } from '../../v2/users.js';
-import { plainV2Request, type V2Request } from '../../wire/messages/v2-request.js';
+import { defaultV2Request, type V2Request } from '../../wire/messages/v2-request.js';
 import type { Exchange } from '../exchange.js';
 import type { V2Deps } from './deps.js';
-import type { Writes } from './writes.js';
+import type { WriteProposer } from './writes.js';
 
 const usersPath = `${privateRoot}/users`;
 const rolesPath = `${privateRoot}/roles`;
@@ -19,9 +19,9 @@ type Done = (result: V2Result) => void;
 
 export class UserStore {
   readonly #deps: V2Deps;
-  readonly #writes: Writes;
+  readonly #writes: WriteProposer;
 
-  constructor(deps: V2Deps, writes: Writes) {
+  constructor(deps: V2Deps, writes: WriteProposer) {
     this.#deps = deps;
     this.#writes = writes;
   }
@@ -71,7 +71,7 @@ export class UserStore {
   }
 
   #put(path: string, value: string, isNew: boolean, exchange: Exchange, done: Done): void {
-    const prevIndex = isNew ? 0n : BigInt(this.#deps.v2.modifiedOf(path));
+    const prevIndex = isNew ? 0n : BigInt(this.#deps.v2.modifiedIndexOf(path));
     this.#initAndWrite({ path, value: utf8(value), prevExist: !isNew, prevIndex }, exchange, done);
   }
 
@@ -94,8 +94,8 @@ export class UserStore {
   #write(request: Partial<V2Request>, exchange: Exchange, done: Done): void {
     const { guard, wallMs } = this.#deps;
     const time = BigInt(wallMs()) * 1_000_000n;
-    exchange.caller = guard.self;
-    this.#writes.add({ context: exchange, request: { ...plainV2Request, ...request, time }, settled: done });
+    exchange.caller = guard.internalCaller;
+    this.#writes.add({ context: exchange, request: { ...defaultV2Request, ...request, time }, settled: done });
   }
 }
 

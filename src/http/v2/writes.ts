@@ -22,10 +22,10 @@ export interface Write {
   settled(result: V2Result): void;
 }
 
-export class Writes {
+export class WriteProposer {
   readonly #deps: V2Deps;
   readonly #writer = new Writer();
-  #waiting: { readonly write: Write; readonly untilMs: number }[] = [];
+  #waiting: { readonly write: Write; readonly deadlineMs: number }[] = [];
 
   constructor(deps: V2Deps) {
     this.#deps = deps;
@@ -34,7 +34,7 @@ export class Writes {
   add(write: Write): void {
     const { member, v2 } = this.#deps;
     if (v2.state === 'lost' || checkWritable(this.#deps) === undefined) this.#propose(write);
-    else this.#waiting.push({ write, untilMs: member.nowMs() + member.requestTimeoutMs });
+    else this.#waiting.push({ write, deadlineMs: member.nowMs() + member.requestTimeoutMs });
   }
 
   tick(nowMs: number): void {
@@ -43,10 +43,10 @@ export class Writes {
     const waiting = this.#waiting;
     this.#waiting = [];
     for (const each of waiting) {
-      const { write, untilMs } = each;
+      const { write, deadlineMs } = each;
       if (write.context.canceled) continue;
       if (reason === undefined) this.#propose(write);
-      else if (nowMs < untilMs) this.#waiting.push(each);
+      else if (nowMs < deadlineMs) this.#waiting.push(each);
       else write.settled(internalError(reason));
     }
   }

@@ -1,6 +1,6 @@
 /**
- * Records the revision at the applied index. A salvage that finds an outdated applied index uses it to tell which
- * stored revisions the log will recreate.
+ * Records the revision at the applied index. If salvage finds a stale applied index, this record tells it which stored
+ * revisions the log replay will recreate.
  */
 import { concatBytes, uint64Bytes, uint64Of } from '../../base/bytes.js';
 import { appliedKey, appliedRevisionKey, buckets, readRecordedNumber } from '../../mvcc/buckets.js';

@@ -16,7 +16,7 @@ import { check, isBug } from '../../base/check.js';
 import { type MemberId, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import type { Budget } from '../../base/tasks/work.js';
-import { snapshotImage } from '../../cluster/snapshot-image.js';
+import { encodeSnapshotImage } from '../../cluster/snapshot-image.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import { compareVersions, parseVersion } from '../../cluster/version.js';
 import { appliedKey, buckets, confStateKey, termKey } from '../../mvcc/buckets.js';
@@ -38,10 +38,10 @@ import { entryRef } from './entry-ref.js';
 import type { SkippedEntries } from './skipped-entries.js';
 
 /** How many entries `revisionAt` remembers: more than a busy member applies within two heartbeats. */
-const recentEntries = 8192;
+const revisionHistorySize = 8192;
 
 export class Applier implements CommittedState {
-  readonly #revisions = new Float64Array(recentEntries);
+  readonly #revisions = new Float64Array(revisionHistorySize);
   readonly #machine: StateMachine;
   readonly #members: MembershipStore;
   readonly #values: ValueStore;
@@ -56,11 +56,11 @@ export class Applier implements CommittedState {
   versionLoweredAt = 0;
   #recordedConfState: ConfState | undefined;
   /** The entry that is being applied over several turns. */
-  #unfinished: Entry | undefined;
+  #partialEntry: Entry | undefined;
   /** The request id of the last applied entry, in two halves. Both are 0 if the entry has no waiter. */
   idHi = 0;
   idLo = 0;
-  /** The kind of the last applied request; 0 for a membership change. */
+  /** The type of the last applied request, as its `InternalRaftRequest` field number; 0 for a membership change. */
   field = 0;
 
   constructor(
@@ -98,10 +98,10 @@ export class Applier implements CommittedState {
     return this.#machine.revision;
   }
 
-  /** The revision after the entry at `index`, if that is one of the last that were applied. */
+  /** Returns the revision after the entry at `index`, or undefined unless that entry was applied recently. */
   revisionAt(index: number): number | undefined {
-    const isRecent = index <= this.applied && index > this.applied - recentEntries;
-    return (isRecent && this.#revisions[index % recentEntries]) || undefined;
+    const isRecent = index <= this.applied && index > this.applied - revisionHistorySize;
+    return (isRecent && this.#revisions[index % revisionHistorySize]) || undefined;
   }
 
   /** True if `id` is the only member, so that no other member can have applied an entry before it. */
@@ -119,7 +119,7 @@ export class Applier implements CommittedState {
   /** Continues from the position of a snapshot that has replaced the state. */
   restored({ index, term, confState }: AppliedPosition): void {
     this.applied = index;
-    this.#revisions.fill(0)[index % recentEntries] = this.revision;
+    this.#revisions.fill(0)[index % revisionHistorySize] = this.revision;
     this.appliedTerm = term;
     this.confState = confState;
     this.#recordedConfState = undefined;
@@ -135,7 +135,7 @@ export class Applier implements CommittedState {
    * before any other entry. `hasWaiter` says whether a local waiter expects a request's outcome.
    */
   apply(entry: Entry, node: RawNode, hasWaiter: (idHi: number, idLo: number) => boolean): Outcome | undefined {
-    check(this.#unfinished === undefined, 'an entry is finished before the next one is begun');
+    check(this.#partialEntry === undefined, 'an entry is finished before the next one is begun');
     check(entry.index === this.applied + 1, 'entries are applied in order, exactly once');
     this.field = 0;
     if (entry.type !== entryType.normal) return this.#recordOutcome(entry, this.#applyConfChange(entry, node));
@@ -150,7 +150,7 @@ export class Applier implements CommittedState {
 
   /** Applies one more slice of the unfinished entry. */
   resume(): Outcome | undefined {
-    const entry = this.#unfinished;
+    const entry = this.#partialEntry;
     check(entry !== undefined, 'there is an unfinished entry');
     try {
       return this.#recordOutcome(entry, this.#machine.resume());
@@ -162,7 +162,7 @@ export class Applier implements CommittedState {
 
   /** True while an entry is partly applied. The state is then inconsistent, and must not be committed to disk. */
   get isPartlyApplied(): boolean {
-    return this.#unfinished !== undefined;
+    return this.#partialEntry !== undefined;
   }
 
   /** The remaining cost budget of the current slice. */
@@ -171,7 +171,7 @@ export class Applier implements CommittedState {
   }
 
   #recordOutcome(entry: Entry, outcome: Outcome | undefined): Outcome | undefined {
-    this.#unfinished = outcome === undefined ? entry : undefined;
+    this.#partialEntry = outcome === undefined ? entry : undefined;
     if (outcome !== undefined) this.#advance(entry);
     return outcome;
   }
@@ -184,13 +184,13 @@ export class Applier implements CommittedState {
     this.idHi = request.idHi;
     this.idLo = request.idLo;
     if (request.field === requestField.clusterVersionSet) return this.#setVersion(request, entry.index);
-    // A put's outcome costs nothing. Others may take as long to build as the request takes to apply, so they are built
-    // only for a waiter.
+    // Build the outcome only if a waiter needs it, because that can cost as much as applying the request. A put's
+    // outcome is free.
     const needsOutcome = request.field === requestField.put || hasWaiter(this.idHi, this.idLo);
     const version = this.#members.version;
     const outcome = this.#machine.apply(request, needsOutcome, entry.index);
-    // An etcd 3.5 sets the version by a request of the v2 API.
-    if (this.#members.version !== version) this.#events.versionSet(version);
+    // etcd 3.5 sets the cluster version with a v2 request.
+    if (this.#members.version !== version) this.#events.onVersionSet(version);
     return outcome;
   }
 
@@ -201,7 +201,7 @@ export class Applier implements CommittedState {
     return { kind: 'done', revision: this.revision };
   }
 
-  /** This error ends the process, now and at every later start. The message therefore tells the operator what to do. */
+  /** Logs a bug in applying `entry`, with recovery steps, because the process will crash on it at every restart. */
   #logBug(entry: Entry, cause: unknown): void {
     if (!isBug(cause)) return;
     const { field, bytes, start, end } = this.request;
@@ -218,14 +218,14 @@ export class Applier implements CommittedState {
     const outcome = this.#machine.apply(request);
     const [from, to] = [parseVersion(before ?? ''), parseVersion(this.#members.version ?? '')];
     if (from !== undefined && to !== undefined && compareVersions(to, from) < 0) this.versionLoweredAt = index;
-    this.#events.versionSet(before);
+    this.#events.onVersionSet(before);
     return outcome;
   }
 
   #advance(entry: Entry): void {
     check(entry.index === this.applied + 1, 'entries are applied in order, exactly once');
     this.applied = entry.index;
-    this.#revisions[entry.index % recentEntries] = this.revision;
+    this.#revisions[entry.index % revisionHistorySize] = this.revision;
     this.appliedTerm = entry.term;
   }
 
@@ -237,17 +237,17 @@ export class Applier implements CommittedState {
     const { revision } = this;
     const error = this.#members.validate(change);
     if (error !== undefined) {
-      this.#events.rejected(errors[error].text);
+      this.#events.onConfChangeRejected(errors[error].text);
       // Raft must see every membership change. A change without a node id has no effect.
       node.applyConfChange({ ...change, nodeId: noMember });
       return { kind: 'rejected', error, revision };
     }
-    // Raft takes a snapshot's configuration at once, while earlier entries may still wait here. They must not undo it.
+    // Raft adopts a snapshot's configuration immediately, so do not pass it older changes that are still queued.
     const isInSnapshot = entry.index < node.raft.log.firstIndex();
     this.confState = isInSnapshot ? confStateAfter(this.confState, asV2(change)) : node.applyConfChange(change);
     const before = this.#members.member(change.nodeId);
     recordMembership(this.#values, this.#members.apply(change));
-    this.#events.changed(change, before);
+    this.#events.onConfChange(change, before);
     return { kind: 'done', revision };
   }
 
@@ -262,6 +262,6 @@ export class Applier implements CommittedState {
   }
 
   image(): Bytes {
-    return snapshotImage(this.#members);
+    return encodeSnapshotImage(this.#members);
   }
 }

@@ -20,7 +20,7 @@ export interface ApplyTimesDeps {
   readonly log: Logger;
   readonly counters: ServerCounters;
   readonly nowMs: () => number;
-  /** Applying an entry for longer than this is logged. */
+  /** Logs a warning if an entry takes longer than this to apply. */
   readonly warningApplyMs: number;
 }
 
@@ -29,7 +29,7 @@ export class ApplyTimes {
   readonly #applySeconds: DurationsByKind;
   readonly #requestSeconds: DurationsByKind;
   /** When the previous entry was applied. The clock is read only once per entry. */
-  #clockMs = 0;
+  #lastAppliedMs = 0;
   /** How long the last entry took to apply. */
   tookMs = 0;
 
@@ -41,17 +41,17 @@ export class ApplyTimes {
 
   /** Called before a series of entries is applied. */
   start(): void {
-    this.#clockMs = this.#deps.nowMs();
+    this.#lastAppliedMs = this.#deps.nowMs();
   }
 
   /**
-   * Records the time since the previous entry. That includes building the previous entry's response, because reading
-   * the clock twice costs too much.
+   * Records an entry's apply duration, measured from the previous entry. To save a clock read, it includes the time
+   * spent building the previous response.
    */
   applied(field: number, success: boolean, request: InternalRaftRequest, outcome: Outcome): void {
     const nowMs = this.#deps.nowMs();
-    const tookMs = nowMs - this.#clockMs;
-    this.#clockMs = nowMs;
+    const tookMs = nowMs - this.#lastAppliedMs;
+    this.#lastAppliedMs = nowMs;
     this.tookMs = tookMs;
     this.#applySeconds.observe(field, success, tookMs / 1000);
     if (tookMs > this.#deps.warningApplyMs) this.#warnSlow(tookMs, detailsOf(field, request, outcome));
@@ -64,7 +64,7 @@ export class ApplyTimes {
 
   /** Records the duration of a request that started at `startedMs` and has now got its response. */
   responded(field: number, success: boolean, startedMs: number): void {
-    const tookMs = this.#clockMs - startedMs;
+    const tookMs = this.#lastAppliedMs - startedMs;
     this.#requestSeconds.observe(field, success, tookMs / 1000);
     if (success && isWrite(field)) this.#deps.counters.recentWrites.observe(tookMs);
   }
@@ -92,11 +92,11 @@ class DurationsByKind {
   }
 
   observe(field: number, success: boolean, seconds: number): void {
-    const row = success ? this.#succeeded : this.#failed;
-    let histogram = row.get(field);
+    const byField = success ? this.#succeeded : this.#failed;
+    let histogram = byField.get(field);
     if (histogram === undefined) {
       histogram = this.#histograms.of(`${metricName(field)} ${success}`);
-      row.set(field, histogram);
+      byField.set(field, histogram);
     }
     histogram.observe(seconds);
   }
@@ -111,8 +111,8 @@ function detailsOf(field: number, { bytes, start, end }: InternalRaftRequest, ou
 }
 
 /**
- * The size of the response when its header has only the revision, as in etcd. Empty for requests that are not about
- * keys, and for a response that nobody on this member waits for, because it is not built.
+ * Formats the response size for the log, counting only the revision in the header, as etcd does. Returns '' for non-KV
+ * requests, and if no response was built because there is no local waiter.
  */
 function responseText(outcome: Outcome): string {
   const headerBytes = 3 + varintSize(outcome.revision);

@@ -1,6 +1,6 @@
 /**
- * Runs work that must not see a partly applied entry, such as starting a dump. Waiting for the end of a turn would not
- * do: under a steady load of large entries, every turn ends in the middle of one.
+ * Runs work that must not see a partly applied entry, such as starting a dump. Waiting for the end of a turn is not
+ * enough: under a steady load of large entries, every turn ends mid-entry.
  */
 export class BetweenEntries {
   readonly #applier: { readonly isPartlyApplied: boolean };
@@ -10,14 +10,14 @@ export class BetweenEntries {
     this.#applier = applier;
   }
 
-  /** Runs `callback` now, or when the current entry is complete or the member halts. It must check for a halt. */
+  /** Runs `callback` once no entry is partly applied. A halt also runs it, so the callback must check for one. */
   run(callback: () => void): void {
     if (this.#applier.isPartlyApplied) this.#waiting.push(callback);
     else callback();
   }
 
-  /** Called when an entry of several slices is complete, before the next one begins. */
-  readonly release = (): void => {
+  /** Runs the waiting callbacks. Called after a multi-slice entry completes, before the next entry starts. */
+  readonly flush = (): void => {
     for (const callback of this.#waiting.splice(0)) callback();
   };
 }

@@ -30,27 +30,27 @@ export interface CommittedEntriesDeps {
   readonly confChanges: ConfChangeProposals;
   readonly times: ApplyTimes;
   /** The first entry of a leader's term was applied. */
-  readonly termStarted: (term: number) => void;
+  readonly onTermStarted: (term: number) => void;
   /** A request was rejected when it was applied, because no space was left. */
-  readonly appliedWithoutSpace: () => void;
+  readonly onNoSpace: () => void;
   /** A membership change was applied. */
-  readonly membersChanged: () => void;
-  /** A request about users, roles or tokens was applied. Its client's next call may depend on it, at any member. */
-  readonly usersChanged: () => void;
+  readonly onMembersChanged: () => void;
+  /** An auth request was applied. The client's next call, to any member, may depend on it. */
+  readonly onAuthChanged: () => void;
   /** All entries of one of raft's messages are applied, and raft has been notified. */
   readonly applied: () => void;
   /** An entry that took several slices is complete, and the next one has not started. */
-  readonly longEntryApplied: () => void;
+  readonly onLongEntryApplied: () => void;
   /** The entries contain something that this server version must not serve. */
   readonly onUnservable: (cause: Unservable) => void;
 }
 
 export class CommittedEntries {
   readonly #deps: CommittedEntriesDeps;
-  /** The entries that wait to be applied, in the messages in which raft delivered them. */
+  /** Raft's apply messages whose entries are not all applied yet. */
   readonly #messages: Message[] = [];
-  /** The next entry of the first message, and whether it is partly applied. */
-  #next = 0;
+  /** The offset of the next entry to apply in the first message. */
+  #entryOffset = 0;
   #isPartlyApplied = false;
   #idleCallbacks: (() => void)[] = [];
   #isDelivering = false;
@@ -74,8 +74,8 @@ export class CommittedEntries {
     return this.#isDelivering ? this.#deps.applier.request : undefined;
   }
 
-  /** How long that request took to apply. */
-  get deliveringMs(): number {
+  /** How long the last request took to apply. */
+  get lastApplyMs(): number {
     return this.#deps.times.tookMs;
   }
 
@@ -109,7 +109,7 @@ export class CommittedEntries {
   /** Finishes an entry that is partly applied. All others are applied after the next start. */
   end(): void {
     this.#deps.applier.budget.left = Number.POSITIVE_INFINITY;
-    const entry = this.#messages[0]?.entries[this.#next];
+    const entry = this.#messages[0]?.entries[this.#entryOffset];
     while (this.#isPartlyApplied) {
       check(entry !== undefined, 'a partly applied entry is still in the queue');
       this.#isPartlyApplied = !this.#resume(entry);
@@ -120,14 +120,14 @@ export class CommittedEntries {
   #run(): void {
     const { applier, node, applied } = this.#deps;
     for (let message = this.#messages[0]; message !== undefined; message = this.#messages[0]) {
-      for (; this.#next < message.entries.length; this.#next++) {
+      for (; this.#entryOffset < message.entries.length; this.#entryOffset++) {
         if (!this.#isPartlyApplied && applier.budget.left <= 0) return;
-        const entry = message.entries[this.#next] as Entry;
+        const entry = message.entries[this.#entryOffset] as Entry;
         this.#isPartlyApplied = !(this.#isPartlyApplied ? this.#resume(entry) : this.#apply(entry));
         if (this.#isPartlyApplied) return;
       }
       this.#messages.shift();
-      this.#next = 0;
+      this.#entryOffset = 0;
       for (const response of message.responses) node.step(response);
       applied();
     }
@@ -136,37 +136,37 @@ export class CommittedEntries {
     for (const callback of waiting) callback();
   }
 
-  /** Applies the next slice of a partly applied entry. Returns true if that was its last. */
+  /** Applies the next slice of a partly applied entry. Returns true if the entry is complete. */
   #resume(entry: Entry): boolean {
     const isComplete = this.#settle(entry, this.#deps.applier.resume());
-    if (isComplete) this.#deps.longEntryApplied();
+    if (isComplete) this.#deps.onLongEntryApplied();
     return isComplete;
   }
 
   /** Returns false if the entry needs more slices. */
   #apply(entry: Entry): boolean {
-    const { applier, node, termStarted } = this.#deps;
+    const { applier, node, onTermStarted } = this.#deps;
     if (entry.data.length > 0 || entry.type !== entryType.normal) {
       return this.#settle(entry, applier.apply(entry, node, this.#hasWaiter));
     }
     applier.skip(entry);
-    termStarted(entry.term);
+    onTermStarted(entry.term);
     return true;
   }
 
   #settle(entry: Entry, outcome: Outcome | undefined): boolean {
     if (outcome === undefined) return false;
-    const { applier, ids, times, confChanges, appliedWithoutSpace } = this.#deps;
+    const { applier, ids, times, confChanges, onNoSpace } = this.#deps;
     const id = ids.suffixOf(applier.idHi, applier.idLo);
     const success = outcome.kind !== 'rejected' || outcome.error === 'compacted';
     if (applier.field !== 0) times.applied(applier.field, success, applier.request, outcome);
     if (applier.field >= requestField.authEnable && applier.field < requestField.clusterVersionSet)
-      this.#deps.usersChanged();
+      this.#deps.onAuthChanged();
     if (entry.type !== entryType.normal) {
-      this.#deps.membersChanged();
+      this.#deps.onMembersChanged();
       confChanges.applied(id, outcome);
     } else if (id >= 0) this.#deliver(id, outcome, success);
-    if (outcome.kind === 'rejected' && outcome.error === 'noSpace') appliedWithoutSpace();
+    if (outcome.kind === 'rejected' && outcome.error === 'noSpace') onNoSpace();
     return true;
   }
 

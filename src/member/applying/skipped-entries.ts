@@ -2,8 +2,8 @@
  * Committed requests that are skipped because `--skip-entries` lists them. Each of them crashed every member that tried
  * to apply it.
  *
- * All members must skip the same requests, otherwise their data differ. Skipped requests are recorded with the values.
- * A later start can then tell them from requests that were applied before they were listed.
+ * All members must skip the same requests, otherwise their data differ. Each skip is recorded in the value store, so
+ * that a restart can detect a listed request that was applied instead.
  */
 import { text, utf8 } from '../../base/bytes.js';
 import type { Logger } from '../../base/logger.js';

@@ -3,7 +3,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { grpcDefaults } from '../../wire/grpc/server.js';
-import { fullPlan, memoryPlanOf, sizesFor } from './memory-plan.js';
+import { memoryPlanOf, sizesFor, unlimitedPlan } from './memory-plan.js';
 
 const mib = 2 ** 20;
 const requestBytes = 1.5 * mib;
@@ -30,5 +30,5 @@ test('a higher --max-request-bytes keeps the buffers large enough', () => {
 });
 
 test('the full sizes for gRPC are the defaults of its server', () => {
-  deepEqual({ ...grpcDefaults, ...fullPlan.grpc }, grpcDefaults);
+  deepEqual({ ...grpcDefaults, ...unlimitedPlan.grpc }, grpcDefaults);
 });

@@ -17,7 +17,7 @@ const fullCachesBytes = 2048 * mib;
 /** The full size of the smallest buffer that must hold an entire request. */
 const smallestBufferBytes = 64 * mib;
 
-export const fullCaches = { logBytes: 16 * mib, valueBytes: 32 * mib };
+export const cacheSizesMax = { logBytes: 16 * mib, valueBytes: 32 * mib };
 
 export type MemoryPlan = Readonly<ReturnType<typeof memoryPlanOf>>;
 
@@ -29,31 +29,31 @@ export function memoryPlanOf({ memoryLimitBytes: limitBytes = Number.POSITIVE_IN
     limitBytes,
     bufferScale,
 
-    /** The replicated state, as `state-size.ts` counts it. */
+    /** Limits the replicated state, as measured by `state-size.ts`. */
     stateBytes: Math.floor(Math.max(0.75 * limitBytes - baseBytes, limitBytes / 4)),
-    /** A member with a larger key index could not run at all. */
+    /** Hard limit for the key index. With a larger index, the member could not run at all. */
     indexBytes: Math.max(limitBytes - baseBytes, limitBytes / 2),
-    /** The permissions of one role, or the roles of one user. Each change copies them several times. */
-    grantedBytes: limitBytes / 64,
-    /** All watchers. What exceeds `ownWatcherBytes` is borrowed from `stateBytes`. */
-    watcherBytes: limitBytes / 4,
-    ownWatcherBytes: limitBytes / 16,
-    /** Connections, apart from what they borrow. See `connectionBytesOf`. */
-    ownConnectionBytes: limitBytes / 8,
-    /** All sorted and filtered ranges in progress. */
-    selectionBytes: limitBytes / 4,
-    /** One response that must be built in one piece, such as the events of one revision. */
+    /** Limits one role's permissions, or one user's roles, because each change copies them several times. */
+    permissionBytesMax: limitBytes / 64,
+    /** Limits all watchers together. Usage above `reservedWatcherBytes` counts against `stateBytes`. */
+    watcherBytesMax: limitBytes / 4,
+    reservedWatcherBytes: limitBytes / 16,
+    /** Memory reserved for connections. They can borrow more: see `connectionBytesOf`. */
+    reservedConnectionBytes: limitBytes / 8,
+    /** Limits all sorted and filtered ranges in flight. */
+    sortedRangeBytesMax: limitBytes / 4,
+    /** Limits a response that cannot be streamed, such as the events of one revision. */
     responseBytes: limitBytes / 8,
-    /** The part of a write's response that is built at once. Further values are read as it is sent. */
+    /** Limits how much of a write's response is buffered. The remaining values are read while it is sent. */
     bufferedBytesMax: limitBytes / 4096,
-    /** Values that wait for a commit. */
+    /** Limits applied values that are not yet committed to disk. */
     unwrittenBytes: limitBytes / 16,
-    /** Applied entries that are loaded at startup to serve followers. */
+    /** Limits the applied entries that are loaded at startup to serve followers. */
     appliedLogBytes: Math.min(limitBytes / 64, 32 * mib),
-    /** Entries that etcd may leave for the first start to apply. */
+    /** Limits the unapplied entries in an etcd directory, which the first start must apply. */
     unappliedLogBytes: limitBytes / 8,
-    /** The children of prefixes whose usage is kept for `--quotas-file`. */
-    quotaChildren: Math.ceil(Math.min(limitBytes / 16_384, 50_000)),
+    /** Limits the number of child prefixes whose usage is tracked for `--quotas-file`. */
+    quotaChildrenMax: Math.ceil(Math.min(limitBytes / 16_384, 50_000)),
 
     /** This member's pending writes. */
     writeBytes: buffer(writeBytes),
@@ -82,14 +82,14 @@ export function memoryPlanOf({ memoryLimitBytes: limitBytes = Number.POSITIVE_IN
 }
 
 /** The plan of a member that has no memory limit. */
-export const fullPlan: MemoryPlan = memoryPlanOf();
+export const unlimitedPlan: MemoryPlan = memoryPlanOf();
 
 /**
- * The memory for connections while the state and the watchers take `usedBytes` of the state's budget. Connections borrow
- * most of the rest, and give it back by being closed.
+ * Returns the memory limit for connections, given that state and watchers use `usedBytes`. Connections may borrow most
+ * of the unused state budget, and are closed when it is needed again.
  */
-export const connectionBytesOf = ({ ownConnectionBytes, stateBytes }: MemoryPlan, usedBytes = 0): number =>
-  ownConnectionBytes + Math.max(0, 0.75 * stateBytes - usedBytes);
+export const connectionBytesOf = ({ reservedConnectionBytes, stateBytes }: MemoryPlan, usedBytes = 0): number =>
+  reservedConnectionBytes + Math.max(0, 0.75 * stateBytes - usedBytes);
 
 /** The options that fit buffers and caches into `limitBytes`. */
 export function sizesFor(limitBytes: number, maxRequestBytes: number) {
@@ -97,7 +97,7 @@ export function sizesFor(limitBytes: number, maxRequestBytes: number) {
   const cache = (fullBytes: number) => Math.floor(fullBytes * Math.min(1, bytes / fullCachesBytes));
   return {
     bufferScale: Math.min(1, Math.max(bytes / fullBuffersBytes, (2 * maxRequestBytes) / smallestBufferBytes)),
-    logBytesMax: cache(fullCaches.logBytes),
-    valueCacheBytes: cache(fullCaches.valueBytes),
+    logBytesMax: cache(cacheSizesMax.logBytes),
+    valueCacheBytes: cache(cacheSizesMax.valueBytes),
   };
 }

@@ -3,7 +3,7 @@
 import type { ClusterId, MemberId } from '../../base/ids.js';
 import { sliceCost } from '../../base/tasks/work.js';
 import type { AutoCompaction } from '../../mvcc/auto-compaction.js';
-import { fullCaches } from './memory-plan.js';
+import { cacheSizesMax } from './memory-plan.js';
 
 export interface MemberOptions {
   readonly memberId: MemberId;
@@ -13,14 +13,14 @@ export interface MemberOptions {
   readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly preVote: boolean;
-  /** Shortens the first election timeout of a member that starts among others. */
+  /** Shortens the first election timeout after startup, in a multi-member cluster. */
   readonly initialElectionTickAdvance: boolean;
   /** A leader transfers leadership to a voter whose priority is higher. */
   readonly leaderPriority: number;
-  /** How long that voter must be healthy first. The other delays in `preference.ts` are multiples of this. */
+  /** How long the preferred voter must stay healthy. Other delays in `preference.ts` are multiples of this. */
   readonly handOverWaitMs: number;
   readonly maxRequestBytes: number;
-  /** Applying an entry for longer than this is logged. */
+  /** Logs a warning if an entry takes longer than this to apply. */
   readonly warningApplyMs: number;
   readonly learnersMax: number;
   /** `--replica`: while this member is a learner, it serves clients as a follower does, and never asks for its promotion. */
@@ -40,23 +40,23 @@ export interface MemberOptions {
   readonly snapshotCount: number;
   /** Entries before a snapshot that are retained for followers that lag. A member without followers keeps none. */
   readonly catchUpEntries: number;
-  /** Bytes of log entries in memory that trigger an early snapshot. After it, up to half of them may stay. */
+  /** Takes a snapshot early when the in-memory log reaches this size. Up to half of it is retained afterwards. */
   readonly logBytesMax: number;
-  /** The limits for requests in memory are multiplied by this. It is below 1 where memory is short. */
+  /** Scales the limits of request buffers. Below 1 if memory is short. */
   readonly bufferScale: number;
   /** The memory of the process, which `memory-plan.ts` divides. `Infinity` for no limit. */
   readonly memoryLimitBytes: number;
   /** Applied values are committed in the background at this interval, or after this many entries. */
   readonly commitIntervalMs: number;
   readonly commitEntries: number;
-  /** Commits compete with the log for the disk, so the interval grows until they take this share of the time. */
+  /** The maximum fraction of time spent in commits, which compete with the WAL. The interval grows to meet it. */
   readonly commitShareMax: number;
   readonly compactionBatchLimit: number;
   readonly compactionSleepMs: number;
   readonly autoCompaction: AutoCompaction | undefined;
   /** Gate FastLeaseKeepAlive: a known lease is renewed without first applying all committed entries. */
   readonly fastLeaseKeepAlive: boolean;
-  /** @deprecated It has no effect: a lag in applying never keeps a lease from being revoked. */
+  /** @deprecated It has no effect, because apply lag never blocks a lease revocation. */
   readonly priorityRequests: boolean;
   /** Gate LeaseCheckpoint: interval at which the remaining time of each lease is recorded; 0 for never. */
   readonly leaseCheckpointMs: number;
@@ -112,7 +112,7 @@ export const memberDefaults = {
   quotaBytes: 2 * 1024 ** 3,
   snapshotCount: 10_000,
   catchUpEntries: 5000,
-  logBytesMax: fullCaches.logBytes,
+  logBytesMax: cacheSizesMax.logBytes,
   bufferScale: 1,
   memoryLimitBytes: Number.POSITIVE_INFINITY,
   commitIntervalMs: 100,
@@ -137,7 +137,7 @@ export const memberDefaults = {
 } as const satisfies Partial<MemberOptions>;
 
 /** A disk has stalled when a write has taken this many election timeouts. */
-export const stallElections = 2;
+export const stallElectionTimeouts = 2;
 
 /** Validates `--replica`. No peer checks a replica and it raises no alarm, so it must detect and repair wrong data. */
 export function* replicaOptionErrors(

@@ -50,7 +50,7 @@ function start(disk: SimDisk) {
   const directory = directoryOn(disk);
   const opening = openWal({ disk, directory: '/member/wal', checksum: crc32c });
   ok(opening.ok);
-  return { directory, ...directory.opened(own, opening.wal) };
+  return { directory, ...directory.onLogOpened(own, opening.wal) };
 }
 
 /** A member of three with two entries. Its last vote has reached only `member/identity`. */

@@ -37,7 +37,7 @@ import {
 import type { Damage } from './status.js';
 
 export interface RepairDirectoryOptions extends MemberFiles, Clocks {
-  /** `--auto-repair`. Without it, votes are still recorded, and a member that abstains still catches up first. */
+  /** `--auto-repair`. Even if off, votes are recorded, and an abstaining member catches up before it votes. */
   readonly isEnabled: boolean;
   /** This start converts an etcd directory, whose data counts as independent and not as a copy. */
   readonly wasEtcd?: boolean;
@@ -63,8 +63,8 @@ export class RepairDirectory {
   readonly options: RepairDirectoryOptions;
   readonly progress: RepairProgress;
   #identity: StoredIdentity | undefined;
-  /** Whether the file exists. It is created when the member first has a peer. */
-  #isStored: boolean;
+  /** `member/identity` is not created until the member has a peer. */
+  #hasIdentityFile: boolean;
   #marker: RepairMarker | undefined;
   #conflict: Conflict | undefined;
   #hasDifferingFiles: boolean;
@@ -74,7 +74,7 @@ export class RepairDirectory {
     this.options = options;
     this.progress = new RepairProgress(log, options);
     this.#identity = readIdentity(disk, memberFolder);
-    this.#isStored = this.#identity !== undefined;
+    this.#hasIdentityFile = this.#identity !== undefined;
     this.#marker = unfinishedRepair(disk, memberFolder, this.#identity);
     this.#conflict = readConflict(disk, memberFolder);
     this.#hasDifferingFiles = isMarkedDiffering(options);
@@ -108,7 +108,7 @@ export class RepairDirectory {
     return this.#marker?.abstains === true;
   }
 
-  /** The damage of a repair that has not replaced the files yet. */
+  /** The damage under repair, as long as the files have not been replaced. */
   get pendingDamage(): Damage | undefined {
     return this.#marker?.isPending === true && !this.#isLogElsewhere ? this.#marker : undefined;
   }
@@ -125,8 +125,8 @@ export class RepairDirectory {
     return isMissing ? { cause: 'log', path: logFolder, error: 'there is no log' } : undefined;
   }
 
-  /** Called when the log has been read. Returns it with the latest term and vote that the member is known to have had. */
-  opened(own: WalMetadata, recovered: RecoveredLog): RecoveredLog {
+  /** Reconciles the recovered WAL with the identity file. Returns the log with the later term and vote of the two. */
+  onLogOpened(own: WalMetadata, recovered: RecoveredLog): RecoveredLog {
     const stored = this.#identity;
     const isForeign = stored !== undefined && (stored.memberId !== own.memberId || stored.clusterId !== own.clusterId);
     const isFresh = recovered.hardState === undefined && !this.abstains;
@@ -139,8 +139,8 @@ export class RepairDirectory {
     this.#store({ members: [], isCopy, ...this.#identity, ...own, term, vote, walDir: this.options.walDir });
     const marker = this.#marker;
     // Recorded damage that the files have not confirmed does not count as a repair.
-    const continues = marker !== undefined && (!isUnchanged(marker) || marker.cause === 'hash');
-    if (continues && !this.progress.isActive) this.progress.start(marker, marker.beganAtMs, !this.abstains);
+    const resumesRepair = marker !== undefined && (!isUnchanged(marker) || marker.cause === 'hash');
+    if (resumesRepair && !this.progress.isActive) this.progress.start(marker, marker.beganAtMs, !this.abstains);
     if (marker !== undefined && marker.aside !== 'none') this.progress.update({ setAside: this.#quarantineFolder });
     return term === 0 ? recovered : { ...recovered, hardState };
   }
@@ -160,7 +160,7 @@ export class RepairDirectory {
 
   recordMembers(members: readonly Member[]): void {
     const identity = this.#identity;
-    // A member that is alone has the only copy, which is therefore the original.
+    // The data of a single-member cluster is authoritative, so clear `isCopy`.
     if (identity !== undefined) this.#store({ ...identity, members, isCopy: identity.isCopy && members.length > 1 });
   }
 
@@ -171,7 +171,7 @@ export class RepairDirectory {
   recordConflict(conflict: Conflict): void {
     if (conflict === this.#conflict) return;
     this.#conflict = conflict;
-    this.#recordIfPossible(() => writeConflict(this.options.disk, this.options.memberFolder, conflict));
+    this.#tryRecord(() => writeConflict(this.options.disk, this.options.memberFolder, conflict));
   }
 
   clearConflict(): void {
@@ -199,7 +199,7 @@ export class RepairDirectory {
     };
     this.#marker = marker;
     this.progress.start(marker, marker.beganAtMs, !abstains && cause !== 'log');
-    this.#recordIfPossible(() => this.#updateMarker({}));
+    this.#tryRecord(() => this.#updateMarker({}));
     return true;
   }
 
@@ -212,11 +212,11 @@ export class RepairDirectory {
 
   /** Called when all damaged blocks have been rewritten. */
   blocksRewritten(): void {
-    this.#recordIfPossible(() => this.#updateMarker({ isPending: false }));
+    this.#tryRecord(() => this.#updateMarker({ isPending: false }));
     this.progress.update({ setAside: blocksFolderIn(this.options.memberFolder) });
   }
 
-  /** Deletes an earlier repair's quarantined files, if a quorum had their data then and has this member's now. */
+  /** Deletes an earlier repair's quarantined files, if both they and the current data are redundant. */
   freeQuarantine(isRedundant: boolean): void {
     if (isRedundant && this.#marker?.aside === 'none') clearQuarantine(this.options, true);
   }
@@ -226,14 +226,14 @@ export class RepairDirectory {
     check(identity !== undefined && this.#marker !== undefined, 'files are replaced only during a repair');
     const { aside } = this.#marker;
     // Files written since this repair's first replacement hold only what the peers have sent.
-    const keepsOld = aside !== 'done' || !isRedundant;
-    if (keepsOld && (aside !== 'begun' || !isRedundant)) clearQuarantine(this.options, isRedundant);
-    this.#updateMarker({ abstains: this.abstains || losesEntries, aside: keepsOld ? 'begun' : 'done' });
+    const keepOld = aside !== 'done' || !isRedundant;
+    if (keepOld && (aside !== 'begun' || !isRedundant)) clearQuarantine(this.options, isRedundant);
+    this.#updateMarker({ abstains: this.abstains || losesEntries, aside: keepOld ? 'begun' : 'done' });
     if (this.#marker.cause === 'hash') this.#markDiffering();
     if (log?.snapshot !== undefined) this.recordCopy(true);
     this.options.lockOutEtcd();
     const hardState = log && { ...log.hardState, ...laterVote(log.hardState, identity) };
-    replaceFiles(this.options, identity, log && hardState && { ...log, hardState }, keepsOld);
+    replaceFiles(this.options, identity, log && hardState && { ...log, hardState }, keepOld);
     if (log?.snapshot === undefined) this.recordCopy(false);
     // After an interruption, it is unknown which files the first attempt moved.
     if (aside === 'none' && isRedundant) markRedundant(this.options);
@@ -241,7 +241,7 @@ export class RepairDirectory {
     this.progress.update({ setAside: this.#quarantineFolder, votes: !this.abstains });
   }
 
-  /** Must run before any file is moved, so that a crash never leaves a quarantined file without the marker. */
+  /** Marks the quarantine as differing. Call it before moving files, so that a crash cannot leave them unmarked. */
   #markDiffering(): void {
     markDiffering(this.options);
     this.#hasDifferingFiles = true;
@@ -252,7 +252,7 @@ export class RepairDirectory {
     });
   }
 
-  /** Quarantines old segments that a crash has left beside the new log, which would otherwise purge them. */
+  /** Quarantines old WAL segments left by a crash during the replacement, before the new WAL purges them. */
   finishReplacement(): void {
     if (this.#marker?.aside === 'begun') moveReplacedSegments(this.options);
   }
@@ -265,7 +265,7 @@ export class RepairDirectory {
     else this.progress.end();
   }
 
-  #recordIfPossible(record: () => void): void {
+  #tryRecord(record: () => void): void {
     try {
       record();
     } catch (cause) {
@@ -289,9 +289,9 @@ export class RepairDirectory {
 
   /** Discards the identity and the repair marker, because they describe an earlier log. */
   #reset(): void {
-    if (this.#isStored) removeIdentity(this.options.disk, this.options.memberFolder);
+    if (this.#hasIdentityFile) removeIdentity(this.options.disk, this.options.memberFolder);
     this.#identity = undefined;
-    this.#isStored = false;
+    this.#hasIdentityFile = false;
     this.#end();
   }
 
@@ -306,19 +306,19 @@ export class RepairDirectory {
     const before = this.#identity;
     const identity = { ...fields, abstains: this.abstains };
     this.#identity = identity;
-    if (this.#isStored ? before === undefined || differs(before, identity) : identity.members.length > 1)
+    if (this.#hasIdentityFile ? before === undefined || differs(before, identity) : identity.members.length > 1)
       this.#write(identity);
   }
 
   #write(identity: StoredIdentity): void {
     const { disk, memberFolder, log } = this.options;
     const failure = writeIdentity(disk, memberFolder, identity);
-    this.#isStored = failure === undefined;
+    this.#hasIdentityFile = failure === undefined;
     if (failure !== undefined) log.warn('failed to write the second copy of term and vote', { error: failure.message });
   }
 }
 
-/** Throws if the directory has only what a repair has fetched so far, so that no tool takes it for the member's data. */
+/** Throws if a repair has refetched only part of the data, so that no tool treats the directory as complete. */
 export function rejectIncomplete(disk: Disk, memberFolder: string): void {
   const marker = unfinishedRepair(disk, memberFolder, readIdentity(disk, memberFolder));
   if (marker === undefined || !marker.abstains || marker.aside === 'none') return;

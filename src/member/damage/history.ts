@@ -9,7 +9,7 @@ import type { RaftLog } from '../../raft/raft-log.js';
 import { type Entry, entryType, type Message, messageType } from '../../wire/raftpb/types.js';
 import { countField } from './status.js';
 
-const lookBackEntries = 64;
+const scanEntriesMax = 64;
 
 /** The end of a member's committed history. A field is 0 if it is unknown. */
 export type HistoryMark = {
@@ -21,13 +21,13 @@ export type HistoryMark = {
   /** A revision that the entries up to `index` have created, and the checksum of its first value. */
   readonly revision: number;
   readonly valueSum: number;
-  /** The member's current term. Any leader from that term on has all that the member has committed. */
+  /** The member's current term. A leader of this or a later term must have all its committed entries. */
   readonly currentTerm: number;
 };
 
 export type Conflict = { readonly error: string; readonly mark: HistoryMark };
 
-/** `unknown`: the peer is past the mark, and has compacted whatever could be compared. */
+/** `unknown`: the peer is ahead, and has compacted everything that could be compared. */
 export const historyMatches = ['same', 'conflict', 'behind', 'unknown'] as const;
 export type HistoryMatch = (typeof historyMatches)[number];
 
@@ -45,7 +45,7 @@ export interface LocalHistory {
 
 export const valueSumOf = (value: Bytes | undefined): number => (value === undefined ? 0 : crc32c(value) >>> 0);
 
-/** Excludes membership changes, because each founder writes the first ones itself, and emptied v2 requests. */
+/** False for membership changes (each founder writes its own initial ones) and for emptied v2 requests. */
 const isComparable = (entry: Entry | undefined): entry is Entry =>
   entry?.type === entryType.normal && entry.data.length > 0;
 
@@ -53,7 +53,7 @@ const entrySumOf = (entry: Entry | undefined): number => (isComparable(entry) ? 
 
 /** Finds the last request up to `index`. It may be several entries back, because each election adds an empty one. */
 export function lastRequestOf(index: number, at: (index: number) => Entry | undefined) {
-  for (let entryIndex = index; entryIndex > Math.max(0, index - lookBackEntries); entryIndex--) {
+  for (let entryIndex = index; entryIndex > Math.max(0, index - scanEntriesMax); entryIndex--) {
     const entry = at(entryIndex);
     if (entry === undefined) break;
     if (isComparable(entry)) return { entryIndex, entrySum: entrySumOf(entry) };
@@ -94,7 +94,7 @@ function contradicts(log: CommittedLog, index: number, term: number): boolean {
 }
 
 /** Returns an index at which a current leader's append or snapshot contradicts the committed entries, if there is one. */
-export function contradictionIn(message: Message, log: CommittedLog): number | undefined {
+export function findContradiction(message: Message, log: CommittedLog): number | undefined {
   if (message.type === messageType.snap) {
     const { index = 0, term = 0 } = message.snapshot?.metadata ?? {};
     return contradicts(log, index, term) ? index : undefined;
@@ -122,10 +122,10 @@ export function compareHistory(mark: HistoryMark, { log, term, isLeader, store }
   if (entrySum !== 0 && entrySum === mark.entrySum) return 'same';
   if (store === undefined || store.applied < index) return mustHave ? 'behind' : 'unknown';
   const isCurrent = mustHave && log.termOrZero(store.applied) === term;
-  // Without its catalog, a member may have revisions beyond the index that it knows.
+  // A peer that lost its catalog may report a revision that is ahead of its index.
   if (store.revision < mark.revision && store.applied < log.committed) return 'behind';
   const valueSum = mark.valueSum === 0 ? 0 : valueSumOf(store.valueAt(mark.revision));
-  // The data of either member may just be wrong. That matters here only if this one can overwrite the other's.
+  // Either member may be corrupt. Report a conflict only as the current leader, which could overwrite the peer.
   if (store.revision < mark.revision || differ(valueSum, mark.valueSum)) return isCurrent ? 'conflict' : 'behind';
   return valueSum !== 0 || (mark.valueSum === 0 && entryTerm !== 0 && entryTerm === mark.term) ? 'same' : 'unknown';
 }

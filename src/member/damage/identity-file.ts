@@ -28,7 +28,7 @@ export interface StoredIdentity {
   readonly abstains: boolean;
   /** The values came from a peer's database, and no hash check against independent members has confirmed them. */
   readonly isCopy: boolean;
-  /** Empty if that part of the file is damaged. */
+  /** Empty if the second part of the file is damaged. */
   readonly members: readonly Member[];
   readonly walDir: string;
 }

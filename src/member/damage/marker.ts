@@ -7,18 +7,18 @@ import { fieldOf } from '../../base/text/json.js';
 import type { Disk } from '../../wire/wal/disk.js';
 import { decodeLine, encodeLine, readSmallFile } from './checksummed-line.js';
 import { type Conflict, parseHistoryMark } from './history.js';
-import { countField, type Damage, damageOf, stringField } from './status.js';
+import { countField, type Damage, parseDamage, stringField } from './status.js';
 
-const asideStages = ['none', 'begun', 'done'] as const;
+const quarantineStages = ['none', 'begun', 'done'] as const;
 
 export type RepairMarker = Damage & {
   readonly beganAtMs: number;
   /** The damaged files have not been replaced yet. */
   readonly isPending: boolean;
-  /** `member/identity` says this too, so that the loss of one file does not let the member vote. */
+  /** The member must not vote. Also stored in `member/identity`, in case one of the two files is lost. */
   readonly abstains: boolean;
   /** How far this repair has quarantined files. With `none`, any quarantined files belong to an earlier repair. */
-  readonly aside: (typeof asideStages)[number];
+  readonly aside: (typeof quarantineStages)[number];
 };
 
 const markerPathIn = (memberFolder: string): string => `${memberFolder}/repair`;
@@ -27,8 +27,8 @@ export function readMarker(disk: Disk, memberFolder: string): RepairMarker | 'da
   const bytes = readSmallFile(disk, markerPathIn(memberFolder));
   if (bytes === undefined) return undefined;
   const json = decodeLine(bytes);
-  const damage = damageOf(json);
-  const aside = asideStages.find((each) => each === fieldOf(json, 'aside'));
+  const damage = parseDamage(json);
+  const aside = quarantineStages.find((each) => each === fieldOf(json, 'aside'));
   if (damage === undefined || aside === undefined) return 'damaged';
   const isPending = fieldOf(json, 'isPending') === true;
   return {
@@ -53,7 +53,7 @@ export function removeMarker(disk: Disk, memberFolder: string): void {
 
 const conflictPathIn = (memberFolder: string): string => `${memberFolder}/conflict`;
 
-/** A damaged record counts as none, because the member finds the conflict again when it meets the leader. */
+/** Reads the conflict marker. A damaged one is ignored, because contact with the leader reveals the conflict again. */
 export function readConflict(disk: Disk, memberFolder: string): Conflict | undefined {
   const bytes = readSmallFile(disk, conflictPathIn(memberFolder));
   const json = bytes && decodeLine(bytes);

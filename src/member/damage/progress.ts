@@ -30,7 +30,7 @@ export class RepairProgress {
   /** The current repair, or the last one. */
   status: RepairStatus | undefined;
   readonly counts: Record<RepairCause, number> = { values: 0, log: 0, hash: 0 };
-  /** The repair must not go on before this time, by `nowMs`. */
+  /** The end of the repair's backoff, on the `nowMs` clock. */
   notBeforeMs = 0;
   readonly #log: Logger;
   readonly #clocks: Clocks;
@@ -64,7 +64,7 @@ export class RepairProgress {
     });
   }
 
-  /** Logs the step, unless it is the same as before. */
+  /** Sets the phase and its detail, and logs them if they have changed. */
   advance(phase: RepairPhase, detail: string): void {
     if (this.status === undefined || (this.status.phase === phase && this.status.detail === detail)) return;
     this.update({ phase, detail });
@@ -91,14 +91,14 @@ export class RepairProgress {
   }
 
   /** Records a failed attempt. Lack of space needs an operator, so it is logged, but only once. */
-  blocked(failure: string, freeBytes: number): void {
+  recordFailure(failure: string, freeBytes: number): void {
     if (!this.isActive) return;
     if (failure === noSpaceFailure && this.status?.failure !== failure)
       this.#log.warn('the repair lacks disk space', { 'available-bytes': freeBytes, 'what-to-do': spaceAdvice });
     this.update({ failure, freeBytes: Number.isFinite(freeBytes) ? freeBytes : 0 });
   }
 
-  unblocked(): void {
+  clearFailure(): void {
     this.update({ failure: '', freeBytes: 0 });
   }
 
@@ -111,7 +111,7 @@ export class RepairProgress {
     if (status === undefined || !this.isActive) return;
     const endedAtMs = this.#clocks.wallMs();
     this.#endedMs = this.#clocks.nowMs();
-    this.unblocked();
+    this.clearFailure();
     this.update({ phase: 'done', detail: 'the member serves again', votes: true, endedAtMs });
     const took = printDuration(Math.max(0, endedAtMs - status.beganAtMs));
     this.#log.info('repaired this member', { cause: status.cause, took, 'damaged-files': status.setAside });

@@ -7,8 +7,9 @@
  *     member/damaged/earlier-N            files of earlier repairs without that marker; only an operator deletes them
  *     member/damaged/blocks               what was in the place of each rewritten block
  *
- * Rule: the old log counts until the new one is complete. The new segment skips a sequence number, and a start reads
- * only the segments after the last gap. So one rename replaces the log, and the old segments are moved afterwards.
+ * Rule: the old log stays valid until the new one is complete. The new segment skips a sequence number, and a start
+ * reads only the segments after the last gap. So one rename replaces the log, and the old segments are moved
+ * afterwards.
  */
 import { Writer } from '../../wire/proto/writer.js';
 import type { Entry, HardState, Snapshot } from '../../wire/raftpb/types.js';
@@ -54,7 +55,7 @@ export const blocksFolderIn = (memberFolder: string): string => `${quarantineIn(
 export const markRedundant = (files: MemberFiles): void => createMarker(files, redundantName);
 export const markDiffering = (files: MemberFiles): void => createMarker(files, differsName);
 
-/** Looks for the `differs` marker, also in the folders of earlier repairs, where it moves with its files. */
+/** Looks for the `differs` marker, both in the quarantine and in its `earlier-N` folders. */
 export function isMarkedDiffering({ disk, memberFolder }: MemberFiles): boolean {
   const folder = quarantineIn(memberFolder);
   const names = disk.list(folder) ?? [];
@@ -73,7 +74,7 @@ function createMarker({ disk, memberFolder }: MemberFiles, name: string): void {
 export function clearQuarantine(files: MemberFiles, mayDelete: boolean): void {
   const { disk, memberFolder, logFolder } = files;
   const folders = [logFolder, snapFolderIn(files), memberFolder].map(quarantineIn);
-  const deletes = mayDelete && disk.list(quarantineIn(memberFolder))?.includes(redundantName) === true;
+  const shouldDelete = mayDelete && disk.list(quarantineIn(memberFolder))?.includes(redundantName) === true;
   const usedNames = folders.flatMap((folder) => disk.list(folder) ?? []);
   let number = 1;
   while (usedNames.includes(`${earlierPrefix}${number}`)) number++;
@@ -81,7 +82,7 @@ export function clearQuarantine(files: MemberFiles, mayDelete: boolean): void {
     const names = disk.list(folder)?.filter((name) => name !== blocksName && !name.startsWith(earlierPrefix)) ?? [];
     if (names.length === 0) continue;
     const earlier = `${folder}/${earlierPrefix}${number}`;
-    if (deletes) for (const name of names) disk.removeNow(`${folder}/${name}`);
+    if (shouldDelete) for (const name of names) disk.removeNow(`${folder}/${name}`);
     else {
       disk.makeDirectoryNow(earlier);
       disk.syncDirectoryNow(folder);
@@ -92,13 +93,13 @@ export function clearQuarantine(files: MemberFiles, mayDelete: boolean): void {
   }
 }
 
-/** Replaces the files. With `keepsOld` false, the old ones are deleted. Without `log`, only the values are replaced. */
-export function replaceFiles(files: MemberFiles, identity: WalMetadata, log: NewLog | undefined, keepsOld: boolean) {
+/** Replaces the files. Deletes the old ones unless `keepOld`. Without `log`, replaces only the values. */
+export function replaceFiles(files: MemberFiles, identity: WalMetadata, log: NewLog | undefined, keepOld: boolean) {
   const { disk, logFolder } = files;
   const snapFolder = snapFolderIn(files);
-  const evict = (folder: string, names: readonly string[], kind: string) => {
+  const removeOrQuarantine = (folder: string, names: readonly string[], kind: string) => {
     for (const name of names) {
-      if (keepsOld) quarantineFile(files, folder, name, kind);
+      if (keepOld) quarantineFile(files, folder, name, kind);
       else disk.removeNow(`${folder}/${name}`);
     }
     disk.syncDirectoryNow(folder);
@@ -109,13 +110,13 @@ export function replaceFiles(files: MemberFiles, identity: WalMetadata, log: New
   }
   const received = log?.snapshot && snapDbName(log.snapshot.metadata.index);
   const isOld = (name: string) => name !== received && !preservedNames.includes(name) && !name.startsWith('tmp');
-  evict(snapFolder, (disk.list(snapFolder) ?? []).filter(isOld), 'snap');
+  removeOrQuarantine(snapFolder, (disk.list(snapFolder) ?? []).filter(isOld), 'snap');
   if (log === undefined) return;
   if (log.snapshot !== undefined) writeSnapFile(files, log.snapshot);
   const { segments } = listSegments(disk.list(logFolder) ?? []);
   writeSegment(files, (segments.at(-1)?.sequence ?? -2) + 2, encodeLog(files.checksum, identity, log), log);
   const names = segments.map(({ name }) => name);
-  evict(logFolder, names, 'wal');
+  removeOrQuarantine(logFolder, names, 'wal');
 }
 
 /** Quarantines the segments before the last gap. */

@@ -14,7 +14,7 @@ export type Damage = {
   readonly path: string;
   /** What is wrong and where, in one line. */
   readonly error: string;
-  /** A read has failed, so the bytes may still be right. */
+  /** True for an I/O error, where the stored bytes may still be intact. */
   readonly isReadError?: boolean;
 };
 
@@ -27,9 +27,9 @@ export type RepairStatus = Damage & {
   readonly phase: RepairPhase;
   /** What the member does or waits for, in one sentence. */
   readonly detail: string;
-  /** Why the last attempt has failed, without any path. Empty if it has not. The member tries again. */
+  /** Why the last attempt has failed, without any path. Empty if there was no failure. The member retries. */
   readonly failure: string;
-  /** The free disk space that this attempt had. 0 without a failure. */
+  /** The free disk space at the failed attempt, or 0 if there was no failure. */
   readonly freeBytes: number;
   /** False if entries that the member has acknowledged may be missing. It then takes no part in elections. */
   readonly votes: boolean;
@@ -59,7 +59,7 @@ export function countField(json: unknown, name: string): number {
   return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0 ? value : 0;
 }
 
-export function damageOf(json: unknown): Damage | undefined {
+export function parseDamage(json: unknown): Damage | undefined {
   const cause = repairCauses.find((each) => each === fieldOf(json, 'cause'));
   return cause && { cause, path: stringField(json, 'path'), error: stringField(json, 'error') };
 }
@@ -67,7 +67,7 @@ export function damageOf(json: unknown): Damage | undefined {
 /** Reads the repair from a member's response to `GET /quorate/repair`. Returns undefined if there is none. */
 export function repairOf(response: unknown): RepairStatus | undefined {
   const json = fieldOf(response, 'repair');
-  const damage = damageOf(json);
+  const damage = parseDamage(json);
   const phase = repairPhases.find((each) => each === fieldOf(json, 'phase'));
   if (damage === undefined || phase === undefined) return undefined;
   return {

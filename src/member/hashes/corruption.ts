@@ -6,12 +6,12 @@
  * - A restarted member compares itself with the others before it serves. Unlike in etcd, it serves if a majority has its
  *   hash. Otherwise one corrupt member would stop all those that start together with it.
  * - The leader regularly compares its newest history with that of all others.
- * - The leader also compares the hashes that finished compactions have left, because these no longer change.
+ * - The leader also compares the hashes recorded by finished compactions, which never change.
  *
  * Unlike in etcd, only voters are checked, because the alarm for a learner would stop the whole cluster.
  *
- * If no key is alive, a hash depends only on how far compactions have come, and not on any data. etcd then reports a
- * mismatch, but this server does not.
+ * Without live keys, a hash depends only on the progress of compaction, not on data. etcd then reports a mismatch, but
+ * this server does not.
  */
 
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
@@ -29,7 +29,7 @@ import type { HashKvResult, KvHasher } from './kv-hasher.js';
 export interface CorruptionDeps extends PeerHashDeps {
   readonly member: Pick<MemberApi, 'readIndex' | 'propose'>;
   readonly hashing: KvHasher;
-  /** The hashes that finished compactions have left. */
+  /** Returns the hashes recorded by finished compactions. */
   compactionHashes(): readonly KvHash[];
 }
 
@@ -63,7 +63,7 @@ export class CorruptionChecker {
     });
   }
 
-  /** Only hashes of the same revision since the same compaction can be compared. */
+  /** Whether the peer's hash differs. Hashes are comparable only at the same revision and compact revision. */
   #differsAtStart(local: LocalHash, peer: PeerHashResult): boolean {
     const { log } = this.#deps;
     const fields: Fields = {
@@ -113,7 +113,7 @@ export class CorruptionChecker {
           confirmed: () =>
             hashing.hashKv(0, (second) => {
               if (!second.ok) return done(errors[second.error].text);
-              this.#compareNow(first, second, peers);
+              this.#compareLatest(first, second, peers);
               done(undefined);
             }),
           failed: (error) => done(errors[error].text),
@@ -122,8 +122,8 @@ export class CorruptionChecker {
     });
   }
 
-  /** Raises at most one alarm per check, because further differences may result from the first. */
-  #compareNow(first: LocalHash, second: LocalHash, peers: readonly PeerHashResult[]): void {
+  /** Compares the hashes, and raises at most one alarm, because the first mismatch may cause the others. */
+  #compareLatest(first: LocalHash, second: LocalHash, peers: readonly PeerHashResult[]): void {
     const { log, memberId } = this.#deps;
     let suspect = this.#isStable(first, second) ? undefined : memberId;
     let checked = 0;
@@ -212,7 +212,7 @@ export class CorruptionChecker {
     });
   }
 
-  /** Returns false if some members had no comparable hash. An older compaction may then tell more. */
+  /** Compares one compaction's hashes. Returns false if inconclusive, so that the caller tries an older one. */
   #compareCompaction(local: KvHash, peers: readonly PeerHashResult[]): boolean {
     const byHash = new Map([[local.hash, [this.#deps.memberId]]]);
     let checked = 0;
@@ -225,7 +225,7 @@ export class CorruptionChecker {
       checked++;
       byHash.set(peer.hash.hash, [...(byHash.get(peer.hash.hash) ?? []), peer.id]);
     }
-    if (byHash.size === 1) return this.#foundEqual(local, checked, peers.length);
+    if (byHash.size === 1) return this.#recordMatch(local, checked, peers.length);
     this.#raiseAlarms(local, byHash, [this.#deps.memberId, ...peers.map(({ id }) => id)]);
     return true;
   }
@@ -240,7 +240,7 @@ export class CorruptionChecker {
     });
   }
 
-  #foundEqual({ revision, compactRevision }: KvHash, checked: number, count: number): boolean {
+  #recordMatch({ revision, compactRevision }: KvHash, checked: number, count: number): boolean {
     const { log } = this.#deps;
     const fields = { revision, compactRevision };
     if (checked === count) {

@@ -118,11 +118,11 @@ function clusterOf(...hashes: number[]) {
         return state.canRepair;
       },
       isCopy: false,
-      hasDiffered: false,
+      hadHashMismatch: false,
       survey: (done) =>
         done(new Map(ids.map((id) => [id, { state: stateOf(otherOf(id)), isCopy: otherOf(id)?.isCopy === true }]))),
-      hashMatched() {},
-      hashDiffers: () => void state.repairs++,
+      onHashMatch() {},
+      onHashMismatch: () => void state.repairs++,
     },
     revisionAt: () => store.revision,
     wallMs: () => 5000,

@@ -6,10 +6,10 @@
  *     another one does                         it is asked to check itself; if it does not do that, CORRUPT names it
  *     no majority, or only one with copies     once all voters have responded, CORRUPT names member 0, as in etcd
  *
- * Each compaction's hash is compared, because it is free. But some etcd versions keep a wrong one after an interrupted
- * compaction, so a mismatch only triggers a full comparison, in which all members rehash. Full comparisons also run
- * periodically, less often as the data grows. In every interval, members also compare their revisions at one applied
- * index, which is free too. A mismatch there triggers the next full comparison early.
+ * Compaction hashes are always compared, because they cost nothing. But some etcd versions store a wrong hash after an
+ * interrupted compaction, so a mismatch only triggers a full comparison, in which all members rehash. Full comparisons
+ * also run periodically, less often as the data grows. In every interval, members also compare their revisions at one
+ * applied index, which is free too. A mismatch there triggers the next full comparison early.
  *
  * Rule: nothing is done about a difference until full comparisons have found it twice in a row.
  */
@@ -32,17 +32,17 @@ import { compareHash, type HashQuery, type HashRound, type HashRoundDeps, probeA
 /** The peer route that requests a self-check. Status 200: the member will check, and repair itself if it differs. */
 export const checkHashPath = '/quorate/check-hash';
 
-/** What each member may have to hash per interval, for itself and for the others: about 130 ms of work. */
+/** Each member's hashing budget per interval, including its peers' requests: about 130 ms of work. */
 const bytesPerInterval = 64 << 20;
-/** A key costs as much as this many bytes. */
-const keyBytes = 1000;
+/** The cost of hashing one key, expressed in bytes. */
+const keyCostBytes = 1000;
 /** While nothing changes, full comparisons are this many times further apart. */
 const idleFactor = 60;
-/** A full comparison without a result is repeated after this share of the usual time. */
+/** An inconclusive full comparison is retried after this fraction of the usual interval. */
 const retryShare = 1 / 4;
-/** The time for the others to reach a revision, and between two comparisons of a difference. */
+/** How long to wait for peers to reach a revision, and before rechecking a mismatch. */
 const settleMsMax = 1000;
-const confirmations = 2;
+const mismatchesRequired = 2;
 /** Peers' requests for a self-check may start at most this many comparisons per interval. */
 const requestsPerInterval = 4;
 const requestTimeoutMs = 10_000;
@@ -62,7 +62,10 @@ export interface HashCheckDeps extends HashRoundDeps {
   readonly alarms: Pick<AlarmStore, 'list'>;
   readonly mode: Pick<Mode, 'current'>;
   readonly log: Logger;
-  readonly repair: Pick<Repair, 'isPossible' | 'isCopy' | 'hasDiffered' | 'survey' | 'hashMatched' | 'hashDiffers'>;
+  readonly repair: Pick<
+    Repair,
+    'isPossible' | 'isCopy' | 'hadHashMismatch' | 'survey' | 'onHashMatch' | 'onHashMismatch'
+  >;
   revisionAt(index: number): number | undefined;
   wallMs(): number;
 }
@@ -75,18 +78,18 @@ export class HashCheck {
   readonly #deps: HashCheckDeps;
   readonly #intervalMs: number;
   readonly #settleMs: number;
-  /** The next step, and its time. There is none while a response is pending. */
-  #next: (() => void) | undefined = () => this.#start();
-  #nextMs: number;
+  /** The scheduled step. Undefined while a request is in flight. */
+  #nextStep: (() => void) | undefined = () => this.#start();
+  #nextStepMs: number;
   #isIdle = true;
   #comparedCompaction = 0;
-  /** The last full comparison that had a result: when it ended, and what `#fingerprint` was then. */
-  #fullMs = Number.NEGATIVE_INFINITY;
+  /** When a full comparison last matched, and the `#fingerprint` that it covered. */
+  #lastFullMatchMs = Number.NEGATIVE_INFINITY;
   #fullFingerprint = '';
-  /** When the last one started, with or without a result. */
-  #triedMs = Number.NEGATIVE_INFINITY;
-  #needsFull = false;
-  #requestedMs = Number.NEGATIVE_INFINITY;
+  /** When the last full comparison started, even if it was inconclusive. */
+  #lastFullStartMs = Number.NEGATIVE_INFINITY;
+  #needsFullCheck = false;
+  #lastRequestMs = Number.NEGATIVE_INFINITY;
   /** When a voter's revision last triggered an early full comparison. */
   #expeditedMs = Number.NEGATIVE_INFINITY;
   #surveyedRevision = 0;
@@ -100,18 +103,18 @@ export class HashCheck {
     this.#deps = deps;
     this.#intervalMs = intervalMs > 0 ? intervalMs : Number.POSITIVE_INFINITY;
     this.#settleMs = Math.min(intervalMs, settleMsMax);
-    this.#nextMs = deps.member.nowMs() + (this.#isUrgent ? 0 : this.#intervalMs);
+    this.#nextStepMs = deps.member.nowMs() + (this.#isUrgent ? 0 : this.#intervalMs);
   }
 
-  /** Clients wait until a member that differed before its restart has been compared again. */
+  /** True if this member's hash differed before the restart. Clients are blocked until it is rechecked. */
   get #isUrgent(): boolean {
-    return this.#deps.repair.hasDiffered && this.#intervalMs < Number.POSITIVE_INFINITY;
+    return this.#deps.repair.hadHashMismatch && this.#intervalMs < Number.POSITIVE_INFINITY;
   }
 
   /** Refreshes `result` soon, unless it is recent. A large database compares only its last compaction's hash. */
   refresh(): void {
     const { member, store, mode, hashing } = this.#deps;
-    // The dashboard calls this, and works during a restore too.
+    // The dashboard may call this during a restore.
     if (member.nowMs() < this.#refreshAtMs || mode.current === 'restoring') return;
     this.#refreshAtMs = member.nowMs() + refreshMs;
     const revision = this.#costBytes() <= bytesPerInterval ? store.revision : store.hashes.all.at(-1)?.revision;
@@ -123,7 +126,7 @@ export class HashCheck {
 
   #costBytes(): number {
     const { values, index } = this.#deps.store;
-    return values.sizeInUseBytes() + index.liveKeys * keyBytes;
+    return values.sizeInUseBytes() + index.liveKeys * keyCostBytes;
   }
 
   #compare(query: HashQuery, done: (round: HashRound) => void): void {
@@ -148,10 +151,10 @@ export class HashCheck {
 
   tick(nowMs: number): void {
     const { repair } = this.#deps;
-    if (repair.hasDiffered && !this.#isUrgent) repair.hashMatched(false);
-    const next = this.#next;
-    if (nowMs < this.#nextMs || next === undefined) return;
-    this.#next = undefined;
+    if (repair.hadHashMismatch && !this.#isUrgent) repair.onHashMatch(false);
+    const next = this.#nextStep;
+    if (nowMs < this.#nextStepMs || next === undefined) return;
+    this.#nextStep = undefined;
     this.#isIdle = false;
     next();
   }
@@ -160,31 +163,33 @@ export class HashCheck {
   requestCheck(): boolean {
     if (this.#intervalMs === Number.POSITIVE_INFINITY || !this.#deps.repair.isPossible) return false;
     const nowMs = this.#deps.member.nowMs();
-    if (nowMs - this.#requestedMs < this.#intervalMs / requestsPerInterval) return true;
-    this.#requestedMs = nowMs;
-    this.#needsFull = true;
-    if (this.#isIdle) this.#nextMs = nowMs;
+    if (nowMs - this.#lastRequestMs < this.#intervalMs / requestsPerInterval) return true;
+    this.#lastRequestMs = nowMs;
+    this.#needsFullCheck = true;
+    if (this.#isIdle) this.#nextStepMs = nowMs;
     return true;
   }
 
-  #after(ms: number, next: () => void): void {
-    this.#next = next;
-    this.#nextMs = this.#deps.member.nowMs() + ms;
+  #schedule(ms: number, next: () => void): void {
+    this.#nextStep = next;
+    this.#nextStepMs = this.#deps.member.nowMs() + ms;
   }
 
   #scheduleNext(): void {
     this.#isIdle = true;
-    this.#needsFull ||= this.#isUrgent;
-    this.#after(this.#needsFull ? this.#settleMs : this.#intervalMs, () => this.#start());
+    this.#needsFullCheck ||= this.#isUrgent;
+    this.#schedule(this.#needsFullCheck ? this.#settleMs : this.#intervalMs, () => this.#start());
   }
 
   #start(): void {
     const { peers, repair } = this.#deps;
     if (this.#voters.every(({ id }) => peers.activeSinceMs(id) === undefined)) return this.#scheduleNext();
-    if (this.#needsFull || this.#isFullDue()) return this.#compareFully();
+    if (this.#needsFullCheck || this.#isFullCheckDue()) return this.#compareFully();
     repair.survey((survey) =>
       // By the next tick, this member has usually applied what the others have reported.
-      this.#probeEtcd(survey, (isAhead) => this.#after(0, () => this.#onSurvey(isAhead || this.#differsFrom(survey)))),
+      this.#probeEtcd(survey, (isAhead) =>
+        this.#schedule(0, () => this.#onSurvey(isAhead || this.#differsFrom(survey))),
+      ),
     );
   }
 
@@ -227,18 +232,19 @@ export class HashCheck {
     return this.#deps.members.list().filter(({ isLearner }) => !isLearner);
   }
 
-  /** The time between two full comparisons. Learners count, because each of them has the voters hash too. */
+  /** The time between two full comparisons. Learners add to the cost, because they request hashes from the voters. */
   #fullIntervalMs(): number {
     const cost = this.#costBytes() * this.#deps.members.list().length;
     return Math.ceil(cost / bytesPerInterval) * this.#intervalMs;
   }
 
-  #isFullDue(): boolean {
+  #isFullCheckDue(): boolean {
     const intervalMs = this.#fullIntervalMs();
     const isIdle = this.#fingerprint() === this.#fullFingerprint;
     const nowMs = this.#deps.member.nowMs();
     return (
-      nowMs - this.#fullMs >= intervalMs * (isIdle ? idleFactor : 1) && nowMs - this.#triedMs >= intervalMs * retryShare
+      nowMs - this.#lastFullMatchMs >= intervalMs * (isIdle ? idleFactor : 1) &&
+      nowMs - this.#lastFullStartMs >= intervalMs * retryShare
     );
   }
 
@@ -258,7 +264,7 @@ export class HashCheck {
     if (own.hasNoKeys === true) return this.#scheduleNext();
     this.#compare({ own, target: own.revision }, ({ hashes }) => {
       const result = compareHashes(hashes);
-      if (mismatchOf(result) !== '') this.#needsFull = true;
+      if (mismatchOf(result) !== '') this.#needsFullCheck = true;
       else if (result.kind === 'majority') this.#recordMatch();
       this.#scheduleNext();
     });
@@ -269,14 +275,14 @@ export class HashCheck {
     const { resets } = store;
     const fingerprint = this.#fingerprint();
     this.#surveyedRevision = store.revision;
-    this.#needsFull = false;
-    this.#triedMs = this.#deps.member.nowMs();
+    this.#needsFullCheck = false;
+    this.#lastFullStartMs = this.#deps.member.nowMs();
     // For the revision of a compaction, members return its cached hash. Revision 0 makes them rehash.
     const target = store.revision > store.compactedRevision ? store.revision : 0;
     hashing.hashKv(target, (own) => {
-      if (own.ok && own.hasNoKeys === true) this.#deps.repair.hashMatched(false);
+      if (own.ok && own.hasNoKeys === true) this.#deps.repair.onHashMatch(false);
       if (!own.ok || own.hasNoKeys === true) return this.#scheduleNext();
-      this.#after(this.#settleMs, () =>
+      this.#schedule(this.#settleMs, () =>
         this.#compare({ own, target }, (round) => {
           // A snapshot has replaced the data since it was hashed, or is replacing it.
           if (store.resets !== resets || this.#deps.mode.current === 'restoring') this.#mismatch = '';
@@ -293,16 +299,16 @@ export class HashCheck {
     if (result.kind === 'majority') {
       const { member, repair } = this.#deps;
       for (const id of this.#checkRequests.keys()) if (!result.differing.includes(id)) this.#checkRequests.delete(id);
-      if (!result.differing.includes(member.memberId)) repair.hashMatched(result.isConfirmed);
+      if (!result.differing.includes(member.memberId)) repair.onHashMatch(result.isConfirmed);
     }
     const mismatch = mismatchOf(result);
     this.#mismatchCount = mismatch === this.#mismatch ? this.#mismatchCount + 1 : 1;
     this.#mismatch = mismatch;
     if (mismatch === '') {
-      this.#fullMs = this.#deps.member.nowMs();
+      this.#lastFullMatchMs = this.#deps.member.nowMs();
       this.#fullFingerprint = fingerprint;
       this.#recordMatch();
-    } else if (this.#mismatchCount < confirmations) this.#needsFull = true;
+    } else if (this.#mismatchCount < mismatchesRequired) this.#needsFullCheck = true;
     else this.#onMismatch(result, round);
   }
 
@@ -312,33 +318,33 @@ export class HashCheck {
 
   #onMismatch(result: Exclude<HashComparison, { kind: 'unknown' }>, { revision, hashes }: HashRound): void {
     const { member, store, log, repair } = this.#deps;
-    // The next interval compares again, whatever that costs.
-    this.#fullMs = this.#triedMs = Number.NEGATIVE_INFINITY;
+    // Force a full comparison in the next interval, regardless of the budget.
+    this.#lastFullMatchMs = this.#lastFullStartMs = Number.NEGATIVE_INFINITY;
     this.#mismatch = '';
     store.counters.hashMismatches++;
-    // The alarm stops every member's writes, and the voters do not depend on a learner.
+    // Only a voter may raise the alarm. It blocks all writes, and the cluster does not depend on a learner.
     const mayAlarm = this.#voters.some(({ id }) => id === member.memberId);
     const fields = { revision, hashes: Object.fromEntries(hashes.map(({ id, hash }) => [idToHex(id), hash ?? null])) };
     if (result.kind === 'split') {
       log.error('the data of members differs, and no majority agrees', fields);
       // A voter that has not responded may still decide the split.
-      if (result.isFinal && mayAlarm) this.#raise(noMember);
+      if (result.isFinal && mayAlarm) this.#raiseAlarm(noMember);
       return;
     }
     log.error('the data of members differs from the majority', { members: result.differing.map(idToHex), ...fields });
     const error = `its hash at revision ${revision} differs from that of a majority`;
     const differs = result.differing.includes(member.memberId);
-    if (differs && repair.isPossible) repair.hashDiffers(error);
-    else if (mayAlarm && differs) this.#raise(member.memberId);
+    if (differs && repair.isPossible) repair.onHashMismatch(error);
+    else if (mayAlarm && differs) this.#raiseAlarm(member.memberId);
     else if (mayAlarm) for (const id of result.differing) this.#requestSelfCheck(id);
   }
 
-  /** Asks a member to check itself. No response raises no alarm, because it may have halted to repair itself. */
+  /** Asks a member to check itself. A timeout raises no alarm, because the member may have halted for repair. */
   #requestSelfCheck(id: MemberId): void {
     const nowMs = this.#deps.member.nowMs();
     const { times = 0, sinceMs = nowMs } = this.#checkRequests.get(id) ?? {};
     this.#checkRequests.set(id, { times: times + 1, sinceMs });
-    if (times >= selfRepairLimit.times && nowMs - sinceMs >= selfRepairLimit.ms) this.#raise(id);
+    if (times >= selfRepairLimit.times && nowMs - sinceMs >= selfRepairLimit.ms) this.#raiseAlarm(id);
     const headers = { 'Content-Length': '0' };
     const request = {
       method: 'POST',
@@ -348,11 +354,11 @@ export class HashCheck {
       timeoutMs: requestTimeoutMs,
     } as const;
     this.#deps.peers.request(id, request, (response) => {
-      if (response?.status === 404 || response?.status === 409) this.#raise(id);
+      if (response?.status === 404 || response?.status === 409) this.#raiseAlarm(id);
     });
   }
 
-  #raise(memberID: MemberId): void {
+  #raiseAlarm(memberID: MemberId): void {
     const { member, alarms, log } = this.#deps;
     if (alarms.list(AlarmType.CORRUPT).some(({ memberId }) => memberId === memberID)) return;
     log.warn('raising the CORRUPT alarm', { 'member-id': idToHex(memberID) });

@@ -38,7 +38,7 @@ export interface HashRound {
 
 /** Placeholder hashes, which no CRC can equal, for a member with fewer or more revisions than this one. */
 const [behindHash, aheadHash] = [-1, -2];
-/** The one request on etcd's peer port that waits for a read index. */
+/** Makes a peer catch up. It is the only request on etcd's peer port that waits for a read index. */
 const catchUpRequest = getRequest('/downgrade/enabled', 10_000);
 
 type Hashes = ReadonlyMap<MemberId, number | undefined>;
@@ -110,7 +110,7 @@ function compareOutliers(
   });
 }
 
-/** Checks whether a voter has more revisions than this member from the same entries. An idle cluster hashes nothing. */
+/** Checks whether a voter got a higher revision from the same entries. Costs no hashing in an idle cluster. */
 export function probeAhead(deps: HashRoundDeps, ids: readonly MemberId[], done: (isAhead: boolean) => void): void {
   const { member, members } = deps;
   const targets = members.list().filter(({ id }) => ids.includes(id));
@@ -119,14 +119,14 @@ export function probeAhead(deps: HashRoundDeps, ids: readonly MemberId[], done: 
   );
 }
 
-/** Uses a silent logger, because failed requests are common here. */
+/** Builds the deps for `fetchPeerHashes`, with a silent logger because failed requests are common here. */
 function fetchDepsOf({ member, peers }: HashRoundDeps, targets: readonly Member[]): PeerHashDeps {
   const { memberId, clusterId } = member;
   const members = { list: () => targets };
   return { memberId, clusterId, members, peers, log: silentLogger, requestTimeoutMs: hashTimeoutMs };
 }
 
-/** Finds the peers that are still ahead after a read index, when this member has applied all that they had. */
+/** Finds the peers whose revision is still higher after this member has caught up through a read index. */
 function findAhead(
   member: HashRoundDeps['member'],
   results: readonly PeerHashResult[],
@@ -149,8 +149,8 @@ function hashesOf(own: KvHash, results: readonly PeerHashResult[], { revision, c
   const hashOf = (result: PeerHashResult) => {
     const hash = comparableHash(own, result);
     if (hash !== undefined && hash !== own.hash) return hash;
-    const isShort = result.kind === 'hash' ? result.hash.current < revision : result.kind === 'futureRevision';
-    if (isShort && caughtUp.get(result.id) === true) return behindHash;
+    const isBehind = result.kind === 'hash' ? result.hash.current < revision : result.kind === 'futureRevision';
+    if (isBehind && caughtUp.get(result.id) === true) return behindHash;
     if (ahead.includes(result.id)) return aheadHash;
     // A lagging member may be about to create the extra revisions too.
     return ahead.length > 0 && caughtUp.get(result.id) !== true ? undefined : hash;

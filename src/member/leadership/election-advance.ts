@@ -1,8 +1,8 @@
 /**
- * Shortens the first election timeout of a member that starts among others (`--initial-election-tick-advance`).
+ * Shortens the first election timeout in a multi-member cluster (`--initial-election-tick-advance`).
  *
- * Such a member need not wait a full election timeout to find out that there is no leader. As soon as it is connected
- * to two other voters, most of that time counts as passed. The rest leaves time for a leader's heartbeat to arrive.
+ * A starting member need not wait a full election timeout to find out that there is no leader. As soon as it is
+ * connected to two other voters, its election timer is fast-forwarded, leaving time for a heartbeat.
  */
 
 import { idToHex, noMember } from '../../base/ids.js';
@@ -15,7 +15,7 @@ import type { RaftLoop } from '../local/raft-loop.js';
 import type { Peers } from '../ports/peers.js';
 
 /** A member that has not connected to the others within this time waits for the full timeout. */
-const waitMs = 5000;
+const connectTimeoutMs = 5000;
 
 export interface ElectionAdvanceDeps {
   readonly member: Pick<LocalMember, 'memberId' | 'leader'>;
@@ -30,7 +30,7 @@ type ElectionAdvanceOptions = Pick<MemberOptions, 'electionMs' | 'heartbeatMs' |
 export class ElectionAdvance {
   readonly #options: ElectionAdvanceOptions;
   readonly #deps: ElectionAdvanceDeps;
-  #untilMs: number | undefined;
+  #deadlineMs: number | undefined;
   #done = false;
 
   constructor(options: ElectionAdvanceOptions, deps: ElectionAdvanceDeps) {
@@ -40,8 +40,8 @@ export class ElectionAdvance {
 
   tick(nowMs: number): void {
     if (this.#done) return;
-    if (this.#untilMs === undefined) this.#start(nowMs);
-    else if (nowMs >= this.#untilMs) this.#done = true;
+    if (this.#deadlineMs === undefined) this.#start(nowMs);
+    else if (nowMs >= this.#deadlineMs) this.#done = true;
     else this.#advanceIfConnected();
   }
 
@@ -50,7 +50,7 @@ export class ElectionAdvance {
   }
 
   #start(nowMs: number): void {
-    this.#untilMs = nowMs + waitMs;
+    this.#deadlineMs = nowMs + connectTimeoutMs;
     const { member, members, log } = this.#deps;
     if (members.list().length === 1) {
       // A sole voter has campaigned already.

@@ -57,7 +57,7 @@ export class LeaderTransfer {
     this.#deps = deps;
   }
 
-  /** Transfers leadership from this member to the voter `to`. Fails if that takes until `untilMs`. */
+  /** Transfers leadership from this member to the voter `to`. Fails at the deadline `untilMs`. */
   move(to: MemberId, untilMs: number, waiter: TransferWaiter): void {
     const { member, members } = this.#deps;
     if (!member.isLeader) return waiter.failed('notLeader');
@@ -114,8 +114,8 @@ export class LeaderTransfer {
   }
 
   /**
-   * Transfers leadership before a leader stops, to one connected voter after the other until one takes it. The member
-   * then stays for a moment, to pass on the proposals that were already on their way to it.
+   * Transfers leadership before shutdown, trying each connected voter in turn. The member then lingers briefly to
+   * forward proposals in flight.
    */
   beforeStop(done: () => void): void {
     const { member, members, log } = this.#deps;

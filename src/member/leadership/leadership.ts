@@ -20,7 +20,7 @@ export interface LeadershipMember extends Pick<MemberApi, 'isLeader' | 'nowMs' |
 }
 
 /** A safety margin: the first tick may be shorter than a full interval, both on a voter and on this member. */
-const ticksUncertain = 2;
+const marginTicks = 2;
 
 export interface LeadershipTimes {
   readonly heartbeatMs: number;
@@ -39,7 +39,7 @@ export class Leadership {
 
   constructor(member: LeadershipMember, { heartbeatMs, electionMs }: LeadershipTimes) {
     this.#member = member;
-    this.#validForMs = electionMs - ticksUncertain * heartbeatMs;
+    this.#validForMs = electionMs - marginTicks * heartbeatMs;
   }
 
   /** On a leader: whether the last confirmation is still valid, so that `whenConfirmed` needs no round. */
@@ -49,12 +49,12 @@ export class Leadership {
     return member.nowMs() - this.#confirmedMs < this.#validForMs;
   }
 
-  /** Must be called once per heartbeat interval. A transfer takes longer than that, or it ends the term. */
+  /** Detects transfers. Call it every heartbeat interval: a transfer either outlasts one, or ends the term. */
   tick(): void {
     if (this.#member.isTransferring) this.#transferTerm = this.#member.term;
   }
 
-  /** Confirms if this member still led after the call, or if it cannot have been deposed yet. Otherwise, it fails. */
+  /** Calls `confirmed` if a recent or a new read-index round proves leadership, and `failed` otherwise. */
   whenConfirmed(waiter: Omit<ReadWaiter, 'context'>): void {
     if (this.isConfirmed) return waiter.confirmed();
     if (!this.#member.isLeader) return waiter.failed('notPrimaryLessor');
@@ -69,7 +69,7 @@ export class Leadership {
     };
     this.#member.readIndex({
       context: backgroundContext,
-      // Applying waits for this member's disk, and says nothing about who leads.
+      // Do not wait for the apply: it depends on the local disk, and proves nothing about leadership.
       leaderConfirmed: confirmed,
       confirmed,
       failed: (error) => {

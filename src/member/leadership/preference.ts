@@ -2,31 +2,31 @@
  * Decides when a leader transfers leadership to a voter with a higher `--leader-priority`.
  *
  * Each new leader restarts the time to live of all leases, so a transfer has to be rare. The voter must stay healthy
- * for a full waiting period, which quadruples with each transfer to it and each failed attempt. A recurring problem
- * therefore soon falls within every period. A problem that shows only while the voter leads causes exponentially rarer
+ * for a full waiting period, which quadruples with each transfer to it and each failed attempt. So a voter with a
+ * recurring problem soon stops qualifying. A problem that shows only while the voter leads causes exponentially rarer
  * transfers.
  *
- * Every member keeps this record, because any of them may lead next. It is not stored.
+ * Every member tracks this state in memory, because any of them may lead next.
  */
 import { type MemberId, noMember } from '../../base/ids.js';
 
 const backoffFactor = 4;
-/** The longest wait, as a multiple of the first. A voter that has led for this long starts afresh. */
+/** The longest wait, as a multiple of the base wait. Leading for this long resets a voter's backoff. */
 const waitFactorMax = 2880;
-/** How long a `move-leader` overrides priorities, as a multiple of the first wait. */
+/** How long a `move-leader` overrides priorities, as a multiple of the base wait. */
 const manualHoldFactor = 120;
 
 export interface Preference {
-  readonly firstWaitMs: number;
+  readonly baseWaitMs: number;
   /** The last leader that was known. */
   readonly leader: { readonly id: MemberId; readonly sinceMs: number; readonly priority: number };
   /** How often each voter has taken over from a leader of lower priority, or has failed to. */
   readonly attempts: ReadonlyMap<MemberId, number>;
-  /** Only a leader knows this, and only for its own term. */
+  /** Since when each candidate has been healthy. Tracked only by the leader, and reset at each election. */
   readonly healthySinceMs: ReadonlyMap<MemberId, number>;
 }
 
-/** A voter whose priority is above that of this member, which leads. */
+/** A voter with a higher priority than the current leader, which is this member. */
 export interface Candidate {
   readonly id: MemberId;
   readonly priority: number;
@@ -42,14 +42,14 @@ export interface Observation {
   readonly manualMoveMs: number;
 }
 
-export function newPreference(firstWaitMs: number): Preference {
+export function newPreference(baseWaitMs: number): Preference {
   const leader = { id: noMember, sinceMs: 0, priority: Number.POSITIVE_INFINITY };
-  return { firstWaitMs, leader, attempts: new Map(), healthySinceMs: new Map() };
+  return { baseWaitMs, leader, attempts: new Map(), healthySinceMs: new Map() };
 }
 
 /** For how long a voter must be healthy before it gets the leadership. */
-export const waitMsOf = ({ firstWaitMs, attempts }: Preference, id: MemberId): number =>
-  firstWaitMs * Math.min(backoffFactor ** (attempts.get(id) ?? 0), waitFactorMax);
+export const waitMsOf = ({ baseWaitMs, attempts }: Preference, id: MemberId): number =>
+  baseWaitMs * Math.min(backoffFactor ** (attempts.get(id) ?? 0), waitFactorMax);
 
 export function afterAttempt(before: Preference, id: MemberId): Preference {
   const attempts = new Map(before.attempts).set(id, (before.attempts.get(id) ?? 0) + 1);
@@ -61,7 +61,7 @@ export function afterElection(before: Preference, leader: Preference['leader']):
   const cleared = { ...before, healthySinceMs: new Map() };
   if (leader.id === last.id) return cleared;
   const attempts = new Map(before.attempts);
-  if (leader.sinceMs - last.sinceMs >= waitFactorMax * before.firstWaitMs) attempts.delete(last.id);
+  if (leader.sinceMs - last.sinceMs >= waitFactorMax * before.baseWaitMs) attempts.delete(last.id);
   const after = { ...cleared, leader, attempts };
   return leader.priority > last.priority ? afterAttempt(after, leader.id) : after;
 }
@@ -74,7 +74,7 @@ export function decideTransfer(
   const healthy = candidates.filter(({ isHealthy }) => isHealthy);
   const healthySinceMs = new Map(healthy.map(({ id }) => [id, before.healthySinceMs.get(id) ?? nowMs]));
   const preference = { ...before, healthySinceMs };
-  if (nowMs - manualMoveMs < manualHoldFactor * before.firstWaitMs) return { preference, to: undefined };
+  if (nowMs - manualMoveMs < manualHoldFactor * before.baseWaitMs) return { preference, to: undefined };
   const ready = healthy.filter(
     ({ id, reachesLearners }) => reachesLearners && nowMs - (healthySinceMs.get(id) ?? nowMs) >= waitMsOf(before, id),
   );

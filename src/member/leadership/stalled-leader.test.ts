@@ -27,7 +27,7 @@ test('the successor is prompt, and expires leases at once', () => {
   write(1950);
   equal(cluster.leader?.id, leader.id);
   write(450);
-  ok(followers.slice(1).some(({ assembled }) => assembled.deadlines.leading));
+  ok(followers.slice(1).some(({ assembled }) => assembled.deadlines.isLeader));
 });
 
 test('one write is enough to notice a stall', () => {

@@ -2,17 +2,17 @@
  * Transfers leadership away from a leader whose disk has stalled. Its heartbeats do not depend on the disk, so no
  * follower would campaign. But it applies nothing, and so can neither serve its clients nor keep track of new leases.
  *
- * It waits until an entry has been on its way to the disk for two election timeouts, because each new leader restarts
- * the time to live of all leases. That takes one long write, or two slow ones in a row, and etcd's followers replace a
- * leader with such a disk too. The leader stays unless a quorum works without it, and a successor is caught up and
- * acknowledges entries in a fraction of the stall's duration.
+ * A stall means that an entry has waited two election timeouts for the disk: one long write, or two slow ones in a row.
+ * etcd replaces such a leader too. The threshold is high because each new leader resets all lease TTLs. The leader
+ * stays unless a quorum works without it, and a successor is caught up and acknowledges entries in a fraction of the
+ * stall's duration.
  */
 
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import { printDuration } from '../../base/text/go-text.js';
 import type { RawNode } from '../../raft/raw-node.js';
-import { type MemberOptions, stallElections } from '../config/options.js';
+import { type MemberOptions, stallElectionTimeouts } from '../config/options.js';
 import type { LocalMember } from '../local/local-member.js';
 import type { LogWriter } from '../log/log-writer.js';
 import type { AppendTimes } from '../peers/append-times.js';
@@ -23,8 +23,8 @@ import type { LeaderTransfer } from './leader-transfer.js';
 /** A successor must acknowledge entries within this fraction of the stall's duration. */
 const latencyShareMax = 1 / 4;
 const warnEveryMs = 60_000;
-/** A large commit of the values takes long on a healthy disk too. */
-const valuesFactor = 2.5;
+/** Multiplies the stall limit for value commits, because a large commit is slow even on a healthy disk. */
+const commitStallFactor = 2.5;
 
 export interface StalledLeaderDeps {
   readonly member: Pick<
@@ -42,9 +42,9 @@ export interface StalledLeaderDeps {
 export class StalledLeader {
   readonly #deps: StalledLeaderDeps;
   readonly #times: Pick<MemberOptions, 'electionMs' | 'heartbeatMs'>;
-  #tickMs = Number.NEGATIVE_INFINITY;
+  #lastTickMs = Number.NEGATIVE_INFINITY;
   #committedAtTick = 0;
-  #transferMs = Number.NEGATIVE_INFINITY;
+  #lastTransferMs = Number.NEGATIVE_INFINITY;
   #lastSuccessor: MemberId = noMember;
   #warnedMs = Number.NEGATIVE_INFINITY;
 
@@ -56,24 +56,24 @@ export class StalledLeader {
   tick(nowMs: number): void {
     const { member } = this.#deps;
     if (member.isLeader && !member.isTransferring) this.#check(nowMs);
-    this.#tickMs = nowMs;
+    this.#lastTickMs = nowMs;
     this.#committedAtTick = member.committed;
   }
 
   #check(nowMs: number): void {
     const { member, logWriter, committer } = this.#deps;
     const { electionMs, heartbeatMs } = this.#times;
-    const limitMs = stallElections * electionMs;
+    const limitMs = stallElectionTimeouts * electionMs;
     // A failed transfer holds up all writes for an election timeout.
-    if (nowMs - this.#transferMs < electionMs + limitMs) return;
+    if (nowMs - this.#lastTransferMs < electionMs + limitMs) return;
     // A late tick may run before a write's completion callback, so count time only up to when the tick was due.
-    const certainMs = Math.min(nowMs, this.#tickMs + heartbeatMs);
-    const logMs = certainMs - logWriter.pendingSinceMs;
-    // Values matter only once writes wait for them. A new leader gets the full time, because the other members' disks
-    // may be no better.
-    const valuesMs = member.isStoreBehind ? certainMs - Math.max(committer.committingSinceMs, member.leaderSinceMs) : 0;
+    const tickDueMs = Math.min(nowMs, this.#lastTickMs + heartbeatMs);
+    const logMs = tickDueMs - logWriter.pendingSinceMs;
+    // A slow commit counts only while it blocks writes, and only since the election, because the other members' disks
+    // may be just as slow.
+    const valuesMs = member.isStoreBehind ? tickDueMs - Math.max(committer.committingSinceMs, member.leaderSinceMs) : 0;
     if (logMs >= limitMs) this.#onStall('log', logMs, nowMs);
-    else if (valuesMs >= valuesFactor * limitMs) this.#onStall('values', valuesMs, nowMs);
+    else if (valuesMs >= commitStallFactor * limitMs) this.#onStall('values', valuesMs, nowMs);
   }
 
   #onStall(writing: 'log' | 'values', stalledMs: number, nowMs: number): void {
@@ -98,7 +98,7 @@ export class StalledLeader {
       this.#warnedMs = nowMs;
       return log.warn('the disk has stalled, but no other member would lead better', fields);
     }
-    this.#transferMs = nowMs;
+    this.#lastTransferMs = nowMs;
     this.#lastSuccessor = successor.id;
     const transferee = { 'transferee-member-id': idToHex(successor.id) };
     log.warn('the disk has stalled; transferring leadership', { ...fields, ...transferee });

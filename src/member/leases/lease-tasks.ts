@@ -14,7 +14,7 @@ import type { Logger } from '../../base/logger.js';
 import { LeaseCheckpointRequestSchema, LeaseRevokeRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import { Checkpointer, type LeaseCheckpoint } from '../../lease/checkpointer.js';
 import type { Deadlines } from '../../lease/deadlines.js';
-import { Expiry } from '../../lease/expiry.js';
+import { LeaseExpirer } from '../../lease/expiry.js';
 import type { LeaseStore } from '../../lease/store.js';
 import { errors } from '../../wire/errors.js';
 import { Leadership, type LeadershipMember, type LeadershipTimes } from '../leadership/leadership.js';
@@ -38,16 +38,16 @@ export class LeaseTasks {
   readonly #deps: LeaseTaskDeps;
   readonly leadership: Leadership;
   readonly revocations: PendingRevocations;
-  readonly expiry: Expiry;
+  readonly expiry: LeaseExpirer;
   readonly #checkpointer: Checkpointer | undefined;
   #isConfirming = false;
   #isStopped = false;
   /**
-   * Number of checkpoint batches proposed since the start, and how many of them are settled, counted from the first. A
-   * batch is settled if it was applied, or if it can never be applied any more.
+   * Sequence numbers of the last proposed and the last settled checkpoint batch. A batch is settled once it has been
+   * applied, or can no longer be.
    */
-  #proposed = 0;
-  #settled = 0;
+  #checkpointsProposed = 0;
+  #checkpointsSettled = 0;
   /** Number of expired leases revoked by this member since the start. */
   expired = 0;
 
@@ -56,12 +56,12 @@ export class LeaseTasks {
     const { member, leases: store, deadlines, times, checkpointMs: intervalMs } = deps;
     this.leadership = new Leadership(member, times);
     this.revocations = new PendingRevocations(member, deps.raftLog);
-    this.expiry = new Expiry(deadlines, {
+    this.expiry = new LeaseExpirer(deadlines, {
       revoke: (id) => this.#revoke(id),
       keyCountOf: (id) => store.keyCountOf(store.slotOf(id)),
     });
     if (intervalMs === 0) return;
-    const propose = (checkpoints: readonly LeaseCheckpoint[]) => this.#checkpoint(checkpoints);
+    const propose = (checkpoints: readonly LeaseCheckpoint[]) => this.#submitCheckpoints(checkpoints);
     this.#checkpointer = new Checkpointer({ store, deadlines, intervalMs, propose });
   }
 
@@ -73,24 +73,24 @@ export class LeaseTasks {
   tick(nowMs: number): void {
     this.leadership.tick();
     const { deadlines, leases } = this.#deps;
-    if (!deadlines.leading || leases.size === 0) return;
+    if (!deadlines.isLeader || leases.size === 0) return;
     if (!this.leadership.isConfirmed) return this.#confirmAndRun(nowMs);
     this.#run(nowMs);
   }
 
   /** Whether a checkpoint may still be applied, which would record a wrong time for a lease renewed meanwhile. */
   get hasPendingCheckpoint(): boolean {
-    return this.#proposed > this.#settled;
+    return this.#checkpointsProposed > this.#checkpointsSettled;
   }
 
-  /** A shorter lease never gets a checkpoint, so its renewals need not wait for one. */
+  /** Whether a lease with this TTL gets checkpoints. If not, its renewals need not wait for a pending one. */
   isCheckpointed(ttlSeconds: number): boolean {
     return ttlSeconds * 1000 > this.#deps.checkpointMs;
   }
 
   /** Clears the checkpoint of a renewed lease, which has its full time again. */
   clearCheckpoint(id: LeaseId, waiter: Omit<ReadWaiter, 'context'>): void {
-    const before = this.#proposed;
+    const before = this.#checkpointsProposed;
     this.#proposeCheckpoint([{ id, remainingSeconds: 0 }], {
       applied: () => {
         this.#settle(before);
@@ -101,19 +101,19 @@ export class LeaseTasks {
   }
 
   /**
-   * A checkpoint that fails may still be applied, until a later entry has been applied. If it is lost, the next
-   * interval records the remaining time again.
+   * Proposes a batch. After a failure it stays pending until a later entry is applied, because it may still commit. If
+   * it is lost, the next interval records the remaining time again.
    */
-  #checkpoint(checkpoints: readonly LeaseCheckpoint[]): void {
-    const number = ++this.#proposed;
+  #submitCheckpoints(checkpoints: readonly LeaseCheckpoint[]): void {
+    const number = ++this.#checkpointsProposed;
     this.#proposeCheckpoint(checkpoints, { applied: () => this.#settle(number), failed: () => {} });
   }
 
   #settle(number: number): void {
-    this.#settled = Math.max(this.#settled, number);
+    this.#checkpointsSettled = Math.max(this.#checkpointsSettled, number);
   }
 
-  /** Clients cannot renew their leases at a member that stops, so it leaves their expiry to the next leader. */
+  /** Stops expiring leases, because clients cannot renew them during shutdown. The next leader takes over. */
   stop(): void {
     this.#isStopped = true;
   }
@@ -143,11 +143,11 @@ export class LeaseTasks {
   }
 
   #revoke(id: LeaseId): void {
-    // Its ID may have been granted again since that revocation.
+    // Skip a lease whose revocation is already committed, because its ID may have been granted again since.
     if (this.revocations.has(id)) return this.expiry.revocationDone();
     const bytes = toBinary(LeaseRevokeRequestSchema, create(LeaseRevokeRequestSchema, { ID: id }));
     this.#deps.member.proposeAsLeader(requestField.leaseRevoke, bytes, {
-      context: { ...backgroundContext, caller: this.#deps.guard.self },
+      context: { ...backgroundContext, caller: this.#deps.guard.internalCaller },
       applied: (outcome) => {
         if (outcome.kind === 'leaseRevoke') this.expired++;
         else if (outcome.kind === 'rejected') this.#logFailure(id, errors[outcome.error].text);

@@ -1,9 +1,9 @@
 /**
  * Forwards a follower's lease requests to the leader's peer port, and retries until the leader responds or the request
- * times out. Renewals do not go through raft, so this is the only way.
+ * times out. Renewals do not go through raft, so they need this separate path.
  *
- * Renewals go in batches if the leader has announced that it takes them. A batch is whatever has accumulated while the
- * previous ones were in flight. Otherwise each one is a separate request of etcd's `leasehttp`.
+ * Renewals go in batches if the leader supports that. A batch is whatever has accumulated while the previous ones were
+ * in flight. Otherwise each one is a separate request of etcd's `leasehttp`.
  *
  * A request is resent when its latest attempt fails or is overdue, and when the leader changes. The first response from
  * the current leader counts, however late, so a slow leader gets as long as in etcd.
@@ -32,9 +32,9 @@ export const leaseBodyType = 'application/protobuf';
 /** The body of status 404 for a missing lease. An unknown route, or a proxy, responds with that status too. */
 export const leaseNotFound = 'lease not found';
 
-const pauseMs = 50;
-/** When to resend. Unlike etcd, we reuse connections, which stall for seconds after packet loss has ended. */
-const overdueMs = 2000;
+const retryDelayMs = 50;
+/** Resend early because, unlike etcd, we reuse connections, and these stall for seconds after packet loss. */
+const resendAfterMs = 2000;
 /** Limit on the unbatched requests in flight, because each is a separate HTTP request. The others are queued. */
 const inFlightMax = 256;
 const batchesMax = 4;
@@ -66,7 +66,7 @@ abstract class LeaderRequest<Waiter extends RenewWaiter | TimeToLiveWaiter = Ren
     this.#waiter = waiter;
   }
 
-  /** Returns the waiter, who must then get its result. */
+  /** Marks the request as settled and returns its waiter. The caller must deliver the result. */
   settle(): Waiter {
     this.isSettled = true;
     return this.#waiter;
@@ -80,7 +80,7 @@ abstract class LeaderRequest<Waiter extends RenewWaiter | TimeToLiveWaiter = Ren
 
 class Renewal extends LeaderRequest<RenewWaiter> {
   readonly path = leasesPath;
-  /** The leader could not serve it in a batch. */
+  /** Send this renewal on its own, because the leader could not serve it in a batch. */
   skipsBatch = false;
 
   get body(): Bytes {
@@ -153,7 +153,7 @@ export class PeerLessor implements LeaderLessor {
   readonly #batches = new Set<Attempt>();
   /** Renewals for the next batch. */
   readonly #nextBatch: Renewal[] = [];
-  /** True while more renewals are about to follow. */
+  /** True while renewals are being collected, so that no partial batch is sent yet. */
   #isBatching = false;
   /** Requests that wait until fewer are in flight, in the order of their arrival. */
   #queued: LeaderRequest[] = [];
@@ -168,7 +168,7 @@ export class PeerLessor implements LeaderLessor {
     this.#localLessor = lessor;
   }
 
-  get renewsSingly(): boolean {
+  get lacksBatchRenewal(): boolean {
     const { member, peers } = this.#deps;
     return member.leader !== member.memberId && !peers.supports(member.leader, 'lease-batches');
   }
@@ -181,11 +181,11 @@ export class PeerLessor implements LeaderLessor {
     this.#send(new TimeToLiveRequest(id, this.#untilMs(), withKeys, waiter));
   }
 
-  /** Called once per heartbeat interval. It retries too, because long tasks are paused while a snapshot is installed. */
+  /** Resends overdue requests, every heartbeat. Also runs due retries, because `#retries` pauses during a restore. */
   tick(): void {
     const { member } = this.#deps;
     this.#retryDue(member.nowMs());
-    const isObsolete = ({ to, sentMs }: Attempt) => to !== member.leader || member.nowMs() - sentMs >= overdueMs;
+    const isObsolete = ({ to, sentMs }: Attempt) => to !== member.leader || member.nowMs() - sentMs >= resendAfterMs;
     const obsolete = [...this.#inFlight, ...this.#batches].filter(isObsolete);
     if (obsolete.length === 0 || member.leader === noMember) return;
     for (const attempt of obsolete) if (!this.#inFlight.delete(attempt)) this.#batches.delete(attempt);
@@ -247,7 +247,7 @@ export class PeerLessor implements LeaderLessor {
       const renewals = this.#nextBatch.splice(0, leaseBatchMax);
       const body = encodeLeaseBatch(renewals.map(({ id }) => id));
       this.#post(this.#batches, renewals, { path: leaseBatchPath, body }, (response, isLatest) => {
-        // Each response lets its client send another renewal.
+        // Delivering a result may trigger the client's next renewal, so collect those into one batch.
         this.#isBatching = true;
         this.#onBatchResponse(renewals, response, isLatest);
         // The leader may have changed since these were queued.
@@ -305,8 +305,8 @@ export class PeerLessor implements LeaderLessor {
   }
 
   /**
-   * Only the head of the queue is checked, which is usually the oldest. A retried request may be older, but it fails
-   * only when it reaches the head.
+   * Fails queued requests that are past their deadline. Checks only the head, which is usually the oldest, so a retried
+   * request may time out late.
    */
   #expireQueued(nowMs: number): void {
     while (this.#queued[0] !== undefined && this.#queued[0].untilMs <= nowMs) {
@@ -317,7 +317,7 @@ export class PeerLessor implements LeaderLessor {
 
   #retryLater(request: LeaderRequest): void {
     const { member } = this.#deps;
-    request.retryAtMs = Math.min(member.nowMs() + pauseMs, request.untilMs);
+    request.retryAtMs = Math.min(member.nowMs() + retryDelayMs, request.untilMs);
     this.#delayed.push(request);
     this.#retries.wake();
   }

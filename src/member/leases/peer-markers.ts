@@ -5,7 +5,7 @@
  *     it has responded as etcd   revoked, whether it is new or was rolled back. A timeout proves nothing.
  *
  * Every member does this, because the leader may run etcd or an older release. A repeated request is rejected, and does
- * no harm. A member that keeps the store grants its own marker again if it was revoked late.
+ * no harm. If a late revocation removes the marker of a member with a v2 store, that member grants it again.
  */
 import type { LeaseId, MemberId } from '../../base/ids.js';
 import type { Member } from '../../cluster/member.js';
@@ -36,15 +36,15 @@ export class PeerMarkers {
   }
 
   grant(): void {
-    if (this.#isGranting || this.#unmarked().length === 0) return;
+    if (this.#isGranting || this.#peersNeedingMarker().length === 0) return;
     this.#isGranting = true;
     const done = () => {
       this.#isGranting = false;
     };
-    // To a member that replays an old part of the log, members of etcd look as if they had never published.
+    // Catch up first. While old entries are replayed, etcd members look as if they had never published.
     this.#deps.member.readIndex({
       context: backgroundContext,
-      confirmed: () => this.#changeAll('grant', this.#unmarked(), done),
+      confirmed: () => this.#changeAll('grant', this.#peersNeedingMarker(), done),
       failed: done,
     });
   }
@@ -75,7 +75,7 @@ export class PeerMarkers {
     fanOut(members, change, done);
   }
 
-  #unmarked(): readonly Member[] {
+  #peersNeedingMarker(): readonly Member[] {
     const { leases, peers } = this.#deps;
     return this.#others().filter(({ id, name, clientUrls }) => {
       if (clientUrls.length > 0 || leases.has(memberMarker(id))) return false;
@@ -85,7 +85,7 @@ export class PeerMarkers {
     });
   }
 
-  /** Old releases announce no features either, and a new connection has yet to announce them. */
+  /** True if a connected peer announces no features: it is etcd, an old release, or has only just connected. */
   #mayBeEtcd(id: MemberId): boolean {
     const { peers } = this.#deps;
     return peers.activeSinceMs(id) !== undefined && !peers.supports(id, 'pressure');

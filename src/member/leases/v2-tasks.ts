@@ -12,9 +12,9 @@ import { type LeaseId, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import { LeaseGrantRequestSchema, LeaseRevokeRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import { ttlSecondsMax } from '../../lease/store.js';
-import { memberMarker, storeLease, withoutStore } from '../../v2/marker-leases.js';
+import { memberMarker, membersWithoutStore, storeLease } from '../../v2/marker-leases.js';
 import { isAuthEnabled } from '../../v2/users.js';
-import { plainV2Request, writeV2Request } from '../../wire/messages/v2-request.js';
+import { defaultV2Request, writeV2Request } from '../../wire/messages/v2-request.js';
 import { Writer } from '../../wire/proto/writer.js';
 import type { LocalMember } from '../local/local-member.js';
 import { backgroundContext } from '../ports/member-api.js';
@@ -34,7 +34,7 @@ export interface V2TaskDeps extends Pick<ReplicatedState, 'guard' | 'leases' | '
 export class V2Tasks {
   readonly #deps: V2TaskDeps;
   /** `--enable-v2`. */
-  readonly #serves: boolean;
+  readonly #servesV2: boolean;
   readonly #peerMarkers: PeerMarkers;
   #isProposing = false;
   #expireAtMs = 0;
@@ -43,7 +43,7 @@ export class V2Tasks {
 
   constructor(deps: V2TaskDeps, serves: boolean) {
     this.#deps = deps;
-    this.#serves = serves;
+    this.#servesV2 = serves;
     this.#peerMarkers = new PeerMarkers({
       member: deps.member,
       members: deps.members,
@@ -65,7 +65,7 @@ export class V2Tasks {
   /** Also called when a member is added, because it may publish before the next tick. */
   updatePeerMarkers(): void {
     const { member, alarms, v2 } = this.#deps;
-    // Requests that an alarm rejects would only fill the log.
+    // Propose nothing that an alarm would reject, because it would only grow the log.
     if (member.leader === noMember || alarms.corrupt || !this.#isStoreUsed) return;
     this.#peerMarkers.revoke();
     if (!alarms.noSpace && v2.state !== 'lost') this.#peerMarkers.grant();
@@ -77,10 +77,10 @@ export class V2Tasks {
     return !this.#isStoreUsed || v2.state === 'lost' || leases.has(memberMarker(member.memberId));
   }
 
-  /** All members keep the store as soon as one of them does. */
+  /** Whether any member uses the v2 store, in which case all members maintain it. */
   get #isStoreUsed(): boolean {
     const { leases, members } = this.#deps;
-    return this.#serves || leases.has(storeLease) || members.list().some(({ id }) => leases.has(memberMarker(id)));
+    return this.#servesV2 || leases.has(storeLease) || members.list().some(({ id }) => leases.has(memberMarker(id)));
   }
 
   #checkAuth(): void {
@@ -103,26 +103,26 @@ export class V2Tasks {
     if (v2.state === 'lost') {
       if (!leases.has(own)) return;
       log.error('this member got its data from one without the v2 store', { 'what-to-do': 'see docs/reference/v2.md' });
-      return this.#proposeOne(...leaseRequest('revoke', own));
+      return this.#proposeExclusive(...leaseRequest('revoke', own));
     }
-    if (!leases.has(own)) this.#proposeOne(...leaseRequest('grant', own));
-    else if (!leases.has(storeLease) && withoutStore(this.#deps).length === 0)
-      this.#proposeOne(...leaseRequest('grant', storeLease));
+    if (!leases.has(own)) this.#proposeExclusive(...leaseRequest('grant', own));
+    else if (!leases.has(storeLease) && membersWithoutStore(this.#deps).length === 0)
+      this.#proposeExclusive(...leaseRequest('grant', storeLease));
   }
 
   #expire(nowMs: number): void {
     const { v2, world } = this.#deps;
     const wallMs = world.wallMs();
-    if (v2.state !== 'open' || v2.nextExpiryMs > wallMs || withoutStore(this.#deps).length > 0) return;
+    if (v2.state !== 'open' || v2.nextExpiryMs > wallMs || membersWithoutStore(this.#deps).length > 0) return;
     this.#expireAtMs = nowMs + expireEveryMs;
     const writer = new Writer();
-    const request = { ...plainV2Request, method: 'SYNC', time: BigInt(wallMs) * 1_000_000n };
+    const request = { ...defaultV2Request, method: 'SYNC', time: BigInt(wallMs) * 1_000_000n };
     writeV2Request(writer, request);
-    this.#proposeOne(requestField.v2, writer.copy());
+    this.#proposeExclusive(requestField.v2, writer.copy());
   }
 
   /** Proposes a request, and blocks further ones until it ends. If it fails, the next tick retries. */
-  #proposeOne(field: RequestField, bytes: Bytes): void {
+  #proposeExclusive(field: RequestField, bytes: Bytes): void {
     this.#isProposing = true;
     this.#propose(field, bytes, () => {
       this.#isProposing = false;
@@ -131,7 +131,7 @@ export class V2Tasks {
 
   #propose(field: RequestField, bytes: Bytes, done: () => void): void {
     const { member, guard } = this.#deps;
-    const context = { ...backgroundContext, caller: guard.self };
+    const context = { ...backgroundContext, caller: guard.internalCaller };
     member.propose(field, bytes, 0, bytes.length, { context, applied: done, failed: done });
   }
 }

@@ -10,12 +10,12 @@ import type { Damage } from '../damage/status.js';
 import type { Mode } from '../ports/mode.js';
 import type { Lifecycle, LifecycleEvent } from './lifecycle.js';
 
-/** The lifecycle as a server sees it. */
+/** The interface through which a server reads the lifecycle state and reports events. */
 export interface LifecycleLink {
   readonly lifecycle: Lifecycle;
   /** Undefined for a member in memory. */
   readonly directory: RepairDirectory | undefined;
-  /** Returns the damage that an exception reports, or undefined if it is about something else. */
+  /** Returns the damage that an exception reports, or undefined for any other error. */
   damageOf(cause: unknown): Damage | undefined;
   report(event: LifecycleEvent): void;
 }
@@ -37,17 +37,17 @@ export class ErrorBoundary {
     try {
       if (this.#mode.current !== 'halted') return action();
     } catch (cause) {
-      this.caught(cause);
+      this.handleError(cause);
     }
     return undefined;
   }
 
   /** Handles an error for callers that await or cannot afford a closure. Rethrows `cause` unless it reports damage. */
-  caught(cause: unknown): void {
+  handleError(cause: unknown): void {
     const damage = this.#link?.damageOf(cause);
     if (damage === undefined) throw cause;
     this.report({ kind: 'damaged', damage });
-    // A member that is stopping ignores the event, and still must not commit.
+    // Halt explicitly, because a stopping member ignores the event but must not commit either.
     this.halt();
   }
 

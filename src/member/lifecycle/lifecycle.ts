@@ -28,12 +28,12 @@ import type { Conflict } from '../damage/history.js';
 import type { Damage } from '../damage/status.js';
 
 /** Damage is proven when this many reads in a row have found it. */
-const proofReads = 3;
+const confirmingReads = 3;
 /** Storage that returns errors gets at least this long to come back. */
-const readErrorMs = 3000;
-/** The same damage counts as repeated within this time. */
+const readErrorGraceMs = 3000;
+/** Damage counts as a repeat if the same error recurs within this time. */
 const repeatWindowMs = 60_000;
-const retryElections = 5;
+const retryElectionTimeouts = 5;
 const pauseMsMax = 30_000;
 /** A member that no peer could repair serves for this long before it halts again, and longer each time. */
 const deferralMs = 15_000;
@@ -47,7 +47,7 @@ interface UnprovenDamage {
 }
 
 interface RunningState {
-  /** Proven damage in a part that no request has needed. It is repaired once the others can do without this member. */
+  /** Confirmed damage that no request has hit yet. The repair waits until the quorum can spare this member. */
   readonly latent?: { readonly damage: Damage; readonly deferrals: number; readonly notBeforeMs: number } | undefined;
   readonly unproven?: UnprovenDamage | undefined;
 }
@@ -77,9 +77,9 @@ interface DamagedState {
 interface HaltedState extends DamagedState {
   readonly state: 'halted';
   readonly unproven: UnprovenDamage | undefined;
-  /** What the last reads in a row have found. */
+  /** The damage that consecutive reads have found, and how many reads found it. */
   readonly proof?: { readonly cause: Damage['cause']; readonly reads: number; readonly sinceMs: number };
-  /** Undefined while the files are being read. */
+  /** The next scheduled step. Undefined while the files are being read. */
   readonly due?: { readonly step: 'examine' | 'open'; readonly atMs: number } | undefined;
 }
 
@@ -173,7 +173,7 @@ export interface LifecycleInputs {
 
 export type Transition = readonly [next: Lifecycle, ...effects: Effect[]];
 
-/** What an earlier process has left unresolved. */
+/** The damage or conflict that a previous run recorded and did not resolve. */
 export interface RecordedState {
   readonly damage: Damage | undefined;
   readonly conflict: Conflict | undefined;
@@ -227,7 +227,7 @@ export function transition(from: Lifecycle, event: LifecycleEvent, inputs: Lifec
   }
 }
 
-/** A member that is removed while it serves just stops, because the operator wants it out. */
+/** Whether to discard the data and rejoin. Never after serving, because a removal is then deliberate. */
 function isReplaced(from: StartingState, event: LifecycleEvent, { replaces, hasServed }: LifecycleInputs): boolean {
   if (replaces === undefined || hasServed === true || from.isPublished === true) return false;
   if (event.kind === 'end') return event.reason.kind === 'removed' && replaces === 'lostOrRemoved';
@@ -262,7 +262,7 @@ function whileRunning(
     const cause = from.state === 'starting' && from.isSuspect === true ? 'hash' : damage.cause;
     return toHalted({ damage: { ...damage, cause }, mayOpen: event.kind === 'damaged', unproven: from.unproven });
   }
-  // An orderly stop would have to write.
+  // Halt first, because a graceful shutdown would write to the full disk.
   if (event.kind === 'diskFull') return toStopping({ kind: 'diskFull', path: event.path }, halt);
   if (event.kind === 'scrubbed' && canRepair(inputs))
     return [{ ...from, latent: { deferrals: 0, notBeforeMs: 0, ...from.latent, damage: event.damage } }];
@@ -288,8 +288,8 @@ function whileServing(from: ServingState, { kind }: LifecycleEvent, inputs: Life
   if (damage === undefined || inputs.nowMs < notBeforeMs || !canRepair(inputs)) return [from];
   if (kind === 'tick') return [from, { do: 'checkSafeToHalt' }];
   if (kind !== 'safeToHalt') return [from];
-  // The reads so far were made while the member served.
-  const proof = { cause: damage.cause, reads: proofReads - 1, sinceMs: inputs.nowMs };
+  // Require one more read after the halt, because the earlier reads ran while the member was serving.
+  const proof = { cause: damage.cause, reads: confirmingReads - 1, sinceMs: inputs.nowMs };
   return toHalted({ damage, mayOpen: true, unproven: from.unproven, proof, deferrals });
 }
 
@@ -311,8 +311,8 @@ function foundIntact(from: HaltedState, inputs: LifecycleInputs): Transition {
   // No checksum can show a hash mismatch, but independent peers have confirmed it twice.
   if (damage.cause === 'hash') return toRebuilding(from, inputs);
   const times = before?.error === damage.error && nowMs - before.atMs < repeatWindowMs ? before.times + 1 : 1;
-  // Several servers in a row have read the same wrong bytes, in a place that the examination does not cover.
-  if (times >= proofReads && damage.isReadError !== true) return toRebuilding(from, inputs);
+  // The same error recurred after several restarts, so the damage is real although the examination misses it.
+  if (times >= confirmingReads && damage.isReadError !== true) return toRebuilding(from, inputs);
   const atMs = nowMs + Math.min((times - 1) * pauseMsOf(inputs), pauseMsMax);
   return [{ ...from, unproven: { error: damage.error, times, atMs: nowMs }, due: { step: 'open', atMs } }];
 }
@@ -321,10 +321,10 @@ function foundDamaged(from: HaltedState, found: Damage, inputs: LifecycleInputs)
   const { nowMs } = inputs;
   const before = from.proof?.cause === found.cause ? from.proof : { cause: found.cause, reads: 0, sinceMs: nowMs };
   const proof = { ...before, reads: before.reads + 1 };
-  if (proof.reads < proofReads || (found.isReadError === true && nowMs - proof.sinceMs < readErrorMs))
+  if (proof.reads < confirmingReads || (found.isReadError === true && nowMs - proof.sinceMs < readErrorGraceMs))
     return [{ ...from, proof, due: { step: 'examine', atMs: nowMs + pauseMsOf(inputs) } }];
   const damage = from.damage.cause === 'hash' || from.damage.cause === found.cause ? from.damage : found;
-  // With repairs off, a restarted member would serve whatever does not need the damaged part.
+  // No peer can help yet, so defer the repair and serve the undamaged data, as a member without auto-repair would.
   if (from.retries > 0 && from.mayOpen && damage.cause === 'values') {
     const { deferrals = 0 } = from;
     const notBeforeMs = nowMs + exponentialMs(deferralMs, deferrals, deferralMsMax);
@@ -335,7 +335,7 @@ function foundDamaged(from: HaltedState, found: Damage, inputs: LifecycleInputs)
 
 function toRebuilding({ damage, mayOpen, retries, deferrals }: DamagedState, inputs: LifecycleInputs): Transition {
   if (!canRepair(inputs)) return toStopping({ kind: 'damaged', damage });
-  const retryAtMs = inputs.nowMs + Math.min((retries + 1) * retryElections * inputs.electionMs, pauseMsMax);
+  const retryAtMs = inputs.nowMs + Math.min((retries + 1) * retryElectionTimeouts * inputs.electionMs, pauseMsMax);
   return [
     { state: 'rebuilding', damage, mayOpen, retries, deferrals, retryAtMs },
     { do: 'rebuild', damage },
@@ -348,7 +348,7 @@ function whileRebuilding(from: RebuildingState, { kind }: LifecycleEvent, { nowM
   // The storage may have come back, or an operator may have fixed the files.
   const { damage, mayOpen, deferrals } = from;
   const retries = kind === 'disproven' ? 0 : from.retries + 1;
-  const proof = { cause: damage.cause, reads: proofReads, sinceMs: nowMs - readErrorMs };
+  const proof = { cause: damage.cause, reads: confirmingReads, sinceMs: nowMs - readErrorGraceMs };
   return [
     { state: 'halted', damage, mayOpen, retries, deferrals, unproven: undefined, proof },
     { do: 'examine', damage },

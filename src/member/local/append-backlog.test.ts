@@ -16,7 +16,7 @@ function installing(logBytesDuringInstall: number) {
   /** Offers the committed entry at `index`. */
   const offer = (index: number, bytes: number, commit = index) => {
     const entry = { type: entryType.normal, term: 1, index, data: new Uint8Array(bytes) };
-    if (backlog.admits({ ...newMessage(messageType.app, 1n as never), entries: [entry], commit })) entries.push(entry);
+    if (backlog.admit({ ...newMessage(messageType.app, 1n as never), entries: [entry], commit })) entries.push(entry);
   };
   return { backlog, entries, offer };
 }

@@ -1,11 +1,11 @@
 /**
  * Bounds the entries that wait in a follower's memory for its disk, or for a snapshot to be installed. The leader's
- * window does not, because a leader may have more memory, and it does not see the value store. Appends beyond the bound
- * are dropped, and raft sends them again. During an installation, the bound also keeps the log out of the disk space that
- * the installation needs.
+ * flow control is not enough: it may have more memory, and cannot see the follower's value store. Appends beyond the
+ * bound are dropped, and raft sends them again. During an installation, the bound also keeps the log out of the disk
+ * space that the installation needs.
  *
- * A leader beyond the bound ignores acknowledgements instead. Otherwise its followers would commit without it, and
- * forward more and more. Heartbeats make them acknowledge again.
+ * A leader whose own backlog is full ignores acknowledgements instead. Otherwise its followers would commit without it,
+ * and forward more and more. Heartbeats make them acknowledge again.
  */
 import type { DiskSpace } from '../../base/storage/disk-space.js';
 import { payloadSizeOf } from '../../raft/entry-size.js';
@@ -14,9 +14,9 @@ import type { Entry, Message } from '../../wire/raftpb/types.js';
 import type { StateCommitter } from '../state/state-committer.js';
 
 /** Between two ticks, the backlog is measured again whenever this share of the limit has arrived. */
-const unmeasuredShare = 1 / 4;
+const remeasureFraction = 1 / 4;
 /** The value store may lag by this multiple of the limit. A leader of the same size throttles its clients earlier. */
-const valuesFactor = 2;
+const storeLagFactor = 2;
 /** The memory overhead of an entry. It matters during an installation, when entries wait for minutes. */
 const entryOverheadBytes = 512;
 /** The overhead of an entry in the WAL: the entry's record, and that of a hard state after it. */
@@ -44,15 +44,15 @@ export class AppendBacklog {
     return this.#isFull;
   }
 
-  /** About how many bytes of committed entries are missing. A leader soon stops sending, so most are never seen. */
+  /** Estimates the size of the missing committed entries from the dropped ones, because most are never sent. */
   get missedBytes(): number {
     const { count, bytes } = this.#dropped;
     return count === 0 ? 0 : (Math.max(0, this.#leaderCommit - this.#log.lastIndex()) * bytes) / count;
   }
 
-  admits({ entries, commit }: Message): boolean {
+  admit({ entries, commit }: Message): boolean {
     this.#leaderCommit = commit;
-    if (this.#unmeasuredBytes > Math.min(this.#memoryBytesMax, this.#diskBytesMax) * unmeasuredShare) this.measure();
+    if (this.#unmeasuredBytes > Math.min(this.#memoryBytesMax, this.#diskBytesMax) * remeasureFraction) this.measure();
     if (this.#isFull) this.#countDropped(entries);
     else this.#unmeasuredBytes += this.#bytesOf(entries);
     return !this.#isFull;
@@ -87,9 +87,9 @@ export class AppendBacklog {
     this.#isFull =
       unwrittenBytes > this.#memoryBytesMax ||
       (this.#isInstalling && payloadSizeOf(entries) + recordOverheadBytes * entries.length > this.#diskBytesMax) ||
-      // Uncommitted entries alone must not count: it may take a new leader's entry to commit them.
+      // Ignore store lag if only uncommitted entries remain, because committing them may need a new leader's entry.
       (committed > this.#committer.durable &&
-        this.#committer.lagsBy(valuesFactor * this.#memoryBytesMax - unwrittenBytes));
+        this.#committer.lagsBy(storeLagFactor * this.#memoryBytesMax - unwrittenBytes));
     if (!this.#isFull) Object.assign(this.#dropped, { count: 0, bytes: 0, lastIndex: 0 });
   }
 }

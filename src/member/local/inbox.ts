@@ -37,8 +37,8 @@ export class Inbox {
     const { loop, backlog, forwarding, world } = this.#deps;
     // A snapshot without a term was requested for a repair that has ended since.
     if (loop.isStopped || (message.type === messageType.snap && message.term === 0)) return;
-    if (!loop.peerMessages.accepts(message) || this.historyGuard?.admits(message) === false) return;
-    if (message.type === messageType.app && !backlog.admits(message)) return;
+    if (!loop.peerMessages.receive(message) || this.historyGuard?.admits(message) === false) return;
+    if (message.type === messageType.app && !backlog.admit(message)) return;
     if (message.type === messageType.appResp && this.#isBacklogged && !message.reject) return;
     if (message.type === messageType.prop) {
       this.countIfBacklogged(message.entries.length);
@@ -51,7 +51,7 @@ export class Inbox {
     loop.node.step(message);
   }
 
-  /** Counts proposals that this leader has taken, if they must wait for its disk. */
+  /** Counts accepted proposals in the admission metrics, if they must wait for this leader's disk. */
   countIfBacklogged(proposals: number): void {
     if (!this.#isBacklogged || !this.#deps.loop.leader.isSelf) return;
     for (let i = 0; i < proposals; i++) this.#deps.decisions.record('leaderBacklog');
@@ -59,8 +59,8 @@ export class Inbox {
 
   /**
    * Whether this leader ignores acknowledgements, because its followers have committed far more than its own disk has
-   * stored. The first entry that they commit without it still counts, because that triggers a leadership transfer. So
-   * do all acknowledgements during the transfer, which needs them.
+   * stored. It still accepts those that commit the first entry without it, which triggers a leadership transfer, and
+   * all of them during that transfer.
    */
   get #isBacklogged(): boolean {
     const { loop, backlog, writes, committer } = this.#deps;

@@ -1,5 +1,5 @@
 /**
- * The leader that this member knows of. If that is this member itself, also whether its term is open.
+ * Tracks the current leader and, if this member leads, whether its term is open.
  *
  * A new leader may not yet have applied everything that earlier leaders committed, although clients may know of it. It
  * has done so when it applies the first entry of its own term. That opens the term.
@@ -51,7 +51,7 @@ export class KnownLeader {
     return this.isSelf && this.#openTerm === term;
   }
 
-  /** Describes a change in the words of etcd's raft, because tools look for them. */
+  /** Formats a leader change for the log in etcd's wording, because tools match on it. */
   describeChange(to: MemberId): string {
     const [before, now] = [idToHex(this.id), idToHex(to)];
     if (to === noMember) return `lost leader ${before}`;

@@ -23,7 +23,7 @@ import type { Applier } from '../applying/applier.js';
 import { ApplyTimes } from '../applying/apply-times.js';
 import type { BetweenEntries } from '../applying/between-entries.js';
 import { CommittedEntries } from '../applying/committed-entries.js';
-import { type MemberOptions, requestTimeoutMsOf, stallElections } from '../config/options.js';
+import { type MemberOptions, requestTimeoutMsOf, stallElectionTimeouts } from '../config/options.js';
 import type { MemberApi, ProposalWaiter, ReadWaiter, RequestField } from '../ports/member-api.js';
 import type { Mode } from '../ports/mode.js';
 import type { World } from '../ports/world.js';
@@ -72,7 +72,7 @@ export interface MemberListener {
   termOpened(): void;
   /** A request was rejected when it was applied, because no space was left. */
   appliedWithoutSpace(): void;
-  /** A membership change was applied. Its proposer has not got the result yet. */
+  /** A membership change was applied. Called before its proposer gets the result. */
   membersChanged(): void;
 }
 
@@ -100,8 +100,8 @@ export class LocalMember implements MemberApi {
   readonly #forwarding: ProposalForwarding;
   /** Whether requests have arrived since the last offer to raft, perhaps during `endTurn`. */
   #hasNewRequests = false;
-  /** The commit index when the last membership change was applied. A member that it removed may have applied that far. */
-  #committedAtChange = 0;
+  /** The commit index when the last membership change was applied. A removed member may have applied up to it. */
+  #commitAtConfChange = 0;
   readonly #leader: KnownLeader;
   readonly #entries: CommittedEntries;
 
@@ -151,17 +151,17 @@ export class LocalMember implements MemberApi {
       proposals,
       confChanges: this.#confChanges,
       times: new ApplyTimes({ log, counters, nowMs, warningApplyMs: config.warningApplyMs }),
-      termStarted: (term) => this.#termStarted(term),
-      appliedWithoutSpace: () => this.listener?.appliedWithoutSpace(),
-      membersChanged: () => {
-        this.#committedAtChange = node.raft.log.committed;
+      onTermStarted: (term) => this.#termStarted(term),
+      onNoSpace: () => this.listener?.appliedWithoutSpace(),
+      onMembersChanged: () => {
+        this.#commitAtConfChange = node.raft.log.committed;
         this.listener?.membersChanged();
       },
-      usersChanged: () => loop.peerMessages.flushAll(),
-      applied: () => committer.applied(),
-      longEntryApplied: () => {
-        committer.longEntryApplied();
-        deps.betweenEntries.release();
+      onAuthChanged: () => loop.peerMessages.flushAll(),
+      applied: () => committer.onApplied(),
+      onLongEntryApplied: () => {
+        committer.onLongEntryApplied();
+        deps.betweenEntries.flush();
       },
       onUnservable: (cause) => {
         this.stop();
@@ -172,7 +172,7 @@ export class LocalMember implements MemberApi {
       committed: (message) => this.#entries.add(message),
       readConfirmed: (state) => this.#reads.onReadState(state),
       leaderChanged: () => this.#leaderChanged(),
-      snapshotReceived: () => this.#forwarding.neverResend(),
+      snapshotReceived: () => this.#forwarding.disableResendInFlight(),
       install: (snapshot, { started, installed }) =>
         this.#entries.whenIdle(() => {
           started();
@@ -208,7 +208,7 @@ export class LocalMember implements MemberApi {
   get isStalled(): boolean {
     const valuesSinceMs = this.#backlog.isFull ? this.#deps.committer.committingSinceMs : Number.POSITIVE_INFINITY;
     const waitedMs = this.nowMs() - Math.min(this.#loop.logWriter.pendingSinceMs, valuesSinceMs);
-    return this.#world.values.space?.isWaiting === true || waitedMs >= stallElections * this.#config.electionMs;
+    return this.#world.values.space?.isWaiting === true || waitedMs >= stallElectionTimeouts * this.#config.electionMs;
   }
 
   /** Whether new writes are held back until the value store has caught up. */
@@ -251,9 +251,9 @@ export class LocalMember implements MemberApi {
     return this.#entries.delivering;
   }
 
-  /** How long that request took to apply, excluding replication. */
+  /** How long the request in `applying` took to apply, excluding replication. */
   get applyingMs(): number {
-    return this.#entries.deliveringMs;
+    return this.#entries.lastApplyMs;
   }
 
   /** When a turn must end, so that waiting requests and messages are sent. `Infinity` if there are none. */
@@ -273,7 +273,7 @@ export class LocalMember implements MemberApi {
 
   /**
    * Proposes a request that only a leader may make. It fails if this member does not lead, or stops leading before raft
-   * has taken the request. Otherwise it would be forwarded to the next leader, which decides by itself what is due.
+   * has taken the request. It is never forwarded, because the next leader makes its own decision.
    */
   proposeAsLeader(field: RequestField, bytes: Bytes, waiter: ProposalWaiter): void {
     this.#hasNewRequests = true;
@@ -287,8 +287,8 @@ export class LocalMember implements MemberApi {
     else this.#appliedWaits.whenApplied(waiter);
   }
 
-  /** Whether this member knows of a membership change that it has yet to apply. A new leader assumes one, as raft does. */
-  get hasPendingChange(): boolean {
+  /** Whether a membership change is known but not yet applied. A new leader assumes one, as raft does. */
+  get hasPendingConfChange(): boolean {
     const { role, pendingConfIndex, log } = this.#node.raft;
     if (this.#confChanges.count > 0) return true;
     if (role === 'leader') return log.applied < pendingConfIndex;
@@ -313,7 +313,7 @@ export class LocalMember implements MemberApi {
     const { applier } = this.#deps;
     if (!this.#leader.hasOpened(this.term)) return false;
     if (this.#loop.committed === this.applied) return applier.isSoleVoter(this.memberId);
-    return applier.isOnlyMember(this.memberId) && this.applied >= this.#committedAtChange;
+    return applier.isOnlyMember(this.memberId) && this.applied >= this.#commitAtConfChange;
   }
 
   /** Whether committed entries, or the rest of one, wait for `applyMore`. */
@@ -341,12 +341,12 @@ export class LocalMember implements MemberApi {
     if (restorer.wantsStep) restorer.step();
     this.#forwarding.releaseHeld();
     const { leader } = this;
-    this.#offer();
-    if (this.#reads.isDue || this.leader !== leader || this.#forwarding.isDue) this.#offer();
+    this.#submitToRaft();
+    if (this.#reads.isDue || this.leader !== leader || this.#forwarding.isDue) this.#submitToRaft();
     this.#loop.peerMessages.flush();
   }
 
-  #offer(): void {
+  #submitToRaft(): void {
     if (this.#loop.isStopped) return;
     this.#hasNewRequests = false;
     // A message of this turn may have deposed this leader, and the loop has not handled that yet.
@@ -377,7 +377,7 @@ export class LocalMember implements MemberApi {
   #expire(nowMs: number): void {
     const { members } = this.#deps;
     const inputs = {
-      own: this.memberId,
+      localId: this.memberId,
       leader: this.leader,
       electedMs: this.#leader.electedMs,
       electionMs: this.#config.electionMs,
@@ -386,7 +386,7 @@ export class LocalMember implements MemberApi {
     };
     this.#proposer.expire(nowMs, this.leader !== noMember, (startedMs) => timeoutCause(startedMs, inputs));
     this.#confChanges.dropCanceled();
-    // A new leader may still commit a change that an earlier one took.
+    // Give a new leader a full timeout, because it may still commit a change that its predecessor accepted.
     const beforeMs = nowMs - this.requestTimeoutMs;
     if (this.leader !== noMember && this.leaderSinceMs <= beforeMs) this.#confChanges.expire(beforeMs);
   }
@@ -407,7 +407,7 @@ export class LocalMember implements MemberApi {
   }
 
   #confirmReads(): void {
-    // A restore may have begun since these reads arrived. Only their timeouts go on then.
+    // A restore may have begun since these reads arrived. In that case, only check for timeouts.
     if (this.#deps.mode.current === 'restoring') return this.#appliedWaits.check(0);
     this.#reads.confirm(this.applied);
     this.#appliedWaits.check(this.applied);

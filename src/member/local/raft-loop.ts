@@ -20,14 +20,14 @@ import { PeerMessages, type PeerMessagesDeps, type PeerOptions } from '../peers/
 import type { LogReaders } from '../state/state-committer.js';
 import { KnownLeader } from './known-leader.js';
 
-/** Long enough for a replica's machine to reboot, or for its pod to move. */
+/** How long the log is retained for an unreachable replica: enough for a reboot or a pod move. */
 const absentReplicaMsMax = 15 * 60_000;
 
 export interface RaftLoopDeps extends PeerMessagesDeps {
   readonly node: RawNode;
   readonly storage: MemoryStorage;
   readonly applier: Pick<Applier, 'applied' | 'isSoleVoter'>;
-  /** Keeps a second copy of term and vote. It is durable when the call returns. */
+  /** Persists a second copy of term and vote, synchronously. */
   readonly votes: { recordVote(term: number, vote: MemberId): void } | undefined;
 }
 
@@ -143,21 +143,21 @@ export class RaftLoop {
       if (message.snapshot !== undefined) this.listener?.snapshotReceived();
       this.logWriter.write(message);
     } else if (message.to !== localApplyThread) this.peerMessages.add(message);
-    else if (!this.isStopped) this.#apply(message);
+    else if (!this.isStopped) this.#applyWhenStored(message);
   }
 
   /**
    * Applies only stored entries, because a value store ahead of the log could not be opened after a crash. A membership
    * change also waits until its commit index is stored: after a crash, the members that knew it may be gone.
    */
-  #apply(message: Message): void {
+  #applyWhenStored(message: Message): void {
     const newest = message.entries.at(-1)?.index ?? 0;
     check(newest <= this.#deps.storage.lastIndex(), 'only entries that this member has stored are applied');
     let commit = 0;
     for (const entry of message.entries) if (entry.type !== entryType.normal) commit = entry.index;
     if (commit === 0 && this.#waitingForCommit.length === 0) return this.listener?.committed(message);
     this.#waitingForCommit.push({ message, commit });
-    // Once the change is applied, a member that it removes hears nothing more.
+    // Flush now, because a removed member gets no more messages once the change is applied.
     this.peerMessages.flushAll();
     if (commit > this.logWriter.storedCommit) this.logWriter.storeCommit();
     this.#applyStored();
@@ -183,7 +183,7 @@ export class RaftLoop {
     if (!this.leader.isSelf) snapshotSends.cancel();
   }
 
-  /** Waits until everything known to be committed is applied, because that may include a membership change. */
+  /** Campaigns if this is the only voter, once all committed entries (and so membership changes) are applied. */
   #campaignIfSole(): void {
     const { applier } = this.#deps;
     if (this.#hasCampaigned || this.committed > applier.applied || !applier.isSoleVoter(this.#memberId)) return;
@@ -209,9 +209,9 @@ export class RaftLoop {
   }
 
   /**
-   * The last index that the slowest reachable follower has, or will have after a snapshot. It will need the entries
-   * after that. `Infinity` if there is no such follower. Read replicas are counted apart from all others, and
-   * also for a while after they have become unreachable.
+   * Returns the index after which entries must be retained: the slowest reachable follower's match or snapshot index,
+   * or `Infinity` if there is none. `readers` selects the read replicas or the other followers. A replica still counts
+   * for a while after it becomes unreachable.
    */
   neededAfter(readers: LogReaders): number {
     const { snapshotSends, members, world } = this.#deps;
@@ -220,14 +220,14 @@ export class RaftLoop {
     let lowest = snapshotSends.neededAfter(includes);
     for (const { id, match, state, recentActive } of this.leader.isSelf ? this.node.status().progress : []) {
       if (!includes(id) || match === 0) continue;
-      if (recentActive || state === 'replicate' || (isReplica(id) && this.#mayReturn(id, match)))
+      if (recentActive || state === 'replicate' || (isReplica(id) && this.#retainsLogFor(id, match)))
         lowest = Math.min(lowest, match);
     }
     return lowest;
   }
 
   /** Whether the log is still kept for an unreachable replica. The time counts from the first snapshot that it misses. */
-  #mayReturn(id: MemberId, match: number): boolean {
+  #retainsLogFor(id: MemberId, match: number): boolean {
     const nowMs = this.#deps.world.nowMs();
     const known = this.#absentReplicas.get(id);
     const absence = known?.match === match ? known : { match, sinceMs: nowMs };
@@ -235,12 +235,12 @@ export class RaftLoop {
     return nowMs - absence.sinceMs < absentReplicaMsMax && !this.needsSnapshot(id);
   }
 
-  /** Whether this member leads, and has yet to find where the follower's log continues its own. */
+  /** Whether this member leads, and the follower is still being probed or is receiving a snapshot. */
   isCatchingUp(id: MemberId): boolean {
     return this.leader.isSelf && this.node.raft.tracker.get(id)?.state !== 'replicate';
   }
 
-  /** Whether this member leads, and its log no longer reaches back to the follower's. */
+  /** Whether this member leads, and has compacted entries that the follower needs. */
   needsSnapshot(id: MemberId): boolean {
     const { tracker, log } = this.node.raft;
     const progress = this.leader.isSelf ? tracker.get(id) : undefined;
@@ -250,7 +250,7 @@ export class RaftLoop {
   /** Called once per heartbeat interval. */
   tick(): void {
     this.node.tick();
-    this.#repeatTimeoutNow();
+    this.#resendTimeoutNow();
     this.logWriter.tick();
   }
 
@@ -285,10 +285,10 @@ export class RaftLoop {
   }
 
   /**
-   * Tells the target of a transfer again to campaign. Raft does that once, and the target ignores it while a membership
-   * change waits for its commit to be stored. A target that has campaigned ignores the copy, whose term is older.
+   * Resends `MsgTimeoutNow`. Raft sends it only once, and the transferee ignores it while a membership change is
+   * waiting for its commit index to be stored. After the transferee has campaigned, the duplicate is stale.
    */
-  #repeatTimeoutNow(): void {
+  #resendTimeoutNow(): void {
     const { leadTransferee, tracker, log, term } = this.node.raft;
     if (tracker.get(leadTransferee)?.match !== log.lastIndex()) return;
     this.peerMessages.add({ ...newMessage(messageType.timeoutNow, leadTransferee), from: this.#memberId, term });

@@ -56,12 +56,12 @@ interface PendingWrite {
 export class LogWriter {
   readonly #deps: LogWriterDeps;
   /** Oldest first. */
-  readonly #writing: PendingWrite[] = [];
+  readonly #pendingWrites: PendingWrite[] = [];
   #unwrittenHardState: HardState | undefined;
-  /** The messages behind a snapshot that the log has yet to record. Undefined if there is no such snapshot. */
-  #held: Message[] | undefined;
+  /** Append messages queued until the WAL has recorded a received snapshot. Undefined if none is pending. */
+  #heldMessages: Message[] | undefined;
   /** Raft's confirmations that wait for the end of an installation. Undefined if none is running. */
-  #unconfirmed: Message[] | undefined;
+  #deferredConfirmations: Message[] | undefined;
   /** Index of the newest snapshot from a leader that was given to the log. */
   #receivedIndex = 0;
   /** The last confirmation to raft that its log is stored. */
@@ -81,7 +81,7 @@ export class LogWriter {
 
   /** When the oldest pending write started, plus an allowance for its size. `Infinity` if there is none. */
   get pendingSinceMs(): number {
-    const [oldest] = this.#writing;
+    const [oldest] = this.#pendingWrites;
     if (oldest === undefined) return Number.POSITIVE_INFINITY;
     const bytes = oldest.batch.entries.reduce((sum, { data }) => sum + (data?.length ?? 0), 0);
     return oldest.sinceMs + Math.floor(bytes / slowDiskBytesPerMs);
@@ -89,20 +89,20 @@ export class LogWriter {
 
   /** Whether a snapshot from the leader is being recorded or installed. */
   get isReceiving(): boolean {
-    return this.isHolding || this.#unconfirmed !== undefined;
+    return this.isHolding || this.#deferredConfirmations !== undefined;
   }
 
   /** Whether all responses are held until the log has recorded a snapshot. */
   get isHolding(): boolean {
-    return this.#held !== undefined;
+    return this.#heldMessages !== undefined;
   }
 
   /** Carries out one of raft's append messages. */
   write(message: Message): void {
-    if (this.#held !== undefined) this.#held.push(message);
+    if (this.#heldMessages !== undefined) this.#heldMessages.push(message);
     else if (message.snapshot === undefined) this.#append(message);
-    else if (this.#unconfirmed === undefined) this.#receive(message, message.snapshot);
-    else this.#held = [message];
+    else if (this.#deferredConfirmations === undefined) this.#persistReceivedSnapshot(message, message.snapshot);
+    else this.#heldMessages = [message];
   }
 
   /** Records a local snapshot's position, in order with the other writes. Calls `durable` when it is on disk. */
@@ -110,7 +110,7 @@ export class LogWriter {
     // The log already begins at a newer snapshot. If an older one were recorded after it, the next start would read the
     // log from the older one, and find a gap.
     if (snapshot.metadata.index < this.#receivedIndex) return durable();
-    // A start ignores a snapshot beyond the commit index in the log.
+    // Include the hard state, because recovery ignores a snapshot beyond the stored commit index.
     const batch = { entries: [], hardState: this.takeUnwrittenHardState(), snapshot, mustSync: true };
     this.#persist({ batch, responses: [], received: undefined, durable });
   }
@@ -123,22 +123,22 @@ export class LogWriter {
     this.#persist({ batch, responses: [], received: undefined, durable: undefined });
   }
 
-  /** Called once per heartbeat interval. All entries of a sole voter count as committed, so it has nothing to write. */
+  /** Flushes the commit index after an idle tick. A sole voter skips this: all its entries count as committed. */
   tick(): void {
-    if (this.#isIdle && this.#writing.length === 0 && this.#deps.hasPeers()) this.storeCommit();
+    if (this.#isIdle && this.#pendingWrites.length === 0 && this.#deps.hasPeers()) this.storeCommit();
     this.#isIdle = true;
   }
 
   #persist({ batch, responses, received, durable }: Omit<PendingWrite, 'sinceMs'>): void {
     const { world } = this.#deps;
     this.#isIdle = false;
-    this.#writing.push({ batch, sinceMs: world.nowMs(), responses, received, durable });
+    this.#pendingWrites.push({ batch, sinceMs: world.nowMs(), responses, received, durable });
     world.persist(batch);
   }
 
   /** Called when the oldest batch given to `World.persist` is durable. */
   persisted(): void {
-    const write = this.#writing.shift();
+    const write = this.#pendingWrites.shift();
     check(write !== undefined, 'the log confirms only batches that it was given');
     const { hardState } = write.batch;
     if (hardState !== undefined) {
@@ -150,7 +150,7 @@ export class LogWriter {
     else this.#install(write, write.received);
   }
 
-  /** Takes the newest hard state if only its commit index is still unwritten. A log that is closing writes it. */
+  /** Takes the newest hard state if only its commit index is still unwritten. Also used to flush it at shutdown. */
   takeUnwrittenHardState(): HardState | undefined {
     const state = this.#unwrittenHardState;
     this.#unwrittenHardState = undefined;
@@ -186,10 +186,10 @@ export class LogWriter {
 
   /** Responses without a write of their own wait for earlier writes, because they may refer to those entries. */
   #respondInOrder(responses: readonly Message[]): void {
-    const last = this.#writing.at(-1);
+    const last = this.#pendingWrites.at(-1);
     if (last === undefined) return this.#deliver(responses);
     // While the disk stalls, each heartbeat repeats the same responses.
-    const fresh = responses.filter((response) => !last.responses.some((other) => isSame(response, other)));
+    const fresh = responses.filter((response) => !last.responses.some((other) => isSameResponse(response, other)));
     if (fresh.length > 0) last.responses = [...last.responses, ...fresh];
   }
 
@@ -204,8 +204,8 @@ export class LogWriter {
       if (response.type === messageType.storageAppendResp) {
         if (this.#isRepeated(response)) continue;
         this.#lastConfirmation = response;
-        this.#unconfirmed?.push(response);
-        if (this.#unconfirmed !== undefined) continue;
+        this.#deferredConfirmations?.push(response);
+        if (this.#deferredConfirmations !== undefined) continue;
       }
       this.#deps.deliver(response);
     }
@@ -218,13 +218,13 @@ export class LogWriter {
   }
 
   /**
-   * The snapshot file is durable before the log records its position. The record precedes the hard state, whose commit
-   * index depends on it. So recovery never finds one without its prerequisite.
+   * Persists the snapshot file, then its WAL record, then the hard state. Each depends on the one before, so a crash at
+   * any point is recoverable.
    */
-  #receive(message: Message, snapshot: Snapshot): void {
+  #persistReceivedSnapshot(message: Message, snapshot: Snapshot): void {
     const { world } = this.#deps;
     const { entries, responses, term, vote, commit } = message;
-    this.#held = [];
+    this.#heldMessages = [];
     const hardState = { term, vote, commit };
     check(commit >= snapshot.metadata.index, 'a snapshot contains only committed entries');
     this.#setHardState(hardState);
@@ -240,13 +240,13 @@ export class LogWriter {
     const confirmations: Message[] = [];
     this.#deps.install(snapshot, {
       started: () => {
-        this.#unconfirmed = confirmations;
+        this.#deferredConfirmations = confirmations;
         this.#deps.storage.applySnapshot(snapshot);
         this.#complete(write);
         this.#writeHeld();
       },
       installed: () => {
-        this.#unconfirmed = undefined;
+        this.#deferredConfirmations = undefined;
         for (const confirmation of confirmations) this.#deps.deliver(confirmation);
         this.#writeHeld();
       },
@@ -254,13 +254,13 @@ export class LogWriter {
   }
 
   #writeHeld(): void {
-    const held = this.#held ?? [];
-    this.#held = undefined;
+    const held = this.#heldMessages ?? [];
+    this.#heldMessages = undefined;
     for (const message of held) this.write(message);
   }
 }
 
-const isSame = (a: Message, b: Message): boolean =>
+const isSameResponse = (a: Message, b: Message): boolean =>
   a.index === b.index &&
   a.type === b.type &&
   a.to === b.to &&
@@ -272,8 +272,8 @@ const isSame = (a: Message, b: Message): boolean =>
 const isVoteRequest = ({ type }: Message): boolean => type === messageType.vote || type === messageType.preVote;
 
 /**
- * Makes a candidate's requests for votes wait for its log, like responses. Otherwise the others could elect it in a term
- * that it has not stored. After a crash it could then lead that term again, with different entries.
+ * Delays a candidate's vote requests until its term is durable. Otherwise the others could elect it in a term that it
+ * has not stored. After a crash it could then lead that term again, with different entries.
  */
 export function deferVoteRequests(messages: readonly Message[]): readonly Message[] {
   if (!messages.some(isVoteRequest)) return messages;

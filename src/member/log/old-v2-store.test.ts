@@ -8,7 +8,7 @@ import { appliedKey, buckets, termKey } from '../../mvcc/buckets.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import { storeLease } from '../../v2/marker-leases.js';
 import { V2Store } from '../../v2/store.js';
-import { plainV2Request, writeV2Request } from '../../wire/messages/v2-request.js';
+import { defaultV2Request, writeV2Request } from '../../wire/messages/v2-request.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { type Entry, entryType } from '../../wire/raftpb/types.js';
 import { migrateV2Store, withoutMigratedV2 } from './old-v2-store.js';
@@ -27,7 +27,7 @@ const image = utf8(JSON.stringify({ Root: node('/', 0, '', { 1: keys }), Current
 /** etcd logs a v2 request by itself, with its ID first. */
 function oldEntry(index: number, method: string, path: string): Entry {
   const writer = new Writer();
-  writeV2Request(writer, { ...plainV2Request, method, path, value: method === 'PUT' ? utf8('new') : noBytes });
+  writeV2Request(writer, { ...defaultV2Request, method, path, value: method === 'PUT' ? utf8('new') : noBytes });
   return { type: entryType.normal, term: 2, index, data: Uint8Array.of(0x08, index, ...writer.copy()) };
 }
 
@@ -38,7 +38,7 @@ function carried(): MemoryValues {
   const values = new MemoryValues();
   values.setRecord(buckets.meta, appliedKey, uint64Bytes(11));
   values.setRecord(buckets.meta, termKey, uint64Bytes(2));
-  migrateV2Store(values, { image, entries }, 13);
+  migrateV2Store(values, { snapData: image, entries }, 13);
   return values;
 }
 
@@ -54,7 +54,7 @@ test('a start finds the keys of the snapshot and of the log, with the indexes th
     store
       .namesIn('')
       .toSorted()
-      .map((name) => `${name}=${store.valueOf(`/${name}`)}@${store.modifiedOf(`/${name}`)}`),
+      .map((name) => `${name}=${store.valueOf(`/${name}`)}@${store.modifiedIndexOf(`/${name}`)}`),
     ['a=new@8', 'c=old@7', 'd=new@10'],
   );
 });
@@ -75,5 +75,5 @@ test('the log keeps only the requests that the store lacks', () => {
 });
 
 test('a store whose snapshot is lost is not rebuilt from the log alone', () => {
-  throws(() => migrateV2Store(new MemoryValues(), { image: undefined, entries }, 13), /cannot be read/);
+  throws(() => migrateV2Store(new MemoryValues(), { snapData: undefined, entries }, 13), /cannot be read/);
 });

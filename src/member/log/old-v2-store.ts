@@ -1,6 +1,6 @@
 /**
- * Migrates the v2 keys and users of etcd 3.5 or older into our v2 store. That etcd has them in its `.snap` file and its
- * log, so the store is rebuilt from both, with the indexes that its clients know.
+ * Migrates the v2 keys and users of etcd 3.5 or older into our v2 store. Those versions keep them in the `.snap` file
+ * and the WAL, so the store is rebuilt from both, preserving the v2 indexes.
  *
  * The store is then ahead of the other values: it has everything up to the last committed entry. So this works only for
  * a member that continues alone. Members that join later get the store with a snapshot, never from the log.
@@ -17,15 +17,15 @@ import { ttlSecondsMax } from '../../lease/store.js';
 import { appliedKey, buckets, carriedV2Key, readRecordedNumber, termKey } from '../../mvcc/buckets.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
-import { escaped } from '../../v2/json-bytes.js';
+import { escapeJson } from '../../v2/json-bytes.js';
 import { storeLease } from '../../v2/marker-leases.js';
-import { isValidPath, Node, permanent, privateRoot } from '../../v2/node.js';
+import { isValidPath, Node, noExpiry, privateRoot } from '../../v2/node.js';
 import { isV2Error, V2Store } from '../../v2/store.js';
 import { confChangeType, type Entry, entryType } from '../../wire/raftpb/types.js';
 import {
   applyChange,
+  decodeV2RequestIn,
   type EtcdHistory,
-  oldRequestIn,
   requestIn,
   withoutRejectedLearners,
 } from '../records/etcd-membership.js';
@@ -41,7 +41,7 @@ const timeScale = 1000;
 export function migrateV2Store(values: ValueStore, history: EtcdHistory, last: number): void {
   const old = rebuildStore({ ...history, entries: withoutRejectedLearners(history.entries, values) });
   const store = new V2Store(values);
-  // A database that was exported earlier still has the records of that time.
+  // Clear stale v2 records, which a previously exported database may still contain.
   store.close();
   store.open();
   const stack = [...(old.root.children?.values() ?? [])];
@@ -53,20 +53,20 @@ export function migrateV2Store(values: ValueStore, history: EtcdHistory, last: n
   // The index is stored with the last event. Watchers of earlier ones are told to read again.
   store.index = old.index;
   const marker = { path: `${privateRoot}/converted`, value: noBytes, isDirectory: false, isRefresh: false };
-  if (isV2Error(store.set({ ...marker, nowMs: 0, expiresMs: permanent })))
+  if (isV2Error(store.set({ ...marker, nowMs: 0, expiresMs: noExpiry })))
     throw unconvertible('is larger than ours may be');
-  store.record();
+  store.flush();
   values.setRecord(buckets.lease, leaseKey(storeLease), encodeLease(storeLease, ttlSecondsMax, 0));
   values.setRecord(buckets.local, carriedV2Key, uint64Bytes(last));
 }
 
-/** The log as raft may use it: it begins at the applied index, and lacks the requests that the store has already. */
+/** Returns the log for raft: it starts at the applied index, with already migrated v2 requests emptied. */
 export function withoutMigratedV2(recovered: RecoveredLog, values: ValueStore): RecoveredLog {
   const migratedIndex = readRecordedNumber(values, carriedV2Key, buckets.local);
   if (migratedIndex <= recovered.snapshot.index) return recovered;
   const index = readRecordedNumber(values, appliedKey);
   const isMigrated = (entry: Entry) => {
-    const request = entry.index <= migratedIndex ? oldRequestIn(requestIn(entry)) : undefined;
+    const request = entry.index <= migratedIndex ? decodeV2RequestIn(requestIn(entry)) : undefined;
     return request !== undefined && changesClientData(request);
   };
   return {
@@ -78,7 +78,7 @@ export function withoutMigratedV2(recovered: RecoveredLog, values: ValueStore): 
   };
 }
 
-function rebuildStore({ image, entries }: EtcdHistory): V2Store {
+function rebuildStore({ snapData: image, entries }: EtcdHistory): V2Store {
   const store = new V2Store(new MemoryValues(), Number.POSITIVE_INFINITY);
   const found = image instanceof Uint8Array ? readOldStore(image) : undefined;
   if (found === undefined && image !== 'fresh') throw unconvertible('cannot be read, because its .snap file is lost');
@@ -93,7 +93,7 @@ function rebuildStore({ image, entries }: EtcdHistory): V2Store {
   for (const entry of entries) {
     if (entry.type === entryType.normal) replayRequest(store, entry);
     else {
-      // The members were in the same store. A removal deleted one node and created another.
+      // etcd kept members in the v2 store, so each change advanced its index: a removal by 2, others by 1.
       const change = applyChange(members, entry);
       if (change !== undefined) store.index += change.type === confChangeType.removeNode ? 2 : 1;
     }
@@ -103,7 +103,7 @@ function rebuildStore({ image, entries }: EtcdHistory): V2Store {
 
 function replayRequest(store: V2Store, entry: Entry): void {
   const decoded = requestIn(entry);
-  const request = oldRequestIn(decoded);
+  const request = decodeV2RequestIn(decoded);
   const field = decoded?.field;
   if (field === requestField.clusterVersionSet || field === requestField.clusterMemberAttrSet) store.index++;
   if (request === undefined || request.method === 'QGET') return;
@@ -123,8 +123,8 @@ function nodeOf(path: string, node: OldNode): Node {
   return new Node(path, node.Children !== null, {
     created: Number(node.CreatedIndex),
     modified: Number(node.ModifiedIndex),
-    expiresMs: expires > 0 ? expires : permanent,
-    value: escaped(utf8(node.Value)),
+    expiresMs: expires > 0 ? expires : noExpiry,
+    value: escapeJson(utf8(node.Value)),
   });
 }
 

@@ -55,7 +55,7 @@ export function withoutTornStart(recovered: RecoveredLog): RecoveredLog {
   return recovered.hardState === undefined ? { ...recovered, entries: [] } : recovered;
 }
 
-/** The applied index may be ahead of the log's snapshot, but never ahead of its last entry. */
+/** Reads the applied position from the value store. It must lie between the log's snapshot and its last entry. */
 export function appliedPosition(values: ValueStore, { snapshot, entries }: RecoveredLog): AppliedPosition {
   const index = readRecordedNumber(values, appliedKey);
   const recorded = values.getRecord(buckets.meta, confStateKey);
@@ -70,8 +70,8 @@ export function appliedPosition(values: ValueStore, { snapshot, entries }: Recov
 }
 
 /**
- * The index of the last applied addition of a learner that was rejected, or 0. A restart may have raised
- * `--max-learners`, and a new member would then accept that entry. So it must get a snapshot instead.
+ * Returns the index of the last add-learner entry that was rejected on apply, or 0. New members must get a snapshot
+ * instead of that entry, because they would accept it if `--max-learners` has been raised since.
  */
 function lastRejectedLearner(entries: readonly Entry[], { index, confState }: Omit<AppliedPosition, 'term'>): number {
   const later: ConfChange[] = [];

@@ -1,6 +1,6 @@
 /**
- * The log as raft reads it: the entries in memory, and before them those that are left only in the log's files. A
- * follower that lags is served from there, instead of getting a snapshot.
+ * Raft's log storage: recent entries in memory, and older ones only in the WAL files. A lagging follower is served from
+ * those files instead of getting a snapshot.
  *
  *     compacted | on disk, with their terms in memory | in memory
  *
@@ -18,7 +18,7 @@ import type { Storage, Unreadable } from '../../raft/storage.js';
 import type { Entry } from '../../wire/raftpb/types.js';
 import { EntryReader, type LogFiles } from '../../wire/wal/entry-reader.js';
 
-/** Each lagging follower reads at its own position. Beyond this many, the least recently used cursor is dropped. */
+/** Limits the read cursors, one per lagging follower. The least recently used is evicted. */
 const cursorsMax = 8;
 
 /** Consecutive entries on disk that have one term, up to the index `last`. Raft asks for terms often, so they stay in memory. */
@@ -126,8 +126,8 @@ export class RetainedLog implements Storage {
     if (this.#compacted < ambiguousTo) this.compact(Math.min(index, ambiguousTo), Number.POSITIVE_INFINITY);
   }
 
-  /** The entries on disk after this index hold at most `bytesMax`. */
-  indexBefore(bytesMax: number): number {
+  /** Returns the index to compact to, so that at most `bytesMax` of entries remain on disk. */
+  compactIndexFor(bytesMax: number): number {
     let bytes = 0;
     const excess = this.#runs.findLast((run) => {
       bytes += run.bytes;
@@ -138,7 +138,7 @@ export class RetainedLog implements Storage {
 
   /** Stops serving the entries on disk up to `index`, and then the oldest ones until at most `bytesMax` remain. It deletes no file. */
   compact(index: number, bytesMax: number): void {
-    this.#compacted = Math.max(this.#compacted, index, this.indexBefore(bytesMax));
+    this.#compacted = Math.max(this.#compacted, index, this.compactIndexFor(bytesMax));
     this.#runs = this.hasFiles ? this.#runs.filter(({ last }) => last >= this.#compacted) : [];
     this.#cursors = this.#cursors.filter(({ reader }) => reader.next >= this.firstIndex());
   }

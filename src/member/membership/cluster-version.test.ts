@@ -195,7 +195,7 @@ test('a member whose version is lower than the cluster version stops', () => {
   members.setVersion('3.8.0');
   let text = '';
   try {
-    events.loaded();
+    events.onLoaded();
   } catch (error) {
     text = error instanceof Error ? error.message : '';
   }

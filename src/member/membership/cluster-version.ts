@@ -5,7 +5,7 @@
  */
 import { create, toBinary } from '@bufbuild/protobuf';
 import { requestField } from '../../apply/request-field.js';
-import { decideClusterVersion, downgradeDone, shortVersion } from '../../cluster/version.js';
+import { decideClusterVersion, isDowngradeComplete, shortVersion } from '../../cluster/version.js';
 import { ClusterVersionSetRequestSchema, DowngradeInfoSetRequestSchema } from '../../gen/membershippb/membership_pb.js';
 import { errors } from '../../wire/errors.js';
 import { proposeInternal } from '../ports/internal-requests.js';
@@ -19,7 +19,7 @@ export class ClusterVersionMonitor {
   readonly #downgradeCheckMs: number;
   #isFetching = false;
   #isProposing = false;
-  #nextMs = 0;
+  #nextCheckMs = 0;
   #nextDowngradeMs = 0;
 
   /** `downgradeCheckMs` is the interval at which the leader checks whether a downgrade is complete; 0 for never. */
@@ -31,15 +31,15 @@ export class ClusterVersionMonitor {
   /** Called when this leader has applied the first entry of its term, and so may propose. */
   termOpened(): void {
     const nowMs = this.#deps.world.nowMs();
-    this.#nextMs = nowMs + monitorEveryMs;
+    this.#nextCheckMs = nowMs + monitorEveryMs;
     this.#nextDowngradeMs = nowMs + this.#downgradeCheckMs;
     this.#fetchVersions((servers) => this.#decide(servers));
   }
 
   tick(nowMs: number): void {
     if (this.#isFetching) return;
-    if (nowMs >= this.#nextMs) {
-      this.#nextMs = nowMs + monitorEveryMs;
+    if (nowMs >= this.#nextCheckMs) {
+      this.#nextCheckMs = nowMs + monitorEveryMs;
       this.#fetchVersions((servers) => this.#decide(servers));
     } else if (this.#downgradeCheckMs > 0 && nowMs >= this.#nextDowngradeMs) {
       this.#nextDowngradeMs = nowMs + this.#downgradeCheckMs;
@@ -58,7 +58,7 @@ export class ClusterVersionMonitor {
   #decide(servers: ServerVersions): void {
     const { members, log } = this.#deps;
     const decision = decideClusterVersion({ cluster: members.version, servers, downgrade: members.downgrade });
-    if (decision.kind === 'set') return this.#set(decision.version);
+    if (decision.kind === 'set') return this.#proposeVersion(decision.version);
     if (decision.kind === 'keep') return;
     const { from, version } = decision;
     const fields = { 'downgrade-target': members.downgrade.targetVersion, [from]: version };
@@ -66,7 +66,7 @@ export class ClusterVersionMonitor {
     log.error('Failed to monitor cluster version', { error: 'invalid downgrade target' });
   }
 
-  #set(version: string): void {
+  #proposeVersion(version: string): void {
     if (this.#isProposing) return;
     this.#isProposing = true;
     const { member, members, log } = this.#deps;
@@ -87,7 +87,7 @@ export class ClusterVersionMonitor {
   #endDowngrade(servers: ServerVersions): void {
     const { member, members, log } = this.#deps;
     const { enabled, targetVersion } = members.downgrade;
-    if (!enabled || !downgradeDone(servers, targetVersion)) return;
+    if (!enabled || !isDowngradeComplete(servers, targetVersion)) return;
     log.info('the cluster has been downgraded', { 'cluster-version': targetVersion });
     const bytes = toBinary(DowngradeInfoSetRequestSchema, create(DowngradeInfoSetRequestSchema, { enabled: false }));
     proposeInternal(member, requestField.downgradeInfoSet, bytes, (error) => {

@@ -60,7 +60,7 @@ export class Downgrades {
     if (target === undefined) return done('downgradeVersionFormat');
     this.#validate(target, context, (error) => {
       if (error !== undefined) return done(error);
-      this.#set({ enabled: true, ver: versionText(target) }, done, context);
+      this.#propose({ enabled: true, ver: versionText(target) }, done, context);
     });
   }
 
@@ -69,7 +69,7 @@ export class Downgrades {
       const { enabled, targetVersion } = this.#members.downgrade;
       if (!enabled) return done('noDowngrade');
       this.#seenTarget = targetVersion;
-      this.#set({ enabled: false }, done, context);
+      this.#propose({ enabled: false }, done, context);
     });
   }
 
@@ -97,7 +97,7 @@ export class Downgrades {
     this.#isBusy = true;
     this.#setVersion(
       (state) => {
-        // With a server at the target, this is a move from that version, which only an operator may finalize.
+        // If a server runs the target version, do not undo: only an operator may finalize that upgrade.
         if (state.servers.some((server) => server && shortVersion(server) === shortVersion(target)))
           this.#seenTarget = undefined;
         return afterCanceledDowngrade(state, target);
@@ -136,7 +136,7 @@ export class Downgrades {
       if (compareVersions(downgradeTarget(cluster), target) !== 0) return done('downgradeTargetInvalid');
       if (this.#members.downgrade.enabled) return done('downgradeInProcess');
       if (canDowngrade([apiVersion], target)) return done(undefined);
-      // The cluster keeps an older version. A downgrade that cannot begin would still stop that etcd from starting.
+      // Check all servers, because even a downgrade that cannot begin would keep an older etcd from starting.
       fetchVersions(this.#deps, (servers) =>
         done(canDowngrade(servers, target) ? undefined : 'downgradeTargetInvalid'),
       );
@@ -148,7 +148,7 @@ export class Downgrades {
     this.#member.readIndex({ context, confirmed: action, failed: done });
   }
 
-  #set(request: { readonly enabled: boolean; readonly ver?: string }, done: OnDone, context: RequestContext): void {
+  #propose(request: { readonly enabled: boolean; readonly ver?: string }, done: OnDone, context: RequestContext): void {
     const bytes = toBinary(DowngradeInfoSetRequestSchema, create(DowngradeInfoSetRequestSchema, request));
     proposeInternal(this.#member, requestField.downgradeInfoSet, bytes, done, context);
   }

@@ -7,7 +7,7 @@ import type { LocalMember } from '../local/local-member.js';
 import { getRequest, jsonOf, type Peers } from '../ports/peers.js';
 
 export const progressPath = '/members/progress';
-/** Older members have the same fields among the metrics for their dashboard. */
+/** Fallback for older members, whose dashboard endpoint has the same fields. */
 const oldProgressPath = '/quorate/member?seconds=0&minutes=0';
 
 /** The response at `progressPath`. Only a leader lists followers. */

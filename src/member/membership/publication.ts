@@ -66,7 +66,7 @@ export class Publication implements RestoreListener {
 
   tick(): void {
     const { leader, term } = this.#member;
-    // The leader can change in the middle of a restore, and `restoreEnded` proposes to the new one.
+    // Ignore leader changes during a restore, because `restoreEnded` proposes again.
     if (this.#state === 'published' || leader === noMember || this.#mode.current === 'restoring') return;
     if ((this.#state === 'proposed' && term === this.#proposedTerm) || !this.#mayStart()) return;
     const attempt = ++this.#attempts;

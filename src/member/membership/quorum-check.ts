@@ -1,7 +1,7 @@
 /**
  * Decides whether the voters could still commit after a membership change.
  *
- * etcd counts connections, because a member of etcd that cannot store entries exits. Ours may stay connected: under
+ * etcd only counts connections, because its members exit if they cannot store entries. Ours may stay connected: under
  * repair, with a full or stalled disk, or between two snapshots that fail. So every member is surveyed, and the same
  * rule checks the voters, the learner to be promoted, and this member.
  */
@@ -24,7 +24,7 @@ export function blockingMembers({ votersBefore, votersAfter, promoted, leader, s
   const hasSpace = (id: MemberId) => canCommit(survey, id, leader) && survey.get(id)?.isFull !== true;
   const haveQuorum = (voters: readonly MemberId[], isHealthy: (id: MemberId) => boolean) =>
     voters.filter(isHealthy).length >= quorumOf(voters.length);
-  // If the quorum needs a full voter already, changing the members may be the way out.
+  // Tolerate full voters if the quorum already depends on one, because this change may be the fix.
   const needsFullVoter = !haveQuorum(votersBefore, hasSpace);
   const isHealthy = (id: MemberId) =>
     needsFullVoter && id !== promoted ? canCommit(survey, id, leader) : hasSpace(id);

@@ -1,8 +1,8 @@
 /**
  * The tasks that are specific to a read replica.
  *
- * A follower drops its leader when it campaigns, and so rejects the requests that require one. A learner never
- * campaigns, so a replica drops a leader that has sent nothing for an election timeout.
+ * A follower forgets its leader when it campaigns, and then rejects require-leader requests. A learner never campaigns,
+ * so a replica forgets a leader that has sent nothing for an election timeout.
  *
  * v2 writes fail while a published member does not keep the v2 store. Members up to 0.6.0 grant no marker for another,
  * so a new replica catches up, and waits for its own marker lease, before it publishes itself.
@@ -36,7 +36,7 @@ export class ReadReplica {
     this.#electionTicks = Math.floor(electionMs / heartbeatMs);
   }
 
-  /** Must not be read while a snapshot replaces the state. */
+  /** Whether this member may publish itself yet. Must not be read during a snapshot restore. */
   get mayPublish(): boolean {
     return !this.#isNew || (this.#catchUp === 'done' && this.#deps.v2.isSettled);
   }

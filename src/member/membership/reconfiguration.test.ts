@@ -283,7 +283,7 @@ for (const report of ['full', 'waiting'] as const)
     const cluster = new MemoryCluster(3);
     const leader = ledBy(cluster, 1);
     connect(cluster);
-    leader.assembled.resources.reported('3', report);
+    leader.assembled.resources.onPeerReport('3', report);
     const results = remove(leader, 2);
     cluster.settle();
     deepEqual(results, ['unhealthy']);

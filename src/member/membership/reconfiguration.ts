@@ -38,14 +38,14 @@ export interface ChangeWaiter extends Waiter {
 }
 
 /** A member must have been connected for this long to count as healthy. Source: etcd `HealthInterval`. */
-const healthyMs = 5000;
-/** The share of the leader's log that a learner must have before it may vote. */
-const learnerReadyShare = 0.9;
+const healthIntervalMs = 5000;
+/** The fraction of the leader's log that a learner must have before it may vote. */
+const learnerReadyFraction = 0.9;
 
 export interface ReconfigurationDeps {
   readonly guard: Pick<Guard, 'allowsAll'>;
   readonly member: MemberApi &
-    Pick<LocalMember, 'committed' | 'requestTimeoutMs' | 'hasPendingChange' | 'proposeConfChange'>;
+    Pick<LocalMember, 'committed' | 'requestTimeoutMs' | 'hasPendingConfChange' | 'proposeConfChange'>;
   readonly node: Pick<RawNode, 'status'>;
   readonly world: World;
   readonly log: Logger;
@@ -129,7 +129,7 @@ export class Reconfiguration {
       this.#withMetrics(waiter).failed('memberNotFound');
   }
 
-  /** The member that forwards a promotion gives up after the request timeout, so it must not wait for a later leader here. */
+  /** Handles a forwarded promotion. It is canceled after the request timeout, when the sender gives up. */
   promoteForPeer(id: MemberId, token: string | undefined, waiter: ChangeWaiter): void {
     const { member } = this.#deps;
     const untilMs = member.nowMs() + member.requestTimeoutMs;
@@ -143,9 +143,9 @@ export class Reconfiguration {
     this.promote(id, token, { ...waiter, context });
   }
 
-  /** `share` is how much of the log the learner has. */
-  #decidePromotion(id: MemberId, share: number, waiter: ChangeWaiter): void {
-    const validate = () => this.#checkPromote(id, share);
+  /** `logFraction` is how much of the log the learner has. */
+  #decidePromotion(id: MemberId, logFraction: number, waiter: ChangeWaiter): void {
+    const validate = () => this.#checkPromote(id, logFraction);
     const promoted = { id, peerUrls: [], isLearner: false, name: '', clientUrls: [] };
     const context = encodeContext({ member: promoted, isPromote: true });
     this.#proposeIfHealthy({ type: confChangeType.addNode, nodeId: id, context }, validate, this.#withMetrics(waiter));
@@ -261,7 +261,7 @@ export class Reconfiguration {
         if (survey === undefined && changesVoters()) retry();
         else if (passes(survey)) this.#propose(change, waiter);
       };
-      // Nothing was proposed, so Go's client may repeat the change.
+      // Report a timeout as `contextDeadlineExceeded`: nothing was proposed, so Go's client may retry.
       member.readIndex({
         context: waiter.context,
         confirmed,
@@ -278,7 +278,7 @@ export class Reconfiguration {
   #postponeIfBusy(retry: () => void, waiter: ChangeWaiter): boolean {
     const { member } = this.#deps;
     if (rejectIfStale(waiter, member.nowMs())) return true;
-    if (!member.hasPendingChange) return false;
+    if (!member.hasPendingConfChange) return false;
     const untilMs = this.#postponedUntilMs.get(waiter) ?? member.nowMs() + member.requestTimeoutMs;
     this.#postponedUntilMs.set(waiter, untilMs);
     if (member.nowMs() < untilMs) this.#postponed.push(retry);
@@ -331,10 +331,7 @@ export class Reconfiguration {
     return this.#reject(message, fields, 'unhealthy');
   }
 
-  /**
-   * Without its last voter, the cluster could never commit anything again. So this removal is always checked, even if
-   * the checks are not strict.
-   */
+  /** Removing the last voter is rejected even without strict checks, because the cluster could never commit again. */
   #isLastVoter(id: MemberId): boolean {
     const voters = this.#deps.members.list().filter(({ isLearner }) => !isLearner);
     return voters.length === 1 && voters[0]?.id === id;
@@ -357,10 +354,10 @@ export class Reconfiguration {
     return this.#reject(message, { ...fields, 'active-peers': active }, 'unhealthy');
   }
 
-  #checkPromote(id: MemberId, share: number): ErrorName | undefined {
+  #checkPromote(id: MemberId, logFraction: number): ErrorName | undefined {
     const { members, log } = this.#deps;
-    if (share < learnerReadyShare) {
-      const shares = { 'learner-ready-percent': share, 'ready-percent-threshold': learnerReadyShare };
+    if (logFraction < learnerReadyFraction) {
+      const shares = { 'learner-ready-percent': logFraction, 'ready-percent-threshold': learnerReadyFraction };
       log.error('rejecting promote learner: learner is not ready', shares);
       return 'learnerNotReady';
     }
@@ -378,7 +375,7 @@ export class Reconfiguration {
   /** Counts this member and those that have been connected for a while. */
   #countConnected(members: readonly ClusterMember[]): number {
     const { member, world } = this.#deps;
-    const beforeMs = world.nowMs() - healthyMs;
+    const beforeMs = world.nowMs() - healthIntervalMs;
     return members.filter(({ id }) => {
       return id === member.memberId || (world.peers.activeSinceMs(id) ?? Number.POSITIVE_INFINITY) < beforeMs;
     }).length;

@@ -2,9 +2,9 @@
  * Disarms the alarms of members that have been removed. Otherwise the cluster would keep rejecting writes because of a
  * member that no longer exists.
  *
- * etcd keeps such alarms. If they ended when the removal is applied, its members would reject entries that ours apply.
- * So they end by an ordinary request in the log. Every member proposes it, because the leader may be one of etcd's.
- * Repeating it does no harm, because a removed id never returns.
+ * etcd keeps such alarms, so clearing them while applying the removal would make a mixed cluster diverge. They are
+ * disarmed by an ordinary request instead. Every member proposes it, because the leader may be one of etcd's. Repeating
+ * it does no harm, because a removed id never returns.
  */
 import type { AlarmStore } from '../../apply/alarm-store.js';
 import type { Alarm } from '../../apply/outcome.js';
@@ -24,14 +24,14 @@ export interface RemovedAlarmsDeps {
 
 export class RemovedAlarms {
   readonly #deps: RemovedAlarmsDeps;
-  /** Proposals that have not ended. */
+  /** The number of disarm proposals in flight. */
   #pending = 0;
 
   constructor(deps: RemovedAlarmsDeps) {
     this.#deps = deps;
   }
 
-  /** Must be called regularly, because a proposal may get lost, and an alarm may be raised after its member's removal. */
+  /** Disarms removed members' alarms. Call it regularly: proposals can be lost, and alarms can be raised late. */
   check(): void {
     const { member, alarms, members } = this.#deps;
     if (this.#pending > 0 || members.isRemoved(member.memberId)) return;

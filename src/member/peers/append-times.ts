@@ -12,7 +12,7 @@ import type { MemberId } from '../../base/ids.js';
 import { RecentTimes } from '../../base/metrics/recent-times.js';
 
 /** Times one entry at a time. */
-class TimedEntry {
+class LatencySampler {
   readonly times = new RecentTimes();
   /** 0 if no entry is being timed. */
   #index = 0;
@@ -45,8 +45,8 @@ class TimedEntry {
 
 export class AppendTimes {
   readonly #nowMs: () => number;
-  readonly #commit = new TimedEntry();
-  readonly #followers = new Map<MemberId, TimedEntry>();
+  readonly #commit = new LatencySampler();
+  readonly #followers = new Map<MemberId, LatencySampler>();
 
   constructor(nowMs: () => number) {
     this.#nowMs = nowMs;
@@ -57,12 +57,12 @@ export class AppendTimes {
     return this.#commit.times;
   }
 
-  /** Undefined for a member that this one has not sent any entries. */
+  /** Returns a follower's recent append latencies, or undefined if it was sent no entries. */
   of(follower: MemberId): RecentTimes | undefined {
     return this.#followers.get(follower)?.times;
   }
 
-  /** How long a follower takes at present. `Infinity` if that is unknown. */
+  /** Returns a follower's current append latency. `Infinity` if that is unknown. */
   latestMs(follower: MemberId): number {
     return this.#followers.get(follower)?.latestMs(this.#nowMs()) ?? Number.POSITIVE_INFINITY;
   }
@@ -77,19 +77,19 @@ export class AppendTimes {
   }
 
   sent(to: MemberId, index: number): void {
-    let timed = this.#followers.get(to);
-    if (timed === undefined) {
-      timed = new TimedEntry();
-      this.#followers.set(to, timed);
+    let sampler = this.#followers.get(to);
+    if (sampler === undefined) {
+      sampler = new LatencySampler();
+      this.#followers.set(to, sampler);
     }
-    timed.start(index, this.#nowMs);
+    sampler.start(index, this.#nowMs);
   }
 
   acknowledged(from: MemberId, index: number): void {
     this.#followers.get(from)?.reached(index, this.#nowMs);
   }
 
-  /** What was sent to `id` was probably lost. The time until it is sent again says nothing about the follower. */
+  /** Discards the current sample after a lost message, because it would measure the retry delay. */
   lost(id: MemberId): void {
     this.#followers.get(id)?.reset();
   }

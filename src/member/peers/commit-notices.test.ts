@@ -30,7 +30,7 @@ function setUp() {
   );
   const add = (...messages: Message[]) => {
     for (const each of messages) notices.add(each);
-    notices.release();
+    notices.flushDue();
     return state.sent.splice(0);
   };
   return { state, notices, add };

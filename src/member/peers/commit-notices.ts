@@ -5,7 +5,8 @@
  * client that writes one key after another, these notices are half of all messages between members. So:
  *
  * - During a burst of writes, a leader holds a notice back for a moment, because the next append will carry the index.
- *   It does not if the follower has forwarded the write or asked for a read index, or if members or users change.
+ *   It sends the notice at once if the follower has forwarded the write or asked for a read index, or if members or
+ *   users change.
  * - A follower does not respond to a notice if it has already sent the same acknowledgement.
  *
  * Both are safe, because raft allows any message to be late or lost.
@@ -18,12 +19,12 @@ const holdMs = 2;
 /** Appends that are at most this far apart form a burst. */
 const burstMs = 5;
 
-class Follower {
-  /** The highest commit index that it was sent. */
+class FollowerState {
+  /** The highest commit index sent to this follower. */
   commit = 0;
-  /** It has forwarded writes that were not sent back to it yet. */
+  /** The follower has forwarded proposals that have not been replicated to it yet. */
   hasForwarded = false;
-  /** Its clients wait for the commit of the entries up to here. */
+  /** The follower's clients are waiting for this index to commit. */
   awaitedIndex = 0;
   appendedMs = Number.NEGATIVE_INFINITY;
   isInBurst = false;
@@ -34,7 +35,7 @@ class Follower {
 export class CommitNotices {
   readonly #send: (message: Message) => void;
   readonly #nowMs: () => number;
-  readonly #followers = new Map<MemberId, Follower>();
+  readonly #followers = new Map<MemberId, FollowerState>();
   /** On a follower: the leader's commit index, and the index in the last append if that was a notice. */
   #commit = 0;
   #noticeIndex = -1;
@@ -45,7 +46,7 @@ export class CommitNotices {
     this.#nowMs = nowMs;
   }
 
-  /** When `release` will have something to send, or `Infinity`. */
+  /** When `flushDue` will have something to send, or `Infinity`. */
   get dueMs(): number {
     let dueMs = Number.POSITIVE_INFINITY;
     for (const follower of this.#followers.values())
@@ -67,22 +68,22 @@ export class CommitNotices {
   add(message: Message): void {
     if (message.type === messageType.app) return this.#addAppend(message);
     if (message.type === messageType.appResp && !message.reject) return this.#addAcknowledgement(message);
-    if (message.type === messageType.readIndexResp) this.#releaseTo(this.#followers.get(message.to));
+    if (message.type === messageType.readIndexResp) this.#flushTo(this.#followers.get(message.to));
     this.#send(message);
   }
 
   /** Sends the notices that no append has replaced in time. */
-  release(): void {
+  flushDue(): void {
     for (const follower of this.#followers.values())
-      if (follower.held !== undefined && follower.dueMs <= this.#nowMs()) this.#releaseTo(follower);
+      if (follower.held !== undefined && follower.dueMs <= this.#nowMs()) this.#flushTo(follower);
   }
 
-  releaseAll(): void {
-    for (const follower of this.#followers.values()) this.#releaseTo(follower);
+  flushAll(): void {
+    for (const follower of this.#followers.values()) this.#flushTo(follower);
   }
 
   leaderChanged(): void {
-    this.releaseAll();
+    this.flushAll();
     this.#followers.clear();
   }
 
@@ -101,10 +102,10 @@ export class CommitNotices {
       return;
     }
     follower.held = message;
-    this.#releaseTo(follower);
+    this.#flushTo(follower);
   }
 
-  /** Skips only one duplicate. If the original was lost, the leader's next append gets a response. */
+  /** Sends an acknowledgement unless it is a duplicate. Skips at most one in a row, in case the original was lost. */
   #addAcknowledgement(message: Message): void {
     const before = this.#acknowledged;
     const { index, term } = message;
@@ -113,7 +114,7 @@ export class CommitNotices {
     if (isNeeded) this.#send(message);
   }
 
-  #releaseTo(follower: Follower | undefined): void {
+  #flushTo(follower: FollowerState | undefined): void {
     if (follower?.held === undefined) return;
     const { held } = follower;
     follower.held = undefined;
@@ -121,10 +122,10 @@ export class CommitNotices {
     this.#send(held);
   }
 
-  #followerOf(id: MemberId): Follower {
+  #followerOf(id: MemberId): FollowerState {
     const known = this.#followers.get(id);
     if (known !== undefined) return known;
-    const follower = new Follower();
+    const follower = new FollowerState();
     this.#followers.set(id, follower);
     return follower;
   }

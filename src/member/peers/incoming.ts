@@ -25,15 +25,15 @@ const request = new InternalRaftRequest();
 
 export function validateMessage(
   message: Message,
-  own: MemberId,
+  selfId: MemberId,
   members: Pick<MembershipStore, 'isRemoved'>,
 ): string | undefined {
   const { type, from, to } = message;
-  if (to !== own) return 'rejected Raft message to mismatch member';
+  if (to !== selfId) return 'rejected Raft message to mismatch member';
   if (members.isRemoved(from)) return 'rejected Raft message from removed member';
   if (!isKnownType(type)) return 'ignored Raft message of an unknown type';
   if (isLocalTarget(from) || isLocalMessage(type)) return 'rejected local Raft message from a peer';
-  if (from === own && !mayLoopBack(type)) return 'rejected local Raft message from a peer';
+  if (from === selfId && !mayLoopBack(type)) return 'rejected local Raft message from a peer';
   if (message.term > termOrIndexMax || message.index > termOrIndexMax || message.commit > termOrIndexMax)
     return 'rejected Raft message with an impossible term or index';
   const { entries } = message;
@@ -62,11 +62,11 @@ function mayLoopBack(type: Message['type']): boolean {
   return type === messageType.prop || type === messageType.readIndex;
 }
 
-/** Once committed, an entry that cannot be decoded would crash every member at every start. */
+/** Whether every member can decode the entry. If not, committing it would crash them at every start. */
 function isDecodable(entry: Entry): boolean {
   if (entry.type === entryType.normal) {
     if (request.decode(entry.data, 0, entry.data.length) !== decodeFailure.none || request.field === 0) return false;
-    // This version can apply such a name, but 0.6.0 cannot.
+    // Reject user names that are not valid UTF-8, because 0.6.0 cannot apply them.
     if (hasRawBytes(request.username)) return false;
     const kind = kindOf(request.field);
     return kind === undefined || kind.decode(request.bytes, request.start, request.end) !== undefined;

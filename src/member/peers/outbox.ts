@@ -43,7 +43,7 @@ export class Outbox {
 
   #addAppend(message: Message): void {
     const before = this.#appends.findLast(({ to }) => to === message.to);
-    if (before === undefined || !follows(message, before)) {
+    if (before === undefined || !canMerge(message, before)) {
       this.#appends.push(message);
       return;
     }
@@ -59,7 +59,7 @@ export class Outbox {
   }
 }
 
-function follows(message: Message, before: Message): boolean {
+function canMerge(message: Message, before: Message): boolean {
   if (message.term !== before.term || message.index !== before.index + before.entries.length) return false;
   if (message.entries.length === 0 || before.entries.length === 0) return true;
   return payloadSizeOf(before.entries) + payloadSizeOf(message.entries) <= appendBytesMax;

@@ -2,7 +2,7 @@
  * Validates, merges, counts and times the raft messages that this member exchanges with its peers.
  *
  *     raft -> add() -> Outbox -> flush() once per turn -> CommitNotices -> World.send, or a snapshot
- *     peer -> accepts() -> raft
+ *     peer -> receive() -> raft
  */
 import { utf8 } from '../../base/bytes.js';
 import { idToHex, noMember } from '../../base/ids.js';
@@ -47,7 +47,7 @@ export class PeerMessages {
   );
   readonly #outbox = new Outbox((message) => this.#notices.add(message));
   #isStopped = false;
-  #respondAtMs = 0;
+  #nextHeartbeatRespMs = 0;
 
   constructor(options: PeerOptions, deps: PeerMessagesDeps, ignoresAppends: () => boolean) {
     this.#options = options;
@@ -61,8 +61,8 @@ export class PeerMessages {
     this.appendTimes = new AppendTimes(() => deps.world.nowMs());
   }
 
-  /** Whether raft may see a message that was received. If not, the reason is logged. */
-  accepts(message: Message): boolean {
+  /** Validates and records an incoming message. Logs the reason and returns false if raft must not get it. */
+  receive(message: Message): boolean {
     const { memberId } = this.#options;
     const { members, log, counters } = this.#deps;
     const problem = validateMessage(message, memberId, members);
@@ -77,7 +77,7 @@ export class PeerMessages {
     return true;
   }
 
-  /** Whether an operator may have asked for the transfer that `timeoutNow` ends. etcd and older releases do not say. */
+  /** Whether a `MsgTimeoutNow` may come from `move-leader`. Assumed for etcd and older releases, which omit that. */
   mayBeManual({ from, context }: Message): boolean {
     return context?.length === moveLeaderContext.length || !this.#deps.world.peers.supports(from, 'chosen-leader');
   }
@@ -90,13 +90,13 @@ export class PeerMessages {
   /** Sends the messages that were held back. */
   flush(): void {
     this.#outbox.flush();
-    this.#notices.release();
+    this.#notices.flushDue();
   }
 
   /** Sends all that is held back, including the commit notices that are not due yet. */
   flushAll(): void {
     this.#outbox.flush();
-    this.#notices.releaseAll();
+    this.#notices.flushAll();
   }
 
   /** When `flush` must be called even if nothing else happens, or `Infinity`. */
@@ -121,9 +121,9 @@ export class PeerMessages {
     if (this.#isStopped || members.isRemoved(message.to)) return;
     if (message.type === messageType.snap) return snapshotSends.send(message);
     if (message.type === messageType.heartbeatResp && this.#ignoresAppends()) {
-      // A Go leader responds to each with the same megabyte of entries, which would clog a slow link. Reads cause many.
-      if (world.nowMs() < this.#respondAtMs) return;
-      this.#respondAtMs = world.nowMs() + this.#options.electionMs / 3;
+      // Throttle heartbeat responses. Reads cause many, and an etcd leader resends 1 MB of entries for each.
+      if (world.nowMs() < this.#nextHeartbeatRespMs) return;
+      this.#nextHeartbeatRespMs = world.nowMs() + this.#options.electionMs / 3;
     }
     if (message.type === messageType.timeoutNow && message.to === this.manualTransferee)
       if (world.peers.supports(message.to, 'chosen-leader')) message.context = moveLeaderContext;

@@ -12,18 +12,18 @@ import type { Span } from '../../wire/traces/span.js';
 
 export { type RequestField, requestField } from '../../apply/request-field.js';
 
-/** A request's caller and deadline. It decides whether the request proceeds, never what its entry does. */
+/** A request's caller and deadline. It affects whether the request proceeds, never how its entry is applied. */
 export interface RequestContext {
   /** The caller that an entry is applied for. */
   readonly caller: Caller;
   /** Whether the client has stopped waiting. Once true, it stays true. */
   readonly canceled: boolean;
-  /** When the client stops waiting, by `nowMs`. Its transport may notice that only later. */
+  /** The client's deadline, on the `nowMs` clock. It may pass before `canceled` is set. */
   readonly deadlineMs: number;
-  /** Whether a proposal that was lost with a leader is proposed again. That is safe only while a client waits. */
+  /** True for a client's request. Only those can safely be proposed again if they are lost in a leader change. */
   readonly hasClient: boolean;
   readonly span: Span | undefined;
-  /** Rechecks the permissions that neither applying nor reading checks. Returns an error if they no longer hold. */
+  /** Rechecks permissions that the apply and read paths do not check. Returns an error if they were revoked. */
   authorize(): ErrorName | undefined;
 }
 
@@ -38,7 +38,7 @@ export const backgroundContext: RequestContext = {
 };
 
 /** Whether the client has given up. Its write must then be dropped, because it could undo its later writes. */
-export const isDone = (context: RequestContext, nowMs: number): boolean =>
+export const isContextDone = (context: RequestContext, nowMs: number): boolean =>
   context.canceled || nowMs >= context.deadlineMs;
 
 /**
@@ -47,7 +47,7 @@ export const isDone = (context: RequestContext, nowMs: number): boolean =>
  */
 export function rejectIfStale(waiter: Waiter, nowMs: number): boolean {
   const { context } = waiter;
-  const error = isDone(context, nowMs) ? 'contextDeadlineExceeded' : context.authorize();
+  const error = isContextDone(context, nowMs) ? 'contextDeadlineExceeded' : context.authorize();
   if (error !== undefined) waiter.failed(error);
   return error !== undefined;
 }

@@ -2,8 +2,7 @@
  * The other members of the cluster: which of them are connected, and requests to them. Raft's messages do not go
  * through here.
  *
- * The peers follow the membership store, without this member itself. No call blocks: each response arrives in a later
- * turn.
+ * The peer set mirrors the membership store, minus this member. No call blocks: each response arrives in a later turn.
  */
 import { type Bytes, noBytes, text } from '../../base/bytes.js';
 import type { MemberId } from '../../base/ids.js';
@@ -41,7 +40,7 @@ export const peerFeatures = [
   'progress',
   'chosen-leader',
 ] as const;
-/** A member with `--replica` also announces `replica`. It is one only while it is a learner. */
+/** A member with `--replica` also announces `replica`. It acts as a replica only while it is a learner. */
 export type PeerFeature = (typeof peerFeatures)[number] | 'replica';
 
 export interface Peers {
@@ -53,8 +52,8 @@ export interface Peers {
   /** When the peer connected, by `World.nowMs`. Undefined if it is not connected, or is not a peer. */
   activeSinceMs(id: MemberId): number | undefined;
   /**
-   * Whether the peer announced `feature` when it last connected. Another program may have replaced it a moment ago, so
-   * a request can still get a 404.
+   * Whether the peer announced `feature` when it last connected. It may just have restarted as another version, so a
+   * request can still get a 404.
    */
   supports(id: MemberId, feature: PeerFeature): boolean;
   /** The `--leader-priority` that the peer announced when it last connected, or 0. */

@@ -25,8 +25,8 @@ export interface World {
   /** A monotonic clock, in milliseconds. */
   nowMs(): number;
   /**
-   * A clock that advances only while the member's thread is busy, in milliseconds. It decides what runs next, and never
-   * what an entry does. Without it, the classes of work take turns.
+   * A clock that advances only while the member's thread is busy, in milliseconds. It affects only scheduling, never
+   * how an entry is applied. Without it, scheduling is round-robin.
    */
   readonly busyMs?: () => number;
   /** Milliseconds since 1970. This clock may jump. */
@@ -65,7 +65,7 @@ export interface World {
   hasReceived?(index: number): boolean;
   /** The key index that came with the values of the last `restore`, if any did. */
   loadIndex?(): SavedIndex | undefined;
-  /** For reading the log back. A member in memory has none. */
+  /** Reads old entries from the WAL files. Undefined for an in-memory member. */
   readonly logFiles?: LogFiles | undefined;
   readonly peers: Peers;
   readonly values: ValueStore;

@@ -17,7 +17,7 @@ function admissionWith(shortage: 'memory' | 'quota' | 'disk') {
   const lines: unknown[] = [];
   const debug = (message: string, fields?: Fields) => lines.push([message, fields]);
   const log = Object.assign(Object.create(silentLogger), { debugEnabled: true, debug });
-  const resources = { rejectsGrowth: () => shortage === 'memory', outOfSpace() {} };
+  const resources = { checkGrowthBlocked: () => shortage === 'memory', onOutOfSpace() {} };
   const assembled = { store, kv: { hasSpace: () => shortage !== 'quota' }, alarms: { noSpace: false }, resources };
   return { admission: new Admission(assembled, new AdmissionDecisions(counters, log)), counters, lines };
 }

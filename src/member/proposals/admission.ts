@@ -28,7 +28,7 @@ import type { InFlight, WritesInFlight } from './writes-in-flight.js';
 
 /** Each reason makes a request wait, or rejects it with an error. */
 export const reasons = {
-  // Before a method sees it. These concern reads too.
+  // Before the request reaches its handler. These apply to reads too.
   /** The member checks or repairs its data. Open calls get this error, and `http/repair.ts` breaks connections. */
   repair: 'stopped',
   /** The client has not read the earlier responses on its connection (`wire/grpc/backlog.ts`). */
@@ -43,7 +43,7 @@ export const reasons = {
   loginNotApplied: 'wait',
   /** The client has used its share of this turn, or has its share of writes in flight. */
   clientShare: 'wait',
-  /** The requests that wait for one of these reasons fill their memory. */
+  /** The queue of requests that wait for one of the reasons above has reached its memory limit. */
   queueFull: 'tooManyRequests',
   /** The write has waited for its client's share for a full request timeout. */
   queueTimeout: 'tooManyRequests',
@@ -55,7 +55,7 @@ export const reasons = {
   tenantSize: 'quotaExceeded',
   /** A prefix or a user is above its rate. */
   tenantWait: 'wait',
-  /** It is so far above its rate that a short wait does not help. */
+  /** A prefix or a user is so far above its rate that a short wait would not help. */
   tenantRate: 'rateExceeded',
 
   // Once it is decoded: `Admission.admit`.
@@ -115,8 +115,8 @@ export class AdmissionDecisions {
 }
 
 /**
- * What a write does, unless it is a valid put or transaction of the KV service. An `update` may use the reserve that
- * `resources/pressure.ts` keeps. As in etcd, the quota does not limit `auth`, and is checked even for an `invalid` request.
+ * Classifies writes other than valid KV puts and txns. An `update` may use the reserve that `resources/pressure.ts`
+ * keeps. As in etcd, the quota does not limit `auth`, and is checked even for an `invalid` request.
  */
 export type WriteKind = 'new' | 'update' | 'auth' | 'invalid';
 
@@ -124,7 +124,7 @@ export interface AdmissionDeps {
   readonly store: Pick<Store, 'index' | 'values'>;
   readonly kv: { hasSpace(cost: number): boolean };
   readonly alarms: { readonly noSpace: boolean };
-  readonly resources: Pick<ResourceMonitor, 'rejectsGrowth' | 'outOfSpace'>;
+  readonly resources: Pick<ResourceMonitor, 'checkGrowthBlocked' | 'onOutOfSpace'>;
 }
 
 export class Admission {
@@ -157,34 +157,34 @@ export class Admission {
   #check(write: WriteKind | RequestOp, cost: number): RejectionReason | 'alarmCheck' | undefined {
     const { store, alarms, resources } = this.#deps;
     if (write === 'invalid') return this.#checkQuota(cost);
-    if (write === 'auth') return resources.rejectsGrowth(cost) ? 'lowResources' : undefined;
+    if (write === 'auth') return resources.checkGrowthBlocked(cost) ? 'lowResources' : undefined;
     if (typeof write === 'string') {
-      if (resources.rejectsGrowth(cost) && write === 'new') return 'lowResources';
+      if (resources.checkGrowthBlocked(cost) && write === 'new') return 'lowResources';
       return this.#checkQuota(cost) ?? this.#checkDisk(cost);
     }
     if (alarms.noSpace) return this.#checkQuota(cost) ?? 'alarmCheck';
-    if (resources.rejectsGrowth(cost) && createsKey(write, store.index)) return 'lowResources';
-    return this.#checkQuota(cost) ?? this.#checkDisk(cost) ?? this.#checkCopies(write);
+    if (resources.checkGrowthBlocked(cost) && createsKey(write, store.index)) return 'lowResources';
+    return this.#checkQuota(cost) ?? this.#checkDisk(cost) ?? this.#checkIgnoreValue(write);
   }
 
   #checkQuota(cost: number): 'quota' | undefined {
     if (this.#deps.kv.hasSpace(cost)) return undefined;
-    this.#deps.resources.outOfSpace('quota');
+    this.#deps.resources.onOutOfSpace('quota');
     return 'quota';
   }
 
   #checkDisk(cost: number): 'disk' | undefined {
-    // The quota charges a key much more than its headers take.
+    // Replace the quota's per-key overhead with the much smaller header size on disk.
     if (this.#deps.store.values.space?.admits(Math.max(cost - keyOverheadBytes, 0) + 32) !== false) return undefined;
-    this.#deps.resources.outOfSpace('disk');
+    this.#deps.resources.onOutOfSpace('disk');
     return 'disk';
   }
 
-  /** The values that `ignore_value` stores again would have to wait in memory if they found no disk space. */
-  #checkCopies(write: RequestOp): 'disk' | undefined {
+  /** Checks disk space for the values that `ignore_value` rewrites, which would otherwise pile up in memory. */
+  #checkIgnoreValue(write: RequestOp): 'disk' | undefined {
     const { index, values } = this.#deps.store;
     const bytes = copiedBytes(write, index);
-    // The disk counts each byte twice, for the log and for the values, and these are not in the log.
+    // Halve the size: `admits` charges each byte to both the WAL and the values, but these bytes skip the WAL.
     return bytes > 0 && values.space?.admits(bytes / 2) === false ? 'disk' : undefined;
   }
 }
@@ -205,11 +205,11 @@ const urgentFields: ReadonlySet<RequestField> = new Set([
 ]);
 
 /**
- * Returns where a proposal must be counted, or why it is rejected. An overloaded member rejects at once what would only
- * time out, so its memory stays bounded.
+ * Returns the in-flight pool to charge a proposal to, or the reason to reject it. An overloaded member fails fast
+ * instead of timing out, which bounds its memory.
  *
- * At a limit, clients with more than a small share are rejected, and at twice the limit all are. Clients' leases are
- * counted apart, as are expiry, alarms, compactions and members' own records, so other load never blocks them.
+ * At a limit, clients with more than a small share are rejected, and at twice the limit all are. Client lease requests
+ * and `urgentFields` have their own pools, so other load never blocks them.
  */
 export function admitProposal(
   writes: WritesInFlight,

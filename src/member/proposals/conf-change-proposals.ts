@@ -2,7 +2,7 @@
  * Pending membership changes. Unlike other proposals, they wait for a leader as long as their client does. Once the
  * client has canceled, a change is not proposed to a later leader, because the client may have changed its mind.
  *
- * Raft silently drops a change while an earlier one is pending, so one that it has taken times out.
+ * Raft silently drops a change while an earlier one is pending, so changes need a timeout once they are proposed.
  */
 import type { Outcome } from '../../apply/outcome.js';
 import type { RawNode } from '../../raft/raw-node.js';
@@ -13,20 +13,20 @@ import { Proposals } from './proposals.js';
 import type { RequestIds } from './request-ids.js';
 
 /**
- * Limits the record of a member, which is mostly its URLs. The records of all members are one message of a snapshot, and
- * one response to a member that joins.
+ * Limits the size of a member's record (mostly URLs), because all records must fit in one snapshot message and in one
+ * response to a joining member.
  */
 export const memberBytesMax = 64 * 1024;
 
-const suffixOf = ({ id }: ConfChange): number => Number(BigInt.asUintN(48, id));
+const requestIdOf = ({ id }: ConfChange): number => Number(BigInt.asUintN(48, id));
 
 export class ConfChangeProposals {
   readonly #ids: RequestIds;
   readonly #waiting = new Proposals(Number.POSITIVE_INFINITY);
   /** Changes that raft has not taken yet. */
   #queued: ConfChange[] = [];
-  /** When raft took the others, by id. */
-  readonly #takenMs = new Map<number, number>();
+  /** When each change was proposed to raft, by request id. */
+  readonly #proposedMs = new Map<number, number>();
 
   constructor(ids: RequestIds) {
     this.#ids = ids;
@@ -48,17 +48,17 @@ export class ConfChangeProposals {
   offer(node: RawNode, nowMs: number): void {
     if (this.#queued.length === 0) return;
     for (const change of this.#queued.splice(0)) {
-      if (this.#waiting.isAbandoned(suffixOf(change), nowMs)) continue;
-      if (node.proposeConfChange(change) === undefined) this.#takenMs.set(suffixOf(change), nowMs);
+      if (this.#waiting.dropIfAbandoned(requestIdOf(change), nowMs)) continue;
+      if (node.proposeConfChange(change) === undefined) this.#proposedMs.set(requestIdOf(change), nowMs);
       else this.#queued.push(change);
     }
   }
 
   /** Fails the changes that raft took before `beforeMs`. Their outcome is unknown. */
   expire(beforeMs: number): void {
-    for (const [id, takenMs] of this.#takenMs) {
+    for (const [id, takenMs] of this.#proposedMs) {
       if (takenMs > beforeMs) return;
-      this.#takenMs.delete(id);
+      this.#proposedMs.delete(id);
       this.#waiting.failed(id, 'timeout');
     }
   }
@@ -70,7 +70,7 @@ export class ConfChangeProposals {
   dropCanceled(): void {
     if (this.#waiting.count === 0) return;
     this.#waiting.dropCanceled();
-    this.#queued = this.#queued.filter((change) => this.#waiting.has(suffixOf(change)));
+    this.#queued = this.#queued.filter((change) => this.#waiting.has(requestIdOf(change)));
   }
 
   failAll(error: ErrorName): void {

@@ -1,10 +1,11 @@
 /**
- * Separates writes that add keys from the updates that deleting data requires. Kubernetes updates a pod before it
- * deletes it, its controllers update their leases to stay active, and it writes a marker before it compacts.
+ * Distinguishes writes that create keys from updates, which clients need in order to free space. Kubernetes updates a
+ * pod before it deletes it, its controllers update their leases to stay active, and it writes a marker before it
+ * compacts.
  */
 import { equalBytes } from '../../base/bytes.js';
 import { type KeyIndex, KeyState } from '../../mvcc/key-index.js';
-import { compactionMarker } from '../../quotas/write-growth.js';
+import { kubernetesCompactKey } from '../../quotas/write-growth.js';
 import {
   type Compare,
   compareOperand,
@@ -17,17 +18,17 @@ const state = new KeyState();
 
 /** Whether a valid request would create a key, in whichever branch of a transaction. */
 export function createsKey(op: RequestOp, index: KeyIndex): boolean {
-  if (op.kind === 'put') return !index.find(op.key, state) && !equalBytes(op.key, compactionMarker);
+  if (op.kind === 'put') return !index.find(op.key, state) && !equalBytes(op.key, kubernetesCompactKey);
   if (op.kind !== 'txn') return false;
   const creates = (inner: RequestOp) => createsKey(inner, index);
-  // If another client has just deleted the key, a guarded update must fail as a conflict.
+  // An update guarded by mod revision creates nothing: if the key was just deleted, it must fail as a conflict.
   const isGuarded = op.compare.some(
-    (each) => needsKey(each) && op.success.every((inner) => inner.kind === 'put' && equalBytes(inner.key, each.key)),
+    (each) => requiresKey(each) && op.success.every((inner) => inner.kind === 'put' && equalBytes(inner.key, each.key)),
   );
   return (!isGuarded && op.success.some(creates)) || op.failure.some(creates);
 }
 
-const needsKey = ({ result, target, operand, number, rangeEnd }: Compare): boolean =>
+const requiresKey = ({ result, target, operand, number, rangeEnd }: Compare): boolean =>
   result === compareResult.equal &&
   target === compareTarget.mod &&
   operand === compareOperand.mod &&

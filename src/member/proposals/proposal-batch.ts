@@ -17,10 +17,10 @@ import type { RequestIds } from './request-ids.js';
 /** Approximate size limit of a message that forwards proposals to the leader. Append messages have the same limit. */
 const forwardedBytesMax = 1 << 20;
 /**
- * Limit on the entries that a leader gives to raft at once. One turn never brings more, but entries that raft rejected
- * in earlier turns add up.
+ * Limit on the entries that a leader gives to raft at once. A single turn stays below it, but entries rejected in
+ * earlier turns can accumulate.
  */
-const offeredMax = 8192;
+const entriesPerOfferMax = 8192;
 
 export class ProposalBatch {
   readonly #ids: RequestIds;
@@ -36,7 +36,7 @@ export class ProposalBatch {
   /** The caller whose user is in the header. */
   #caller = thisMember;
   readonly #span = { bytes: noBytes, start: 0, end: 0 };
-  /** No entry with a higher id has left the batch. */
+  /** The highest request id that has been handed to raft. */
   highestTakenId = -1;
 
   constructor(ids: RequestIds, entryBytesMax: number) {
@@ -54,7 +54,7 @@ export class ProposalBatch {
   }
 
   /** Whether it has requests that only a leader may propose. */
-  get needsLeader(): boolean {
+  get hasLeaderOnly(): boolean {
     return this.#leaderOnly.size > 0;
   }
 
@@ -113,7 +113,7 @@ export class ProposalBatch {
   offer(node: Pick<RawNode, 'propose'>, isLeader: boolean): number {
     if (this.#entries.length === 0) return 0;
     let taken = 0;
-    for (let end = this.#nextEnd(0, isLeader); taken < end; end = this.#nextEnd(end, isLeader)) {
+    for (let end = this.#chunkEnd(0, isLeader); taken < end; end = this.#chunkEnd(end, isLeader)) {
       const isAll = taken === 0 && end === this.#entries.length;
       if (node.propose(isAll ? this.#entries : this.#entries.slice(taken, end)) !== undefined) break;
       taken = end;
@@ -125,14 +125,14 @@ export class ProposalBatch {
     return taken;
   }
 
-  /** The ids of the requests that wait here, among those after `id`. */
+  /** Returns the queued request ids that are greater than `id`. */
   idsAfter(id: number): readonly number[] {
     return this.#entryIds.slice(this.#entryIds.findLastIndex((each) => each <= id) + 1);
   }
 
-  #nextEnd(from: number, isLeader: boolean): number {
+  #chunkEnd(from: number, isLeader: boolean): number {
     const { length } = this.#entries;
-    if (isLeader) return Math.min(length, from + offeredMax);
+    if (isLeader) return Math.min(length, from + entriesPerOfferMax);
     let end = from;
     for (let bytes = 0; end < length && bytes < forwardedBytesMax; end++) bytes += (this.#entries[end] as Bytes).length;
     return end;

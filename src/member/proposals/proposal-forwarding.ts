@@ -10,8 +10,8 @@
  * There is no such proof if a snapshot has replaced some of these entries, or if the leader has not announced that it
  * takes bound proposals. They then time out, as in etcd.
  *
- * Raft drops the proposals of other members during a leadership transfer. They are held here until it has ended. So is a
- * membership change, until the leader has applied the one before it.
+ * Raft drops the proposals of other members during a leadership transfer. This class holds them until it ends, and
+ * holds a membership change until the leader has applied the previous one.
  */
 
 import type { Bytes } from '../../base/bytes.js';
@@ -26,8 +26,8 @@ import type { ProposalBatch } from './proposal-batch.js';
 import type { Proposals } from './proposals.js';
 
 /** The memory of a held entry, apart from its data. */
-const entryBytes = 256;
-const heldBytesOf = ({ entries }: Message): number => payloadSizeOf(entries) + entryBytes * (1 + entries.length);
+const overheadBytes = 256;
+const heldBytesOf = ({ entries }: Message): number => payloadSizeOf(entries) + overheadBytes * (1 + entries.length);
 
 export interface ProposalForwardingDeps {
   readonly node: RawNode;
@@ -47,8 +47,8 @@ export class ProposalForwarding {
   #term = 0;
   /** Proposals up to this id are never sent again. */
   #noResendId = -1;
-  /** Proposals up to this id were counted when raft rejected them. */
-  #rejectedId = -1;
+  /** The highest id already counted as `uncommittedEntries`, so that no proposal is counted twice. */
+  #lastCountedId = -1;
   #held: Message[] = [];
   #heldBytes = 0;
   #heldSinceMs = 0;
@@ -66,13 +66,13 @@ export class ProposalForwarding {
   offer(): number {
     const { node, batch, proposals, world } = this.#deps;
     const { lead, role, term } = node.raft;
-    if (lead === noMember || (term !== this.#term && !this.#enterTerm(term)) || batch.isEmpty) return 0;
+    if (lead === noMember || (term !== this.#term && !this.#tryEnterTerm(term)) || batch.isEmpty) return 0;
     const nowMs = world.nowMs();
-    batch.drop((id) => proposals.isAbandoned(id, nowMs));
+    batch.drop((id) => proposals.dropIfAbandoned(id, nowMs));
     if (role === 'leader') return this.#offerAsLeader();
     if (world.peers.supports(lead, 'bound-proposals')) return batch.offer(this, false);
     const taken = batch.offer(node, false);
-    this.neverResend();
+    this.disableResendInFlight();
     return taken;
   }
 
@@ -80,9 +80,9 @@ export class ProposalForwarding {
     const { node, batch, decisions } = this.#deps;
     const taken = batch.offer(node, true);
     if (batch.isEmpty || this.#isBetweenLeaders) return taken;
-    for (const id of batch.idsAfter(this.#rejectedId)) {
+    for (const id of batch.idsAfter(this.#lastCountedId)) {
       decisions.record('uncommittedEntries');
-      this.#rejectedId = id;
+      this.#lastCountedId = id;
     }
     return taken;
   }
@@ -98,12 +98,12 @@ export class ProposalForwarding {
   }
 
   /** Stops the proposals in flight from being resent, because they may commit without this member seeing it. */
-  neverResend(): void {
+  disableResendInFlight(): void {
     this.#noResendId = this.#deps.batch.highestTakenId;
   }
 
-  /** Returns false while proposals of an earlier term are undecided. */
-  #enterTerm(term: number): boolean {
+  /** Switches to `term`, and requeues lost proposals. Returns false while those of an earlier term are undecided. */
+  #tryEnterTerm(term: number): boolean {
     const { batch, proposals } = this.#deps;
     const inFlight = proposals.resendable(this.#noResendId, batch.firstId);
     if (this.isDue) batch.requeue([...inFlight]);
@@ -122,7 +122,7 @@ export class ProposalForwarding {
     this.#heldBytes += heldBytesOf(message);
   }
 
-  /** Passes on the held proposals that need wait no longer. Drops them if their clients may have given up. */
+  /** Passes held proposals to raft once they are unblocked. Drops them all after `heldMsMax`. */
   releaseHeld(): void {
     const held = this.#held;
     if (held.length === 0) return;

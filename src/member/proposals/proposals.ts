@@ -9,7 +9,7 @@ import type { Bytes } from '../../base/bytes.js';
 import { SerialMap } from '../../base/collections/serial-map.js';
 import type { Usage } from '../../base/metrics/usage.js';
 import type { ErrorName } from '../../wire/errors.js';
-import { isDone, type ProposalWaiter } from '../ports/member-api.js';
+import { isContextDone, type ProposalWaiter } from '../ports/member-api.js';
 import type { InFlight } from './writes-in-flight.js';
 
 class PendingProposal {
@@ -103,11 +103,11 @@ export class Proposals {
     return expired;
   }
 
-  /** Whether nobody waits for `id` any more. If its client has given up, this ends the proposal. */
-  isAbandoned(id: number, nowMs: number): boolean {
+  /** Fails the proposal if its client has given up. Returns true if nobody waits for `id` any more. */
+  dropIfAbandoned(id: number, nowMs: number): boolean {
     const waiter = this.#pending.get(id)?.waiter;
     if (waiter === undefined) return true;
-    if (!isDone(waiter.context, nowMs)) return false;
+    if (!isContextDone(waiter.context, nowMs)) return false;
     this.failed(id, 'contextDeadlineExceeded');
     return true;
   }

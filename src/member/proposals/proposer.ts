@@ -1,6 +1,6 @@
 /**
- * This member's own writes, from their admission to the end of the turn, when they go to raft as one batch. Their
- * waiters stay in `Proposals` until the entries are applied.
+ * Admits this member's writes, and batches them for raft until the end of the turn. Their waiters stay in `Proposals`
+ * until the entries are applied.
  */
 
 import { startSpanFor } from '../../apply/request-span.js';
@@ -14,7 +14,7 @@ import type { RequestIds } from './request-ids.js';
 import { TracedProposal } from './traced-proposal.js';
 import type { WritesInFlight } from './writes-in-flight.js';
 
-/** No request has this id. */
+/** The id that `propose` returns for a rejected request. */
 const noRequest = -1;
 
 export interface ProposerDeps {
@@ -40,7 +40,7 @@ export class Proposer {
     if (span !== undefined && !(waiter instanceof TracedProposal)) {
       const traced = new TracedProposal(waiter, span, startSpanFor(span, field, bytes, start, end));
       const id = this.propose(field, bytes, start, end, traced);
-      if (id !== noRequest) traced.sent();
+      if (id !== noRequest) traced.onSent();
       return id;
     }
     const { member, writes, decisions, batch, proposals, ids } = this.#deps;
@@ -59,7 +59,7 @@ export class Proposer {
     return id;
   }
 
-  /** Like `propose`, but `dropLeaderOnly` fails the request unless raft has taken it by then. */
+  /** Like `propose`, but marks the request so that `dropLeaderOnly` fails it if raft has not taken it yet. */
   proposeAsLeader(field: RequestField, bytes: Bytes, waiter: ProposalWaiter): void {
     const id = this.propose(field, bytes, 0, bytes.length, waiter);
     if (id !== noRequest) this.#deps.batch.markLeaderOnly(id);
@@ -67,12 +67,12 @@ export class Proposer {
 
   dropLeaderOnly(): void {
     const { batch, proposals } = this.#deps;
-    if (!batch.needsLeader) return;
+    if (!batch.hasLeaderOnly) return;
     for (const id of batch.takeLeaderOnly()) proposals.failed(id, 'notLeader');
     this.#dropAbandoned();
   }
 
-  /** Go's client retries on `contextDeadlineExceeded`, so only writes that raft never took may expire with it. */
+  /** Fails timed-out writes. Only those that raft never took get `contextDeadlineExceeded`, which Go retries. */
   expire(nowMs: number, hasLeader: boolean, causeOf: (startedMs: number) => ErrorName): void {
     const { batch, proposals } = this.#deps;
     const errorOf = (startedMs: number, id: number) =>
@@ -83,7 +83,7 @@ export class Proposer {
   #dropAbandoned(): void {
     const { batch, proposals, member } = this.#deps;
     const nowMs = member.nowMs();
-    batch.drop((id) => proposals.isAbandoned(id, nowMs));
+    batch.drop((id) => proposals.dropIfAbandoned(id, nowMs));
   }
 
   stop(): void {

@@ -4,7 +4,7 @@ import type { MembershipStore } from '../../cluster/store.js';
 import type { Peers } from '../ports/peers.js';
 
 export interface TimeoutInputs {
-  readonly own: MemberId;
+  readonly localId: MemberId;
   readonly leader: MemberId;
   /** When this member last became the leader; `-Infinity` if it never has. */
   readonly electedMs: number;
@@ -17,18 +17,18 @@ export function timeoutCause(
   startedMs: number,
   inputs: TimeoutInputs,
 ): 'timeout' | 'timeoutLeaderFailure' | 'timeoutConnectionLost' {
-  const { own, leader, electedMs, electionMs } = inputs;
+  const { localId, leader, electedMs, electionMs } = inputs;
   // The previous leader may have lost the proposal.
   if (startedMs > electedMs - 2 * electionMs && startedMs < electedMs) return 'timeoutLeaderFailure';
   if (leader === noMember) return 'timeout';
-  const isLost = leader === own ? !hasQuorum(startedMs, inputs) : !isConnected(leader, startedMs, inputs);
+  const isLost = leader === localId ? !reachesQuorum(startedMs, inputs) : !isConnected(leader, startedMs, inputs);
   return isLost ? 'timeoutConnectionLost' : 'timeout';
 }
 
 /** Whether a majority of all members has been connected since `sinceMs`. As in etcd, learners count too. */
-export function hasQuorum(sinceMs: number, inputs: Pick<TimeoutInputs, 'own' | 'members' | 'peers'>): boolean {
+export function reachesQuorum(sinceMs: number, inputs: Pick<TimeoutInputs, 'localId' | 'members' | 'peers'>): boolean {
   const all = inputs.members.list();
-  const connected = all.filter(({ id }) => id === inputs.own || isConnected(id, sinceMs, inputs)).length;
+  const connected = all.filter(({ id }) => id === inputs.localId || isConnected(id, sinceMs, inputs)).length;
   return connected >= Math.floor(all.length / 2) + 1;
 }
 

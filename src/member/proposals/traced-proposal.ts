@@ -1,6 +1,6 @@
 /**
- * Traces the proposal of a traced call: when it went to raft, and when its outcome came back. The difference is what
- * consensus and the disks took.
+ * Traces the proposal of a traced call: when it went to raft, and when its outcome came back. The interval is the
+ * latency of consensus and disk writes.
  */
 import type { Outcome } from '../../apply/outcome.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
@@ -8,7 +8,7 @@ import type { Span } from '../../wire/traces/span.js';
 import type { ProposalWaiter, RequestContext } from '../ports/member-api.js';
 
 export class TracedProposal implements ProposalWaiter {
-  /** `span` is the span of the request. Without one, its events belong to the call. */
+  /** `span` covers this request. If it is undefined, the events are recorded on `callSpan`. */
   constructor(
     private readonly waiter: ProposalWaiter,
     private readonly callSpan: Span,
@@ -20,7 +20,7 @@ export class TracedProposal implements ProposalWaiter {
   }
 
   /** Called once the request has been admitted. */
-  sent(): void {
+  onSent(): void {
     (this.span ?? this.callSpan).event('Send raft proposal');
   }
 

@@ -3,7 +3,7 @@ import type { ErrorName } from '../../wire/errors.js';
 import type { ReadWaiter } from '../ports/member-api.js';
 
 /** Source: etcd `applyTimeout`. */
-const waitMs = 1000;
+const timeoutMs = 1000;
 
 /** How far a member has committed and applied its log. */
 export interface LogProgress {
@@ -30,7 +30,7 @@ export class AppliedWaits {
   whenApplied(waiter: Omit<ReadWaiter, 'context'>): void {
     const { committed, applied } = this.#progress;
     if (applied >= committed) waiter.confirmed();
-    else this.#waiting.push({ index: committed, untilMs: this.#progress.nowMs() + waitMs, waiter });
+    else this.#waiting.push({ index: committed, untilMs: this.#progress.nowMs() + timeoutMs, waiter });
   }
 
   /** Confirms or fails the waiters that are done. Called after entries were applied, and regularly for the timeouts. */

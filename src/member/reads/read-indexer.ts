@@ -31,7 +31,7 @@ export class ReadIndexer {
     this.#deps = deps;
   }
 
-  /** `isCurrent`: this member needs no round to know that its state is current. */
+  /** Queues a read for the next round, or confirms it at once if the local state is known to be current. */
   add(waiter: ReadWaiter, isCurrent: boolean): void {
     if (isCurrent) confirmRead(waiter, this.#deps.nowMs());
     else this.#reads.add(waiter, this.#deps.nowMs());
@@ -41,7 +41,7 @@ export class ReadIndexer {
     return this.#reads.count;
   }
 
-  /** Whether reads wait although no round is in flight. */
+  /** Whether a round should start: reads are queued, and no round is in flight. */
   get isDue(): boolean {
     return this.#reads.hasQueued && !this.#reads.hasPendingRound;
   }

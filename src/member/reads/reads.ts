@@ -15,13 +15,13 @@ import { type ReadWaiter, rejectIfStale } from '../ports/member-api.js';
 const overlapAfterMs = 20;
 /** A read index request without a response is retried after this long. Source: etcd `readIndexRetryTime`. */
 export const retryMs = 500;
-/** A member may take long to catch up. But on a stalled disk, reads must not pile up for ever. */
+/** How long a read waits for its index to be applied. Allows a slow catch-up, but bounds reads on a stalled disk. */
 const applyWaitMsMax = 60_000;
 
 interface Round {
   readonly waiters: ReadWaiter[];
   readonly startedMs: number;
-  /** What this member knew to be committed then. */
+  /** This member's commit index when the round started. */
   readonly committed: number;
   /** The index that must be applied before the round's reads are served. Undefined until raft returns it. */
   index: number | undefined;
@@ -35,7 +35,7 @@ export class Reads {
   #queued: ReadWaiter[] = [];
   /** When the first queued read arrived. */
   #queuedSinceMs = 0;
-  /** In the order of their start. */
+  /** The started rounds, oldest first. */
   #rounds: Round[] = [];
   /** The pending read index requests, oldest first. Each covers its newest round and all rounds before it. */
   #requests: { readonly id: number; readonly newest: Round }[] = [];
@@ -66,8 +66,8 @@ export class Reads {
 
   mayStartRound(nowMs: number): boolean {
     if (this.#queued.length === 0) return false;
-    const before = this.#newestPending;
-    return before === undefined || nowMs - before.startedMs >= overlapAfterMs;
+    const previous = this.#newestPending;
+    return previous === undefined || nowMs - previous.startedMs >= overlapAfterMs;
   }
 
   /** Turns the queued reads into a round. `id` identifies the request to raft. */
@@ -93,7 +93,7 @@ export class Reads {
   resolve(id: number, index: number): boolean {
     const at = this.#requests.findIndex((request) => request.id === id);
     const request = this.#requests[at];
-    // Only a leader with another history can have committed less.
+    // An index below the round's commit index can only come from a leader with a divergent history.
     if (request === undefined || index < request.newest.committed) return false;
     const rest = this.#requests.slice(at + 1);
     this.#requests = rest.filter(({ newest }) => newest !== request.newest);
@@ -122,8 +122,7 @@ export class Reads {
   expire(nowMs: number, timeoutMs: number): number {
     let expired = 0;
     this.#fail((round) => round.index !== undefined && nowMs - round.startedMs >= applyWaitMsMax, 'timeout');
-    // Without a leader, no round starts. Reads that arrived after the first one time out slightly early, together with
-    // it.
+    // Queued reads get no round without a leader. They all time out with the oldest one, so some expire early.
     if (this.#queued.length > 0 && nowMs - this.#queuedSinceMs >= timeoutMs) {
       const waiters = this.#queued;
       this.#queued = [];
@@ -142,10 +141,10 @@ export class Reads {
     for (const waiter of queued) waiter.failed(error);
   }
 
-  #fail(which: (round: Round) => boolean, error: ErrorName): number {
-    const failed = this.#rounds.filter(which);
+  #fail(predicate: (round: Round) => boolean, error: ErrorName): number {
+    const failed = this.#rounds.filter(predicate);
     if (failed.length === 0) return 0;
-    this.#rounds = this.#rounds.filter((round) => !which(round));
+    this.#rounds = this.#rounds.filter((round) => !predicate(round));
     this.#requests = this.#requests.filter(({ newest }) => this.#rounds.includes(newest));
     for (const { waiters } of failed) for (const waiter of waiters) waiter.failed(error);
     return failed.length;

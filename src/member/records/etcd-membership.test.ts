@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { uint64Bytes, utf8 } from '../../base/bytes.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import { encodeContext, encodeMember, type Member } from '../../cluster/member.js';
-import { snapshotImage } from '../../cluster/snapshot-image.js';
+import { encodeSnapshotImage } from '../../cluster/snapshot-image.js';
 import { MembershipStore } from '../../cluster/store.js';
 import { appliedKey, buckets, confStateKey, storageVersionKey } from '../../mvcc/buckets.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
@@ -34,7 +34,7 @@ function database(members: readonly Member[], voters: readonly bigint[], version
 function imageOf(members: readonly Member[]) {
   const store = new MembershipStore(9);
   for (const each of members) store.load(buckets.members, idToHex(each.id), encodeMember(each));
-  return snapshotImage(store);
+  return encodeSnapshotImage(store);
 }
 
 function found(values: MemoryValues) {
@@ -50,14 +50,14 @@ for (const version of [undefined, '3.5.0'])
     const context = encodeContext({ member: member(2n), isPromote: true });
     const promotion = encodeConfChange({ id: 0n, type: confChangeType.addNode, nodeId: 2n as MemberId, context });
     const image = imageOf([member(1n), member(2n, true), member(3n, true)]);
-    reconcileMembers(values, { image, entries: [{ ...promotion, term: 2, index: 8 }] });
+    reconcileMembers(values, { snapData: image, entries: [{ ...promotion, term: 2, index: 8 }] });
     deepEqual(found(values), { members: [member(1n), member(2n), member(3n, true)], voters: [1n, 2n], learners: [3n] });
   });
 
 test('a founder that has never started keeps its name, which only the database has', () => {
   const members = [member(1n), { ...member(2n), clientUrls: [] }];
   const values = database(members, [1n, 2n]);
-  reconcileMembers(values, { image: imageOf(members), entries: [] });
+  reconcileMembers(values, { snapData: imageOf(members), entries: [] });
   deepEqual(found(values).members, members);
 });
 
@@ -74,7 +74,7 @@ test('of two additions of one learner, the one that the database has counts', ()
   for (const real of [3n, 4n]) {
     const values = database([member(1n), member(real, true)], [1n]);
     values.setRecord(buckets.meta, appliedKey, uint64Bytes(9));
-    reconcileMembers(values, { image: imageOf([member(1n)]), entries: [change(8, 3n), change(9, 4n)] });
+    reconcileMembers(values, { snapData: imageOf([member(1n)]), entries: [change(8, 3n), change(9, 4n)] });
     deepEqual(found(values).learners, [real]);
   }
 });
@@ -82,7 +82,7 @@ test('of two additions of one learner, the one that the database has counts', ()
 test('a voter that got the id of a refused learner stays a voter', () => {
   const values = database([member(1n), member(3n)], [1n, 3n]);
   reconcileMembers(values, {
-    image: imageOf([member(1n)]),
+    snapData: imageOf([member(1n)]),
     entries: [change(8, 3n), change(9, 3n, confChangeType.addNode)],
   });
   deepEqual(found(values).voters, [1n, 3n]);
@@ -98,7 +98,7 @@ test('without a database, an addition counts until the log shows that a later on
 
 test('later versions have them in the database, except for promotions', () => {
   const values = database([member(1n), member(2n, true), member(4n)], [7n], '3.6.0');
-  reconcileMembers(values, { image: imageOf([member(1n), member(2n), member(3n)]), entries: [] });
+  reconcileMembers(values, { snapData: imageOf([member(1n), member(2n), member(3n)]), entries: [] });
   deepEqual(found(values), { members: [member(1n), member(2n), member(4n)], voters: [1n, 2n, 4n], learners: [] });
 });
 

@@ -43,10 +43,10 @@ import { type ConfChange, type ConfState, confChangeType, type Entry, entryType 
 import { decodeConfState, encodeConfState } from './conf-state-record.js';
 import { loadMembers } from './recorded-members.js';
 
-/** What a Go etcd has beside its database. */
+/** The snapshot and log entries in a Go etcd's data directory. */
 export interface EtcdHistory {
-  /** The data of the `.snap` file that `entries` follow. Undefined if that is lost, and `fresh` if they are the first. */
-  readonly image: Bytes | 'fresh' | undefined;
+  /** The data of the `.snap` file before `entries`: undefined if it is lost, `fresh` if the log starts at entry 1. */
+  readonly snapData: Bytes | 'fresh' | undefined;
   readonly entries: readonly Entry[];
 }
 
@@ -54,17 +54,17 @@ export interface EtcdHistory {
 export function reconcileMembers(values: ValueStore, history: EtcdHistory): void {
   const replayed = replayedMembers({ ...history, entries: withoutRejectedLearners(history.entries, values) });
   const version = values.getRecord(buckets.meta, storageVersionKey);
-  const isOld = version === undefined || text(version).startsWith('3.5.');
-  if (replayed !== undefined && isOld) replaceMembers(values, replayed);
+  const isEtcd35 = version === undefined || text(version).startsWith('3.5.');
+  if (replayed !== undefined && isEtcd35) replaceMembers(values, replayed);
   else promote(values, replayed === undefined ? [] : confStateOf(replayed.list()).voters);
   recordConfState(values);
 }
 
 /** Whether an old etcd has stored keys or users of the v2 API, or may have. */
-export function hasOldClientData({ image, entries }: EtcdHistory): boolean {
-  if (image instanceof Uint8Array && readOldStore(image)?.hasClientData === true) return true;
+export function hasV2ClientData({ snapData, entries }: EtcdHistory): boolean {
+  if (snapData instanceof Uint8Array && readOldStore(snapData)?.hasClientData === true) return true;
   return entries.some((entry) => {
-    const request = oldRequestIn(requestIn(entry));
+    const request = decodeV2RequestIn(requestIn(entry));
     return request !== undefined && changesClientData(request);
   });
 }
@@ -77,7 +77,7 @@ export function validateConfState(members: readonly Member[], recorded: ConfStat
   return ofRaft === ofMembers ? undefined : `raft has ${ofRaft}, but the members are ${ofMembers}`;
 }
 
-/** Repairs what earlier conversions have copied from a Go etcd unchecked. Returns what was wrong, if anything. */
+/** Repairs a stale `confState` that an earlier conversion copied from a Go etcd. Returns the mismatch, if any. */
 export function repairConfState(values: ValueStore): string | undefined {
   const stored = values.getRecord(buckets.meta, confStateKey);
   const members = recordedMembers(values);
@@ -117,9 +117,9 @@ function recordMember(values: ValueStore, member: Member): void {
   values.setRecord(buckets.members, utf8(idToHex(member.id)), encodeMember(member));
 }
 
-/** A store without a version is that of a restore. The backup's version then stays. */
+/** Overwrites the member records from `store`. A restored store has no version, so the backup's is kept. */
 function replaceMembers(values: ValueStore, store: MembershipStore): void {
-  // A `.snap` file has a founder's name only once that member has started.
+  // Keep the recorded names, because a `.snap` file lacks an initial member's name until it has started.
   const names = new Map(recordedMembers(values).map(({ id, name }) => [id, name]));
   for (const bucket of [buckets.members, buckets.membersRemoved]) {
     const keys: Bytes[] = [];
@@ -133,17 +133,17 @@ function replaceMembers(values: ValueStore, store: MembershipStore): void {
 }
 
 /** The members as etcd 3.5 would find them at a start. Undefined if they are unknown. */
-function replayedMembers({ image, entries }: EtcdHistory): MembershipStore | undefined {
-  if (image === undefined) return undefined;
-  const store = image === 'fresh' ? new MembershipStore(Number.POSITIVE_INFINITY) : readOldStore(image)?.members;
-  if (store === undefined || (image !== 'fresh' && store.list().length === 0)) return undefined;
+function replayedMembers({ snapData, entries }: EtcdHistory): MembershipStore | undefined {
+  if (snapData === undefined) return undefined;
+  const store = snapData === 'fresh' ? new MembershipStore(Number.POSITIVE_INFINITY) : readOldStore(snapData)?.members;
+  if (store === undefined || (snapData !== 'fresh' && store.list().length === 0)) return undefined;
   replayMembers(store, entries);
   return store;
 }
 
 /**
- * Empties the entries whose learner `--max-learners` has rejected. etcd logs them like any other, and a tool that reads
- * the log does not know the limit of that time. Nobody learns the id of a rejected learner, so it leaves no trace.
+ * Replaces with no-ops the add-learner entries that `--max-learners` rejected. etcd logs them too, and the limit at
+ * that time is unknown. They are recognized by the learner's id, which is never returned and so appears nowhere else.
  */
 export function withoutRejectedLearners(entries: readonly Entry[], values: ValueStore): readonly Entry[] {
   const changes = entries.flatMap((entry) => {
@@ -151,7 +151,7 @@ export function withoutRejectedLearners(entries: readonly Entry[], values: Value
     return change === undefined ? [] : { ...change, entry };
   });
   if (!changes.some(({ type }) => type === confChangeType.addLearnerNode)) return entries;
-  // This store takes every change, only to see which members publish their names.
+  // Apply every change without validation, only to find out which members published their names.
   const seen = new MembershipStore(Number.POSITIVE_INFINITY);
   for (const change of changes) seen.apply(change);
   for (const entry of entries) replayRequest(seen, requestIn(entry));
@@ -164,13 +164,13 @@ export function withoutRejectedLearners(entries: readonly Entry[], values: Value
   const { voters } = confStateOf(recordedMembers(values));
   const rejected = changes.filter((change, at) => {
     if (change.type !== confChangeType.addLearnerNode) return false;
-    // Within one second, a URL gets the same id, so the trace may be that of a voter which was added instead.
+    // Ids derive from the URL and the time in seconds, so a voter that was added instead may have the same id.
     const next = changes
       .slice(at + 1)
       .filter(({ nodeId, type }) => nodeId === change.nodeId && type === confChangeType.addNode);
     if (next.length > 0 && next.every((each) => urlsOf(each).length > 0) && voters.includes(change.nodeId)) return true;
     if (hasTrace(change.nodeId)) return false;
-    // Unapplied entries leave no trace. For those, the proof is that a later member with the same URL has started.
+    // An unapplied entry counts as rejected only if a later member with the same URL has started.
     const isRepeated = (later: ConfChange) =>
       urlsOf(later).some((url) => urlsOf(change).includes(url)) &&
       (seen.isRemoved(later.nodeId) || Boolean(seen.member(later.nodeId)?.name));
@@ -201,8 +201,8 @@ export function applyChange(members: MembershipStore, entry: Entry): ConfChange 
 }
 
 function replayRequest(store: MembershipStore, request: InternalRaftRequest | undefined): void {
-  const old = oldRequestIn(request);
-  if (old !== undefined) applyOldRequest(old, store);
+  const v2Request = decodeV2RequestIn(request);
+  if (v2Request !== undefined) applyOldRequest(v2Request, store);
   else if (request?.field === requestField.clusterVersionSet) {
     store.setVersion(fromBinary(ClusterVersionSetRequestSchema, bodyOf(request)).ver);
   } else if (request?.field === requestField.clusterMemberAttrSet) {
@@ -222,7 +222,7 @@ export function requestIn({ type, data }: Entry): InternalRaftRequest | undefine
   return request.decode(data, 0, data.length) === decodeFailure.none ? request : undefined;
 }
 
-export function oldRequestIn(request: InternalRaftRequest | undefined): V2Request | undefined {
+export function decodeV2RequestIn(request: InternalRaftRequest | undefined): V2Request | undefined {
   const decoded = request?.field === v2Field ? decodeV2Request(request.bytes, request.start, request.end) : undefined;
   return decoded?.isFromEtcd === true ? decoded : undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * The task of a member whose history conflicts with a peer's. The member takes no part in raft, but proposes the
- * CORRUPT alarm to the others, so that they stop building on a history that may lack acknowledged writes. A read
+ * Raises an alarm when this member's history conflicts with a peer's. The member takes no part in raft, but proposes
+ * the CORRUPT alarm to the others, so that they stop building on a history that may lack acknowledged writes. A read
  * replica only halts, because it must never stop the voters.
  */
 import { create, toBinary } from '@bufbuild/protobuf';
@@ -23,13 +23,13 @@ export class ConflictAlarm {
   readonly #conflict: Conflict;
   readonly #deps: RebuildDeps;
   readonly #isReplica: boolean;
-  #nextMs = 0;
+  #nextSurveyMs = 0;
   #warnAtMs = 0;
-  #surveys = 0;
+  #surveyCount = 0;
   #isStopped = false;
 
   constructor(conflict: Conflict, deps: RebuildDeps, readReplica = false) {
-    const own = deps.directory.identity?.members.find(({ id }) => id === deps.repairPeers.own.memberId);
+    const own = deps.directory.identity?.members.find(({ id }) => id === deps.repairPeers.identity.memberId);
     this.#isReplica = readReplica && own?.isLearner !== false;
     this.#conflict = conflict;
     this.#deps = deps;
@@ -37,7 +37,7 @@ export class ConflictAlarm {
   }
 
   tick(): void {
-    const { directory, repairPeers: contacts, log, electionMs } = this.#deps;
+    const { directory, repairPeers, log, electionMs } = this.#deps;
     const { error, mark } = this.#conflict;
     const nowMs = directory.options.nowMs();
     if (nowMs >= this.#warnAtMs) {
@@ -45,11 +45,11 @@ export class ConflictAlarm {
       const fields = { error, 'commit-index': mark.index, revision: mark.revision, 'what-to-do': conflictAdvice };
       log.error('the history of this member conflicts with that of another; it does not serve', fields);
     }
-    if (nowMs < this.#nextMs) return;
-    this.#nextMs = Number.POSITIVE_INFINITY;
-    contacts.survey(mark, (survey) => {
-      // A Go member does not say whether it has the alarm, so it gets a proposal each time.
-      this.#nextMs = directory.options.nowMs() + Math.min(++this.#surveys * electionMs, warnIntervalMs);
+    if (nowMs < this.#nextSurveyMs) return;
+    this.#nextSurveyMs = Number.POSITIVE_INFINITY;
+    repairPeers.survey(mark, (survey) => {
+      // Back off, because a Go member does not report its alarms, and so gets a proposal after every survey.
+      this.#nextSurveyMs = directory.options.nowMs() + Math.min(++this.#surveyCount * electionMs, warnIntervalMs);
       if (!this.#isStopped) this.#onSurvey(survey);
     });
   }
@@ -66,20 +66,20 @@ export class ConflictAlarm {
       return report({ kind: 'historyConfirmed' });
     }
     if (this.#isReplica || results.some(({ isCorrupt }) => isCorrupt)) return;
-    // A follower passes the proposal on.
+    // Followers forward the proposal to their leader.
     for (const [id, { state, history }] of survey)
       if (state.kind === 'etcd' || (state.kind === 'intact' && history !== 'same')) this.#propose(id);
   }
 
   #propose(to: MemberId): void {
-    const { repairPeers: contacts, log } = this.#deps;
-    const { memberId } = contacts.own;
+    const { repairPeers, log } = this.#deps;
+    const { memberId } = repairPeers.identity;
     const alarm = { memberID: memberId, action: AlarmAction.ACTIVATE, alarm: AlarmType.CORRUPT };
-    // Request ids begin with the member's id, so nobody waits for this one.
+    // The request id has this member's prefix, so it cannot match a waiter on another member.
     const header = { ID: BigInt.asUintN(64, memberId << 48n) | 1n };
     const data = toBinary(InternalRaftRequestSchema, create(InternalRaftRequestSchema, { header, alarm }));
     const entries = [{ type: entryType.normal, term: 0, index: 0, data }];
     log.debug('raising the CORRUPT alarm', { 'member-id': idToHex(memberId), through: idToHex(to) });
-    contacts.connection.send(to, { ...newMessage(messageType.prop, to), from: memberId, entries });
+    repairPeers.connection.send(to, { ...newMessage(messageType.prop, to), from: memberId, entries });
   }
 }

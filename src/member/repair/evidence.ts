@@ -11,21 +11,21 @@ import type { RepairPeers } from './repair-peers.js';
 import { compareRevisions, type FetchRevisions, type Row, successorOf } from './revisions.js';
 import type { Survey } from './survey.js';
 
-/** Asks peers for their hashes at one revision. The result has those that cover the same history. */
+/** Asks peers for their hashes at one revision. Returns only the hashes that are comparable. */
 export function gatherHashes(
   repairPeers: RepairPeers,
   survey: Survey,
   { ids, mark }: { readonly ids: readonly MemberId[]; readonly mark: HistoryMark },
   done: (hashes: ReadonlyMap<MemberId, number>) => void,
 ): void {
-  const { own, members, connection, hashTimeoutMs: timeoutMs } = repairPeers;
+  const { identity: own, members, connection, hashTimeoutMs: timeoutMs } = repairPeers;
   const targets = { list: () => members.filter(({ id }) => ids.includes(id)) };
   const deps = { ...own, members: targets, peers: connection, log: silentLogger, requestTimeoutMs: timeoutMs };
   const known = ids.flatMap((id) => {
     const state = survey.get(id)?.state;
     return state?.kind === 'intact' && state.revision > 0 ? [{ id, ...state }] : [];
   });
-  // A hash at the lowest revision would not show that a member has created fewer revisions from the same entries.
+  // Find peers that created fewer revisions from the same entries. A hash at the lowest revision would miss that.
   const diverged = known.filter((one) =>
     known.some((other) => one.applied >= other.applied && one.revision < other.revision),
   );
@@ -46,8 +46,8 @@ export function gatherHashes(
     const [lowest, target] = [lowestOf(newest), lowestOf(ofVoters.length > 0 ? ofVoters : newest)];
     if (new Set(newest.map(({ revision }) => revision)).size <= 1) return finish(newest);
     if (lowest === target) return fetchAt(target, finish);
-    // A learner may lag for long, and its revision alone would hide what has gone wrong among the voters since.
-    fetchAt(lowest, (early) => fetchAt(target, (late) => finish(withLagging(early, late, isLearner))));
+    // Hash at the voters' revision too, because a lagging learner's revision would hide their later divergence.
+    fetchAt(lowest, (early) => fetchAt(target, (late) => finish(addLaggingLearners(early, late, isLearner))));
   });
 }
 
@@ -56,8 +56,8 @@ type PeerHashAt = { readonly id: MemberId; readonly revision: number; readonly h
 const lowestOf = (hashes: readonly PeerHashAt[]): number =>
   Math.max(1, Math.min(...hashes.map(({ revision }) => revision)));
 
-/** Adds the learners that have only an early hash. Each gets the late hash of the peers that it agreed with, or none if those differ. */
-export function withLagging(
+/** Adds lagging learners to `late`, each with the late hash of the peers it matched early, if those peers agree. */
+export function addLaggingLearners(
   early: readonly PeerHashAt[],
   late: readonly PeerHashAt[],
   isLearner: (id: MemberId) => boolean,

@@ -3,7 +3,7 @@
 import type { Bytes } from '../../base/bytes.js';
 import { silentLogger } from '../../base/logger.js';
 import { type Disk, DiskFailure } from '../../wire/wal/disk.js';
-import { damageAdvice, type OpenOptions, type OpenWal, openWalAt } from '../../wire/wal/open.js';
+import { damageAdvice, type OpenedWal, type OpenOptions, openWalAt } from '../../wire/wal/open.js';
 import type { PayloadLimits } from '../../wire/wal/replay.js';
 import { SnapDirectory } from '../../wire/wal/snap-directory.js';
 import type { RepairDirectory } from '../damage/directory.js';
@@ -14,14 +14,14 @@ import type { RevisionRange, Revisions, Row } from './revisions.js';
 
 const payloadBytesMax = 8 << 20;
 
-/** A replacement for a damaged block. `isProven`: the block's intact remains confirm that these were its bytes. */
+/** A replacement for a damaged block. `isProven`: the block's undamaged parts confirm these bytes. */
 export type BlockCandidate = { readonly bytes: Bytes; readonly isProven: boolean };
 
 export interface DamagedBlock {
   readonly range: RevisionRange;
   /** Rebuilds the block from a peer's revisions. Returns undefined if they do not fit. */
   candidateFrom(revisions: Revisions): BlockCandidate | undefined;
-  /** Overwrites the block durably, after it has kept a copy. Returns false if the disk does not allow that. */
+  /** Backs up the block, then overwrites it durably. Returns false on a disk error. */
   rewrite(bytes: Bytes): boolean;
 }
 
@@ -29,9 +29,9 @@ export interface ExaminedValues {
   readonly damage: Damage | undefined;
   /** The blocks to rewrite. Empty if anything else is damaged too. */
   readonly damagedBlocks: readonly DamagedBlock[];
-  /** The index of the last commit. 0 without a catalog. */
+  /** The applied index at the value store's last commit. 0 without a catalog. */
   readonly applied: number;
-  /** The last compaction that has dropped all its rows. 0 without a catalog. */
+  /** The revision of the last finished compaction. 0 without a catalog. */
   readonly compacted: number;
   /** The first row of the newest revision that can be read. */
   readonly newest: Row | undefined;
@@ -40,7 +40,7 @@ export interface ExaminedValues {
   pages(): Iterator<readonly Row[]>;
 }
 
-export interface StoppedFiles {
+export interface OfflineFiles {
   /** Bypasses the page cache, and ignores all writes. */
   readonly uncachedDisk: Disk;
   /** `reported` is the damage that halted the member. */
@@ -53,10 +53,10 @@ export interface Examination {
   readonly damage: Damage | undefined;
   readonly values: ExaminedValues;
   /** Undefined if the log is damaged. Most entries may lack their data. */
-  readonly wal: OpenWal | undefined;
+  readonly wal: OpenedWal | undefined;
   readonly mark: HistoryMark;
   /** Reads the log again, with the data of the entries after `index`. */
-  readLogAfter(index: number): OpenWal | Damage;
+  readLogAfter(index: number): OpenedWal | Damage;
 }
 
 /** Whether `cause` is a failed read, such as from a bad sector, which counts as damage. */
@@ -64,7 +64,7 @@ export const isUnreadable = (cause: unknown): cause is DiskFailure =>
   cause instanceof DiskFailure && cause.code === 'EIO' && cause.message.endsWith('read');
 
 export function examine(
-  { directory, files }: { readonly directory: RepairDirectory; readonly files: StoppedFiles },
+  { directory, files }: { readonly directory: RepairDirectory; readonly files: OfflineFiles },
   reported: Damage,
   done: (examination: Examination) => void,
 ): void {
@@ -73,7 +73,7 @@ export function examine(
       readLog({ ...directory.options, disk: files.uncachedDisk }, { applied: values.applied, payloads });
     const log = read({ applied: Number.POSITIVE_INFINITY, appliedBytesMax: payloadBytesMax });
     const [wal, damage] = 'cause' in log ? [undefined, log] : [log, values.damage];
-    // Data that is known to differ says nothing about the history.
+    // After a hash mismatch, the values are unreliable, so they are left out of the history mark.
     const newest = reported.cause === 'hash' ? undefined : values.newest;
     const mark = {
       ...markOfFiles(wal, { applied: values.applied, newest }),
@@ -84,7 +84,7 @@ export function examine(
 }
 
 export function markOfFiles(
-  wal: Pick<OpenWal, 'snapshot' | 'entries' | 'hardState'> | undefined,
+  wal: Pick<OpenedWal, 'snapshot' | 'entries' | 'hardState'> | undefined,
   { applied, newest }: Pick<ExaminedValues, 'applied' | 'newest'>,
 ): Omit<HistoryMark, 'currentTerm'> {
   const index = Math.max(applied, wal?.hardState.commit ?? 0, wal?.snapshot.index ?? 0);
@@ -100,7 +100,7 @@ export function markOfFiles(
   };
 }
 
-function readLog(files: MemberFiles, options: Pick<OpenOptions, 'applied' | 'payloads'>): OpenWal | Damage {
+function readLog(files: MemberFiles, options: Pick<OpenOptions, 'applied' | 'payloads'>): OpenedWal | Damage {
   const { disk, checksum, logFolder: directory, segmentBytes } = files;
   try {
     const newest = new SnapDirectory(disk, snapFolderIn(files), checksum, silentLogger).newest()?.metadata;

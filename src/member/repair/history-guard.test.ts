@@ -30,7 +30,7 @@ for (const [history, outcome] of [
         report: ({ kind }: { kind: string }) => outcomes.push(kind),
       } as never,
       directory: { recordCopy() {} } as never,
-      hasDiffered: () => false,
+      hadHashMismatch: () => false,
     });
     assembled.inbox.received = (message) => void (guard.admits(message) && outcomes.push('accepted'));
     const respond = (match: HistoryMatch) => {

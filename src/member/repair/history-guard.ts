@@ -1,7 +1,7 @@
 /**
  * Prevents a leader with a different history from changing this member, or from confirming its reads. Each message is
- * checked against the committed entries, and the leader is asked whether it has the last of them: when it is new, when
- * it reconnects, and before each snapshot. If it cannot tell, the snapshot itself is compared.
+ * checked against the committed entries, and the leader is asked whether it has the last committed entry: after an
+ * election, after a reconnect, and before each snapshot. If it cannot tell, the snapshot itself is compared.
  *
  * Invariant: raft accepts a snapshot only if its database has been stored.
  */
@@ -11,7 +11,7 @@ import type { Store } from '../../mvcc/store.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import type { RepairDirectory } from '../damage/directory.js';
-import { contradictionIn, type HistoryMark, historyMarkOf, type LocalHistory } from '../damage/history.js';
+import { findContradiction, type HistoryMark, historyMarkOf, type LocalHistory } from '../damage/history.js';
 import type { ErrorBoundary } from '../lifecycle/error-boundary.js';
 import type { Inbox } from '../local/inbox.js';
 import type { LocalMember } from '../local/local-member.js';
@@ -33,8 +33,8 @@ export interface HistoryGuardDeps {
   readonly world: Pick<World, 'peers' | 'sampleReceived' | 'hasReceived'>;
   readonly boundary: ErrorBoundary;
   readonly directory: RepairDirectory | undefined;
-  /** Data that a quorum has found to differ says nothing about the history. */
-  hasDiffered(): boolean;
+  /** Whether this member's hash differed from a quorum's. If so, its values are not used in history checks. */
+  hadHashMismatch(): boolean;
 }
 
 export function localHistory(deps: Pick<HistoryGuardDeps, 'member' | 'node' | 'store' | 'mode'>): LocalHistory {
@@ -51,7 +51,7 @@ interface HistoryCheck {
   readonly mark: HistoryMark;
   readonly sinceMs: number;
   isInFlight: boolean;
-  /** A snapshot would replace all that could be compared, so it is held until the response arrives. */
+  /** A snapshot message that waits for the response, because installing it would erase the history to compare. */
   held: Message | undefined;
 }
 
@@ -71,27 +71,27 @@ export class HistoryGuard {
     return this.#check?.held?.snapshot?.metadata.index;
   }
 
-  /** Whether raft may see a well-formed message now. */
+  /** Returns whether to pass a validated message to raft. May start a history check, or report a conflict. */
   admits(message: Message): boolean {
     const { type, term, from } = message;
     const { raft } = this.#deps.node;
     const { log } = raft;
     if (term < raft.term) return true;
-    // A leader confirms reads at an entry of its own term. The read is retried once this member has one.
+    // Drop a read index that is already committed here, unless an entry of the leader's term is too. The read retries.
     if (type === messageType.readIndexResp)
       return message.index > log.committed || log.termOrZero(log.committed) === term;
     if (type !== messageType.app && type !== messageType.heartbeat && type !== messageType.snap) return true;
     if (this.#term !== term || this.#leader !== from) this.#startCheck(from, term);
-    // A term has one leader in each history. A response would confirm the other's reads.
+    // A second leader in one term has a divergent history. Ignore it, because a response would confirm its reads.
     if (term === raft.term && raft.lead !== noMember && raft.lead !== from) return false;
     if (type === messageType.heartbeat) return true;
-    const index = contradictionIn(message, log);
+    const index = findContradiction(message, log);
     if (index !== undefined) {
       const error = `entry ${index} of leader ${idToHex(from)} contradicts what this member has committed`;
       this.#report(error, this.#mark());
       return false;
     }
-    // Raft would reject an append that follows the held snapshot, and the leader would send the database again.
+    // Drop appends while a snapshot is held. Raft would reject them, and the leader would resend the database.
     return type === messageType.snap ? this.#admitsSnapshot(message) : this.#check?.held === undefined;
   }
 
@@ -119,7 +119,7 @@ export class HistoryGuard {
 
   tick(): void {
     const isConnected = this.#deps.world.peers.activeSinceMs(this.#leader) !== undefined;
-    // The leader may come back with another disk, and lead the same term again.
+    // Recheck after a disconnect, because the leader may return with another disk and lead the same term again.
     if (this.#wasConnected && !isConnected) this.#term = 0;
     this.#wasConnected = isConnected;
     if (this.#check?.isInFlight === false) this.#send(this.#check);
@@ -148,13 +148,13 @@ export class HistoryGuard {
     });
   }
 
-  /** A snapshot that cannot be read is dropped, and the leader sends another. */
+  /** Whether the snapshot extends this member's history. False if it is unreadable, so the leader sends another. */
   #continuesHistory({ snapshot, from, term }: Message): boolean {
     const { world, node, store, mode } = this.#deps;
     const { raft } = node;
     const index = snapshot?.metadata.index ?? 0;
     // Another snapshot's restore may have begun while this one was held.
-    if (mode.current === 'restoring' || this.#deps.hasDiffered() || term < raft.term || index <= raft.log.committed)
+    if (mode.current === 'restoring' || this.#deps.hadHashMismatch() || term < raft.term || index <= raft.log.committed)
       return true;
     const sample = world.sampleReceived?.(index, store.revision);
     const revision = sample && contradictedRevision(sample, store);
@@ -166,7 +166,7 @@ export class HistoryGuard {
 
   #mark(): HistoryMark {
     const own = localHistory(this.#deps);
-    return historyMarkOf(this.#deps.hasDiffered() ? { ...own, store: undefined } : own);
+    return historyMarkOf(this.#deps.hadHashMismatch() ? { ...own, store: undefined } : own);
   }
 
   #report(error: string, mark: HistoryMark): void {

@@ -33,7 +33,14 @@ function clusterOf(others: readonly Peer[]) {
 /** Supplies the evidence that the plan asks for. Returns the sources of a database, or the kind of the plan. */
 function planOf(logStart: number | undefined, others: readonly Peer[], more: Partial<PlanInputs> = {}): string {
   const cluster = clusterOf(others);
-  const plan = planRepair({ ...cluster, logStart, applied: 60, damagedBlocks: 0, differs: false, ...more });
+  const plan = planRepair({
+    ...cluster,
+    logStartIndex: logStart,
+    applied: 60,
+    damagedBlockCount: 0,
+    hashDiffers: false,
+    ...more,
+  });
   const peers = 'peers' in plan ? plan.peers : [];
   const hashes = new Map(peers.map((id) => [id, cluster.survey.get(id)?.hash ?? 0]));
   const agreements = new Map(peers.map((id) => [id, cluster.survey.get(id)?.agreement ?? 'unresponsive']));
@@ -47,9 +54,12 @@ test('values come from a peer that reaches the log, and rather not from the lead
   equal(planOf(101, [intact, intact]), 'wait');
   equal(planOf(50, [unresponsive, unresponsive]), 'wait');
   equal(planOf(0, [unresponsive, unresponsive]), 'replay');
-  equal(planOf(50, [intact, intact], { damagedBlocks: 1 }), 'rewriteBlocks');
-  equal(planOf(50, [intact, intact], { damagedBlocks: 5000 }), '2,3');
-  equal(planOf(50, [{ ...withoutLog, offersRevisions: true }, unresponsive], { damagedBlocks: 5000 }), 'rewriteBlocks');
+  equal(planOf(50, [intact, intact], { damagedBlockCount: 1 }), 'rewriteBlocks');
+  equal(planOf(50, [intact, intact], { damagedBlockCount: 5000 }), '2,3');
+  equal(
+    planOf(50, [{ ...withoutLog, offersRevisions: true }, unresponsive], { damagedBlockCount: 5000 }),
+    'rewriteBlocks',
+  );
 });
 
 test('without a quorum of witnesses, a source must agree with what the member can read', () => {
@@ -66,23 +76,23 @@ test('without a quorum of witnesses, a source must agree with what the member ca
   equal(planOf(50, [intact, { ...intact, isCopy: true, isCorrupt: true }]), 'wait');
   equal(planOf(50, [unresponsive, unrelated]), 'wait');
   equal(planOf(50, [withoutLog, unrelated]), '3');
-  equal(planOf(50, [unresponsive, intact], { differs: true }), 'wait');
+  equal(planOf(50, [unresponsive, intact], { hashDiffers: true }), 'wait');
   const copy = { ...intact, isCopy: true };
-  equal(planOf(50, [intact, copy], { differs: true }), '2,3');
-  equal(planOf(50, [copy, copy], { differs: true }), 'wait');
-  equal(planOf(50, [intact, copy, copy, unresponsive], { differs: true }), 'wait');
+  equal(planOf(50, [intact, copy], { hashDiffers: true }), '2,3');
+  equal(planOf(50, [copy, copy], { hashDiffers: true }), 'wait');
+  equal(planOf(50, [intact, copy, copy, unresponsive], { hashDiffers: true }), 'wait');
 });
 
 test('peers that have compacted the end of the history are compared by their revisions', () => {
   const unsure = (agreement: Agreement): Peer => ({ ...intact, history: 'unknown', agreement });
-  equal(planOf(50, [unsure('forked'), unsure('forked')], { damagedBlocks: 1 }), 'conflict');
+  equal(planOf(50, [unsure('forked'), unsure('forked')], { damagedBlockCount: 1 }), 'conflict');
   equal(planOf(50, [unsure('forked'), unresponsive]), 'wait');
   equal(planOf(50, [unsure('agrees'), unsure('agrees')]), '2,3');
 });
 
 test('among Go members, values come from the own log or from the leader', () => {
   equal(planOf(0, [etcd, unresponsive]), 'replay');
-  equal(planOf(0, [etcd, etcd], { differs: true }), 'startOver');
+  equal(planOf(0, [etcd, etcd], { hashDiffers: true }), 'startOver');
   equal(planOf(50, [etcd, etcd]), 'startOver');
   equal(planOf(50, [etcd, { ...etcd, hash: 8 }]), 'wait');
   equal(planOf(50, [etcd, unresponsive]), 'wait');

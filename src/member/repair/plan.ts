@@ -2,8 +2,8 @@
  * Decides what a member with proven damage does next, from the evidence that it has gathered so far. It prefers to keep
  * as much of its own data as possible, because a copy does not count as independent in hash checks.
  *
- * Rule: data is taken only if a quorum of independent voters has it, or if it agrees with all that the member can still
- * prove. An unresponsive peer is never evidence.
+ * Rule: a peer's data is accepted only if a quorum of independent voters has it, or if it matches all of this member's
+ * readable data. An unresponsive peer is never evidence.
  */
 import { type Bytes, equalBytes } from '../../base/bytes.js';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
@@ -33,20 +33,20 @@ export interface PlanInputs extends Evidence {
   readonly members: readonly Member[];
   readonly survey: Survey;
   /** The index of the snapshot at which the member's log begins. Undefined if the log is damaged. */
-  readonly logStart: number | undefined;
-  /** The index of the last commit of its values. 0 if that is unknown. */
+  readonly logStartIndex: number | undefined;
+  /** The applied index at the value store's last commit. 0 if that is unknown. */
   readonly applied: number;
-  /** How many blocks of the values are damaged. 0 if anything else is. */
-  readonly damagedBlocks: number;
-  /** The member's data differs from a quorum's, so it proves nothing, and replaying the log may reproduce the error. */
-  readonly differs: boolean;
+  /** The number of damaged value blocks. 0 if the damage is not limited to blocks. */
+  readonly damagedBlockCount: number;
+  /** The member's hash differs from a quorum's. Its data is then no evidence, and a replay may repeat the error. */
+  readonly hashDiffers: boolean;
 }
 
 export type RepairPlan =
   /** Rewrites each damaged block for which `chooseBlock` finds bytes among these peers. */
   | { readonly kind: 'rewriteBlocks'; readonly peers: readonly MemberId[] }
   | { readonly kind: 'compareHashes' | 'compareRevisions'; readonly peers: readonly MemberId[] }
-  /** Gets the database of one of these peers, and keeps the log. `isRedundant`: a quorum has all that the old files have. */
+  /** Fetches a source's database, and keeps the log. `isRedundant`: a quorum has all the old files' data. */
   | { readonly kind: 'fetch'; readonly sources: readonly MemberId[]; readonly isRedundant: boolean }
   /** Applies its log again from the first entry. */
   | { readonly kind: 'replay' }
@@ -61,56 +61,59 @@ type Verified = { readonly kind: 'verified'; readonly peers: readonly Peer[]; re
 const rewriteBlocksMax = 1024;
 
 const idsOf = (peers: readonly Peer[]) => peers.map(({ id }) => id);
-const votersIn = (members: readonly Member[]) => members.filter(({ isLearner }) => !isLearner).length;
+const voterCount = (members: readonly Member[]) => members.filter(({ isLearner }) => !isLearner).length;
 const isRunning = ({ state }: Peer) => state.kind === 'intact' || state.kind === 'etcd';
-const leads = ({ state }: SurveyResult) => state.kind === 'intact' && state.isLeader;
+const isLeader = ({ state }: SurveyResult) => state.kind === 'intact' && state.isLeader;
 const wait = (reason: string): RepairPlan => ({ kind: 'wait', reason });
 
-/** Omits learners, which may be distant or far behind, if a quorum of voters can verify and send the data. */
+/** Returns the peers to use. Omits learners, which may be distant or lag, if a quorum of voters can help. */
 function peersOf({ own, members, survey }: PlanInputs): Peer[] {
   const peers = members
     .filter(({ id }) => id !== own)
     .map((member): Peer => ({ ...member, ...(survey.get(member.id) ?? { state: { kind: 'unresponsive' } }) }));
   const canHelp = ({ state, history, isCopy, lacksV2, hasLatentDamage }: Peer) =>
     state.kind === 'intact' && history !== 'behind' && !isCopy && !lacksV2 && !hasLatentDamage;
-  const isEnough = votersIn(peers.filter(canHelp)) >= quorumOf(votersIn(members));
+  const isEnough = voterCount(peers.filter(canHelp)) >= quorumOf(voterCount(members));
   return isEnough ? peers.filter(({ isLearner }) => !isLearner) : peers;
 }
 
 export function planRepair(inputs: PlanInputs): RepairPlan {
-  const { logStart, differs, damagedBlocks, hasTriedBlocks } = inputs;
+  const { logStartIndex, hashDiffers, damagedBlockCount, hasTriedBlocks } = inputs;
   const peers = peersOf(inputs);
   const historyPlan = checkHistory(inputs, peers);
   if (historyPlan !== undefined) return historyPlan;
-  if (logStart === undefined) return planStartOver(inputs, peers);
+  if (logStartIndex === undefined) return planStartOver(inputs, peers);
   const offering = peers.filter(({ offersRevisions }) => offersRevisions);
-  const fullPlan = planValues(inputs, peers, logStart);
-  const hasBlocks = damagedBlocks > 0 && !differs && hasTriedBlocks !== true && offering.length > 0;
-  const rewrites = hasBlocks && (damagedBlocks <= rewriteBlocksMax || fullPlan.kind === 'wait');
+  const fullPlan = planValues(inputs, peers, logStartIndex);
+  const hasBlocks = damagedBlockCount > 0 && !hashDiffers && hasTriedBlocks !== true && offering.length > 0;
+  const rewrites = hasBlocks && (damagedBlockCount <= rewriteBlocksMax || fullPlan.kind === 'wait');
   return rewrites ? { kind: 'rewriteBlocks', peers: idsOf(offering) } : fullPlan;
 }
 
 /** Returns undefined if the peers can be assumed to share this member's history, and otherwise the next step. */
-function checkHistory({ members, differs, agreements }: PlanInputs, peers: readonly Peer[]): RepairPlan | undefined {
+function checkHistory(
+  { members, hashDiffers, agreements }: PlanInputs,
+  peers: readonly Peer[],
+): RepairPlan | undefined {
   const conflict = ({ id }: Peer): RepairPlan => ({
     kind: 'conflict',
     reason: `member ${idToHex(id)} lacks what this member has committed`,
   });
   const peerWith = (result: HistoryMatch) => peers.find(({ history }) => history === result);
-  const [other, unknown] = [peerWith('conflict'), peerWith('unknown')];
-  if (other !== undefined) return conflict(other);
-  if (unknown === undefined || peerWith('same') !== undefined || differs) return undefined;
-  // They have compacted the end of this member's history, but may have some of its last revisions.
+  const [conflicting, unknown] = [peerWith('conflict'), peerWith('unknown')];
+  if (conflicting !== undefined) return conflict(conflicting);
+  if (unknown === undefined || peerWith('same') !== undefined || hashDiffers) return undefined;
+  // The peers have compacted this member's last entries, so compare recent revisions instead.
   const offering = peers.filter((peer) => isRunning(peer) && peer.offersRevisions);
   if (agreements === undefined) return { kind: 'compareRevisions', peers: idsOf(offering) };
   const forked = offering.filter(({ id }) => agreements.get(id) === 'forked');
-  return votersIn(forked) >= quorumOf(votersIn(members)) ? conflict(unknown) : undefined;
+  return voterCount(forked) >= quorumOf(voterCount(members)) ? conflict(unknown) : undefined;
 }
 
-function planValues(inputs: PlanInputs, peers: readonly Peer[], logStart: number): RepairPlan {
-  const { differs } = inputs;
-  const mayReplay = logStart === 0 && !differs;
-  const reachesLog = ({ state }: Peer) => state.kind === 'intact' && state.applied >= Math.max(logStart, 1);
+function planValues(inputs: PlanInputs, peers: readonly Peer[], logStartIndex: number): RepairPlan {
+  const { hashDiffers } = inputs;
+  const mayReplay = logStartIndex === 0 && !hashDiffers;
+  const reachesLog = ({ state }: Peer) => state.kind === 'intact' && state.applied >= Math.max(logStartIndex, 1);
   if (!peers.some(reachesLog)) {
     if (mayReplay) return { kind: 'replay' };
     if (peers.some(({ state }) => state.kind === 'intact')) return wait('waiting for another member to catch up');
@@ -125,16 +128,16 @@ function planValues(inputs: PlanInputs, peers: readonly Peer[], logStart: number
     8 * Number(peer.lacksV2 === true) +
     4 * Number(peer.hasLatentDamage === true) +
     2 * Number(peer.isLearner) +
-    Number(leads(peer));
+    Number(isLeader(peer));
   const sources = idsOf(verified.peers.filter(reachesLog).sort((a, b) => costOf(a) - costOf(b)));
   if (sources.length === 0) return wait('waiting for another member to catch up');
   return { kind: 'fetch', sources, isRedundant: verified.isRedundant };
 }
 
 function planStartOver(inputs: PlanInputs, peers: readonly Peer[]): RepairPlan {
-  const voters = votersIn(inputs.members);
+  const voters = voterCount(inputs.members);
   const quorum = quorumOf(voters);
-  const withLogs = votersIn(peers.filter(({ state }) => state.kind !== 'repairing' || state.hasLog));
+  const withLogs = voterCount(peers.filter(({ state }) => state.kind !== 'repairing' || state.hasLog));
   if (withLogs < quorum)
     return wait(
       `no leader can be elected without ${voters - withLogs} of ${voters} voting members, whose data is damaged`,
@@ -146,14 +149,14 @@ function planStartOver(inputs: PlanInputs, peers: readonly Peer[]): RepairPlan {
     return wait('waiting for a member that has all that this one has committed');
   const verified = verifyPeers(inputs, peers);
   if (verified.kind !== 'verified') return verified;
-  if (running.some((peer) => leads(peer) && !verified.peers.includes(peer)))
+  if (running.some((peer) => isLeader(peer) && !verified.peers.includes(peer)))
     return wait('the data would come from the leader, and nothing vouches for it');
   return { kind: 'startOver', isRedundant: verified.isRedundant };
 }
 
 /** Returns the peers whose data may be taken, or what to do before that is known. */
 function verifyPeers(inputs: PlanInputs, peers: readonly Peer[]): Verified | RepairPlan {
-  const { members, hashes, differs, applied } = inputs;
+  const { members, hashes, hashDiffers, applied } = inputs;
   const running = peers.filter(isRunning);
   if (hashes === undefined && running.length > 1) return { kind: 'compareHashes', peers: idsOf(running) };
   const hashOf = (peer: Peer) => (running.length === 1 ? 0 : hashes?.get(peer.id));
@@ -167,20 +170,20 @@ function verifyPeers(inputs: PlanInputs, peers: readonly Peer[]): Verified | Rep
       return { id, isLearner, isCopy: peer?.isCopy === true, hash: peer && hashOf(peer) };
     }),
   );
-  const isRedundant = !differs && current.some(({ history, lacksV2 }) => history === 'same' && lacksV2 !== true);
+  const isRedundant = !hashDiffers && current.some(({ history, lacksV2 }) => history === 'same' && lacksV2 !== true);
   if (result.kind !== 'majority') return verifyByOwnData(inputs, peers, hashOf);
   const majority = current.filter((peer) => hashOf(peer) === result.hash);
-  // A quorum of independent voters has outvoted a member that differs. Some of them may have taken a snapshot since,
-  // and would stay copies for as long as it is halted.
+  // A hash mismatch means that an independent quorum already confirmed the peers' data. Do not require that again:
+  // peers that have installed a snapshot since count as copies for as long as this member is halted.
   const wasVerified =
-    differs && majority.length === peers.length && majority.some(({ isCopy, isLearner }) => !isCopy && !isLearner);
+    hashDiffers && majority.length === peers.length && majority.some(({ isCopy, isLearner }) => !isCopy && !isLearner);
   if (result.isConfirmed || wasVerified) return { kind: 'verified', peers: majority, isRedundant };
   return verifyByOwnData(inputs, peers, hashOf);
 }
 
 /** Verifies peers against the member's readable data. No quorum confirms this, so its old files are never deleted. */
 function verifyByOwnData(
-  { agreements, differs }: PlanInputs,
+  { agreements, hashDiffers }: PlanInputs,
   peers: readonly Peer[],
   hashOf: (peer: Peer) => number | undefined,
 ): Verified | RepairPlan {
@@ -188,8 +191,8 @@ function verifyByOwnData(
   const running = peers.filter((peer) => isRunning(peer) && !(peer.isLearner && hashOf(peer) === undefined));
   const offering = running.filter(({ offersRevisions }) => offersRevisions);
   // With a leader, the peers soon have the same compaction, and their hashes can be compared.
-  const isUncompared = running.some(leads) && running.some((peer) => hashOf(peer) === undefined);
-  if (differs || offering.length === 0 || isUncompared || running.some(({ isCorrupt }) => isCorrupt))
+  const isUncompared = running.some(isLeader) && running.some((peer) => hashOf(peer) === undefined);
+  if (hashDiffers || offering.length === 0 || isUncompared || running.some(({ isCorrupt }) => isCorrupt))
     return wait('waiting for a quorum of members whose data agrees');
   if (agreements === undefined) return { kind: 'compareRevisions', peers: idsOf(offering) };
   const unrefuted = running.filter(({ id }) => agreements.get(id) !== 'differs' && agreements.get(id) !== 'forked');
@@ -198,7 +201,7 @@ function verifyByOwnData(
     return wait('the data of the other members differs, and this one cannot tell which is right');
   const peersWith = (agreement: Agreement) => unrefuted.filter(({ id }) => agreements.get(id) === agreement);
   const isProven = peersWith('agrees').length > 0;
-  // A member that can prove nothing takes the only data there is, unless an unresponsive voter may have other data.
+  // With no revisions in common, accept the peers' data anyway, unless an unresponsive voter may have other data.
   const isOnlyData =
     unrefuted.every((peer) => hashOf(peer) !== undefined) &&
     peers.every(({ state, isLearner, mayBeIntact }) => isLearner || (state.kind !== 'unresponsive' && !mayBeIntact));
@@ -209,7 +212,7 @@ function verifyByOwnData(
   return { kind: 'verified', peers: verified, isRedundant: false };
 }
 
-/** Returns the bytes for a damaged block: those that its remains prove, or those of a quorum of independent voters. */
+/** Picks a damaged block's replacement: a proven candidate, or else one that a quorum of independent voters has. */
 export function chooseBlock(
   { members, survey, agreements }: Pick<PlanInputs, 'members' | 'survey' | 'agreements'>,
   candidates: ReadonlyMap<MemberId, BlockCandidate | undefined>,
@@ -231,13 +234,13 @@ export function chooseBlock(
 /** Whether a member with latent damage may halt for its repair. Of several such members, the lowest id goes first. */
 export function isSafeToHalt({ own, members, survey }: Pick<PlanInputs, 'own' | 'members' | 'survey'>): boolean {
   const others = members.filter(({ id, isLearner }) => id !== own && !isLearner);
-  const [leader = noMember] = [...survey].find(([, peer]) => leads(peer)) ?? [];
+  const [leader = noMember] = [...survey].find(([, peer]) => isLeader(peer)) ?? [];
   const goesFirst = (id: MemberId) => survey.get(id)?.hasLatentDamage === true && id < own;
   const staying = others.filter(({ id }) => canCommit(survey, id, leader) && !goesFirst(id));
-  // With one or two voters, no later moment would be better.
-  if (others.length < quorumOf(votersIn(members)))
+  // With one or two voters, halting always loses the quorum, so only require healthy peers.
+  if (others.length < quorumOf(voterCount(members)))
     return (
       staying.length === others.length && [...survey.values()].some((peer) => peer.isHealthy && peer.offersRevisions)
     );
-  return staying.length >= quorumOf(votersIn(members));
+  return staying.length >= quorumOf(voterCount(members));
 }

@@ -7,7 +7,7 @@ import { utf8 } from '../../base/bytes.js';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import { type Logger, silentLogger } from '../../base/logger.js';
 import { type Message, messageType, type Snapshot } from '../../wire/raftpb/types.js';
-import type { OpenWal } from '../../wire/wal/open.js';
+import type { OpenedWal } from '../../wire/wal/open.js';
 import { SnapDirectory } from '../../wire/wal/snap-directory.js';
 import type { RepairDirectory, Replacement } from '../damage/directory.js';
 import { type NewLog, snapFolderIn } from '../damage/replacement.js';
@@ -15,14 +15,14 @@ import { type Damage, noSpaceFailure } from '../damage/status.js';
 import type { LifecycleEvent } from '../lifecycle/lifecycle.js';
 import { fanOut } from '../ports/peers.js';
 import { gatherAgreement, gatherHashes } from './evidence.js';
-import { type BlockCandidate, type DamagedBlock, type Examination, examine, type StoppedFiles } from './examination.js';
+import { type BlockCandidate, type DamagedBlock, type Examination, examine, type OfflineFiles } from './examination.js';
 import { type Agreement, chooseBlock, type Evidence, type PlanInputs, planRepair, type RepairPlan } from './plan.js';
 import type { RepairPeers } from './repair-peers.js';
 import { type FetchRevisions, revisionFetcher } from './revisions.js';
 import { repairPath, type Survey } from './survey.js';
 
-/** The pause before a database is requested again doubles up to this. A peer ignores the request while it is sending. */
-const requestMsMax = 30_000;
+/** The maximum backoff between requests for a database. A peer ignores the request while it is sending. */
+const backoffMsMax = 30_000;
 /** The disk space needed for the repair marker, the quarantine folders and an empty log. */
 const replacementBytes = 64 << 10;
 /** Inconclusive evidence is gathered again after this multiple of the time that gathering it took. */
@@ -30,7 +30,7 @@ const backoffFactor = 4;
 
 export interface RebuildDeps {
   readonly directory: RepairDirectory;
-  readonly files: StoppedFiles;
+  readonly files: OfflineFiles;
   readonly repairPeers: RepairPeers;
   readonly log: Logger;
   readonly electionMs: number;
@@ -40,7 +40,7 @@ export interface RebuildDeps {
 
 /** The evidence about the peers, which is valid while no voter changes its state. */
 interface Round {
-  readonly peers: string;
+  readonly voterStates: string;
   readonly startedMs: number;
   evidence: Evidence;
   isGathering: boolean;
@@ -52,16 +52,16 @@ export class Rebuild {
   readonly #damage: Damage;
   readonly #examination: Examination;
   /** Undefined if the log is damaged. */
-  readonly #wal: OpenWal | undefined;
+  readonly #wal: OpenedWal | undefined;
   readonly #blocks: Set<DamagedBlock>;
   #survey: Survey = new Map();
   #round: Round | undefined;
   #isStopped = false;
   #nextSurveyMs = 0;
-  /** A database that has been received and stored. It is installed once the plan names its sender. */
+  /** A database that has been received and stored. It is installed once the plan lists its sender as a source. */
   #received: { readonly from: MemberId; readonly snapshot: Snapshot } | undefined;
   /** The peer that was last asked for its database, and when to ask again. */
-  #request = { source: noMember, retryAtMs: 0, pauseMs: 0, isAccepted: false };
+  #request = { source: noMember, retryAtMs: 0, backoffMs: 0, isAccepted: false };
 
   constructor(damage: Damage, examination: Examination, deps: RebuildDeps) {
     const { directory } = deps;
@@ -88,7 +88,7 @@ export class Rebuild {
     });
   }
 
-  /** Takes the snapshot message of a requested database, which has no term. All other messages are ignored. */
+  /** Handles the snapshot message (with term 0) that announces a requested database. Ignores all other messages. */
   received({ type, term, from, snapshot }: Message): void {
     if (type !== messageType.snap || term !== 0 || snapshot === undefined) return;
     this.#received = { from, snapshot };
@@ -108,22 +108,22 @@ export class Rebuild {
     this.#survey = survey;
     // A learner verifies nothing, and one that keeps reconnecting must not restart the gathering.
     const voters = this.#deps.repairPeers.members.filter(({ isLearner }) => !isLearner);
-    const peers = voters.map(({ id }) => survey.get(id)?.state.kind).join();
-    if (this.#round?.peers !== peers)
-      this.#round = { peers, startedMs: this.#nowMs, evidence: {}, isGathering: false, staleAtMs: 0 };
+    const voterStates = voters.map(({ id }) => survey.get(id)?.state.kind).join();
+    if (this.#round?.voterStates !== voterStates)
+      this.#round = { voterStates, startedMs: this.#nowMs, evidence: {}, isGathering: false, staleAtMs: 0 };
     if (!this.#round.isGathering) this.#decide(this.#round);
   }
 
   #planInputs(): PlanInputs {
-    const { own, members } = this.#deps.repairPeers;
+    const { identity: own, members } = this.#deps.repairPeers;
     return {
       own: own.memberId,
       members,
       survey: this.#survey,
-      logStart: this.#wal?.snapshot.index,
+      logStartIndex: this.#wal?.snapshot.index,
       applied: this.#examination.values.applied,
-      damagedBlocks: this.#blocks.size,
-      differs: this.#damage.cause === 'hash',
+      damagedBlockCount: this.#blocks.size,
+      hashDiffers: this.#damage.cause === 'hash',
       ...this.#round?.evidence,
     };
   }
@@ -166,10 +166,10 @@ export class Rebuild {
     }
   }
 
-  /** Responses that arrive after the round are dropped. */
+  /** Runs `gather`, adds its evidence to the round, and decides again. Drops responses for a stale round. */
   #gather(round: Round, gather: (done: (found: Evidence) => void, fetch: FetchRevisions) => void): void {
     const { repairPeers, electionMs } = this.#deps;
-    const fetch = revisionFetcher(repairPeers.connection, repairPeers.own.clusterId);
+    const fetch = revisionFetcher(repairPeers.connection, repairPeers.identity.clusterId);
     const done = (found: Evidence) => {
       if (round !== this.#round) return;
       round.evidence = { ...round.evidence, ...found };
@@ -190,7 +190,7 @@ export class Rebuild {
     });
   }
 
-  /** Tries one block after the other. Calls `failed` if some are left. */
+  /** Rewrites the damaged blocks one by one. Calls `failed` if any could not be repaired. */
   #rewrite(peers: readonly MemberId[], fetch: FetchRevisions, failed: () => void): void {
     const { directory, report } = this.#deps;
     const untried = [...this.#blocks];
@@ -217,7 +217,7 @@ export class Rebuild {
 
   #fetch({ sources, isRedundant }: Extract<RepairPlan, { kind: 'fetch' }>): void {
     const { directory, repairPeers, electionMs } = this.#deps;
-    const { own, connection } = repairPeers;
+    const { identity: own, connection } = repairPeers;
     if (this.#received && sources.includes(this.#received.from))
       return this.#install(this.#received.snapshot, isRedundant);
     const last = this.#request;
@@ -227,14 +227,14 @@ export class Rebuild {
     if (directory.progress.status?.failure) this.#deps.report({ kind: 'repairBlocked' });
     if (this.#isStopped) return;
     const source = keepsSource ? last.source : (sources[(at + 1) % sources.length] ?? noMember);
-    const pauseMs = keepsSource ? Math.min(2 * last.pauseMs, requestMsMax) : electionMs;
-    const request = { source, retryAtMs: this.#nowMs + pauseMs, pauseMs, isAccepted: true };
+    const backoffMs = keepsSource ? Math.min(2 * last.backoffMs, backoffMsMax) : electionMs;
+    const request = { source, retryAtMs: this.#nowMs + backoffMs, backoffMs, isAccepted: true };
     this.#request = request;
     directory.freeQuarantine(isRedundant);
     directory.progress.advance('receiving', `receiving the database of member ${idToHex(source)}`);
     const body = utf8(idToHex(own.memberId));
     const headers = { 'Content-Length': String(body.length), 'X-Etcd-Cluster-ID': idToHex(own.clusterId) };
-    const post = { method: 'POST', path: repairPath, headers, body, timeoutMs: requestMsMax } as const;
+    const post = { method: 'POST', path: repairPath, headers, body, timeoutMs: backoffMsMax } as const;
     connection.request(source, post, (response) => {
       request.isAccepted = response?.status === 202;
     });
@@ -252,7 +252,7 @@ export class Rebuild {
     const { damage } = this.#examination;
     const round = this.#round;
     if (damage?.isReadError !== true || round === undefined) return this.#replaceNow(replacement);
-    // The peers may be back because an outage of shared storage has ended.
+    // Reread the files first, because the read error may have been a shared storage outage that has now ended.
     round.isGathering = true;
     examine(this.#deps, this.#damage, (again) => {
       round.isGathering = false;
@@ -267,12 +267,12 @@ export class Rebuild {
     directory.freeQuarantine(replacement.isRedundant);
     const freeBytes = files.freeBytes();
     if (freeBytes < replacementBytes) {
-      directory.progress.blocked(noSpaceFailure, freeBytes);
+      directory.progress.recordFailure(noSpaceFailure, freeBytes);
       return report({ kind: 'repairBlocked' });
     }
-    // Until here, a database that has arrived is kept for the next attempt, because another may not fit beside it.
+    // The early return above keeps the received database for a retry, because a second copy may not fit.
     this.#received = undefined;
-    directory.progress.unblocked();
+    directory.progress.clearFailure();
     directory.recordMembers(repairPeers.members);
     directory.replace(replacement);
     directory.progress.advance('loading', 'the damaged files are set aside; starting again');
@@ -281,19 +281,18 @@ export class Rebuild {
 }
 
 /**
- * The log that continues a peer's snapshot, by the rule for a snapshot from a leader (thesis 5.1): later entries stay if
- * the log agrees with the snapshot. Returns undefined if the snapshot does not reach the log, or contradicts a committed
- * entry.
+ * Returns the log to keep after a peer's snapshot. As in thesis 5.1, later entries stay if the log matches the
+ * snapshot. Returns undefined if the snapshot predates the log, or contradicts a committed entry.
  */
 export function logAfter(
-  wal: Pick<OpenWal, 'snapshot' | 'entries' | 'hardState'>,
+  wal: Pick<OpenedWal, 'snapshot' | 'entries' | 'hardState'>,
   snapshot: Snapshot,
 ): NewLog | undefined {
   const { index, term } = snapshot.metadata;
   const covered = index - wal.snapshot.index;
   const agrees = (covered === 0 ? wal.snapshot : wal.entries[covered - 1])?.term === term;
   if (covered < 0 || (!agrees && index <= wal.hardState.commit)) return undefined;
-  const voted = term > wal.hardState.term ? { term, vote: noMember } : wal.hardState;
-  const hardState = { ...voted, commit: Math.max(wal.hardState.commit, index) };
+  const termAndVote = term > wal.hardState.term ? { term, vote: noMember } : wal.hardState;
+  const hardState = { ...termAndVote, commit: Math.max(wal.hardState.commit, index) };
   return { snapshot, entries: agrees ? wal.entries.slice(covered) : [], hardState };
 }

@@ -1,4 +1,4 @@
-/** The peers of a halted member. It adopts the member list that they report, because its own may be stale. */
+/** Tracks a halted member's peers. Adopts the member list that they report, because the local one may be stale. */
 import type { MemberId } from '../../base/ids.js';
 import type { Member } from '../../cluster/member.js';
 import type { HistoryMark } from '../damage/history.js';
@@ -16,17 +16,17 @@ export class RepairPeers {
 
   constructor(
     readonly connection: PeerConnection,
-    readonly own: StoredIdentity,
+    readonly identity: StoredIdentity,
     private readonly electionMs: number,
   ) {
-    this.#setMembers(own.members);
+    this.#setMembers(identity.members);
   }
 
   survey(mark: HistoryMark, done: (survey: Survey) => void): void {
-    const { connection, own, electionMs } = this;
+    const { connection, identity: own, electionMs } = this;
     surveyPeers({ peers: connection, own, timeoutMs: Math.max(electionMs, 1000), mark }, this.members, (survey) => {
       const { state, members = this.members } = newestResult(survey, own.memberId, mark) ?? {};
-      // etcd does not say how old its list is. A learner that the list lacks may have the only other copy of the data.
+      // Keep learners that an etcd peer does not list. Its list may be stale, and they may have the only other copy.
       const isKept = ({ id, isLearner }: Member) =>
         state?.kind === 'etcd' && isLearner && !members.some((listed) => listed.id === id);
       this.#setMembers([...members, ...this.members.filter(isKept)]);
@@ -38,10 +38,10 @@ export class RepairPeers {
     const peers = this.connection;
     this.members = members;
     for (const { id, peerUrls } of members) {
-      const before = this.#knownUrls.get(id);
-      if (id === this.own.memberId || before === peerUrls.join()) continue;
+      const knownUrls = this.#knownUrls.get(id);
+      if (id === this.identity.memberId || knownUrls === peerUrls.join()) continue;
       this.#knownUrls.set(id, peerUrls.join());
-      if (before === undefined) peers.add(id, peerUrls);
+      if (knownUrls === undefined) peers.add(id, peerUrls);
       else peers.update(id, peerUrls);
     }
   }

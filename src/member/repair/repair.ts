@@ -2,8 +2,8 @@
  * A running server's part in repairs. It reports damage to the lifecycle, helps damaged peers, and catches up after its
  * own repair.
  *
- * Rule: a repair ends when the member has applied its own publication. That entry was proposed after the damage, so
- * every committed entry that the member acknowledged before lies before it.
+ * Rule: a repair ends when the member applies its own publish entry. That entry was proposed after the damage, so it
+ * follows every committed entry that the member had acknowledged.
  */
 
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
@@ -35,7 +35,7 @@ import { type RevisionRange, type Revisions, readRevisions } from './revisions.j
 import { parseReport, type RepairReport, reportJson, type Survey, surveyPeers, withPressure } from './survey.js';
 
 const surveyTimeoutMs = 2000;
-/** Ticks until entries count as lost. One stray heartbeat proves nothing, but a long wait risks the leader's quorum. */
+/** Ticks before missing entries count as lost. Ignores a stray heartbeat, but a longer wait would risk the quorum. */
 const missingTicksMax = 3;
 
 export interface RepairDeps extends Pick<ReplicatedState, 'store' | 'alarms' | 'members'> {
@@ -64,7 +64,7 @@ export class Repair {
   #recorded: readonly Member[] | undefined;
   /** For how many ticks the log has lacked entries that this member acknowledged to the leader. */
   #missingTicks = 0;
-  #transfers = 0;
+  #transferAttempts = 0;
   #nextSurveyMs = 0;
 
   constructor(options: MemberOptions, deps: RepairDeps) {
@@ -74,8 +74,8 @@ export class Repair {
     this.#options = options;
     this.directory = directory;
     boundary.listeners.add(() => this.#abandon());
-    const hasDiffered = () => this.hasDiffered;
-    const guardDeps = { member, inbox, node, store, mode, world, boundary, directory, hasDiffered };
+    const hadHashMismatch = () => this.hadHashMismatch;
+    const guardDeps = { member, inbox, node, store, mode, world, boundary, directory, hadHashMismatch };
     if (link !== undefined) inbox.historyGuard = new HistoryGuard(guardDeps);
     this.catchUp();
   }
@@ -98,23 +98,23 @@ export class Repair {
     return this.directory?.identity?.isCopy === true;
   }
 
-  /** Whether an earlier process has found this member's hash to differ. */
-  get hasDiffered(): boolean {
+  /** Whether a hash check failed for this member before the last restart. */
+  get hadHashMismatch(): boolean {
     const current = this.#deps.link?.lifecycle;
     return current?.state === 'starting' && current.isSuspect === true;
   }
 
-  /** Follows the leader, without a vote if the directory says so. */
+  /** Enters the catch-up phase. The member abstains if the repair state requires it, or after a hash mismatch. */
   catchUp(): void {
     const progress = this.directory?.progress;
-    const abstains = this.directory?.abstains === true || this.hasDiffered;
+    const abstains = this.directory?.abstains === true || this.hadHashMismatch;
     progress?.update({ votes: !abstains });
     this.#deps.node.abstains = abstains;
     const detail = abstains ? 'catching up with the leader, without voting' : 'catching up with the leader';
     if (progress?.isActive === true) progress.advance('catching-up', detail);
   }
 
-  /** Called when the member has applied the publication of this start. */
+  /** Called when the member has applied the publish entry that it proposed at startup. */
   finish(): void {
     const { directory } = this;
     this.#isPublished = true;
@@ -124,26 +124,26 @@ export class Repair {
     this.#deps.node.abstains = false;
   }
 
-  /** This member's hash is that of a majority. `isConfirmed`: independent members have all of its data. */
-  hashMatched(isConfirmed: boolean): void {
-    const isReplaced = this.#deps.node.raft.log.unstable.snapshot !== undefined;
+  /** Called when this member's hash matches a majority's. `isConfirmed`: independent members have all of its data. */
+  onHashMatch(isConfirmed: boolean): void {
+    const hasPendingSnapshot = this.#deps.node.raft.log.unstable.snapshot !== undefined;
     // The member may have halted while it waited for the hashes of its peers.
-    if (isConfirmed && !isReplaced && this.#deps.mode.current !== 'halted') this.directory?.recordCopy(false);
+    if (isConfirmed && !hasPendingSnapshot && this.#deps.mode.current !== 'halted') this.directory?.recordCopy(false);
     this.#deps.boundary.report({ kind: 'hashMatched' });
   }
 
-  hashDiffers(error: string): void {
+  onHashMismatch(error: string): void {
     this.#deps.boundary.report({ kind: 'damaged', damage: { cause: 'hash', path: '', error } });
   }
 
-  /** Asks the other members for their state. A member in memory has nothing to repair, and sends no requests. */
+  /** Asks the other members for their state. An in-memory member has nothing to repair, and sends no requests. */
   survey(done: (survey: Survey) => void): void {
     this.#surveyMembers(this.directory === undefined ? [] : this.#deps.members.list(), done);
   }
 
   /**
-   * Asks the connected members for their state, and adds this member's own. A member of 0.4.0 reveals a shortage only
-   * in its pressure reports, so these count too.
+   * Asks the connected members for their state, and adds this member's own. Merges in the pressure reports, because
+   * version 0.4.0 reports a shortage only there.
    */
   surveyAll(done: (survey: Survey) => void): void {
     const { member, members } = this.#deps;
@@ -206,14 +206,14 @@ export class Repair {
   }
 
   revisions(range: RevisionRange): Revisions | undefined {
-    return this.hasDiffered ? undefined : readRevisions(this.#deps.store, range);
+    return this.hadHashMismatch ? undefined : readRevisions(this.#deps.store, range);
   }
 
   /** Sends this member's database to a damaged one. Returns false if that is not possible now. */
   sendDatabase(to: MemberId): boolean {
     const { member, members, snapshotSends } = this.#deps;
     if (to === member.memberId || members.member(to) === undefined) return false;
-    // Without a term, the message cannot pass for one of a leader.
+    // The message has no term, so it cannot be mistaken for a leader's snapshot.
     if (!snapshotSends.isSending(to))
       snapshotSends.send({ ...newMessage(messageType.snap, to), from: member.memberId });
     return snapshotSends.isSending(to);
@@ -246,7 +246,7 @@ export class Repair {
     }
   }
 
-  /** While the member catches up, its membership may be stale, and is recorded only if none is known yet. */
+  /** Persists the member list for repairs. During catch-up it may be stale, so it is saved only if none is stored. */
   recordMembers(): void {
     const { directory } = this;
     const { member, members } = this.#deps;
@@ -261,13 +261,13 @@ export class Repair {
   #requestTransfer(directory: RepairDirectory): void {
     const { member, loop, members, world, log } = this.#deps;
     const known = directory.identity?.members ?? members.list();
-    // Quorate leaders resend lost entries. A learner that cannot store them must not cost the voters their leader.
+    // A learner requests no transfer from a Quorate leader, which resends lost entries anyway.
     const isVoter = known.some(({ id, isLearner }) => id === member.memberId && !isLearner);
     if (!isVoter && world.peers.supports(member.leader, 'lease-batches')) return;
     const others = known.filter(
       ({ id, isLearner }) => !isLearner && id !== member.leader && world.peers.activeSinceMs(id) !== undefined,
     );
-    const successor = others[this.#transfers++ % others.length];
+    const successor = others[this.#transferAttempts++ % others.length];
     if (successor === undefined) return;
     log.info('asking the leader to hand over, because it does not send lost entries again', {
       'leader-member-id': idToHex(member.leader),

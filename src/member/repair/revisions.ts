@@ -16,7 +16,7 @@ import { countField } from '../damage/status.js';
 import type { Peers } from '../ports/peers.js';
 
 export const revisionsPath = '/quorate/revisions';
-const headBytes = 32;
+const headerBytes = 32;
 const timeoutMs = 5000;
 
 export type RowPosition = { readonly main: number; readonly sub: number };
@@ -25,7 +25,7 @@ export type RevisionRange = { readonly from: RowPosition; readonly to: RowPositi
 
 export type Row = RowPosition & {
   readonly isTombstone: boolean;
-  /** A compaction has dropped it, but it is still in its file. */
+  /** True if the row is compacted but not yet reclaimed from its value file. */
   readonly isDropped: boolean;
   readonly value: Bytes;
 };
@@ -59,7 +59,7 @@ export function readRevisions(
   values.scan(from.main, from.sub, Math.min(to.main, revision) + 1, (main, sub, isTombstone, value, skippedBytes) => {
     if (compareRevisions({ main, sub }, to) >= 0) return false;
     rows.push({ main, sub, isTombstone, isDropped: false, value: value.slice() });
-    bytes += headBytes + value.length + skippedBytes;
+    bytes += headerBytes + value.length + skippedBytes;
     return bytes < workSizes.repairPageBytes;
   });
   return { rows, isComplete: bytes < workSizes.repairPageBytes, revision, compacted: Math.max(0, compactedRevision) };
@@ -76,10 +76,10 @@ export function encodeRevisions({ rows, isComplete, revision, compacted }: Revis
 
 export function decodeRevisions(bytes: Bytes): Revisions | undefined {
   const numberAt = (at: number) => uint64Of(bytes.subarray(at, at + 8));
-  if (bytes.length < headBytes || numberAt(0) !== crc32c(bytes.subarray(8)) >>> 0) return undefined;
+  if (bytes.length < headerBytes || numberAt(0) !== crc32c(bytes.subarray(8)) >>> 0) return undefined;
   const rows: Row[] = [];
-  for (let at = headBytes; at < bytes.length; ) {
-    const start = at + headBytes;
+  for (let at = headerBytes; at < bytes.length; ) {
+    const start = at + headerBytes;
     if (start > bytes.length || start + numberAt(at + 24) > bytes.length) return undefined;
     const [main, sub, flags] = [numberAt(at), numberAt(at + 8), numberAt(at + 16)];
     const last = rows.at(-1);

@@ -2,11 +2,11 @@
  * Compares a leader's snapshot with the revisions of the member that it would replace. This needs no help from the
  * leader, so it also works under Go etcd.
  *
- * Two histories differ from some revision on. So the newest row that both must have is the one to compare.
+ * Once histories diverge, all later revisions differ, so it is enough to compare the newest row that both must have.
  */
 import { equalBytes, utf8 } from '../../base/bytes.js';
 import { buckets, scheduledCompactionKey } from '../../mvcc/buckets.js';
-import { decodeRevision, encodeRevision, RevisionKey } from '../../mvcc/revision-bytes.js';
+import { decodeRevision, encodeRevision, RevisionKeyParser } from '../../mvcc/revision-bytes.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
 import type { BoltFile } from '../../wire/bolt/bolt-file.js';
 import type { SnapshotSample } from '../ports/world.js';
@@ -22,14 +22,14 @@ export const sampleOf = (snapshot: BoltFile, revision: number): SnapshotSample =
   compactedRevision: compactionOf(snapshot),
 });
 
-/** Returns a revision of `own` that a later snapshot contradicts. What either side has compacted proves nothing. */
-export function contradictedRevision(sample: SnapshotSample, own: LocalRevisions): number | undefined {
+/** Returns a local revision that the snapshot contradicts, if any. Ignores revisions that either side has compacted. */
+export function contradictedRevision(sample: SnapshotSample, local: LocalRevisions): number | undefined {
   const { newest } = sample;
-  const { revision, values } = own;
-  const at = new RevisionKey();
+  const { revision, values } = local;
+  const at = new RevisionKeyParser();
   if (newest !== undefined && at.read(newest.key, 0, newest.key.length) === undefined) {
     const value = values.get(at.main, at.sub);
-    if (value === undefined ? at.main > own.compactedRevision : !equalBytes(value, newest.value)) return at.main;
+    if (value === undefined ? at.main > local.compactedRevision : !equalBytes(value, newest.value)) return at.main;
   }
   const isMissing = Math.max(at.main, sample.compactedRevision) < revision && values.get(revision, 0) !== undefined;
   return isMissing ? revision : undefined;

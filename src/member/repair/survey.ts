@@ -28,19 +28,19 @@ export interface RepairReport extends WalMetadata {
   readonly repair: RepairStatus | undefined;
   /** See `StoredIdentity`. */
   readonly isCopy: boolean;
-  /** It serves, but knows of damage in its values. */
+  /** The member is serving, but has detected damage in its value files. */
   readonly hasLatentDamage: boolean;
   /** Whether a CORRUPT alarm is active. */
   readonly isCorrupt: boolean;
-  /** It has lost the v2 store, which no hash covers. */
+  /** The member has lost its v2 store, which hash checks cannot detect. */
   readonly lacksV2?: boolean;
   /** Its disk is full or has stalled, so that it cannot store entries. */
   readonly isStalled?: boolean;
   /** Its memory or its disk is full. */
   readonly isFull?: boolean;
-  /** It has not caught up since its start, or installs a snapshot, so nobody knows yet whether its disk can hold the data. */
+  /** The member is still catching up after startup, or installing a snapshot. The data may yet overflow its disk. */
   readonly isStarting?: boolean;
-  /** If it leads: the followers that its log cannot bring up to date. */
+  /** On a leader, the followers that need a snapshot. */
   readonly needingSnapshot?: readonly MemberId[];
   /** The members that it is connected to. */
   readonly connected?: readonly MemberId[];
@@ -82,13 +82,13 @@ export interface SurveyResult {
   /** The members as the peer knows them. Undefined if it may be far behind. */
   readonly members?: readonly Member[] | undefined;
   readonly history?: HistoryMatch | undefined;
-  /** It has halted, but for nothing worse than failed reads so far. */
+  /** The peer has halted only because of read errors, so its data may be intact. */
   readonly mayBeIntact?: boolean;
-  /** A quorum can count on it: it votes, and stores entries. */
+  /** The peer votes and stores entries, so it counts toward a quorum. */
   readonly isHealthy?: boolean;
   readonly isStarting?: boolean;
   readonly isFull?: boolean;
-  /** If it leads: the hex IDs of the followers that need a snapshot. */
+  /** On a leader, the hex IDs of the followers that need a snapshot. */
   readonly needingSnapshot?: readonly unknown[];
   /** The hex IDs of the members that it is connected to. Undefined if it does not report them. */
   readonly connected?: readonly unknown[] | undefined;
@@ -98,7 +98,7 @@ export interface SurveyResult {
   readonly hasLatentDamage?: boolean;
   readonly isCorrupt?: boolean;
   readonly lacksV2?: boolean;
-  /** It has announced `revisionsPath`. */
+  /** The peer serves `revisionsPath`. */
   readonly offersRevisions?: boolean;
 }
 

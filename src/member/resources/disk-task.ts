@@ -6,20 +6,20 @@ import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../../gen/et
 import { proposeAlarm } from '../ports/internal-requests.js';
 import type { MemberApi } from '../ports/member-api.js';
 
-export interface DiskTaskDeps {
+export interface LowDiskSnapshotDeps {
   readonly member: Pick<MemberApi, 'propose'>;
   readonly values: { readonly space?: DiskSpace | undefined };
 }
 
-export class DiskTask {
-  readonly #deps: DiskTaskDeps;
+export class LowDiskSnapshotTask {
+  readonly #deps: LowDiskSnapshotDeps;
   #isProposing = false;
 
-  constructor(deps: DiskTaskDeps) {
+  constructor(deps: LowDiskSnapshotDeps) {
     this.#deps = deps;
   }
 
-  /** A snapshot needs a new entry, and an idle cluster has none. So this proposes a no-op: listing the alarms. */
+  /** Proposes a no-op (an alarm list), because a snapshot needs a new entry and an idle cluster has none. */
   tick(): void {
     const { member, values } = this.#deps;
     if (this.#isProposing || values.space?.wantsSnapshot !== true) return;

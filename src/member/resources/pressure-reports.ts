@@ -8,14 +8,14 @@ import type { MembershipStore } from '../../cluster/store.js';
 import type { Peers } from '../ports/peers.js';
 import { isFull, type SpaceStatus, type Voter } from './pressure.js';
 
-/** Followed by `MEMBER/REPORT`. */
+/** The URL path prefix of a report, followed by `MEMBER/REPORT`. */
 export const pressurePrefix = '/members/pressure/';
 const repeatMs = 1000;
 const lifetimeMs = 5000;
-/** A voter reports only shortages. Once it has been connected for this long, no report means that it has space. */
+/** A voter that sends no report for this long after connecting is assumed to have space. */
 export const reportGraceMs = 2000;
 
-/** Version 0.3.0 takes `low` as an order to reject growth, and `short` as a hint not to count on the sender's disk. */
+/** A report on the wire. To version 0.3.0, `low` means "reject growth", and `short` means "do not rely on my disk". */
 export type PressureReport = SpaceStatus | 'short';
 
 export interface PressureReportDeps {
@@ -27,8 +27,8 @@ export interface PressureReportDeps {
 }
 
 interface Peer {
-  /** When it was last connected, unless it was full then. */
-  seenMs: number;
+  /** When the peer was last seen connected, or `-Infinity` if it was full at that time. */
+  lastSeenMs: number;
   hadSpace: boolean;
   received: SpaceStatus;
   receivedMs: number;
@@ -46,11 +46,11 @@ export class PressureReports {
     this.#deps = deps;
   }
 
-  /** Returns false if the cluster has no such member. */
-  received(idInHex: string, report: PressureReport): boolean {
+  /** Records a peer's report. Returns false if the cluster has no such member. */
+  onReport(idInHex: string, report: PressureReport): boolean {
     const { member, members } = this.#deps;
     const id = members.list().find((each) => idToHex(each.id) === idInHex)?.id;
-    // Version 0.3.0 is `short` from its first warning on, and says `low` when that matters.
+    // Ignore `short`, which version 0.3.0 sends as an early warning. It sends `low` when growth must stop.
     const received = report === 'short' ? 'ok' : report;
     if (id !== undefined) Object.assign(this.#peer(id), { received, receivedMs: member.nowMs() });
     return id !== undefined;
@@ -66,12 +66,12 @@ export class PressureReports {
     const voterOf = (id: MemberId): Voter => {
       if (id === member.memberId) return { id, status: own, isPresent: true, hadSpace: own === 'ok' };
       const peer = this.#peer(id);
-      // A member whose disk is too small for the snapshot cannot know that before it has received most of it.
+      // Treat a peer that is catching up as disconnected, because the snapshot may turn out not to fit on its disk.
       const sinceMs = this.#deps.isCatchingUp(id) ? undefined : peers.activeSinceMs(id);
       const status = nowMs - peer.receivedMs < lifetimeMs ? peer.received : 'ok';
-      if (sinceMs !== undefined) peer.seenMs = isFull({ status }) ? Number.NEGATIVE_INFINITY : nowMs;
+      if (sinceMs !== undefined) peer.lastSeenMs = isFull({ status }) ? Number.NEGATIVE_INFINITY : nowMs;
       peer.hadSpace = status === 'ok' && (peer.hadSpace || nowMs - (sinceMs ?? nowMs) >= reportGraceMs);
-      const isPresent = sinceMs === undefined ? peer.seenMs - nowMs > connectedMs : nowMs - sinceMs >= connectedMs;
+      const isPresent = sinceMs === undefined ? peer.lastSeenMs - nowMs > connectedMs : nowMs - sinceMs >= connectedMs;
       return { id, status, isPresent, hadSpace: peer.hadSpace };
     };
     return members.list().flatMap(({ id, isLearner }) => (isLearner ? [] : voterOf(id)));
@@ -81,11 +81,11 @@ export class PressureReports {
   send(status: SpaceStatus, rejectsGrowth: boolean): void {
     const { member, members, peers } = this.#deps;
     const nowMs = member.nowMs();
-    const oldReport = status === 'ok' ? status : rejectsGrowth ? 'low' : 'short';
+    const legacyReport = status === 'ok' ? status : rejectsGrowth ? 'low' : 'short';
     for (const { id } of members.list()) {
       if (id === member.memberId) continue;
       const peer = this.#peer(id);
-      const report = peers.supports(id, 'room') ? status : oldReport;
+      const report = peers.supports(id, 'room') ? status : legacyReport;
       const isDue = peer.sent !== report || (report !== 'ok' && nowMs - peer.sentMs >= repeatMs);
       if (!isDue || peer.isSending || peers.activeSinceMs(id) === undefined || !peers.supports(id, 'pressure'))
         continue;
@@ -99,9 +99,9 @@ export class PressureReports {
   }
 
   #peer(id: MemberId): Peer {
-    const seenMs = Number.NEGATIVE_INFINITY;
+    const lastSeenMs = Number.NEGATIVE_INFINITY;
     const peer = this.#peers.get(id) ?? {
-      seenMs,
+      lastSeenMs,
       hadSpace: true,
       received: 'ok',
       receivedMs: 0,

@@ -4,9 +4,9 @@
  *     |            ok            |  warning  |  low: kept for updates  |  full
  *                                2           1                         0         headroom
  *
- * One rule then holds for both. While most voters are low, members reject growth before they propose it. While too few
- * voters are left that are not full, NOSPACE stops updates too. Both end when a quorum has space again. A learner or a
- * minority stops nobody: it goes on for as long as it can, like a member of etcd.
+ * The same rule applies to both resources. While a majority of voters is low, members reject growth before proposing
+ * it. While the voters that are not full lack a quorum, NOSPACE blocks updates too. Both limits lift when a quorum has
+ * space again. A full learner or minority blocks no writes, and runs for as long as it can, as in etcd.
  */
 import type { MemberId } from '../../base/ids.js';
 
@@ -16,13 +16,13 @@ export const levels = ['ok', 'warning', 'low', 'full'] as const;
 export type Level = (typeof levels)[number];
 export type Resource = 'memory' | 'disk';
 
-/** A level is left only this far above its threshold, so that it does not change with every request. */
+/** The extra headroom needed to return to a better level. Prevents flapping. */
 const hysteresis = 0.1;
 
-export function levelOf(headroom: number, before: Level): Level {
+export function levelOf(headroom: number, previous: Level): Level {
   if (headroom <= 0) return 'full';
-  if (headroom < (before === 'low' || before === 'full' ? 1 + hysteresis : 1)) return 'low';
-  return headroom < (before === 'ok' ? 2 : 2 + hysteresis) ? 'warning' : 'ok';
+  if (headroom < (previous === 'low' || previous === 'full' ? 1 + hysteresis : 1)) return 'low';
+  return headroom < (previous === 'ok' ? 2 : 2 + hysteresis) ? 'warning' : 'ok';
 }
 
 export const memoryHeadroomOf = (usedBytes: number, budgetBytes: number): number =>
@@ -37,7 +37,7 @@ export interface Voter {
   /** A member that has sent no report, such as one of etcd, is `ok`. */
   readonly status: SpaceStatus;
   readonly isPresent: boolean;
-  /** False from its report of a shortage until it is seen to have space, however long it is disconnected. */
+  /** Whether the voter had space when last seen. After a reported shortage, stays false across disconnects. */
   readonly hadSpace: boolean;
 }
 
@@ -52,25 +52,25 @@ export interface LocalPressure extends Readonly<Record<Resource, Level>> {
 export const isFull = ({ status }: Pick<Voter, 'status'>): boolean => status === 'full' || status === 'waiting';
 const isLow = (level: Level): boolean => level === 'low' || level === 'full';
 
-const holdsForMost = (voters: readonly Voter[], holds: (voter: Voter) => boolean): boolean =>
-  voters.filter(holds).length > voters.length / 2;
-export const areMostLow = (voters: readonly Voter[]): boolean => holdsForMost(voters, ({ status }) => status !== 'ok');
+const isMajority = (voters: readonly Voter[], predicate: (voter: Voter) => boolean): boolean =>
+  voters.filter(predicate).length > voters.length / 2;
+export const areMostLow = (voters: readonly Voter[]): boolean => isMajority(voters, ({ status }) => status !== 'ok');
 
 /** Whether the voters that are present and pass `test` form a quorum. */
 export const hasQuorum = (voters: readonly Voter[], test: (voter: Voter) => boolean): boolean =>
-  holdsForMost(voters, (voter) => voter.isPresent && test(voter));
+  isMajority(voters, (voter) => voter.isPresent && test(voter));
 
 export const withStatus = (voters: readonly Voter[], own: MemberId, status: SpaceStatus): readonly Voter[] =>
   voters.map((voter) => (voter.id === own ? { ...voter, status } : voter));
 
 /**
- * Whether this member must leave its disk margin free. If the others have space, the quorum needs it only while one of
- * them is down. It then uses its margin, so that a restart stops no writes, and raises NOSPACE at its reserve.
+ * Whether this member must leave its disk margin free. It need not if the other voters have space. It may then fill the
+ * margin, so that a peer's restart blocks no writes, and raises NOSPACE only at its reserve.
  */
 export function mustKeepMargin(own: MemberId, voters: readonly Voter[]): boolean {
   const isOtherWithSpace = (voter: Voter) => voter.id !== own && voter.hadSpace;
   // A cluster has two voters while its third is being replaced.
-  return voters.length === 2 ? !voters.some(isOtherWithSpace) : !holdsForMost(voters, isOtherWithSpace);
+  return voters.length === 2 ? !voters.some(isOtherWithSpace) : !isMajority(voters, isOtherWithSpace);
 }
 
 export function ownStatusOf(own: LocalPressure): SpaceStatus {
@@ -79,7 +79,7 @@ export function ownStatusOf(own: LocalPressure): SpaceStatus {
   return isLow(own.memory) || isLow(own.disk) ? 'low' : 'ok';
 }
 
-/** `low` rejects growth, and `full` also calls for NOSPACE. */
+/** Returns the cluster's status: `low` rejects growth, and `full` also raises NOSPACE. */
 export function clusterStatusOf(voters: readonly Voter[]): Exclude<SpaceStatus, 'waiting'> {
   if (hasQuorum(voters, () => true) && !hasQuorum(voters, (voter) => !isFull(voter))) return 'full';
   return areMostLow(voters) ? 'low' : 'ok';

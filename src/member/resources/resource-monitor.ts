@@ -33,11 +33,11 @@ import { type PressureReport, type PressureReportDeps, PressureReports, reportGr
 import { SpaceAlarm, type SpaceAlarmDeps } from './space-alarm.js';
 import { estimateSizeLimit, type SizedState, stateBytesOf } from './state-size.js';
 
-/** A burst can fill a member between two ticks, so it also measures whenever requests of this many bytes have arrived. */
-const unmeasuredCostMax = 128 << 10;
+/** Remeasure after this many request bytes, because a burst can fill a member between two ticks. */
+const unmeasuredBytesMax = 128 << 10;
 /** Watchers may borrow from the state's budget until they and the state together take this share of it. */
 const lentShareMax = 0.75;
-/** A voter that disconnects counts as present for this long, so that a restart raises no alarm. A full one does not. */
+/** How long a disconnected voter counts as present (unless it was full), so that a restart raises no alarm. */
 const absenceMsMax = 10_000;
 
 export type ResourceMonitorDeps = SizedState &
@@ -62,13 +62,13 @@ export class ResourceMonitor {
   #voters: readonly Voter[] = [];
   #rejectsGrowth = false;
   /**
-   * The state has grown although its memory budget was used up. Only then does this member report itself full, because
-   * NOSPACE would stop the one small write that Kubernetes makes before each compaction.
+   * True if the state kept growing after its budget ran out. Reporting "full" earlier would raise NOSPACE and block the
+   * write that Kubernetes needs before it compacts.
    */
   #hasOutgrownMemory = false;
   /** A client has tried to add data since the last tick. */
   #sawWriteRequest = false;
-  #unmeasuredCost = Number.POSITIVE_INFINITY;
+  #unmeasuredBytes = Number.POSITIVE_INFINITY;
   #measuredIndex = 0;
   #stateBytes = 0;
   #atLastTick = { stateBytes: Number.POSITIVE_INFINITY, keys: 0, puts: 0 };
@@ -81,18 +81,18 @@ export class ResourceMonitor {
     this.#alarm = new SpaceAlarm(deps, () => this.#logAlarm());
   }
 
-  /** The memory that watchers may take now. They never borrow so much that new keys are rejected. */
-  get watcherBytes(): number {
-    const { watcherBytes, ownWatcherBytes, stateBytes } = this.budget;
+  /** The current memory limit for watchers. Low enough that their borrowing never causes new keys to be rejected. */
+  get watcherBytesMax(): number {
+    const { watcherBytesMax: watcherBytes, reservedWatcherBytes: ownWatcherBytes, stateBytes } = this.budget;
     return Math.min(watcherBytes, ownWatcherBytes + Math.max(0, lentShareMax * stateBytes - this.#stateBytes));
   }
 
   /** What is left of the state's budget after the watchers have borrowed from it. */
   get #stateBytesMax(): number {
-    return this.budget.stateBytes - Math.max(0, this.#deps.hub.memoryBytes - this.budget.ownWatcherBytes);
+    return this.budget.stateBytes - Math.max(0, this.#deps.hub.memoryBytes - this.budget.reservedWatcherBytes);
   }
 
-  /** The size of the database at which this member would be low. It is reported in place of a quota that is not set. */
+  /** The database size at which this member would become low. Reported as the quota if none is configured. */
   get estimatedQuotaBytes(): number {
     return estimateSizeLimit(this.#deps.store.values, this.#stateBytes, unreservedShare * this.#stateBytesMax);
   }
@@ -102,7 +102,7 @@ export class ResourceMonitor {
     return this.#levels.memory === 'full' || this.#levels.disk === 'full' || isFull({ status: this.#status });
   }
 
-  /** What another voter has reported lately. */
+  /** Returns the status that voter `id` last reported, or `ok` if the report has expired. */
   reportedBy(id: MemberId): SpaceStatus | undefined {
     return this.#reports.voters('ok', 0).find((voter) => voter.id === id)?.status;
   }
@@ -112,16 +112,16 @@ export class ResourceMonitor {
     return hasQuorum(this.#reports.voters('waiting', 0), ({ status }) => status !== 'waiting');
   }
 
-  /** Whether new keys must be rejected now. `cost` is the size of the request that is being admitted, in bytes. */
-  rejectsGrowth(cost: number): boolean {
+  /** Records a write request, remeasures if due, and returns true if new keys must be rejected. */
+  checkGrowthBlocked(requestBytes: number): boolean {
     this.#sawWriteRequest = true;
-    this.#unmeasuredCost += cost;
-    if (this.#rejectsGrowth || this.#unmeasuredCost > unmeasuredCostMax) this.#measure();
+    this.#unmeasuredBytes += requestBytes;
+    if (this.#rejectsGrowth || this.#unmeasuredBytes > unmeasuredBytesMax) this.#measure();
     return this.#rejectsGrowth;
   }
 
   /** Called when a request exceeds the quota, or the space on a disk that the quorum needs. NOSPACE may follow. */
-  outOfSpace(limit: 'quota' | 'disk'): void {
+  onOutOfSpace(limit: 'quota' | 'disk'): void {
     const { background, member } = this.#deps;
     if (limit === 'quota') background.quotaExceeded();
     // If the only reason is an absent voter, the leader decides, because it may still reach that voter.
@@ -130,13 +130,13 @@ export class ResourceMonitor {
       this.#alarm.raise(member.memberId);
   }
 
-  /** A peer has sent a report. Returns false if the cluster has no such member. */
-  reported(idInHex: string, report: PressureReport): boolean {
-    this.#unmeasuredCost = Number.POSITIVE_INFINITY;
-    return this.#reports.received(idInHex, report);
+  /** Records a peer's pressure report. Returns false if the cluster has no such member. */
+  onPeerReport(idInHex: string, report: PressureReport): boolean {
+    this.#unmeasuredBytes = Number.POSITIVE_INFINITY;
+    return this.#reports.onReport(idInHex, report);
   }
 
-  /** Near a limit, measures after each turn that applied entries, because peers' writes bypass `rejectsGrowth`. */
+  /** Near a limit, measures after each turn that applied entries, because peers' writes bypass admission. */
   endTurn(): void {
     const { memory, disk } = this.#levels;
     if ((memory !== 'ok' || disk !== 'ok') && this.#deps.member.applied !== this.#measuredIndex) this.#measure();
@@ -148,7 +148,7 @@ export class ResourceMonitor {
     this.#logChanges();
   }
 
-  /** Raises or ends NOSPACE by what the last `tick` has measured. */
+  /** Raises or disarms NOSPACE, based on the last `tick`'s measurements. */
   checkAlarm(): void {
     const { store } = this.#deps;
     const before = this.#atLastTick;
@@ -176,7 +176,7 @@ export class ResourceMonitor {
     const { store, mode, counters, member, alarms } = this.#deps;
     const { space } = store.values;
     const own = this.#levels;
-    this.#unmeasuredCost = 0;
+    this.#unmeasuredBytes = 0;
     this.#measuredIndex = member.applied;
     // A restore needs disk space, so measuring goes on during one. The size of the state is unknown until it ends.
     if (mode.current !== 'restoring') this.#stateBytes = stateBytesOf(this.#deps);
@@ -185,7 +185,7 @@ export class ResourceMonitor {
     own.disk = levelOf(space?.headroom ?? Number.POSITIVE_INFINITY, own.disk);
     const voters = this.#reports.voters('ok', -absenceMsMax);
     const isExhausted = this.#hasOutgrownMemory || space?.isExhausted === true;
-    // Only the leader knows whether a voter that has returned takes entries, so the margin must not end an alarm.
+    // During NOSPACE, the margin is not free space. It could clear the alarm before a reconnected voter replicates.
     const keepsMargin = isExhausted || alarms.noSpace || mustKeepMargin(member.memberId, voters);
     this.#status = ownStatusOf({ ...own, isExhausted, keepsMargin, isWaiting: space?.isWaiting === true });
     this.#voters = withStatus(voters, member.memberId, this.#status);

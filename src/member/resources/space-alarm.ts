@@ -2,9 +2,9 @@
  * Raises NOSPACE while no quorum has enough memory and disk space, and disarms it when one has again. The alarm is the
  * only way to make etcd members reject writes.
  *
- * The leader decides, because it reaches every voter that counts. Under a leader of etcd or of an older version, each
- * member raises the alarm for itself. The cause is part of the replicated alarm, so any member can end it, also after a
- * restart, and an alarm without that flag is left to the operator.
+ * The leader decides, because it reaches every voter that counts. If the leader runs etcd or an older Quorate, each
+ * member raises the alarm for itself. The alarm carries a replicated `autoDisarm` flag, so any member can disarm it,
+ * even after a restart. An alarm without the flag is left to the operator.
  */
 import type { AlarmStore } from '../../apply/alarm-store.js';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
@@ -18,7 +18,7 @@ import { clusterStatusOf, hasQuorum, hasRecovered, isFull, type Voter } from './
 export interface SpaceAlarmDeps {
   readonly member: Pick<MemberApi, 'memberId' | 'leader' | 'isLeader' | 'propose'>;
   readonly peers: Pick<Peers, 'supports'>;
-  readonly alarms: Pick<AlarmStore, 'noSpace' | 'autoDisarmed'>;
+  readonly alarms: Pick<AlarmStore, 'noSpace' | 'autoDisarmMembers'>;
   readonly log: Logger;
 }
 
@@ -26,7 +26,7 @@ export class SpaceAlarm {
   readonly #deps: SpaceAlarmDeps;
   readonly #logOwnCause: () => void;
   #isProposing = false;
-  /** As in etcd, an alarm that was disarmed too early returns with the next write, and not before. */
+  /** Set after an alarm while the cluster is still full. As in etcd, the alarm is raised again only after a write. */
   #awaitsWrite = false;
 
   constructor(deps: SpaceAlarmDeps, logOwnCause: () => void) {
@@ -44,7 +44,7 @@ export class SpaceAlarm {
     const isClusterFull = clusterStatusOf(voters) === 'full';
     this.#awaitsWrite = isClusterFull && (alarms.noSpace || (this.#awaitsWrite && !hasSeenWrite));
     if (!isClusterFull || this.#awaitsWrite || !this.#isResponsible) return;
-    // The alarm could not be committed now, and would take effect just when a quorum has space again.
+    // Skip the alarm if a quorum is waiting for space. It would commit only after the shortage is over.
     if (!hasQuorum(voters, ({ status }) => status !== 'waiting')) return;
     const full = voters.filter((voter) => voter.isPresent && isFull(voter));
     const fullVoter = full.find(({ id }) => id === member.memberId) ?? (member.isLeader ? full[0] : undefined);
@@ -59,10 +59,10 @@ export class SpaceAlarm {
     this.#propose(AlarmAction.ACTIVATE, id);
   }
 
-  /** The voters must have been connected for long enough to report. */
+  /** Disarms an automatic alarm. `voters` must count a peer as present only once it has had time to report. */
   disarmIfRecovered(voters: () => readonly Voter[]): void {
     const { alarms, log } = this.#deps;
-    const [id] = alarms.autoDisarmed;
+    const [id] = alarms.autoDisarmMembers;
     if (id === undefined || this.#isProposing || !this.#isResponsible || !hasRecovered(voters())) return;
     log.info('a quorum has room again; disarming alarm', { 'member-id': idToHex(id) });
     this.#propose(AlarmAction.DEACTIVATE, id);

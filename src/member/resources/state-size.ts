@@ -1,6 +1,6 @@
 /**
- * The memory that the replicated state needs. It is counted from the state and not measured on the process, so garbage
- * and requests in flight are never taken for growth, and it falls as soon as a compaction has run.
+ * The memory that the replicated state needs. It is computed from the data structures, not from process memory, so it
+ * excludes garbage and requests in flight, and drops right after a compaction.
  */
 
 import { AuthStore } from '../../auth/store.js';
@@ -27,7 +27,7 @@ export function stateBytesOf({ store, leases, auth, v2 }: SizedState): number {
 const memoryPerStoredByte = 10;
 const sliceRevisions = 1000;
 
-/** Whether the keys, leases and users in `values` fit in `bytesMax`. Finding out takes little more memory than that. */
+/** Whether the keys, leases and users in `values` fit in `bytesMax`. Stops loading once the limit is exceeded. */
 export function stateFits(values: ValueStore, bytesMax: number): boolean {
   if (values.sizeBytes() * memoryPerStoredByte < bytesMax) return true;
   const leases = new LeaseStore(values, 0);

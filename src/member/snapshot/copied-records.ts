@@ -1,7 +1,7 @@
-/** Copies of records, packed into one buffer, because a member may have too many leases for an object each. */
+/** Copies of records, packed into one buffer, because one object per lease could use too much memory. */
 import type { Bytes } from '../../base/bytes.js';
 
-const headBytes = 8;
+const headerBytes = 8;
 
 export class CopiedRecords {
   #bytes: Bytes = new Uint8Array(4096);
@@ -10,18 +10,18 @@ export class CopiedRecords {
   end = 0;
 
   add(key: Bytes, value: Bytes): void {
-    const neededBytes = this.end + headBytes + key.length + value.length;
+    const neededBytes = this.end + headerBytes + key.length + value.length;
     if (neededBytes > this.#bytes.length) this.#grow(neededBytes);
     this.#view.setUint32(this.end, key.length);
     this.#view.setUint32(this.end + 4, value.length);
-    this.#bytes.set(key, this.end + headBytes);
-    this.#bytes.set(value, this.end + headBytes + key.length);
+    this.#bytes.set(key, this.end + headerBytes);
+    this.#bytes.set(value, this.end + headerBytes + key.length);
     this.end = neededBytes;
   }
 
   /** Passes the record at `at` to `visit`, and returns the position of the next one. */
   read(at: number, visit: (key: Bytes, value: Bytes) => void): number {
-    const keyAt = at + headBytes;
+    const keyAt = at + headerBytes;
     const valueAt = keyAt + this.#view.getUint32(at);
     const next = valueAt + this.#view.getUint32(at + 4);
     visit(this.#bytes.subarray(keyAt, valueAt), this.#bytes.subarray(valueAt, next));

@@ -44,13 +44,13 @@ export class DatabaseChecker implements DatabaseSink {
   append(main: number, _sub: number, tombstone: boolean, value: Bytes): void {
     const kv = this.#kv;
     if (kv.decode(value, 0, value.length) !== decodeFailure.none) this.error ??= `revision ${main} is no KeyValue`;
-    // A restore that raised the newest revision leaves an entry without a value, in etcd as well as here.
+    // A restore with a revision bump leaves an entry without a value, in etcd as well as here.
     else if (!tombstone && value.length > 0 && kv.modRevision !== main)
       this.error ??= `revision ${main} says that it is ${kv.modRevision}`;
   }
 
   setRecord(bucket: string, key: Bytes, value: Bytes): void {
-    if (bucket === buckets.meta && equalBytes(key, appliedKey)) this.#checkPosition(value);
+    if (bucket === buckets.meta && equalBytes(key, appliedKey)) this.#checkAppliedIndex(value);
     try {
       this.#read(bucket, key, value);
     } catch (cause) {
@@ -58,14 +58,14 @@ export class DatabaseChecker implements DatabaseSink {
     }
   }
 
-  #checkPosition(value: Bytes): void {
+  #checkAppliedIndex(value: Bytes): void {
     const applied = value.length === 8 ? new DataView(value.buffer, value.byteOffset, 8).getBigUint64(0) : -1n;
     if (applied < 0n || applied > BigInt(this.#index)) {
       this.error ??= `its applied index is ${applied}, and that of its snapshot ${this.#index}`;
     }
   }
 
-  /** Reads a record with the code of its owner, which throws if it could not use the record. */
+  /** Parses a record with its bucket's decoder, which throws if the record is invalid. */
   #read(bucket: string, key: Bytes, value: Bytes): void {
     if (bucket === buckets.lease) decodeLease(value);
     else if (bucket === buckets.alarm) decodeAlarm(key);

@@ -8,7 +8,7 @@
  */
 import { type Bytes, text } from '../../base/bytes.js';
 import { buckets, etcdBuckets } from '../../mvcc/buckets.js';
-import { RevisionKey } from '../../mvcc/revision-bytes.js';
+import { RevisionKeyParser } from '../../mvcc/revision-bytes.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
 import type { BoltCursor, BoltFile } from '../../wire/bolt/bolt-file.js';
 import type { BoltPage } from '../../wire/bolt/bolt-page.js';
@@ -16,8 +16,8 @@ import { BoltError } from '../../wire/bolt/format.js';
 import { storeKey } from './long-names.js';
 
 /** The overhead of an entry. Records cost more, because each is kept as an object until it is committed. */
-const entryBytes = 200;
-const recordBytes = 600;
+const entryOverheadBytes = 200;
+const recordOverheadBytes = 600;
 const recordBuckets: ReadonlySet<string> = new Set([...etcdBuckets.filter((name) => name !== buckets.key), buckets.v2]);
 
 /** Receives the contents of a database. */
@@ -30,7 +30,7 @@ export class DatabaseImport {
   #cursor: BoltCursor | undefined;
   /** The number of revisions imported so far. */
   revisions = 0;
-  readonly #revision = new RevisionKey();
+  readonly #revision = new RevisionKeyParser();
 
   constructor(file: BoltFile, values: DatabaseSink) {
     this.#buckets = file.buckets();
@@ -39,7 +39,7 @@ export class DatabaseImport {
 
   /** Imports about `bytes` more. Returns true when the store has everything, which the caller must then commit. */
   step(bytes: number): boolean {
-    for (let left = bytes; left > 0; left -= entryBytes) {
+    for (let budget = bytes; budget > 0; budget -= entryOverheadBytes) {
       if (this.#cursor === undefined) {
         if (!this.#buckets.next()) return true;
         this.#bucket = text(this.#buckets.key());
@@ -51,10 +51,10 @@ export class DatabaseImport {
         continue;
       }
       const { page } = this.#cursor;
-      left -= page.valueEnd - page.keyStart;
+      budget -= page.valueEnd - page.keyStart;
       if (this.#bucket === buckets.key) this.#importRevision(page, this.#cursor.value());
       else if (recordBuckets.has(this.#bucket)) {
-        left -= recordBytes;
+        budget -= recordOverheadBytes;
         const value = this.#cursor.value();
         this.#values.setRecord(this.#bucket, storeKey(this.#bucket, this.#cursor.key(), value), value);
       }

@@ -37,8 +37,8 @@ import { CopiedRecords } from './copied-records.js';
 import { snapshotKey } from './long-names.js';
 
 /** The cost of visiting an entry, in addition to its bytes. */
-const visitBytes = 200;
-/** Enough to fill a piece with the smallest entries, unless they lie among many dropped ones. */
+const visitCostBytes = 200;
+/** The step limit of one `next` call. Enough to fill a chunk with tiny entries, unless most rows are compacted. */
 const stepsPerPieceMax = 8;
 
 export interface DumpPosition extends AppliedPosition {
@@ -75,9 +75,9 @@ class ValuesDump implements DatabaseDump {
   readonly #view: ValuesView;
   readonly #smallBuckets: SmallBuckets;
   readonly #copies: Copies = { lease: new CopiedRecords(), v2: new CopiedRecords() };
-  /** Counts bytes. */
+  /** The work budget of the current step, in bytes. */
   readonly #budget = new Budget();
-  /** The plan, and then the walk that writes. */
+  /** The running generator: first the planning pass, then the writing pass. */
   #work = this.#plan();
   #layout: BoltLayout | undefined;
   #writer: BoltWriter | undefined;
@@ -146,11 +146,11 @@ class ValuesDump implements DatabaseDump {
   *#copyRecords(): Work<void> {
     for (const bucket of copiedBuckets) {
       yield* scanRecords(this.#view, bucket, this.#budget, (key, value) => {
-        this.#budget.left -= value.length + visitBytes;
+        this.#budget.left -= value.length + visitCostBytes;
         if (bucket === buckets.lease || compareBytes(key, v2TakenKey) !== 0) this.#copies[bucket].add(key, value);
       });
     }
-    // Stamps the v2 store with its index. A later applied index then reveals a sender that does not keep the store.
+    // Stamps the v2 store with its index. A higher applied index reveals a sender that no longer updates the store.
     const { v2 } = this.#copies;
     if (v2.end > 0) v2.add(v2TakenKey, uint64Bytes(this.index));
     if (this.#hasRevisions) this.#view.closeRecords();
@@ -161,7 +161,7 @@ class ValuesDump implements DatabaseDump {
   *#walk(sink: Sink): Work<void> {
     const budget = this.#budget;
     const visitCopy = (key: Bytes, value: Bytes) => {
-      budget.left -= value.length + visitBytes;
+      budget.left -= value.length + visitCostBytes;
       sink.record(key, value);
     };
     for (const bucket of this.#copies.v2.end === 0 ? etcdBuckets : dumpedBuckets) {
@@ -174,7 +174,7 @@ class ValuesDump implements DatabaseDump {
       } else if (this.#hasRevisions) {
         const range = { endMain: this.revision + 1, lengthsOnly: sink.lengthsOnly };
         yield* scanValues(this.#view, range, budget, (main, sub, tombstone, value, skippedBytes) => {
-          budget.left -= value.length + skippedBytes + visitBytes;
+          budget.left -= value.length + skippedBytes + visitCostBytes;
           sink.revision(main, sub, tombstone, value);
         });
       }
@@ -200,12 +200,12 @@ function planSink(plan: BoltPlan): Sink {
 }
 
 function writerSink(writer: BoltWriter): Sink {
-  const put = new Uint8Array(revisionBytes);
-  const tombstoned = new Uint8Array(revisionBytes + 1);
+  const putKey = new Uint8Array(revisionBytes);
+  const tombstoneKey = new Uint8Array(revisionBytes + 1);
   return {
     begin: (bucket) => writer.begin(bucket),
     revision(main, sub, tombstone, value) {
-      const key = tombstone ? tombstoned : put;
+      const key = tombstone ? tombstoneKey : putKey;
       writeRevision(key, 0, main, sub, tombstone);
       writer.add(key, value);
     },

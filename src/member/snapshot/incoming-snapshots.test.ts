@@ -4,9 +4,9 @@ import { test } from 'node:test';
 import type { MemberId } from '../../base/ids.js';
 import {
   IncomingSnapshots,
-  keepsEtcdWaiting,
   type PostedDatabase,
   type StoredDatabase,
+  shouldDelayEtcdResponse,
   type TransferEvent,
 } from './incoming-snapshots.js';
 import { SendAttempts, transferTickMs } from './transfer-progress.js';
@@ -14,7 +14,7 @@ import { SendAttempts, transferTickMs } from './transfer-progress.js';
 /** Each transfer has a sender of its own. */
 function member(isHalted = false) {
   const decisions = new IncomingSnapshots();
-  const raft = { term: 2, lastIndex: 25, committed: 20, durable: 10, held: 30 };
+  const raft = { term: 2, lastIndex: 25, committed: 20, durableIndex: 10, heldIndex: 30 };
   const step = (event: TransferEvent) =>
     decisions.step(event, isHalted ? undefined : raft).map((effect) => Object.values(effect).join(' '));
   const open = (id: number) => step({ kind: 'opened', id, from: BigInt(id) as MemberId });
@@ -106,15 +106,15 @@ test('the files of an interrupted transfer stay until the member does without th
 test('a sender waits longer after each stall, until a snapshot arrives', () => {
   const attempts = new SendAttempts();
   const timeouts = (['failed', 'stalled', 'stalled', 'noSpace', 'arrived'] as const).map((outcome) => {
-    attempts.ended(outcome, false);
+    attempts.recordOutcome(outcome, false);
     return attempts.timeoutMs(5000, 0);
   });
   deepEqual(timeouts, [10_000, 20_000, 40_000, 40_000, 10_000]);
 });
 
 test('etcd waits for its answer during an installation, unless that costs it too much memory', () => {
-  const position = { term: 2, lastIndex: 9, committed: 9, durable: 0, held: undefined };
-  const waits = (missedBytes: number | undefined) => keepsEtcdWaiting(1e9, { ...position, missedBytes });
+  const position = { term: 2, lastIndex: 9, committed: 9, durableIndex: 0, heldIndex: undefined };
+  const waits = (missedBytes: number | undefined) => shouldDelayEtcdResponse(1e9, { ...position, missedBytes });
   deepEqual([waits(0), waits(1e9)], [true, true]);
   deepEqual([waits(undefined), waits(1e9 + 1)], [false, false]);
 });

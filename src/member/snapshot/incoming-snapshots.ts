@@ -1,14 +1,14 @@
 /**
- * The state machine for the snapshots that a member receives. `net/peers/snapshot-inbox.ts` carries the decisions out.
+ * The state machine for the snapshots that a member receives. `net/peers/snapshot-inbox.ts` executes its effects.
  *
- * A transfer is either one post of a database, or all of one sender's requests for value files:
+ * A transfer is either one POST of a database, or all of one sender's requests for value files:
  *
  *     open -> database -> checking -> stored          open <-> files
  *                `-> open (ignored)
  *
- * 1. Transfers run side by side. A database is ignored once a higher term is known, because raft would ignore it.
+ * 1. Transfers run concurrently. A database is ignored once a higher term is known, because raft would ignore it.
  * 2. A transfer ends when it has made no progress for the read timeout, whatever the others do.
- * 3. If one does not fit, the databases that raft does not need are removed, and its sender tries again.
+ * 3. If a transfer runs out of space, the databases that raft does not need are removed, and the sender retries.
  * 4. The member waits for space, and so may exit, only if a snapshot that it needs did not fit by itself.
  * 5. If the member's own writes wait for space, all transfers are aborted.
  *
@@ -24,17 +24,17 @@ export interface RaftPosition {
   readonly lastIndex: number;
   /** Raft commits a snapshot's index as it accepts the snapshot. */
   readonly committed: number;
-  /** The value store durably has the entries up to here. */
-  readonly durable: number;
-  /** The index of a snapshot that waits for the comparison of histories. */
-  readonly held: number | undefined;
+  /** The last index that is durable in the value store. */
+  readonly durableIndex: number;
+  /** The index of the snapshot that `HistoryGuard` is holding, if any. */
+  readonly heldIndex: number | undefined;
   /** While raft has a snapshot that is not installed yet: about how many bytes of entries did not fit into memory. */
   readonly missedBytes?: number | undefined;
 }
 
 export interface StoredDatabase {
   readonly index: number;
-  /** Raft has accepted it, perhaps before a crash, and a later start may begin there. */
+  /** Raft has accepted this snapshot, perhaps before a crash, so a restart may need the database. */
   readonly hasSnapFile: boolean;
 }
 
@@ -42,7 +42,7 @@ export interface PostedDatabase {
   /** 0 for a repair's snapshot, which is never ignored, because a repair can ask several peers. */
   readonly term: number;
   readonly index: number;
-  /** It has only the records. The revisions came as value files. */
+  /** True if the database has only records, and the revisions were sent as value files. */
   readonly usesFiles: boolean;
 }
 
@@ -62,8 +62,8 @@ export type TransferEffect =
   | { readonly do: 'ignore'; readonly id: TransferId }
   | { readonly do: 'abort'; readonly id: TransferId; readonly reason: AbortReason }
   /**
-   * Tells the leader how far the log reaches. After a repair or a lost acknowledgment it does not know, and would keep
-   * sending snapshots to a member that it could serve from its log.
+   * Tells the leader how far the log reaches. After a repair or a lost acknowledgment, the leader would otherwise keep
+   * sending snapshots where entries would do.
    */
   | { readonly do: 'reportPosition'; readonly to: MemberId; readonly term: number }
   | { readonly do: 'removeDatabase'; readonly index: number }
@@ -73,20 +73,20 @@ interface Transfer {
   readonly id: TransferId;
   readonly from: MemberId;
   readonly stall: StallDetector;
-  /** An open transfer takes no space. */
+  /** In the `open` phase, a transfer uses no disk space. */
   phase: 'open' | 'files' | 'database' | 'checking';
   database: PostedDatabase | undefined;
-  /** Whether another transfer has ever taken space beside this one. */
+  /** Whether another transfer has ever used disk space at the same time as this one. */
   hasSharedDisk: boolean;
 }
 
 export class IncomingSnapshots {
   readonly #transfers = new Map<TransferId, Transfer>();
-  /** The end of the log when value files last arrived. Undefined at first, because an earlier process may have left some. */
+  /** The last log index when value files last arrived. Undefined at first: a previous run may have left some. */
   #filesLastIndex: number | undefined;
   /** The index of the snapshot for which the member waits for space. */
   #awaitedIndex = Number.POSITIVE_INFINITY;
-  /** The value files have fitted, but their records have not. More files are then no sign of free space. */
+  /** True if the value files fit but the records did not. More files then do not prove that space is free. */
   #recordsDidNotFit = false;
 
   /** `raft` is undefined while the member is halted. No complete database is removed then: it may be the last copy. */
@@ -135,7 +135,7 @@ export class IncomingSnapshots {
     }
   }
 
-  /** The disk may still report on a transfer that was aborted. */
+  /** Calls `decide` if the transfer still exists. Disk events may arrive after it was aborted. */
   #withTransfer(id: TransferId, decide: (transfer: Transfer) => TransferEffect[]): TransferEffect[] {
     const transfer = this.#transfers.get(id);
     return transfer === undefined ? [] : decide(transfer);
@@ -174,7 +174,7 @@ export class IncomingSnapshots {
     const { database, hasSharedDisk } = transfer;
     transfer.phase = 'open';
     const removals = this.#removeUnused(stored, raft);
-    // After value files, the sender tries etcd's format, which may be smaller.
+    // If value files did not fit, do not wait for space. The sender retries in etcd's format, which may be smaller.
     if (raft === undefined || database === undefined || database.term === 0 || database.term < raft.term)
       return removals;
     const wasAlone = !hasSharedDisk && removals.length === 0 && !stored.some(({ index }) => isInUse(index, raft));
@@ -182,7 +182,7 @@ export class IncomingSnapshots {
     return [...removals, ...waiting, { do: 'reportPosition', to: transfer.from, term: database.term }];
   }
 
-  /** Records that do not fit get a second attempt: the sender retries in etcd's format (0.5.0 resends the same). */
+  /** Waits for space, unless the sender can still retry in etcd's format (0.5.0 resends the same records). */
   #waitForSpace({ index, usesFiles }: PostedDatabase): TransferEffect[] {
     const isFinal = !usesFiles || this.#recordsDidNotFit;
     this.#recordsDidNotFit ||= usesFiles;
@@ -205,7 +205,7 @@ export class IncomingSnapshots {
     });
   }
 
-  /** A database that has arrived completely no longer depends on its sender, and is left to finish. */
+  /** Aborts the matching transfers, except fully received databases, which no longer depend on their sender. */
   #abort(reason: AbortReason, matches: (transfer: Transfer) => boolean): TransferEffect[] {
     const aborted = this.#all.filter((transfer) => transfer.phase !== 'checking' && matches(transfer));
     for (const { id } of aborted) this.#transfers.delete(id);
@@ -214,11 +214,11 @@ export class IncomingSnapshots {
 
   #removeUnused(stored: readonly StoredDatabase[], raft: RaftPosition | undefined): TransferEffect[] {
     if (raft === undefined) return [];
-    const isChecked = (index: number) =>
+    const isBeingChecked = (index: number) =>
       this.#all.some(({ phase, database }) => phase === 'checking' && database?.index === index);
     return stored
-      .filter(({ index, hasSnapFile }) => index <= raft.durable || !hasSnapFile)
-      .filter(({ index }) => !isInUse(index, raft) && !isChecked(index))
+      .filter(({ index, hasSnapFile }) => index <= raft.durableIndex || !hasSnapFile)
+      .filter(({ index }) => !isInUse(index, raft) && !isBeingChecked(index))
       .map(({ index }) => ({ do: 'removeDatabase', index }));
   }
 
@@ -242,17 +242,17 @@ const needsFiles = (transfer: Transfer): boolean =>
   transfer.phase === 'files' || (takesSpace(transfer) && transfer.database?.usesFiles === true);
 
 /** Whether raft is about to get the snapshot at `index`, or may be installing it. */
-const isInUse = (index: number, { held, durable, committed }: RaftPosition): boolean =>
-  index === held || (index > durable && index <= committed);
+const isInUse = (index: number, { heldIndex, durableIndex, committed }: RaftPosition): boolean =>
+  index === heldIndex || (index > durableIndex && index <= committed);
 
 const missedBytesMin = 256 << 20;
 
 /**
- * Whether an etcd sender must still wait for the response to its post. It keeps its log until 30 s after that response,
- * and a long installation needs the entries that did not fit into this member's memory. They take the leader's memory,
- * so the wait ends once they outweigh a new snapshot. Our own leaders keep them on disk, without being asked.
+ * Whether to delay the response to an etcd leader's snapshot POST. etcd keeps its log only until 30 s after the
+ * response, but a long install needs the entries that did not fit in this member's memory. They use the leader's
+ * memory, so the delay ends once they exceed a new snapshot's size. Quorate leaders keep them on disk anyway.
  */
-export function keepsEtcdWaiting(databaseBytes: number, raft: RaftPosition | undefined): boolean {
-  const missedBytes = raft?.held === undefined ? raft?.missedBytes : 0;
+export function shouldDelayEtcdResponse(databaseBytes: number, raft: RaftPosition | undefined): boolean {
+  const missedBytes = raft?.heldIndex === undefined ? raft?.missedBytes : 0;
   return missedBytes !== undefined && missedBytes <= Math.max(databaseBytes, missedBytesMin);
 }

@@ -18,10 +18,10 @@ import type { DatabaseDump } from '../ports/database-dump.js';
 import type { World } from '../ports/world.js';
 
 /**
- * The pause after a failure, so that a follower with a full disk is not flooded. It must not grow, because all writes
- * may be waiting for that follower.
+ * The pause after a failure, so that a follower with a full disk is not flooded. There is no backoff, because all
+ * writes may be waiting for that follower.
  */
-const pauseMs = 1000;
+const retryDelayMs = 1000;
 /** Installing is assumed to take this many times as long as the transfer, because it both reads and writes. */
 const installFactor = 4;
 
@@ -33,7 +33,7 @@ export interface OutgoingSnapshotsDeps {
   /** Begins a dump of the current state. Undefined if that is not possible now. */
   readonly beginDump: () => DatabaseDump | undefined;
   /** Tells raft the index of the snapshot that is sent in place of its own. */
-  readonly replaced: (to: MemberId, index: number) => void;
+  readonly onReplaced: (to: MemberId, index: number) => void;
   /** Tells raft whether the snapshot arrived: in a later turn, or at once if it was not even started. */
   readonly report: RawNode['reportSnapshot'];
 }
@@ -43,7 +43,7 @@ export class OutgoingSnapshots {
   /** For each follower, the index after which it will need entries. */
   readonly #inFlight = new Map<MemberId, number>();
   /** The receivers of the snapshots that raft has asked for. A repair's snapshot has no term, and needs no leader. */
-  readonly #forRaft = new Set<MemberId>();
+  readonly #raftRecipients = new Set<MemberId>();
   readonly #delivered: { readonly to: MemberId; readonly index: number; readonly untilMs: number }[] = [];
   readonly #installedByMs = new Map<MemberId, number>();
   readonly #retryAtMs = new Map<MemberId, number>();
@@ -71,8 +71,8 @@ export class OutgoingSnapshots {
 
   /** Cancels raft's snapshots when this member stops leading, because the followers would discard them. */
   cancel(): void {
-    for (const to of this.#forRaft) this.#deps.world.cancelSnapshot?.(to);
-    this.#forRaft.clear();
+    for (const to of this.#raftRecipients) this.#deps.world.cancelSnapshot?.(to);
+    this.#raftRecipients.clear();
   }
 
   /** Sends a current snapshot instead of the one in raft's `message`. */
@@ -82,22 +82,22 @@ export class OutgoingSnapshots {
     const isPaused = message.term !== 0 && world.nowMs() < (this.#retryAtMs.get(to) ?? 0);
     if (isPaused || this.#inFlight.has(to)) return report(to, 'failed');
     this.#inFlight.set(to, applier.applied);
-    if (message.term !== 0) this.#forRaft.add(to);
+    if (message.term !== 0) this.#raftRecipients.add(to);
     betweenEntries.run(() => this.#start(message));
   }
 
   #start(message: Message): void {
     const { world, applier, log, beginDump, report } = this.#deps;
     const { to } = message;
-    const dump = message.term === 0 || this.#forRaft.has(to) ? beginDump() : undefined;
+    const dump = message.term === 0 || this.#raftRecipients.has(to) ? beginDump() : undefined;
     if (dump === undefined) {
       this.#inFlight.delete(to);
-      this.#forRaft.delete(to);
+      this.#raftRecipients.delete(to);
       return report(to, 'failed');
     }
     const metadata = { index: applier.applied, term: applier.appliedTerm, confState: applier.confState };
     const { index } = metadata;
-    if (message.term !== 0) this.#deps.replaced(to, index);
+    if (message.term !== 0) this.#deps.onReplaced(to, index);
     const startedMs = world.nowMs();
     const fields = { from: idToHex(message.from), to: idToHex(to), 'snapshot-index': index };
     log.info('sending merged snapshot', fields);
@@ -105,9 +105,9 @@ export class OutgoingSnapshots {
       const nowMs = world.nowMs();
       const neededAfter = this.#inFlight.get(to) ?? index;
       this.#inFlight.delete(to);
-      this.#forRaft.delete(to);
+      this.#raftRecipients.delete(to);
       if (arrived) this.#delivered.push({ to, index: neededAfter, untilMs: nowMs + workSizes.retainAfterSnapshotMs });
-      else this.#retryAtMs.set(to, nowMs + pauseMs);
+      else this.#retryAtMs.set(to, nowMs + retryDelayMs);
       const installMs = Math.max(workSizes.retainAfterSnapshotMs, installFactor * (nowMs - startedMs));
       if (arrived) this.#installedByMs.set(to, nowMs + installMs);
       const took = printDuration(nowMs - startedMs);
@@ -118,5 +118,5 @@ export class OutgoingSnapshots {
   }
 }
 
-/** The size is known once a dump is planned, as every dump that has arrived was. */
+/** Returns the log fields for a dump's size. The dump must be planned, which a delivered one always is. */
 const sizeOf = ({ sizeBytes }: DatabaseDump) => ({ bytes: sizeBytes, size: printBytes(sizeBytes) });

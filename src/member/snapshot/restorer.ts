@@ -54,7 +54,7 @@ export class Restorer {
   readonly #deps: RestorerDeps;
   readonly #listeners: RestoreListener[] = [];
   #snapshot: Snapshot | undefined;
-  #installed: () => void = () => {};
+  #onInstalled: () => void = () => {};
   #loading: Work<void> | undefined;
   #waiting: (() => void)[] = [];
 
@@ -67,7 +67,7 @@ export class Restorer {
     return this.#loading !== undefined;
   }
 
-  /** While the database is `importing`, the old keys and leases are still in memory. While it is `loading`, only some are. */
+  /** During `importing`, the old keys and leases are still in memory. During `loading`, the new ones are incomplete. */
   get phase(): 'none' | 'importing' | 'loading' {
     if (this.#snapshot === undefined) return 'none';
     return this.#loading === undefined ? 'importing' : 'loading';
@@ -90,7 +90,7 @@ export class Restorer {
     this.#snapshot = snapshot;
     this.#deps.summary.freeze();
     this.#deps.mode.enter('restoring');
-    this.#installed = installed;
+    this.#onInstalled = installed;
     counters.snapshotApplyInProgress++;
     log.info('applying snapshot', this.#fields(snapshot));
     log.info('applied incoming Raft snapshot', { 'snapshot-index': snapshot.metadata.index });
@@ -119,17 +119,17 @@ export class Restorer {
     this.#loading = this.#load(snapshot, saved?.revision);
   }
 
-  *#load(snapshot: Snapshot, indexed: number | undefined): Work<void> {
+  *#load(snapshot: Snapshot, indexedRevision: number | undefined): Work<void> {
     const { state, log } = this.#deps;
     const { store, leases } = state;
-    // Leases come first: keys are attached to them when the store is loaded, and one may say that there is a v2 store.
+    // Leases come first: keys are attached to them when the store is loaded, and one lease marks the v2 store.
     while (!leases.load(workSizes.loadedRevisions)) yield;
     log.info('restored lease store');
     log.info('restoring mvcc store');
     do yield;
     while (!state.loadV2(workSizes.loadedRevisions));
     yield;
-    yield* withBudget(workSizes.loadedRevisions, (budget) => loadStore(store, budget, indexed));
+    yield* withBudget(workSizes.loadedRevisions, (budget) => loadStore(store, budget, indexedRevision));
     this.#loading = undefined;
     log.info('kvstore restored', { 'current-rev': store.revision });
     log.info('restored mvcc store', { 'consistent-index': snapshot.metadata.index });
@@ -153,13 +153,13 @@ export class Restorer {
     committer.resume(snapshot.metadata.index);
     hub.restored();
     v2.watchers.clear();
-    events.loaded();
+    events.onLoaded();
     this.#snapshot = undefined;
     this.#deps.summary.unfreeze();
     this.#deps.mode.enter('running');
     counters.snapshotApplyInProgress--;
     log.info('applied snapshot', this.#fields(snapshot));
-    this.#installed();
+    this.#onInstalled();
     for (const listener of this.#listeners) listener.restoreEnded();
     store.compactor.restored();
     const waiting = this.#waiting;

@@ -83,7 +83,7 @@ function watch(member: TestMember, key: string): number[] {
   const seen: number[] = [];
   const stream = hub.open({
     writable: true,
-    events: (_, batch) => seen.push(batch.encoded),
+    events: (_, batch) => seen.push(batch.encodedCount),
     compacted: () => seen.push(-1),
   });
   const bytes = utf8(key);
@@ -118,7 +118,7 @@ test('after a snapshot, the state, leases, alarms, watches and reads are correct
   ok(away.assembled.leases.has(72n as never));
   const leased: string[] = [];
   const { leases } = away.assembled;
-  finish(leases.eachKey(leases.slotOf(72n as never), (key) => leased.push(text(key)), new Budget()));
+  finish(leases.forEachKeyInOrder(leases.slotOf(72n as never), (key) => leased.push(text(key)), new Budget()));
   deepEqual(leased, ['leased']);
   ok(away.assembled.alarms.noSpace);
   cluster.until(() => read.length > 0, 'the read that began during the isolation');

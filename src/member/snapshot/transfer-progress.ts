@@ -6,7 +6,7 @@ export const transferTickMs = 500;
 export class StallDetector {
   #idleMs = 0;
 
-  /** Bytes have moved, or the transfer is waiting for this member and not for the network. */
+  /** Resets the idle time. Call it when bytes move, or when the transfer is blocked locally and not on the network. */
   progressed(): void {
     this.#idleMs = 0;
   }
@@ -20,8 +20,8 @@ export class StallDetector {
 
 export type SendOutcome = 'arrived' | 'stalled' | 'noSpace' | 'failed';
 
-/** A receiver that has everything syncs and checks it before it responds. This allows for a slow disk. */
-const savedBytesPerMs = 4000;
+/** The assumed rate at which the receiver syncs and verifies a complete snapshot before it responds. */
+const slowDiskBytesPerMs = 4000;
 const doublingsMax = 4;
 
 /** What a sender has learned from its attempts to reach one peer. */
@@ -31,14 +31,14 @@ export class SendAttempts {
   #stalls = 0;
 
   /**
-   * The sender cannot tell a stall from a slow link or a slow disk at the receiver. So it waits twice as long as the
-   * receiver, and twice as long again after each stall. `savingBytes` is the snapshot's size once all of it is sent.
+   * Returns the sender's stall timeout: twice the receiver's, doubled after each stall, because a slow link or disk
+   * looks like a stall. `savingBytes` is the snapshot's size once all of it is sent.
    */
   timeoutMs(readMs: number, savingBytes: number): number {
-    return (2 * readMs + savingBytes / savedBytesPerMs) * 2 ** Math.min(this.#stalls, doublingsMax);
+    return (2 * readMs + savingBytes / slowDiskBytesPerMs) * 2 ** Math.min(this.#stalls, doublingsMax);
   }
 
-  ended(outcome: SendOutcome, hadFiles: boolean): void {
+  recordOutcome(outcome: SendOutcome, hadFiles: boolean): void {
     this.filesDidNotFit = hadFiles && outcome === 'noSpace';
     if (outcome === 'stalled') this.#stalls++;
     else if (outcome === 'arrived') this.#stalls = 0;

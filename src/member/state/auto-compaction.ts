@@ -2,8 +2,8 @@
  * Proposes automatic compactions, and saves the samples of the periodic mode, so that a member that restarts more often
  * than its retention still compacts.
  *
- * The samples are a record of this member, committed with the revisions that they name. Snapshots and backups omit such
- * records, so a restored cluster starts afresh. Whatever is lost in a crash only delays a compaction.
+ * The samples are stored in a member-local record, and committed together with their revisions. Snapshots and backups
+ * omit such records, so a restored cluster starts afresh. Whatever is lost in a crash only delays a compaction.
  */
 import { create, toBinary } from '@bufbuild/protobuf';
 import { requestField } from '../../apply/request-field.js';
@@ -13,7 +13,7 @@ import { CompactionRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import {
   type AutoCompaction,
   type AutoCompactor,
-  autoCompactor,
+  createAutoCompactor,
   PeriodicCompactor,
   type Sample,
 } from '../../mvcc/auto-compaction.js';
@@ -48,12 +48,12 @@ export class AutoCompactionTask {
   /** Must not be called while the store is being replaced. */
   tick(nowMs: number): void {
     const { store, member } = this.#deps;
-    this.#compactor ??= autoCompactor(this.#settings, this.#compactable(this.#load()));
+    this.#compactor ??= createAutoCompactor(this.#settings, this.#compactable(this.#load()));
     const compactor = this.#compactor;
     const revision = compactor?.tick(nowMs, store.revision, member.isLeader);
     if (revision !== undefined) this.#compact(revision);
     if (!(compactor instanceof PeriodicCompactor) || nowMs < this.#saveAtMs) return;
-    this.#saveAtMs = nowMs + Math.min(compactor.sampleMs, saveEveryMsMax);
+    this.#saveAtMs = nowMs + Math.min(compactor.sampleIntervalMs, saveEveryMsMax);
     this.#save(this.#compactable(compactor.samplesAt(nowMs)));
   }
 
@@ -76,7 +76,7 @@ export class AutoCompactionTask {
     }));
   }
 
-  /** Writes nothing once an idle member's history is compacted. */
+  /** Persists the samples. An idle, fully compacted member has none, and so writes nothing. */
   #save(samples: readonly Sample[]): void {
     if (samples.length === 0) return;
     const { store, committer } = this.#deps;
@@ -106,7 +106,7 @@ export class AutoCompactionTask {
   }
 }
 
-/** Keeps the record small under a long retention. It goes by age, so repeating it after a restart loses little. */
+/** Thins the samples to keep the record small. They are spaced by age, so thinning them again loses little. */
 function downsample(samples: readonly Sample[]): Sample[] {
   const distanceMs = (samples[0]?.ageMs ?? 0) / savedSamplesMax;
   const kept: Sample[] = [];

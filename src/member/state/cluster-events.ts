@@ -22,7 +22,7 @@ export class ClusterEvents {
   readonly #permanentStop: PermanentStop;
   readonly #storageVersion: StorageVersion;
   readonly #log: Logger;
-  #onRole: (isLearner: boolean) => void = () => {};
+  #roleListener: (isLearner: boolean) => void = () => {};
 
   constructor(
     options: MemberOptions,
@@ -46,19 +46,19 @@ export class ClusterEvents {
     return this.#members.member(this.#options.memberId)?.isLearner === true;
   }
 
-  /** A member with `--replica` is one from its first start, before the log lists it, until it is promoted. */
+  /** True for a member with `--replica` until it is promoted, even before the log lists it. */
   get isReadReplica(): boolean {
     return this.#options.readReplica && this.#members.member(this.#options.memberId)?.isLearner !== false;
   }
 
   /** Calls `listener` now, and whenever this member's role changes. */
   onRoleChange(listener: (isLearner: boolean) => void): void {
-    this.#onRole = listener;
+    this.#roleListener = listener;
     listener(this.isLearner);
   }
 
   /** Called when the store has been loaded from this member's records or from a snapshot. */
-  loaded(): void {
+  onLoaded(): void {
     const { version, downgrade } = this.#members;
     if (downgrade.enabled) {
       const versions = { 'target-cluster-version': downgrade.targetVersion, 'current-server-version': apiVersion };
@@ -71,7 +71,7 @@ export class ClusterEvents {
     if (version !== undefined) {
       this.#log.info('set cluster version from store', { 'cluster-version': shortVersion(version) });
     }
-    if (this.#members.isRemoved(this.#options.memberId)) this.#permanentStop.removedSelf();
+    if (this.#members.isRemoved(this.#options.memberId)) this.#permanentStop.onRemovalApplied();
     this.#peerSync.sync();
     this.#storageVersion.sync();
     this.#roleChanged();
@@ -80,27 +80,27 @@ export class ClusterEvents {
   #roleChanged(): void {
     if (this.#options.readReplica && !this.isReadReplica)
       this.#log.warn('--replica has no effect, because this member is a voter', this.#ids());
-    this.#onRole(this.isLearner);
+    this.#roleListener(this.isLearner);
   }
 
   /** Called after a membership change. `before` is the member's previous entry in the store. */
-  changed({ type, nodeId }: ConfChange, before: Member | undefined): void {
+  onConfChange({ type, nodeId }: ConfChange, before: Member | undefined): void {
     this.#peerSync.sync();
     if (nodeId === this.#options.memberId) this.#roleChanged();
     const now = this.#members.member(nodeId);
     if (type === confChangeType.removeNode) {
       this.#logMember('removed member', 'removed-remote-peer', before);
-      if (nodeId === this.#options.memberId) this.#permanentStop.removedSelf();
+      if (nodeId === this.#options.memberId) this.#permanentStop.onRemovalApplied();
     } else if (before === undefined) this.#logMember('added member', 'added-peer', now);
     else if (type === confChangeType.updateNode) this.#logMember('updated member', 'updated-remote-peer', now);
     else this.#log.info('promote member', { ...this.#ids(), 'promoted-member-id': idToHex(nodeId) });
   }
 
-  rejected(error: string): void {
+  onConfChangeRejected(error: string): void {
     this.#log.error('Validation on configuration change failed', { shouldApplyV3: true, error });
   }
 
-  versionSet(before: string | undefined): void {
+  onVersionSet(before: string | undefined): void {
     const { version } = this.#members;
     if (version === undefined) return;
     const fields = { 'cluster-version': shortVersion(version) };
@@ -114,7 +114,7 @@ export class ClusterEvents {
     this.#storageVersion.sync();
   }
 
-  /** Entries of a newer version may have a meaning that this version does not know, so applying them is not safe. */
+  /** Throws if this server is older than the cluster version, because it could misinterpret newer entries. */
   #rejectOlderServer(version: string): void {
     const [own, cluster] = [parseVersion(apiVersion), parseVersion(version)];
     check(own !== undefined && cluster !== undefined, 'cluster versions are checked before they are proposed');

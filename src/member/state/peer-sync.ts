@@ -2,7 +2,7 @@
  * Keeps `World.peers` up to date with the membership store: at the start, after each membership change, and after a
  * snapshot has replaced the store.
  *
- * A joining member has an empty store. Until its log says more, it contacts the members that it was given at the start.
+ * A joining member has an empty store. Until the log fills the store, it contacts the members passed to `addPeers`.
  */
 import type { MemberId } from '../../base/ids.js';
 import type { Member } from '../../cluster/member.js';
@@ -10,15 +10,15 @@ import type { MembershipStore } from '../../cluster/store.js';
 import type { Peers } from '../ports/peers.js';
 
 export class PeerSync {
-  readonly #own: MemberId;
+  readonly #localId: MemberId;
   readonly #store: MembershipStore;
   readonly #peers: Peers;
   /** The URLs that `World.peers` has for each peer. */
   readonly #knownUrls = new Map<MemberId, string>();
   readonly #removed = new Set<MemberId>();
 
-  constructor(own: MemberId, store: MembershipStore, peers: Peers) {
-    this.#own = own;
+  constructor(localId: MemberId, store: MembershipStore, peers: Peers) {
+    this.#localId = localId;
     this.#store = store;
     this.#peers = peers;
   }
@@ -30,13 +30,13 @@ export class PeerSync {
 
   /**
    * Called when the store has changed, or a snapshot has replaced it. A peer is removed only if the store lists it as
-   * removed. If the store does not contain it at all, it may have been added after the snapshot, and it would stop for
-   * good if this member rejected it.
+   * removed. An unknown peer may have been added after the snapshot, and rejecting its messages would stop it
+   * permanently.
    */
   sync(): void {
     for (const member of this.#store.list()) this.#upsert(member);
     for (const id of this.#store.removed) {
-      if (id === this.#own || this.#removed.has(id)) continue;
+      if (id === this.#localId || this.#removed.has(id)) continue;
       this.#removed.add(id);
       this.#knownUrls.delete(id);
       this.#peers.remove(id);
@@ -44,7 +44,7 @@ export class PeerSync {
   }
 
   #upsert({ id, peerUrls }: Member): void {
-    if (id === this.#own || this.#removed.has(id)) return;
+    if (id === this.#localId || this.#removed.has(id)) return;
     const urls = peerUrls.join();
     const before = this.#knownUrls.get(id);
     if (before === urls) return;

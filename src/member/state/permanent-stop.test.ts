@@ -14,8 +14,8 @@ function logOf(isInOwnLog: boolean): string {
     (id) => `m${id}`,
   );
   stop.onStop((error) => stops.push(error));
-  if (isInOwnLog) stop.removedSelf();
-  stop.removedByPeer(10n as MemberId);
+  if (isInOwnLog) stop.onRemovalApplied();
+  stop.onRemovalReported(10n as MemberId);
   deepEqual(stops, [undefined]);
   deepEqual(lines[0], ['server error', { error: 'the member has been permanently removed from the cluster' }]);
   return JSON.stringify(lines);

@@ -1,6 +1,6 @@
 /**
- * The permanent stop of a member. Usually the member was removed from its cluster. It learns that from its own log, or
- * from a peer that rejects its messages, and its id is never used again.
+ * Stops a member permanently, usually because it was removed from its cluster. It learns that from its own log, or from
+ * a peer that rejects its messages, and its id is never used again.
  *
  * A member also stops if its data contains something that this server version must not serve. It then stops at once and
  * reports why.
@@ -14,8 +14,8 @@ import type { Unservable } from '../../base/storage/unservable.js';
 const lingerMs = 1000;
 
 /**
- * A peer that was forced into a new cluster also says that the others were removed, although only they may have the
- * latest writes. So unlike etcd, this warning does not advise deleting the data.
+ * Logs that a peer reports this member as removed. Unlike etcd, it does not advise deleting the data: a peer started
+ * with `--force-new-cluster` reports the same, and may lack this member's latest writes.
  */
 export function warnOfReportedRemoval(log: Logger, peer: MemberId, name = ''): void {
   log.warn('a peer reports that this member was removed', {
@@ -46,17 +46,17 @@ export class PermanentStop {
   }
 
   /** This member has applied its own removal. */
-  removedSelf(): void {
+  onRemovalApplied(): void {
     this.#stopAtMs = Math.min(this.#stopAtMs, this.#nowMs() + lingerMs);
   }
 
   /** A peer reported that this member was removed. */
-  removedByPeer(peer: MemberId): void {
+  onRemovalReported(peer: MemberId): void {
     const isInOwnLog = Number.isFinite(this.#stopAtMs);
     this.#stopRemoved(isInOwnLog ? undefined : peer);
   }
 
-  /** This server version must not serve the member's data. */
+  /** Stops the member at once, because this server version must not serve its data. */
   stopUnservable(error: Unservable): void {
     if (this.#isStopped) return;
     this.#isStopped = true;

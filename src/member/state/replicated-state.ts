@@ -39,9 +39,9 @@ export interface ReplicatedStateDeps {
   readonly log: Logger;
   readonly counters: Counters;
   readonly tokens: Tokens;
-  /** Decides what each caller may do. By default, the users and roles in the state say so. */
+  /** Decides what each caller may do. Defaults to checking the stored users and roles. */
   readonly guard?: Guard | undefined;
-  /** Reads the key index that was last saved, if it still matches the values. Only the store may keep it. */
+  /** Loads the saved key index, if it still matches the values. Only the store may keep a reference to it. */
   readonly loadIndex?: () => SavedIndex | undefined;
   /** Sizes of the key index's memory chunks. Tests use small ones. */
   readonly index?: PagedKeyIndexOptions | undefined;
@@ -80,13 +80,13 @@ export class ReplicatedState {
       log.warn('keys are found through the plain index, as --plain-index says: large reads are slow');
     // The operator may have chosen the plain index to avoid a crash that the saved one causes.
     const savedIndex = options.plainIndex ? undefined : deps.loadIndex?.();
-    const indexed = savedIndex?.revision;
+    const indexedRevision = savedIndex?.revision;
     this.store = new Store(
       { index: savedIndex?.index ?? this.newIndex(), values, leases: this.leases, counters: counters.mvcc, log },
-      { ...options, selectionBytes: budget.selectionBytes },
+      { ...options, sortedRangeBytesMax: budget.sortedRangeBytesMax },
     );
     this.leases.load(Number.POSITIVE_INFINITY);
-    const loading = withBudget(4000, (slice) => loadStore(this.store, slice, indexed));
+    const loading = withBudget(4000, (slice) => loadStore(this.store, slice, indexedRevision));
     while (!loading.next().done) rejectTooLarge(this.store.index, budget);
     countLeases(this.leases, counters.lease);
     this.members = new MembershipStore(learnersMax);
@@ -95,8 +95,8 @@ export class ReplicatedState {
     this.alarms = new AlarmStore(values);
     this.v2 = new V2Store(values);
     while (!this.loadV2(Number.POSITIVE_INFINITY));
-    // The records of the store exist as long as the lease that says so.
-    openWithLease(this.leases, this.v2);
+    // The v2 store's records exist for as long as its marker lease does.
+    bindV2StoreToLease(this.leases, this.v2);
     this.kv = new KvApplier(this.store, options.quotaBytes, responseBytesMax, options.sliceCost, budget);
     this.machine = new StateMachine({ ...this, persistCheckpoints: options.leaseCheckpointPersist });
   }
@@ -128,7 +128,7 @@ function rejectTooManyLearners(members: MembershipStore, max: number): void {
   throw new Error(membershipErrors.tooManyLearners);
 }
 
-function openWithLease(leases: LeaseStore, store: V2Store): void {
+function bindV2StoreToLease(leases: LeaseStore, store: V2Store): void {
   leases.addListener({
     granted(slot) {
       if (leases.idOf(slot) === storeLease) store.open();

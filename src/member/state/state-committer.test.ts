@@ -82,7 +82,7 @@ function stage(
   const apply = (index: number) => {
     storage.append([{ type: 0, term: 1, index, data: new Uint8Array(entryBytes) }]);
     state.applied = state.changes = index;
-    committer.applied();
+    committer.onApplied();
   };
   return { storage, retained, values, snapshots, committer, apply };
 }

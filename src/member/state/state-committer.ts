@@ -25,16 +25,16 @@ type CommitLimits = Pick<
   'snapshotCount' | 'catchUpEntries' | 'logBytesMax' | 'commitIntervalMs' | 'commitEntries' | 'commitShareMax'
 >;
 
-/** The memory for a reachable follower that is still catching up, as a multiple of `logBytesMax`. */
+/** The limit on entries kept in memory for a reachable follower that is catching up, as a multiple of `logBytesMax`. */
 const catchUpFactor = { withFiles: 2, withoutFiles: 16 };
 const laggingEntriesMax = 1_000_000;
-/** About as much as `--max-wals` keeps on disk anyway. */
+/** The limit on entries retained on disk for followers. About what `--max-wals` keeps anyway. */
 const onDiskBytesMax = 256 << 20;
 
 /** If the log has files, entries that total this share of `logBytesMax` trigger a commit and then leave memory. */
 const inMemoryShare = 1 / 4;
 
-/** Below a second, because a commit that is due waits for the next tick. */
+/** The longest commit interval. Under 1 s, because a due commit still waits for the next tick. */
 const intervalMsMax = 900;
 
 /** The state that is made durable. */
@@ -54,7 +54,7 @@ export interface CommittedState {
   image(): Uint8Array;
 }
 
-/** The log is retained for followers. Read replicas get only what is kept on disk anyway. */
+/** The members that log entries are retained for. Read replicas get only what is kept on disk anyway. */
 export type LogReaders = 'followers' | 'replicas';
 
 export interface StateCommitterDeps {
@@ -63,7 +63,7 @@ export interface StateCommitterDeps {
   readonly storage: MemoryStorage;
   readonly retained: RetainedLog;
   readonly snapshotIndex: number;
-  /** The log begins at the first entry, but applying it would not give the state. A repair would assume so. */
+  /** The log starts at entry 1, but a replay cannot rebuild the state. Forces a snapshot, so no repair tries. */
   readonly isLogIncomplete?: boolean;
   readonly persistSnapshot: (snapshot: Snapshot, durable: () => void) => void;
   readonly commitSeconds: Histogram;
@@ -88,10 +88,10 @@ export class StateCommitter {
   readonly #retained: RetainedLog;
   /** When the commit in progress began, or `Infinity`. */
   committingSinceMs = Number.POSITIVE_INFINITY;
-  /** Bytes of entries in memory that trigger an early snapshot. It is raised if many stayed after the last one. */
+  /** The in-memory log size that triggers an early snapshot. Raised if the last one left many entries in memory. */
   #bytesMax: number;
   /** Bytes of entries that have left memory since the last snapshot. They count towards the next one. */
-  #movedBytes = 0;
+  #evictedBytes = 0;
   /** Bytes of entries that were applied since the last commit began. */
   #unrecordedBytes = 0;
   /**
@@ -109,11 +109,11 @@ export class StateCommitter {
   /** True if the last attempt to commit found an entry partly applied. */
   #waitsForEntry = false;
   #commitAtMs = 0;
-  #recorded: number;
+  #recordedIndex: number;
   #recordedChanges: number;
-  #durable: number;
+  #durableIndex: number;
   /** The position of the last commit of the current state. */
-  #committed: AppliedPosition | undefined;
+  #committedPosition: AppliedPosition | undefined;
   #snapshotIndex: number;
   #isLogIncomplete: boolean;
 
@@ -127,13 +127,13 @@ export class StateCommitter {
     this.#retained = deps.retained;
     this.#snapshotIndex = deps.snapshotIndex;
     this.#isLogIncomplete = deps.isLogIncomplete === true;
-    this.#recorded = this.#durable = deps.state.applied;
+    this.#recordedIndex = this.#durableIndex = deps.state.applied;
     this.#recordedChanges = deps.state.changes;
   }
 
   /** Entries up to this index are durable in the value store. */
   get durable(): number {
-    return this.#durable;
+    return this.#durableIndex;
   }
 
   /** A snapshot covers the log up to this index, so older segments may be deleted. */
@@ -143,23 +143,23 @@ export class StateCommitter {
 
   /** Whether the entries that the value store has not made durable yet hold more than `bytes`. */
   lagsBy(bytes: number): boolean {
-    return this.#storage.dataBytes > bytes && this.#storage.indexBefore(bytes) > this.#durable;
+    return this.#storage.dataBytes > bytes && this.#storage.indexBefore(bytes) > this.#durableIndex;
   }
 
   /** Called after entries were applied. A large number of them is committed without waiting for the interval. */
-  applied(): void {
+  onApplied(): void {
     this.#unrecordedBytes += this.#storage.pack(this.#state.applied);
     if (this.#isDue) this.commit();
   }
 
   /**
-   * Whether a commit is due. It stays true while another commit runs. The next tick then starts one, because writers
-   * that are held back apply nothing more.
+   * Whether a commit is due. It stays true while another commit runs. The next tick then starts one, because throttled
+   * writers produce no new entries to trigger it.
    */
   get #isDue(): boolean {
     const { commitEntries, logBytesMax } = this.#limits;
     return (
-      this.#state.applied - this.#recorded >= commitEntries ||
+      this.#state.applied - this.#recordedIndex >= commitEntries ||
       (this.#retained.hasFiles && this.#unrecordedBytes > inMemoryShare * logBytesMax) ||
       this.#exceedsMemory
     );
@@ -170,25 +170,25 @@ export class StateCommitter {
   }
 
   get #exceedsMemory(): boolean {
-    return this.#storage.dataBytes + this.#movedBytes > this.#bytesMax;
+    return this.#storage.dataBytes + this.#evictedBytes > this.#bytesMax;
   }
 
-  /** Entries after the snapshot could not be read from their file, so a follower needs a newer one. */
-  get #lacksSnapshot(): boolean {
+  /** True if entries after the snapshot are unreadable on disk, so that followers need a newer snapshot. */
+  get #isSnapshotStale(): boolean {
     return this.#retained.firstIndex() - 1 > this.#snapshotIndex;
   }
 
   tick(nowMs: number): void {
     // A snapshot that came due while another was being taken must not wait for the next write.
-    const isOverdue = this.#lacksSnapshot || this.#durable - this.#snapshotIndex >= this.#limits.snapshotCount;
-    if (isOverdue && this.#committed !== undefined && !this.#paused) this.#snapshot(this.#committed);
+    const isOverdue = this.#isSnapshotStale || this.#durableIndex - this.#snapshotIndex >= this.#limits.snapshotCount;
+    if (isOverdue && this.#committedPosition !== undefined && !this.#paused) this.#snapshot(this.#committedPosition);
     if (nowMs < this.#commitAtMs && !this.#isDue && this.#world.values.space?.wantsSnapshot !== true) return;
     this.#commitAtMs = nowMs + this.#limits.commitIntervalMs;
     this.commit();
   }
 
-  /** Called when an entry of several slices is complete. Under such load, no tick falls between entries. */
-  longEntryApplied(): void {
+  /** Retries a deferred commit after a multi-slice entry, because under such load every tick may land mid-entry. */
+  onLongEntryApplied(): void {
     if (this.#waitsForEntry) this.commit();
   }
 
@@ -209,7 +209,7 @@ export class StateCommitter {
       term: this.#state.appliedTerm,
       confState: this.#state.confState,
     };
-    this.#recorded = position.index;
+    this.#recordedIndex = position.index;
     this.#unrecordedBytes = 0;
     this.#recordedChanges = this.#state.changes;
     this.#state.record();
@@ -221,8 +221,8 @@ export class StateCommitter {
         startedMs + Math.min(intervalMsMax, tookMs / this.#limits.commitShareMax),
       );
       this.committingSinceMs = Number.POSITIVE_INFINITY;
-      this.#durable = position.index;
-      this.#committed = position;
+      this.#durableIndex = position.index;
+      this.#committedPosition = position;
       if (!this.#paused) {
         this.#snapshot(position);
         this.#freeMemory(position.index);
@@ -234,7 +234,7 @@ export class StateCommitter {
 
   /**
    * Writes the position of the state to the records. Any other component must call this before it makes the value store
-   * commit. Otherwise the records would not count all entries in the values, and a restart after a crash would apply
+   * commit. Otherwise the stored applied index would lag behind the values, and a restart after a crash would apply
    * some of them again.
    */
   record(): void {
@@ -262,16 +262,16 @@ export class StateCommitter {
   /** Continues after the state was replaced with the snapshot at `index`, which is durable and recorded in the log. */
   resume(index: number): void {
     this.#paused = false;
-    this.#recorded = this.#durable = index;
+    this.#recordedIndex = this.#durableIndex = index;
     this.#recordedChanges = -1;
-    this.#committed = undefined;
-    const before = this.#snapshotIndex;
+    this.#committedPosition = undefined;
+    const previousIndex = this.#snapshotIndex;
     this.#snapshotIndex = index;
-    this.#release(before);
+    this.#release(previousIndex);
   }
 
   #release(index: number): void {
-    check(index <= this.#durable, 'the log is released only up to what the value store has made durable');
+    check(index <= this.#durableIndex, 'the log is released only up to what the value store has made durable');
     this.#world.release(index);
   }
 
@@ -289,19 +289,19 @@ export class StateCommitter {
     const isDowngraded = this.#snapshotIndex < versionLoweredAt && versionLoweredAt <= position.index;
     const isForced =
       this.#exceedsMemory ||
-      this.#lacksSnapshot ||
+      this.#isSnapshotStale ||
       isDowngraded ||
       this.#isLogIncomplete ||
       this.#world.values.space?.wantsSnapshot === true;
     if (position.index - this.#snapshotIndex < snapshotCount && !isForced) return;
-    const before = this.#snapshotIndex;
+    const previousIndex = this.#snapshotIndex;
     this.#deps.log.info('triggering snapshot', {
       'local-member-id': idToHex(this.#deps.memberId),
       'local-member-applied-index': position.index,
-      'local-member-snapshot-index': before,
+      'local-member-snapshot-index': previousIndex,
       'local-member-snapshot-count': snapshotCount,
       // True after a downgrade, or if the log took too much memory or disk before the count was reached.
-      'snapshot-forced': position.index - before < snapshotCount,
+      'snapshot-forced': position.index - previousIndex < snapshotCount,
     });
     this.#snapshotIndex = position.index;
     this.#isSnapshotting = true;
@@ -316,9 +316,9 @@ export class StateCommitter {
       this.#isSaving = false;
       this.#deps.persistSnapshot(snapshot, () => {
         this.#isSnapshotting = false;
-        // The log is released one snapshot late, so that a start has two snapshots to choose from.
+        // Release the log only up to the previous snapshot, so that startup can fall back to it.
         const first = this.#retained.firstIndex();
-        this.#release(first < storage.firstIndex() ? Math.min(before, first - 1) : before);
+        this.#release(first < storage.firstIndex() ? Math.min(previousIndex, first - 1) : previousIndex);
       });
       this.#workEnded();
     };
@@ -332,11 +332,11 @@ export class StateCommitter {
     this.#compactLog(position);
   }
 
-  /** Leaves the entries up to `index` to the log's files, unless a follower is about to need them. */
+  /** Evicts the entries up to `index` from memory (they stay on disk), unless a follower is about to need them. */
   #freeMemory(index: number): void {
     const storage = this.#storage;
     const { dataBytes } = storage;
-    // Members compare their histories by the newest entries. And if a file cannot be read, raft needs a snapshot to send.
+    // Keep the newest entries for history checks. Evict only once raft has a snapshot to send if a file read fails.
     const newestBytes = (inMemoryShare * this.#limits.logBytesMax) / 2;
     if (this.#retained.hasFiles && this.#snapshotIndex > 0 && dataBytes > 2 * newestBytes)
       this.#retained.moveToDisk(
@@ -347,7 +347,7 @@ export class StateCommitter {
           storage.indexBefore(newestBytes),
         ),
       );
-    this.#movedBytes += dataBytes - storage.dataBytes;
+    this.#evictedBytes += dataBytes - storage.dataBytes;
   }
 
   /** Drops the entries that no follower is expected to need, or that exceed the limits. */
@@ -369,15 +369,15 @@ export class StateCommitter {
       Math.max(dropUpTo, tooOld, storage.indexBefore(bytesMax)),
     );
     this.#retained.moveToDisk(keepFrom);
-    // A follower that can catch up at all misses less than the size of the database while it receives a snapshot.
+    // A follower that falls behind by more than the database size during a snapshot transfer can never catch up.
     const diskBytesMax = Math.max(onDiskBytesMax, hasLagging ? 2 * values.sizeBytes() : 0);
     // Some voter nearly always lags by a few entries, which must not extend what is kept for replicas.
-    const forReplicas = Math.max(this.#deps.neededAfter('replicas'), this.#retained.indexBefore(onDiskBytesMax));
+    const forReplicas = Math.max(this.#deps.neededAfter('replicas'), this.#retained.compactIndexFor(onDiskBytesMax));
     this.#retained.compact(
       values.space?.wantsSnapshot === true ? index : Math.min(dropUpTo, forReplicas),
       diskBytesMax,
     );
-    this.#movedBytes = 0;
+    this.#evictedBytes = 0;
     this.#bytesMax = Math.max(logBytesMax, storage.dataBytes + logBytesMax / 2);
   }
 }

@@ -7,7 +7,7 @@ export interface StateStats {
   readonly authRevision: number;
   readonly keys: number;
   readonly leases: number;
-  /** Those of `leases` that stand for the v2 store. */
+  /** How many of `leases` are internal markers for the v2 store. */
   readonly internalLeases: number;
   /** The cluster has a v2 store, and this member does not. */
   readonly lacksV2: boolean;

@@ -1,7 +1,7 @@
 /**
- * The version of the stored data, in a record next to them. Older servers read it to find out whether they can read the
- * rest. It follows the cluster's version, up as well as down, because all supported versions store data in the same
- * form.
+ * Maintains the record that holds the version of the stored data. Older servers read it to find out whether they can
+ * read the rest. It follows the cluster's version, up as well as down, because all supported versions store data in the
+ * same form.
  */
 import { text, utf8 } from '../../base/bytes.js';
 import { idToHex } from '../../base/ids.js';
@@ -32,8 +32,8 @@ export class StorageVersion {
   }
 
   /**
-   * For example `3.7.0`. Undefined while the cluster has no version yet, and for data of 3.5 and older. It is kept in
-   * memory, because peers ask for it while a snapshot replaces the records too.
+   * For example `3.7.0`. Undefined while the cluster has no version yet, and for data of 3.5 and older. Cached, because
+   * peers also request it during a snapshot install.
    */
   get current(): string | undefined {
     return this.#current;

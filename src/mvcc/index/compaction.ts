@@ -1,5 +1,5 @@
 /**
- * Compaction of the key index, in slices between which the index may change.
+ * Incremental compaction of the key index. The index may change between slices.
  *
  * The rule: a key keeps its newest revision at or before the target, and everything after it. So the state at the
  * target stays readable. If that newest revision is a tombstone, there is no state to keep, and the tombstone is
@@ -35,7 +35,7 @@ export class Compaction {
   readonly #tree: PageTree;
   readonly #history: OlderRevisions;
   readonly #entry = new LeafEntry();
-  /** The key from which the current leaf is compacted, and the key that comes after that. */
+  /** The key at which compaction resumes in the current leaf, and a spare buffer for the next such key. */
   #key = new KeyBuffer();
   #nextKey = new KeyBuffer();
   #garbage = noRecord;
@@ -53,17 +53,17 @@ export class Compaction {
   }
 
   /** Resumes freeing a chain from a saved index. */
-  adopt(garbage: number): void {
+  restoreGarbage(garbage: number): void {
     this.#garbage = garbage;
   }
 
   /** Handles about `maxKeys` keys and dropped revisions. Returns the key to continue from. */
-  slice(revision: number, from: Bytes, maxKeys: number, dropped: DroppedVisitor): Bytes | undefined {
+  slice(revision: number, from: Bytes, maxKeys: number, onDropped: DroppedVisitor): Bytes | undefined {
     this.#budget = maxKeys;
-    this.#freeGarbage(dropped);
+    this.#freeGarbage(onDropped);
     this.#key.copyFrom(from);
     while (this.#budget > 0) {
-      const position = this.#compactLeaf(revision, dropped);
+      const position = this.#compactLeaf(revision, onDropped);
       const { leaf } = this.#tree;
       const next = this.#nextKey;
       const hasNext = position < leaf.count || this.#tree.nextLeafKey(next);
@@ -78,22 +78,22 @@ export class Compaction {
   }
 
   /** Compacts the keys of the leaf from `#key` on. Returns the position to continue from. */
-  #compactLeaf(revision: number, dropped: DroppedVisitor): number {
+  #compactLeaf(revision: number, onDropped: DroppedVisitor): number {
     const { leaf } = this.#tree;
     this.#tree.locate(this.#key.view());
     let { position } = this.#tree;
     while (position < leaf.count && this.#budget > 0) {
       this.#budget--;
       this.#entry.open(leaf, leaf.entryAt(position));
-      if (this.#compactEntry(revision, dropped)) this.#tree.removeAt(position);
+      if (this.#compactEntry(revision, onDropped)) this.#tree.removeAt(position);
       else position++;
-      this.#freeGarbage(dropped);
+      this.#freeGarbage(onDropped);
     }
     return position;
   }
 
-  /** Applies the rule to one key and cuts off what it drops. Returns true when nothing is left of the key. */
-  #compactEntry(revision: number, dropped: DroppedVisitor): boolean {
+  /** Compacts one key, moving its dropped revisions to `#garbage`. Returns true if no revision is left. */
+  #compactEntry(revision: number, onDropped: DroppedVisitor): boolean {
     const entry = this.#entry;
     const { main } = entry;
     if (main <= revision) {
@@ -101,14 +101,14 @@ export class Compaction {
       this.#garbage = entry.history;
       entry.history = noRecord;
       if (!entry.isDead || main === revision) return false;
-      dropped(main, entry.sub, true);
+      onDropped(main, entry.sub, true);
       return true;
     }
     this.#compactHistory(revision);
     return false;
   }
 
-  /** Applies the rule to a key that has changed since the target: the newest revision at or before it is an older one. */
+  /** Compacts the older revisions of a key whose newest revision is after the target. */
   #compactHistory(revision: number): void {
     const history = this.#history;
     /**
@@ -125,22 +125,23 @@ export class Compaction {
     }
     if (first === noRecord) return;
     const record = history.isMilestone(first) ? history.older(first) : first;
-    const stays = !history.isTombstone(record) || history.main(record) === revision;
-    if (newer === noRecord) this.#entry.history = stays ? record : noRecord;
-    else history.setOlder(newer, stays ? record : noRecord);
+    const keepsRecord = !history.isTombstone(record) || history.main(record) === revision;
+    if (newer === noRecord) this.#entry.history = keepsRecord ? record : noRecord;
+    else history.setOlder(newer, keepsRecord ? record : noRecord);
     this.#garbage = first;
-    if (!stays) return;
+    if (!keepsRecord) return;
     this.#garbage = history.older(record);
     history.setOlder(record, noRecord);
     if (first !== record) history.free(first);
   }
 
-  #freeGarbage(dropped: DroppedVisitor): void {
+  #freeGarbage(onDropped: DroppedVisitor): void {
     const history = this.#history;
     while (this.#garbage !== noRecord && this.#budget > 0) {
       const record = this.#garbage;
       this.#garbage = history.older(record);
-      if (!history.isMilestone(record)) dropped(history.main(record), history.sub(record), history.isTombstone(record));
+      if (!history.isMilestone(record))
+        onDropped(history.main(record), history.sub(record), history.isTombstone(record));
       history.free(record);
       this.#budget--;
     }

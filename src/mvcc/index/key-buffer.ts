@@ -25,8 +25,8 @@ export class KeyBuffer {
   }
 
   /**
-   * The key as a view that the next key overwrites. Creating a view costs more than the rest of a scan's step, so one
-   * view is cached per length.
+   * Returns the key without copying; valid until the buffer is reused. One subarray is cached per length, because
+   * allocating it would dominate the cost of a scan.
    */
   view(): Bytes {
     if (this.length > cachedLengthMax) return this.bytes.subarray(0, this.length);

@@ -8,10 +8,10 @@
  *     lease tail  lease
  *     sub tail    sub revision
  *
- * A key that was put once, without a lease, as the first change of its transaction has no tails. A tail is never
- * removed; its numbers are zero when they are not needed. `sinceMilestone` is the number of older revisions since the
- * last milestone of the key's history, or slightly more. A dead entry keeps creation revision and version of the
- * generation that it ended, for historical reads.
+ * Tails are optional fields. A key has none if it was put once, without a lease, at sub revision 0. A tail is never
+ * removed; it is zeroed when unused. `sinceMilestone` is the number of older revisions since the last milestone of the
+ * key's history, or slightly more. A dead entry keeps creation revision and version of the generation that it ended,
+ * for historical reads.
  */
 
 import { joinHalves } from '../../base/bytes.js';
@@ -158,8 +158,8 @@ export class LeafEntry {
       this.fill(into);
       return true;
     }
-    // Going back, the version decreases by one with each put. A dead entry, a tombstone and a milestone state the
-    // version of the next older put.
+    // Walk the history backwards, decrementing the version at each put. Dead entries, tombstones and milestones store
+    // the version of the next older put.
     let { create } = this;
     let version = this.isDead ? this.version : this.version - 1;
     for (let record = this.history; record !== noRecord; record = history.older(record)) {

@@ -21,9 +21,9 @@
  *     newest -> r r r M r r r M r r r M r r r M r r r M r r r     each links to the previous one, and one further back:
  *                     5       4       3       2       1           5 -> 4, 4 -> 3, 3 -> none (it spans 2 and 1), 2 -> 1
  *
- * The distance of the second link is that of E. W. Myers, "An applicative random-access stack" (1983): a milestone
- * spans either one earlier milestone, or two that span equally many. A compaction cuts off the end of a history, and
- * clears all links into that part.
+ * The skip links follow E. W. Myers, "An applicative random-access stack" (1983): a milestone spans either one earlier
+ * milestone, or two that span equally many. A compaction cuts off the end of a history, and clears all links into that
+ * part.
  */
 import { type Bytes, joinHalves } from '../../base/bytes.js';
 import { type LeaseId, noLease } from '../../base/ids.js';
@@ -33,7 +33,7 @@ import { highBits, highMask, highWord, joinLease, lowWord, splitLease } from './
 export const recordWords = 7;
 export const noRecord = 0;
 /** Records between two milestones; a power of two. */
-export const milestoneEvery = 16;
+export const milestoneInterval = 16;
 const tombstoneBit = 0x8000_0000;
 
 /** 14 MiB. */
@@ -98,8 +98,8 @@ export class OlderRevisions {
   }
 
   /**
-   * Adds a milestone at `record`, when the key had `create` and `version`. Returns the milestone; the next newer record
-   * links to it.
+   * Adds and returns a milestone for `record`, storing the key's `create` and `version` at that revision. The caller
+   * links the next newer record to it.
    */
   addMilestone(record: number, create: number, version: number): number {
     let previous = this.older(record);
@@ -130,7 +130,7 @@ export class OlderRevisions {
     return this.#level(record) > 0;
   }
 
-  /** Returns the oldest milestone before `milestone` that is newer than `revision`, or else `milestone` itself. */
+  /** Skips back from `milestone` to the oldest milestone still newer than `revision`. Stays put if there is none. */
   seek(milestone: number, revision: number): number {
     let at = milestone;
     for (;;) {
@@ -247,7 +247,7 @@ export class OlderRevisions {
     return { allocated: this.#allocated, freeHead: this.#freeHead, freeCount: this.#freeCount };
   }
 
-  /** Allocates as many records as another instance had. Their bytes are then written through `bytesOf`. */
+  /** Restores a saved allocator state and allocates its chunks. The caller then fills them through `bytesOf`. */
   resize({ allocated, freeHead, freeCount }: PoolState): void {
     this.#allocated = allocated;
     this.#freeHead = freeHead;

@@ -21,13 +21,13 @@ import {
   paddedBytes,
   pageCapacity,
   SlottedPage,
-  sharedPrefix,
+  sharedPrefixLength,
   tailBytes,
   tailsOf,
 } from './slotted-page.js';
 
 /** A page with fewer used bytes than this is merged with a neighbour if possible. */
-const sparseBytes = Math.floor(pageCapacity / 3);
+const mergeThresholdBytes = Math.floor(pageCapacity / 3);
 const unbounded = -1;
 
 export class PageTree {
@@ -43,7 +43,7 @@ export class PageTree {
   /** The path to the leaf: the inner page of each level, and the index of the child that was taken. */
   readonly #pathPages: number[] = [];
   readonly #pathIndexes: number[] = [];
-  /** Page and position of the last insertion. They reveal keys that arrive in ascending order. */
+  /** Page and position of the last insertion. Used to detect sequential inserts. */
   #lastInsertPage = noPage;
   #lastInsertPosition = 0;
 
@@ -141,9 +141,9 @@ export class PageTree {
     let rank = 0;
     for (let level = 0; level < this.height; level++) {
       node.open(this.#pathPages[level] as number);
-      rank += liveChildren(node, this.#pathIndexes[level] as number);
+      rank += countLiveInChildren(node, this.#pathIndexes[level] as number);
     }
-    return rank + liveEntries(this.leaf, this.position);
+    return rank + countLiveInLeaf(this.leaf, this.position);
   }
 
   /** Copies the lower bound of the next leaf into `into`. Returns false when the located leaf is the last. */
@@ -152,8 +152,8 @@ export class PageTree {
     return into.length !== unbounded;
   }
 
-  /** Takes over the pages of another tree, which are already in the pool. */
-  adopt(root: number, height: number, scratchPage: number): void {
+  /** Restores a saved tree whose pages have already been loaded into the pool. */
+  restore(root: number, height: number, scratchPage: number): void {
     this.root = root;
     this.height = height;
     this.#scratchPage = scratchPage;
@@ -165,7 +165,7 @@ export class PageTree {
     return this.#scratchPage;
   }
 
-  /** The lower bound of the page that the path has at `level`. */
+  /** Copies the lower bound of the path's page at `level` into `into`. */
   #lowFence(level: number, into: KeyBuffer): void {
     for (let above = level - 1; above >= 0; above--) {
       const index = this.#pathIndexes[above] as number;
@@ -189,8 +189,8 @@ export class PageTree {
   }
 
   /**
-   * Splits the page that the path has at `level`. If its parent is full, splits the first page above whose parent has
-   * space. `key` is the key to be inserted.
+   * Splits the path's page at `level`. If its parent is full, splits the nearest ancestor whose own parent has space
+   * instead. `key` is the key to be inserted.
    */
   #split(level: number, key: Bytes): void {
     if (level === 0) {
@@ -207,7 +207,7 @@ export class PageTree {
       this.#split(level - 1, noBytes);
       return;
     }
-    const right = this.#divide(level, at);
+    const right = this.#moveToNewPage(level, at);
     node.open(page);
     const index = this.#pathIndexes[level - 1] as number;
     const left = parent.entryAt(index) >>> 2;
@@ -219,8 +219,8 @@ export class PageTree {
   }
 
   /**
-   * Returns the position at which to split, and puts the shortest possible separator into `#separator`. Keys that
-   * arrive in ascending order leave full pages behind.
+   * Returns the position at which to split, and puts the shortest possible separator into `#separator`. Sequential
+   * inserts split at the end, so that the left page stays full.
    */
   #splitPosition(node: SlottedPage, level: number, key: Bytes): number {
     const { count } = node;
@@ -243,25 +243,25 @@ export class PageTree {
   }
 
   /** Moves the entries from `at` on to a new page and returns it. The caller adds the page to the parent. */
-  #divide(level: number, at: number): number {
+  #moveToNewPage(level: number, at: number): number {
     const left = this.#node;
     const right = this.#other;
     const original = this.#scratch;
     const separator = this.#separator;
     this.#lowFence(level, this.#low);
     this.#highFence(level, this.#high);
-    original.copyOf(left);
+    original.copyFrom(left);
     const page = this.pool.allocate();
     const { kind, next, count } = original;
     const isLeaf = kind === leafKind;
-    const leftPrefix = original.prefixLengthFor(sharedPrefix(this.#low, separator), 0, at);
+    const leftPrefix = original.prefixLengthFor(sharedPrefixLength(this.#low, separator), 0, at);
     left.create(left.page, kind, separator.bytes, leftPrefix, isLeaf ? page : noPage);
     left.append(original, 0, at);
-    const rightPrefix = original.prefixLengthFor(sharedPrefix(separator, this.#high), at, count);
+    const rightPrefix = original.prefixLengthFor(sharedPrefixLength(separator, this.#high), at, count);
     right.create(page, kind, separator.bytes, rightPrefix, next);
     if (isLeaf) right.append(original, at, count);
     else {
-      this.#adoptChild(right, noBytes, 0, original, at);
+      this.#appendChild(right, noBytes, 0, original, at);
       this.#freeLongKey(original, at); // It is copied to `separator`, which goes to the parent.
       right.append(original, at + 1, count);
     }
@@ -269,7 +269,7 @@ export class PageTree {
   }
 
   /** Appends the child at `position` of `source` to `to`, under another key. */
-  #adoptChild(to: SlottedPage, key: Bytes, keyLength: number, source: SlottedPage, position: number): void {
+  #appendChild(to: SlottedPage, key: Bytes, keyLength: number, source: SlottedPage, position: number): void {
     const read = source.entryAt(position) >>> 2;
     // A page that was just written has no garbage, so `insert` does not defragment it and needs no scratch page.
     const entry = to.insert(to.count, key, keyLength, 0, to) >>> 2;
@@ -302,7 +302,7 @@ export class PageTree {
       return;
     }
     this.#node.open(level === this.height ? this.leaf.page : (this.#pathPages[level] as number));
-    if (this.#node.usedBytes >= sparseBytes) return;
+    if (this.#node.usedBytes >= mergeThresholdBytes) return;
     this.#parent.open(this.#pathPages[level - 1] as number);
     const index = this.#pathIndexes[level - 1] as number;
     const merged =
@@ -330,7 +330,7 @@ export class PageTree {
     this.#lowFence(level, this.#low);
     this.#pathIndexes[level - 1] = index + 1;
     this.#highFence(level, this.#high);
-    const prefixLength = sharedPrefix(this.#low, this.#high);
+    const prefixLength = sharedPrefixLength(this.#low, this.#high);
     const leftEntry = parent.entryAt(index) >>> 2;
     const rightEntry = parent.entryAt(index + 1) >>> 2;
     const { words } = parent.chunk;
@@ -338,19 +338,19 @@ export class PageTree {
     right.open(words[rightEntry] as number);
     const isLeaf = left.kind === leafKind;
     if (!isLeaf) parent.keyInto(index + 1, this.#separator);
-    const moved = isLeaf ? 0 : 1;
-    const need =
-      left.bytesWith(prefixLength, 0, left.count) +
-      right.bytesWith(prefixLength, moved, right.count) +
+    const rightStart = isLeaf ? 0 : 1;
+    const neededBytes =
+      left.sizeWithPrefix(prefixLength, 0, left.count) +
+      right.sizeWithPrefix(prefixLength, rightStart, right.count) +
       (isLeaf ? 0 : left.entryBytesFor(this.#separator.length, 0, prefixLength));
-    if (need + paddedBytes(prefixLength) > pageCapacity) return false;
+    if (neededBytes + paddedBytes(prefixLength) > pageCapacity) return false;
 
     const original = this.#scratch;
-    original.copyOf(left);
+    original.copyFrom(left);
     left.create(left.page, original.kind, this.#low.bytes, prefixLength, right.next);
     left.append(original, 0, original.count);
-    if (!isLeaf) this.#adoptChild(left, this.#separator.bytes, this.#separator.length, right, 0);
-    left.append(right, moved, right.count);
+    if (!isLeaf) this.#appendChild(left, this.#separator.bytes, this.#separator.length, right, 0);
+    left.append(right, rightStart, right.count);
     words[leftEntry + 1] = (words[leftEntry + 1] as number) + (words[rightEntry + 1] as number);
     parent.remove(index + 1);
     this.pool.free(right.page);
@@ -364,7 +364,7 @@ function midpointOf(page: SlottedPage): number {
   const half = page.usedBytes / 2;
   let bytes = 0;
   for (let position = 0; position < last; position++) {
-    bytes += page.bytesWith(page.prefixLength, position, position + 1);
+    bytes += page.sizeWithPrefix(page.prefixLength, position, position + 1);
     if (bytes >= half) return position + 1;
   }
   return last;
@@ -372,11 +372,11 @@ function midpointOf(page: SlottedPage): number {
 
 /** Number of live keys in a page and all pages below it. */
 function liveKeysOf(page: SlottedPage): number {
-  return page.kind === leafKind ? liveEntries(page, page.count) : liveChildren(page, page.count);
+  return page.kind === leafKind ? countLiveInLeaf(page, page.count) : countLiveInChildren(page, page.count);
 }
 
 /** Number of live keys among the first `count` entries of a leaf. */
-function liveEntries(page: SlottedPage, count: number): number {
+function countLiveInLeaf(page: SlottedPage, count: number): number {
   let live = 0;
   for (let position = 0; position < count; position++) {
     const word = page.chunk.words[(page.entryAt(position) >>> 2) + 1] as number;
@@ -386,7 +386,7 @@ function liveEntries(page: SlottedPage, count: number): number {
 }
 
 /** Number of live keys below the first `count` children of an inner page. */
-function liveChildren(page: SlottedPage, count: number): number {
+function countLiveInChildren(page: SlottedPage, count: number): number {
   let live = 0;
   for (let index = 0; index < count; index++) live += page.chunk.words[(page.entryAt(index) >>> 2) + 1] as number;
   return live;

@@ -186,7 +186,7 @@ class Twin {
       deepEqual(ranged(this.index, all, undefined, revision), this.plain.range(all, undefined, revision));
     }
     const kept: string[] = [];
-    this.index.keep(this.compacted, (main, sub) => kept.push(`${main}/${sub}`));
+    this.index.visitKeptRevisions(this.compacted, (main, sub) => kept.push(`${main}/${sub}`));
     const alive = [...this.plain.lists.keys()].sort().flatMap((key) => this.plain.at(key, this.compacted) ?? []);
     deepEqual(kept, this.compacted === 0 ? kept : alive.map(({ main, sub }) => `${main}/${sub}`));
   }

@@ -22,7 +22,7 @@ import {
 import { Compaction } from './compaction.js';
 import { KeyBuffer } from './key-buffer.js';
 import { LeafEntry } from './leaf-entry.js';
-import { milestoneEvery, noRecord, OlderRevisions, recordWords } from './older-revisions.js';
+import { milestoneInterval, noRecord, OlderRevisions, recordWords } from './older-revisions.js';
 import { PageTree } from './page-tree.js';
 import { noPage, pageBytes } from './pages.js';
 import { generationTail, leaseTail, SlottedPage, subTail } from './slotted-page.js';
@@ -42,7 +42,7 @@ export class PagedKeyIndex implements KeyIndex {
   /** The entry of the last put, until `setStoredBytes` is called. */
   readonly #lastPut = new LeafEntry();
   /** Number of active scans. A visitor may start another scan, so each depth has its own cursor. */
-  #scans = 0;
+  #scanDepth = 0;
   #beforePageChange: ((page: number) => void) | undefined;
   readonly #scanCursors: ScanCursor[] = [];
 
@@ -60,18 +60,18 @@ export class PagedKeyIndex implements KeyIndex {
     return this.tree.pool.sizeBytes + this.history.sizeBytes;
   }
 
-  /** `sizeBytes` without what is free for reuse. */
+  /** `sizeBytes` minus the free pages and records. */
   get usedBytes(): number {
     return this.tree.pool.usedPages * pageBytes + this.history.used * recordWords * 4;
   }
 
   get memoryBytes(): number {
-    // A deletion moves the key's last put to the history and widens its entry, which may split its page.
+    // Include headroom for deleting every live key: a deletion adds a history record and may split a page.
     return this.usedBytes + this.#liveKeys * 2 * recordWords * 4;
   }
 
-  /** Takes over the number of live keys from another index, see `saved-index.ts`. */
-  adoptLiveKeys(liveKeys: number): void {
+  /** Sets the live key count when a saved index is loaded, see `saved-index.ts`. */
+  restoreLiveKeys(liveKeys: number): void {
     this.#liveKeys = liveKeys;
   }
 
@@ -82,7 +82,7 @@ export class PagedKeyIndex implements KeyIndex {
   }
 
   #beginChange(): void {
-    check(this.#scans === 0, 'the visitor of a scan does not change the index');
+    check(this.#scanDepth === 0, 'the visitor of a scan does not change the index');
     this.tree.pool.beforeUse = this.#beforePageChange;
   }
 
@@ -168,9 +168,9 @@ export class PagedKeyIndex implements KeyIndex {
     keysMax = Number.POSITIVE_INFINITY,
   ): Bytes | undefined {
     if (end !== undefined && compareBytes(key, end) >= 0) return undefined;
-    this.#scanCursors[this.#scans] ??= new ScanCursor(this.tree);
-    const cursor = this.#scanCursors[this.#scans] as ScanCursor;
-    this.#scans++;
+    this.#scanCursors[this.#scanDepth] ??= new ScanCursor(this.tree);
+    const cursor = this.#scanCursors[this.#scanDepth] as ScanCursor;
+    this.#scanDepth++;
     try {
       cursor.begin(this.tree, key, end, keysMax);
       while (cursor.nextAlive(revision, this.history)) {
@@ -179,7 +179,7 @@ export class PagedKeyIndex implements KeyIndex {
       }
       return cursor.resumeKey();
     } finally {
-      this.#scans--;
+      this.#scanDepth--;
     }
   }
 
@@ -209,7 +209,7 @@ export class PagedKeyIndex implements KeyIndex {
       let count = entry.main <= until && entry.isDead ? 1 : 0;
       let bytes = count * tombstoneBytesOf(key);
       let record = entry.history;
-      // A transaction may change a key twice, and the cursor cannot stand between those changes.
+      // Stop only between main revisions. The cursor cannot resume between two changes of one transaction.
       for (let newer = entry.main; record !== noRecord; record = history.older(record)) {
         if (history.isMilestone(record)) record = history.seek(record, until);
         else if (history.main(record) <= until) {
@@ -231,8 +231,8 @@ export class PagedKeyIndex implements KeyIndex {
     return this.compaction.slice(revision, from ?? noBytes, maxKeys, dropped);
   }
 
-  /** A compaction keeps what a key had at `revision` if that is a put, which is exactly what a scan finds. */
-  keep(revision: number, visit: (main: number, sub: number) => void): void {
+  /** Visits the revision of each key that is alive at `revision`. A compaction to `revision` keeps these puts. */
+  visitKeptRevisions(revision: number, visit: (main: number, sub: number) => void): void {
     const cursor = new ScanCursor(this.tree);
     cursor.begin(this.tree, noBytes, undefined);
     while (cursor.nextAlive(revision, this.history)) visit(cursor.state.main, cursor.state.sub);
@@ -271,7 +271,7 @@ export class PagedKeyIndex implements KeyIndex {
     const record = entry.isDead
       ? this.history.addTombstone(mainBefore, entry.sub, entry.history, entry.create, entry.version)
       : this.history.addPut(mainBefore, entry.sub, entry.history, entry.storedBytes, entry.lease);
-    entry.sinceMilestone = (entry.sinceMilestone + 1) % milestoneEvery;
+    entry.sinceMilestone = (entry.sinceMilestone + 1) % milestoneInterval;
     return entry.sinceMilestone > 0 ? record : this.history.addMilestone(record, entry.create, entry.version);
   }
 
@@ -288,7 +288,7 @@ export class PagedKeyIndex implements KeyIndex {
     this.setStoredBytes(storedBytes);
     state.storedBytes = storedBytes;
     if (create === state.create && version === state.version) return;
-    // The generation began before the oldest stored revision, so only the value knows its beginning.
+    // The generation began before the oldest stored revision, so take `create` and `version` from the value.
     state.create = create;
     state.version = version;
     this.#locate(key);
@@ -329,18 +329,18 @@ class ScanCursor {
   /** The scan ends at this position of this leaf, or after the last leaf. */
   #endLeaf = noPage;
   #endPosition = 0;
-  #at = 0;
+  #entryOffset = 0;
   /** Number of keys that the scan may still look at. Negative when this limit has ended the scan. */
-  #left = 0;
+  #keysLeft = 0;
 
   constructor(tree: PageTree) {
     this.#leaf = new SlottedPage(tree.pool, tree.longKeys);
   }
 
   begin(tree: PageTree, key: Bytes, end: Bytes | undefined, keysMax = Number.POSITIVE_INFINITY): void {
-    // A scan changes nothing, and may read every page. The next change sets this again.
+    // Disable the copy-on-write hook, or a read-only scan could copy every page. `#beginChange` re-enables it.
     tree.pool.beforeUse = undefined;
-    this.#left = keysMax;
+    this.#keysLeft = keysMax;
     this.#endLeaf = noPage;
     if (end !== undefined) {
       tree.locate(end);
@@ -348,16 +348,16 @@ class ScanCursor {
       this.#endPosition = tree.position;
     }
     tree.locate(key);
-    this.#enter(tree.leaf.page, tree.position);
+    this.#openLeaf(tree.leaf.page, tree.position);
   }
 
   /** Moves to the next key that was alive at `revision` and fills `state`. Returns false at the end. */
   nextAlive(revision: number, history: OlderRevisions): boolean {
     for (;;) {
       while (this.#position < this.#stop) {
-        this.#at = this.#leaf.entryAt(this.#position++);
-        if (--this.#left < 0) return false;
-        this.#entry.open(this.#leaf, this.#at);
+        this.#entryOffset = this.#leaf.entryAt(this.#position++);
+        if (--this.#keysLeft < 0) return false;
+        this.#entry.open(this.#leaf, this.#entryOffset);
         if (revision === 0) {
           if (this.#entry.isDead) continue;
           this.#entry.fill(this.state);
@@ -366,7 +366,7 @@ class ScanCursor {
         if (this.#entry.fillAt(revision, history, this.state)) return true;
       }
       if (this.#leaf.page === this.#endLeaf || this.#leaf.next === noPage) return false;
-      this.#enter(this.#leaf.next, 0);
+      this.#openLeaf(this.#leaf.next, 0);
     }
   }
 
@@ -374,25 +374,25 @@ class ScanCursor {
   nextEntry(): LeafEntry | undefined {
     while (this.#position >= this.#stop) {
       if (this.#leaf.page === this.#endLeaf || this.#leaf.next === noPage) return undefined;
-      this.#enter(this.#leaf.next, 0);
+      this.#openLeaf(this.#leaf.next, 0);
     }
-    this.#at = this.#leaf.entryAt(this.#position++);
-    this.#entry.open(this.#leaf, this.#at);
+    this.#entryOffset = this.#leaf.entryAt(this.#position++);
+    this.#entry.open(this.#leaf, this.#entryOffset);
     return this.#entry;
   }
 
   readKey(): void {
-    this.#leaf.suffixInto(this.#at, this.#prefixLength, this.key);
+    this.#leaf.suffixInto(this.#entryOffset, this.#prefixLength, this.key);
   }
 
   /** The next key, if the scan ended because of its limit. */
   resumeKey(): Bytes | undefined {
-    if (this.#left >= 0) return undefined;
+    if (this.#keysLeft >= 0) return undefined;
     this.readKey();
     return this.key.view().slice();
   }
 
-  #enter(page: number, position: number): void {
+  #openLeaf(page: number, position: number): void {
     this.#leaf.open(page);
     this.#leaf.prefixInto(this.key);
     this.#prefixLength = this.key.length;

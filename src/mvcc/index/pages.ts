@@ -64,7 +64,7 @@ export class PagePool {
     return (page & this.#chunkMask) * pageBytes;
   }
 
-  /** Allocates a page. Its bytes are those of its last use. */
+  /** Allocates a page without zeroing it. */
   allocate(): number {
     if (this.#freeHead !== noPage) {
       const page = this.#freeHead;
@@ -102,7 +102,7 @@ export class PagePool {
     return { allocated: this.#allocated, freeHead: this.#freeHead, freeCount: this.#freeCount };
   }
 
-  /** Gives the pool the size of another one, whose bytes are then written through `bytesOf`. */
+  /** Restores a saved allocator state and allocates its chunks. The caller then fills them through `bytesOf`. */
   resize({ allocated, freeHead, freeCount }: PoolState): void {
     this.#allocated = allocated;
     this.#freeHead = freeHead;

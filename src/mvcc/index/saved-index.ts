@@ -28,12 +28,12 @@ const recordsPerUnit = 128;
 const unitsPerBatch = 63;
 const listBytes = 4 + 4 * unitsPerBatch;
 const batchBytes = listBytes + unitsPerBatch * pageBytes;
-/** Copies that wait to be written may take this much, and a sixteenth of the index. */
-const waitingBytesMin = 8 << 20;
-/** Far more than any index that fits into memory. Protects from allocating memory for a corrupt count. */
+/** The limit on copied but unwritten units is this plus 1/16 of the index size. */
+const backlogBaseBytes = 8 << 20;
+/** Sanity limit on the page and record counts, so that a corrupt header cannot cause a huge allocation. */
 const allocatedMax = 0x4000_0000;
 
-/** The revisions that the index had reached. */
+/** The store's revisions at the time the index was saved. */
 export interface IndexedRevisions {
   readonly revision: number;
   readonly compactRevision: number;
@@ -45,7 +45,7 @@ export interface SavedIndex extends IndexedRevisions {
   readonly index: PagedKeyIndex;
 }
 
-/** Undefined if the index cannot be saved now. During a compaction, it lacks revisions that the values still have. */
+/** Returns the index to save, or undefined during a write or compaction, when it is out of sync with the values. */
 export function indexToSave({
   index,
   revision,
@@ -68,7 +68,7 @@ export function valueCrcAt(revision: number, values: ValueStore): number | undef
 }
 
 /** The units of an index at its present size: first the pages, then the records. */
-class Units {
+class UnitLayout {
   readonly pages: number;
   readonly records: number;
   readonly count: number;
@@ -87,18 +87,18 @@ class Units {
 }
 
 /** Copies each unit once, into batches. */
-class Batches {
+class BatchBuilder {
   readonly full: Bytes[] = [];
   readonly spare: ArrayBufferLike[] = [];
   hasOverflowed = false;
-  readonly #units: Units;
+  readonly #units: UnitLayout;
   readonly #isCopied: Uint8Array;
   #list: Uint32Array = new Uint32Array(0);
   #bytes = noBytes;
   #count = 0;
   #end = listBytes;
 
-  constructor(units: Units) {
+  constructor(units: UnitLayout) {
     this.#units = units;
     this.#isCopied = new Uint8Array(units.count);
   }
@@ -122,22 +122,22 @@ class Batches {
     if (this.#count === 0) return;
     this.#list[0] = this.#count;
     this.full.push(this.#bytes.subarray(0, this.#end));
-    this.hasOverflowed = this.full.length * batchBytes > waitingBytesMin + this.#units.index.sizeBytes / 16;
+    this.hasOverflowed = this.full.length * batchBytes > backlogBaseBytes + this.#units.index.sizeBytes / 16;
     [this.#count, this.#end] = [0, listBytes];
   }
 }
 
 /**
- * Yields the file in groups of parts, for the index as it is at the first step. With `reuseBuffers`, a group is valid
- * only until the next step. Throws if the index changes much faster than the caller steps.
+ * Yields the file as arrays of buffers, from a snapshot taken at the first `next()`. With `reuseBuffers`, the buffers
+ * are valid only until the following `next()`. Throws if the index changes much faster than the caller consumes them.
  */
 export function* writeSavedIndex(
   index: PagedKeyIndex,
   revisions: IndexedRevisions,
   { checksum = crc32c, reuseBuffers = false }: { checksum?: Checksum; reuseBuffers?: boolean } = {},
 ): Generator<Bytes[]> {
-  const units = new Units(index);
-  const batches = new Batches(units);
+  const units = new UnitLayout(index);
+  const batches = new BatchBuilder(units);
   const header = headerOf(index, revisions);
   let sum = crc32c(header);
   index.observeChanges({
@@ -175,8 +175,8 @@ function headerOf({ tree, history, compaction, liveKeys }: PagedKeyIndex, revisi
 }
 
 /**
- * Loads an index. Returns undefined when the file cannot be used. `fill` fills the given bytes with the next ones of
- * the file, and returns false at its end. With `fileBytes`, a damaged count is noticed before memory is allocated for it.
+ * Loads an index. Returns undefined when the file cannot be used. `fill` reads the file's next bytes into a buffer, and
+ * returns false at EOF. Pass `fileBytes` to detect a corrupt count before allocating memory.
  */
 export function readSavedIndex(
   fill: (bytes: Bytes) => boolean,
@@ -200,16 +200,16 @@ export function readSavedIndex(
   index.tree.pool.resize({ allocated: at(9), freeHead: at(10), freeCount: at(11) });
   index.history.resize({ allocated: at(12), freeHead: at(13), freeCount: at(14) });
   const stored = new Uint32Array(1);
-  if (!readBatches(new Units(index), read) || !fill(new Uint8Array(stored.buffer)) || stored[0] !== sum)
+  if (!readBatches(new UnitLayout(index), read) || !fill(new Uint8Array(stored.buffer)) || stored[0] !== sum)
     return undefined;
-  index.tree.adopt(at(4), at(5), at(6));
-  index.adoptLiveKeys(at(7));
-  index.compaction.adopt(at(8));
+  index.tree.restore(at(4), at(5), at(6));
+  index.restoreLiveKeys(at(7));
+  index.compaction.restoreGarbage(at(8));
   index.tree.locate(noBytes);
   return { index, ...revisions };
 }
 
-function readBatches(units: Units, read: (bytes: Bytes) => boolean): boolean {
+function readBatches(units: UnitLayout, read: (bytes: Bytes) => boolean): boolean {
   const [list, bytes] = [new Uint32Array(1 + unitsPerBatch), new Uint8Array(batchBytes)];
   for (let left = units.count; left > 0; left -= unitsPerBatch) {
     if (!read(new Uint8Array(list.buffer)) || list[0] !== Math.min(left, unitsPerBatch)) return false;
@@ -235,7 +235,7 @@ function readBatches(units: Units, read: (bytes: Bytes) => boolean): boolean {
 }
 
 /**
- * True if the values have reached the index, and still have every later revision. A compaction beyond the index may
+ * True if the value store contains the saved index's revision and every later one. A compaction beyond the index may
  * have dropped deletions that the index has not seen.
  */
 export function isUsable({ revision, compactRevision, valueCrc = -1 }: IndexedRevisions, values: ValueStore): boolean {

@@ -27,7 +27,7 @@ export type PageKind = typeof leafKind | typeof innerKind;
 
 const headerBytes = 16;
 export const pageCapacity = pageBytes - headerBytes;
-/** Four entries of any length must fit into a page. Otherwise it could not be split. */
+/** The longest key that is stored inline. Four entries must fit into a page, or it could not be split. */
 export const inlineKeyBytesMax = 960;
 /** Slightly shorter than any long key, so that a long key always has 22 bits after the prefix. */
 const prefixBytesMax = 956;
@@ -158,9 +158,9 @@ export class SlottedPage {
     const slots = (this.base + headerBytes) >>> 2;
     let low = first;
     let high = this.count;
-    // How many bytes the key shares with the entries on either side. All entries between share the lower number.
-    let sameBelow = 0;
-    let sameAbove = 0;
+    // Common prefix lengths of the key with the two bounds. All entries in between share at least the minimum.
+    let lowShared = 0;
+    let highShared = 0;
     this.found = false;
     while (low < high) {
       const middle = (low + high) >>> 1;
@@ -169,13 +169,13 @@ export class SlottedPage {
       if (slotHead < head) low = middle + 1;
       else if (slotHead > head) high = middle;
       else {
-        const order = this.#compare(key, this.base + ((slot & suffixMask) << 2), Math.min(sameBelow, sameAbove));
+        const order = this.#compare(key, this.base + ((slot & suffixMask) << 2), Math.min(lowShared, highShared));
         if (order > 0) {
           low = middle + 1;
-          sameBelow = order - 1;
+          lowShared = order - 1;
         } else if (order < 0) {
           high = middle;
-          sameAbove = -order - 1;
+          highShared = -order - 1;
         } else {
           this.found = true;
           return middle;
@@ -317,7 +317,7 @@ export class SlottedPage {
 
   /** Like `widen`, but defragments the page and drops the old entry in the same pass. */
   #widenAndDefragment(position: number, moreTails: number, scratch: SlottedPage): number {
-    scratch.copyOf(this);
+    scratch.copyFrom(this);
     this.create(this.page, this.kind, scratch.#prefix(), scratch.prefixLength, scratch.next);
     this.append(scratch, 0, position);
     const before = scratch.entryAt(position);
@@ -364,19 +364,19 @@ export class SlottedPage {
 
   /** Moves all entries together, so that all free bytes form one gap. */
   defragment(scratch: SlottedPage): void {
-    scratch.copyOf(this);
+    scratch.copyFrom(this);
     this.create(this.page, this.kind, scratch.#prefix(), scratch.prefixLength, scratch.next);
     this.append(scratch, 0, scratch.count);
   }
 
   /** Copies `source` into this page. Both then share the same long keys, so one of them must be rewritten. */
-  copyOf(source: SlottedPage): void {
+  copyFrom(source: SlottedPage): void {
     this.chunk.bytes.set(source.chunk.bytes.subarray(source.base, source.base + pageBytes), this.base);
     this.shapeAt = source.shapeAt;
   }
 
   /** Size of entries [from, to), including slots, in a page with a prefix of `prefixLength` bytes. */
-  bytesWith(prefixLength: number, from: number, to: number): number {
+  sizeWithPrefix(prefixLength: number, from: number, to: number): number {
     const delta = this.prefixLength - prefixLength;
     let total = 0;
     for (let position = from; position < to; position++) {
@@ -388,12 +388,12 @@ export class SlottedPage {
   }
 
   /**
-   * Length of the prefix for a page that takes over entries [from, to). It is `shared` if they fit into the page that
-   * way, or else the prefix length of this page. A longer prefix can cost more bytes than it saves, because entries are
-   * padded and long keys do not shrink.
+   * Returns the prefix length for a new page with entries [from, to): `shared` if they fit with it, otherwise this
+   * page's prefix length. A longer prefix can cost more bytes than it saves, because entries are padded and long keys
+   * do not shrink.
    */
   prefixLengthFor(shared: number, from: number, to: number): number {
-    const fits = this.bytesWith(shared, from, to) + paddedBytes(shared) <= pageCapacity;
+    const fits = this.sizeWithPrefix(shared, from, to) + paddedBytes(shared) <= pageCapacity;
     return fits ? shared : this.prefixLength;
   }
 
@@ -404,10 +404,10 @@ export class SlottedPage {
 
   #appendOne(source: SlottedPage, position: number): void {
     const read = source.entryAt(position);
-    const shapeRead = source.shapeOf(read);
+    const sourceShape = source.shapeOf(read);
     const delta = source.prefixLength - this.prefixLength;
-    const keyless = tailsOf(shapeRead) & longTail || (position === 0 && this.shapeAt === 8);
-    const shape = keyless ? shapeRead : shapeRead + delta;
+    const keyless = tailsOf(sourceShape) & longTail || (position === 0 && this.shapeAt === 8);
+    const shape = keyless ? sourceShape : sourceShape + delta;
     const entry = this.#place(this.count, 0, shape, this.#sizeOf(shape));
     const { bytes, words } = this.chunk;
     const fieldWords = this.shapeAt >>> 2;
@@ -423,9 +423,9 @@ export class SlottedPage {
       while (to < end) bytes[to++] = source.chunk.bytes[next++] as number;
     }
     let tail = this.tailsAt(entry, shape);
-    let tailRead = source.tailsAt(read, shapeRead);
+    let sourceTail = source.tailsAt(read, sourceShape);
     for (let left = tailBytes[tailsOf(shape)] as number; left > 0; left -= 4)
-      words[tail++] = source.chunk.words[tailRead++] as number;
+      words[tail++] = source.chunk.words[sourceTail++] as number;
     const head = tailsOf(shape) & longTail ? this.#headOfLong(entry, shape) : headOf(bytes, suffix, end);
     const slot = ((this.base + headerBytes) >>> 2) + this.count - 1;
     words[slot] = (head << 10) | ((entry - this.base) >>> 2);
@@ -445,7 +445,7 @@ export class SlottedPage {
 }
 
 /** Length of the prefix for a page between these two separators. A separator of length -1 stands for "no bound". */
-export function sharedPrefix(low: KeyBuffer, high: KeyBuffer): number {
+export function sharedPrefixLength(low: KeyBuffer, high: KeyBuffer): number {
   const maxLength = Math.min(low.length, high.length, prefixBytesMax);
   let length = 0;
   while (length < maxLength && low.bytes[length] === high.bytes[length]) length++;

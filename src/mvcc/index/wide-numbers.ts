@@ -12,7 +12,7 @@ export const highWord = (value: number): number => Math.floor(value / wordSize);
 const leaseScratch = new BigInt64Array(1);
 const leaseWords = new Uint32Array(leaseScratch.buffer);
 
-/** Splits a lease without creating another bigint. The words are in `leaseWords` afterwards. */
+/** Splits a lease ID into two words without allocating. The result is valid until the next split or join. */
 export function splitLease(lease: LeaseId): Uint32Array {
   leaseScratch[0] = lease;
   return leaseWords;

@@ -20,9 +20,9 @@ export interface CatchUpDeps {
   readonly limits: HubLimits;
   readonly ranges: Ranges;
   readonly sender: EventSender;
-  /** The watcher has been sent everything. */
+  /** Called when a watcher has caught up. */
   readonly synced: (watcher: Watcher) => void;
-  /** The watcher must end, because it cannot be sent the revisions before `revision`. */
+  /** Called to cancel a watcher, because the revisions before `revision` can no longer be sent. */
   readonly compacted: (watcher: Watcher, revision: number, reason?: string) => void;
 }
 
@@ -56,11 +56,11 @@ export class CatchUpRounds {
   }
 
   /** True when `step` has work to do. */
-  get isBehind(): boolean {
+  get hasWork(): boolean {
     return this.#behind.size > 0 || this.#round.length > 0;
   }
 
-  /** Watchers become synced only when a round begins or ends. */
+  /** True if no round is in progress. Watchers become synced only when a round begins or ends. */
   get isBetweenRounds(): boolean {
     return this.#round.length === 0;
   }
@@ -68,7 +68,7 @@ export class CatchUpRounds {
   /** Queues a watcher that is in no list. */
   add(watcher: Watcher): void {
     this.lagging.add(watcher);
-    this.#queue(watcher);
+    this.#enqueue(watcher);
   }
 
   remove(watcher: Watcher): void {
@@ -76,35 +76,38 @@ export class CatchUpRounds {
     this.#behind.delete(watcher);
   }
 
-  /** Removes the watcher from the list, so that it reads the events later. */
+  /** Removes the watcher from `list` and queues or parks it. It reads the missed events from the store later. */
   postpone(watcher: Watcher, list: WatcherList, liveRev: number): void {
     list.remove(watcher);
     if (liveRev > 0) {
       watcher.next = Math.max(watcher.next, liveRev);
       this.lagging.add(watcher);
     }
-    if (watcher.stream.sink.writable) this.#queue(watcher);
+    if (watcher.stream.sink.writable) this.#enqueue(watcher);
     else this.#park(watcher);
   }
 
   /** Reads one slice of history. Returns true while there is more to do. */
   step(): boolean {
     if (this.#round.length === 0) this.#beginRound();
-    if (this.#round.length === 0) return this.isBehind;
+    if (this.#round.length === 0) return this.hasWork;
     const scan = this.#scan;
-    if (!scan.isComplete) {
+    if (!scan.isReadyToSend) {
       if (!this.#isReadable(scan.cursor)) return this.#abandonRound();
       // A round that finds few events runs for a long time, so watchers just ahead of its cursor may join.
       if (++this.#roundSlices % this.#limits.slicesMax === 0) this.#addWatchers(scan.cursor + 1);
-      scan.events.batch.oldest = this.#round.reduce((least, { oldest }) => Math.min(least, oldest), Infinity);
+      scan.events.batch.floorRev = this.#round.reduce(
+        (least, { floorRev: oldest }) => Math.min(least, oldest),
+        Infinity,
+      );
       scan.step(this.#scanOptions());
-      if (scan.isInRevision && this.#isTooLarge(scan.events.batch)) return this.#dropLargest();
+      if (scan.isMidRevision && this.#isTooLarge(scan.events.batch)) return this.#cancelLargestGroup();
     }
-    if (!scan.isComplete || !this.#sender.sendSome(scan.events, scan.cursor - 1)) return true;
+    if (!scan.isReadyToSend || !this.#sender.sendSome(scan.events, scan.cursor - 1)) return true;
     scan.clearEvents();
     this.#sender.endBatch();
     this.#advanceRound();
-    return this.isBehind;
+    return this.hasWork;
   }
 
   /** Whether the changes of this revision can still be read, from the store or from a view. */
@@ -112,7 +115,7 @@ export class CatchUpRounds {
     return revision >= this.#history.keptRevision || this.#history.pins.viewAt(revision) !== undefined;
   }
 
-  #isCompacted({ next, oldest }: Watcher): boolean {
+  #isCompacted({ next, floorRev: oldest }: Watcher): boolean {
     return next < oldest || !this.#isReadable(next);
   }
 
@@ -122,22 +125,22 @@ export class CatchUpRounds {
     for (const watcher of this.#round.splice(0)) {
       if (watcher.state !== 'catching') continue;
       watcher.group.catching.remove(watcher);
-      this.#queue(watcher);
+      this.#enqueue(watcher);
     }
-    return this.isBehind;
+    return this.hasWork;
   }
 
-  /** Unread responses count only against unusually large revisions, so a stalled client cannot block ordinary ones. */
+  /** True if the batch exceeds the memory limit. Small batches always pass, so a stalled client cannot block them. */
   #isTooLarge({ heldBytes }: EventBatch): boolean {
-    const { responseBytes } = this.#limits;
+    const { responseBytesMax: responseBytes } = this.#limits;
     return heldBytes > responseBytes / 4 && heldBytes + this.#sender.unread.bytes / 2 > responseBytes;
   }
 
   /**
-   * The revision at the cursor does not fit in memory, and must not be split. The watchers of the range with the most
-   * events are canceled as compacted, so their clients relist. The other watchers get another round.
+   * Handles a revision that does not fit in memory and must not be split. Cancels the watchers of the range with the
+   * most event bytes as compacted, so their clients relist, and requeues the others.
    */
-  #dropLargest(): boolean {
+  #cancelLargestGroup(): boolean {
     const { cursor, events } = this.#scan;
     const sizes = events.indexes.slice(0, events.count).map((indexes) => events.batch.heldBytesOf(indexes));
     const largest = events.groups[sizes.indexOf(Math.max(...sizes))];
@@ -155,7 +158,7 @@ export class CatchUpRounds {
     const keepsOthersWaiting = this.#roundSlices >= collectingSlicesMax && this.#behind.size > 0;
     // The events are in memory twice: as they were collected, and encoded.
     const resumeBytesMax = Math.min(collectedBytesMax, this.#sender.freeBytes / 2);
-    // etcd sends an up-to-date watcher each revision alone, so its client may not accept a large response.
+    // Only resuming watchers get large responses. Synced etcd clients get one revision at a time and may reject them.
     const eventBytesMax = this.#round[0]?.isResuming === true ? Math.max(bytesMax, resumeBytesMax) : bytesMax;
     return { eventBytesMax: keepsOthersWaiting ? 0 : eventBytesMax, wantsPrevKvs: this.#round.some(wantsPrevKvs) };
   }
@@ -174,24 +177,24 @@ export class CatchUpRounds {
   /** Adds the waiting watchers that begin at `from` or a little later, and dequeues those with nothing to read. */
   #addWatchers(from: number, first = this.#round[0] as Watcher): void {
     const { watchersMax, spreadMax } = this.#limits;
-    let left = watchersMax - Math.max(1, this.#round.length);
+    let slotsLeft = watchersMax - Math.max(1, this.#round.length);
     for (const watcher of this.#behind) {
-      if (left <= 0) break;
+      if (slotsLeft <= 0) break;
       // A round looks up previous values, and builds large responses, either for all of its watchers or for none.
       const isCompatible = wantsPrevKvs(watcher) === wantsPrevKvs(first) && watcher.isResuming === first.isResuming;
       const fits = isCompatible && watcher.next >= from && watcher.next <= from + spreadMax;
       if (!fits && watcher.next <= this.#history.revision && !this.#isCompacted(watcher)) continue;
       this.#join(watcher);
-      left--;
+      slotsLeft--;
     }
   }
 
-  /** Takes a watcher out of the queue, and into the round if it has something to read and can be sent it. */
+  /** Dequeues a watcher and adds it to the round, unless it is compacted, up to date, or its stream is full. */
   #join(watcher: Watcher): void {
     const { revision, compactedRevision } = this.#history;
     if (this.#isCompacted(watcher)) return this.#listener.compacted(watcher, compactedRevision);
     this.#behind.delete(watcher);
-    if (watcher.next > revision) return this.#synced(watcher);
+    if (watcher.next > revision) return this.#markSynced(watcher);
     if (!watcher.stream.sink.writable) return this.#park(watcher);
     watcher.state = 'catching';
     watcher.group.catching.add(watcher);
@@ -201,7 +204,7 @@ export class CatchUpRounds {
   #advanceRound(): void {
     const isCaughtUp = this.#scan.cursor > this.#history.revision;
     const isOver = isCaughtUp || this.#roundSlices >= this.#limits.slicesMax;
-    this.#picker.advanced(this.#scan.cursor);
+    this.#picker.onAdvance(this.#scan.cursor);
     const staying: Watcher[] = [];
     for (const watcher of this.#round) {
       if (watcher.state !== 'catching') continue;
@@ -211,26 +214,26 @@ export class CatchUpRounds {
         continue;
       }
       watcher.group.catching.remove(watcher);
-      if (isCaughtUp) this.#synced(watcher);
-      else this.#queue(watcher);
+      if (isCaughtUp) this.#markSynced(watcher);
+      else this.#enqueue(watcher);
     }
     this.#round = staying;
   }
 
-  #queue(watcher: Watcher): void {
-    if (!this.isBehind) this.isReplaying = watcher.isResuming;
+  #enqueue(watcher: Watcher): void {
+    if (!this.hasWork) this.isReplaying = watcher.isResuming;
     watcher.state = 'behind';
     this.#behind.add(watcher);
   }
 
   #park(watcher: Watcher): void {
     watcher.state = 'parked';
-    watcher.parkedAt = watcher.group.revisions;
+    watcher.revisionsAtPark = watcher.group.revisions;
     if (watcher.stream.parked.first === undefined) watcher.stream.fullSinceMs = this.#history.pins.nowMs;
     watcher.stream.parked.add(watcher);
   }
 
-  #synced(watcher: Watcher): void {
+  #markSynced(watcher: Watcher): void {
     watcher.isResuming = false;
     this.lagging.delete(watcher);
     this.#listener.synced(watcher);

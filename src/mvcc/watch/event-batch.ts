@@ -20,9 +20,9 @@ import { variantBit } from './watcher.js';
 export const headroomBytes = 64;
 /** A slice of encoding ends after this many bytes. */
 const sliceBytesMax = 4 << 20;
-const presizeEvents = 2000;
-/** Maximum size of an event beside its one or two `KeyValue`s. */
-const eventBytesMax = 20;
+const presizeEventsMin = 2000;
+/** Maximum size of an event, excluding its one or two `KeyValue`s. */
+const eventOverheadBytesMax = 20;
 /** The memory of one event in the column arrays. */
 export const columnBytes = 64;
 const eventsTag = 0x5a;
@@ -30,7 +30,7 @@ const typeTag = 0x08;
 const kvTag = 0x12;
 const prevKvTag = 0x1a;
 
-/** The columns are kept for the next batch up to this number of events. */
+/** `clear` shrinks the column arrays if they are longer than this. */
 const reusedEventsMax = 4096;
 /** Special values for a previous `KeyValue`: not looked up yet, and not there. */
 const unknown = 0xffff_ffff;
@@ -43,13 +43,13 @@ const kv = new KeyValue();
 export class EventBatch {
   /** The revision for the response header. */
   revision = 0;
-  /** Events get no previous value from below this revision, even while the store has it. */
-  oldest = -1;
-  /** End of each encoded event in `bytes`. Only the first `#encoded` elements are valid. */
+  /** Previous values are not looked up below this revision, even if the store still has them. */
+  floorRev = -1;
+  /** End of each encoded event in `bytes`. Only the first `#encodedCount` elements are valid. */
   #ends = new Uint32Array(16);
-  #encoded = 0;
+  #encodedCount = 0;
   /** The number of encoded events that the current watcher does not get. */
-  #skipped = 0;
+  #skippedCount = 0;
   /** The batch index of each encoded event. */
   #encodedIndexes = new Uint32Array(16);
   #writer = new Writer(4096);
@@ -67,7 +67,7 @@ export class EventBatch {
   #mains = new Float64Array(16);
   #tombstones = new Uint8Array(16);
   #kvOf = new Uint32Array(16);
-  /** Number of the previous `KeyValue`, or `unknown` or `none`. */
+  /** Index of the previous `KeyValue` in `#kvs`, or `unknown` or `none`. */
   #prevKvOf = new Uint32Array(16);
 
   /** A buffer above `reusedBytesMax` is used only once, so that sinks may keep it without a copy. */
@@ -77,12 +77,12 @@ export class EventBatch {
   }
 
   /** The number of events between `start` and `end`. */
-  get encoded(): number {
-    return this.#encoded - this.#skipped;
+  get encodedCount(): number {
+    return this.#encodedCount - this.#skippedCount;
   }
 
   endOf(n: number): number {
-    return this.#ends[this.#skipped + n] as number;
+    return this.#ends[this.#skippedCount + n] as number;
   }
 
   get count(): number {
@@ -96,7 +96,7 @@ export class EventBatch {
 
   /** The part of `heldBytes` that belongs to these events. */
   heldBytesOf(indexes: readonly number[]): number {
-    const lengthOf = (number = none) => (number >= none ? 0 : this.#kvs.lengthOf(number));
+    const lengthOf = (kvId = none) => (kvId >= none ? 0 : this.#kvs.lengthOf(kvId));
     return indexes.reduce(
       (bytes, at) => bytes + columnBytes + lengthOf(this.#kvOf[at]) + lengthOf(this.#prevKvOf[at]),
       0,
@@ -104,7 +104,7 @@ export class EventBatch {
   }
 
   /** Looks up the previous values of these events. Stops and returns false once the batch holds more than `bytesMax`. */
-  lookUpWithin(indexes: readonly number[], bytesMax: number): boolean {
+  prefetchPrevKvs(indexes: readonly number[], bytesMax: number): boolean {
     for (const index of indexes) {
       if (this.heldBytes > bytesMax) return false;
       this.#prevKv(index);
@@ -117,7 +117,7 @@ export class EventBatch {
   }
 
   get start(): number {
-    return this.#skipped === 0 ? headroomBytes : this.endOf(-1);
+    return this.#skippedCount === 0 ? headroomBytes : this.endOf(-1);
   }
 
   get end(): number {
@@ -132,7 +132,7 @@ export class EventBatch {
   clear(): void {
     this.#kvs.clear();
     this.#indexes = noIndexes;
-    this.#count = this.#encoded = this.#skipped = 0;
+    this.#count = this.#encodedCount = this.#skippedCount = 0;
     if (this.isRetainable) this.#writer = new Writer(4096);
     if (this.#mains.length > reusedEventsMax) this.#resize(16);
   }
@@ -150,7 +150,7 @@ export class EventBatch {
 
   /** The batch index of the n-th encoded event. */
   indexAt(n: number): number {
-    return this.#encodedIndexes[this.#skipped + n] as number;
+    return this.#encodedIndexes[this.#skippedCount + n] as number;
   }
 
   mainOf(index: number): number {
@@ -163,8 +163,8 @@ export class EventBatch {
 
   /** The event's encoded `KeyValue` (only key and revision for a deletion). Valid while the batch is being sent. */
   keyValueOf(index: number): Bytes {
-    const number = this.#kvOf[index] as number;
-    return this.#kvs.memoryOf(number).subarray(this.#kvs.startOf(number), this.#kvs.endOf(number));
+    const kvId = this.#kvOf[index] as number;
+    return this.#kvs.memoryOf(kvId).subarray(this.#kvs.startOf(kvId), this.#kvs.endOf(kvId));
   }
 
   #resize(length: number): void {
@@ -199,12 +199,12 @@ export class EventBatch {
     const isReusable = this.isRetainable ? this.#from <= from : this.#from === from;
     if (this.#indexes !== indexes || this.#variant !== variant || !isReusable) this.#begin(indexes, from, variant);
     this.#encodeTo(indexes.length, Number.POSITIVE_INFINITY);
-    this.#skipped = from === this.#from ? 0 : this.#encodedBefore(indexes[from] as number);
-    return this.encoded;
+    this.#skippedCount = from === this.#from ? 0 : this.#encodedBefore(indexes[from] as number);
+    return this.encodedCount;
   }
 
   #encodedBefore(index: number): number {
-    let [low, high] = [0, this.#encoded];
+    let [low, high] = [0, this.#encodedCount];
     while (low < high) {
       const middle = (low + high) >>> 1;
       if ((this.#encodedIndexes[middle] as number) < index) low = middle + 1;
@@ -223,12 +223,12 @@ export class EventBatch {
   #begin(indexes: readonly number[], from: number, variant: number): void {
     if (this.isRetainable) this.#writer = new Writer(4096);
     this.#writer.at = headroomBytes;
-    this.#encoded = this.#skipped = 0;
+    this.#encodedCount = this.#skippedCount = 0;
     this.#indexes = indexes;
     this.#from = this.#next = from;
     this.#variant = variant;
-    // A buffer that grows step by step is copied at each step.
-    if (indexes.length - from > presizeEvents || this.#kvs.bytes > 2 * this.#reusedBytesMax)
+    // Presize the buffer for a large batch, to avoid copying it repeatedly as it grows.
+    if (indexes.length - from > presizeEventsMin || this.#kvs.bytes > 2 * this.#reusedBytesMax)
       this.#writer.reserve(this.#sizeOf(indexes, from, variant));
   }
 
@@ -241,8 +241,8 @@ export class EventBatch {
       if ((variant & (tombstone ? variantBit.noDelete : variantBit.noPut)) !== 0) continue;
       const previous = (variant & variantBit.prevKv) === 0 ? none : this.#prevKv(index);
       this.#writeEvent(to, this.#kvOf[index] as number, tombstone, previous);
-      this.#encodedIndexes[this.#encoded] = index;
-      this.#ends[this.#encoded++] = to.at;
+      this.#encodedIndexes[this.#encodedCount] = index;
+      this.#ends[this.#encodedCount++] = to.at;
     }
   }
 
@@ -251,7 +251,7 @@ export class EventBatch {
     let size = 0;
     for (let i = from; i < indexes.length; i++) {
       const index = indexes[i] as number;
-      size += eventBytesMax + this.#kvs.lengthOf(this.#kvOf[index] as number);
+      size += eventOverheadBytesMax + this.#kvs.lengthOf(this.#kvOf[index] as number);
       if ((variant & variantBit.prevKv) !== 0) size += this.lookUpPrevKv(index);
     }
     return size;
@@ -294,7 +294,7 @@ export class EventBatch {
     const value = this.#kvOf[index] as number;
     kv.decode(this.#kvs.memoryOf(value), this.#kvs.startOf(value), this.#kvs.endOf(value));
     if (!this.isTombstone(index) && kv.createRevision === main) return undefined;
-    if (main - 1 < Math.max(this.#history.keptRevision, this.oldest, 1)) return undefined;
+    if (main - 1 < Math.max(this.#history.keptRevision, this.floorRev, 1)) return undefined;
     return this.#history.valueAt(kv.key, main - 1);
   }
 }

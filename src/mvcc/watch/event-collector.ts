@@ -23,7 +23,7 @@ export class EventCollector {
     (this.indexes[group.collectorIndex] as number[]).push(index);
   }
 
-  /** Resets each group's `collectorIndex`, because other events are collected before this collection continues. */
+  /** Resets each group's `collectorIndex`, so that another collector can use it until `resume`. */
   suspend(): void {
     for (let i = 0; i < this.count; i++) (this.groups[i] as WatcherGroup).collectorIndex = -1;
   }

@@ -13,7 +13,7 @@ import type { HubLimits } from './hub-limits.js';
 import { UnreadResponses } from './unread-responses.js';
 import { variantBit, type Watcher, type WatcherGroup, type WatcherList, type WatchStream } from './watcher.js';
 
-const bytesPerWatcher = 512;
+const sendOverheadBytes = 512;
 
 /** Removes the watcher from `list`. `liveRev` is the revision of the transaction that it misses, or 0 for history. */
 type Postpone = (watcher: Watcher, list: WatcherList, liveRev: number) => void;
@@ -27,17 +27,17 @@ export class EventSender {
   readonly #limits: HubLimits;
   readonly #thread: ThreadTime;
   readonly #postpone: Postpone;
-  /** How far the current batch of history is sent: the next group, and the next variant of its watchers. */
+  /** Resume position in the current batch of history: the next group, and the next variant of its watchers. */
   #group = 0;
   #variant = 0;
   /** The number of batches of history so far. */
-  #batches = 0;
-  /** The next watcher of `#sendVariant`. Moves on if that watcher is removed in the meantime. */
+  #batchNumber = 0;
+  /** The list cursor of `#sendVariant`. `skip` advances it if that watcher is removed. */
   #nextWatcher: Watcher | undefined;
   #sentBytes = 0;
   #sends = 0;
   #deadlineMs = 0;
-  #isLate = false;
+  #isPastDeadline = false;
 
   constructor(limits: HubLimits, thread: ThreadTime, postpone: Postpone) {
     this.#limits = limits;
@@ -47,7 +47,7 @@ export class EventSender {
 
   /** The memory that is left for collected events and unread responses. */
   get freeBytes(): number {
-    return Math.min(this.#limits.unreadBytesMax, this.#limits.responseBytes / 4) - this.unread.bytes;
+    return Math.min(this.#limits.unreadBytesMax, this.#limits.responseBytesMax / 4) - this.unread.bytes;
   }
 
   /** Sends the events of transaction `main` to synced watchers. */
@@ -80,7 +80,7 @@ export class EventSender {
       for (; variants >>> this.#variant !== 0; this.#variant++) {
         if (((variants >>> this.#variant) & 1) === 0) continue;
         if (
-          this.#isLate ||
+          this.#isPastDeadline ||
           this.#sentBytes > this.#limits.sentBytesMax ||
           !batch.encodeSome(groupIndexes, this.#variant, this.#limits.encodedMax) ||
           !this.#sendVariant(batch, catching, this.#variant, groupIndexes, 0)
@@ -97,11 +97,11 @@ export class EventSender {
 
   /** Called once `sendSome` has sent a batch to all of its watchers. */
   endBatch(): void {
-    this.#batches++;
+    this.#batchNumber++;
     this.#group = this.#variant = 0;
   }
 
-  /** Called before a watcher ends, which a sink may cause while it is sent events. */
+  /** Moves the list cursor past a watcher that is about to be removed. A sink may cancel watchers during a send. */
   skip(watcher: Watcher): void {
     if (this.#nextWatcher === watcher) this.#nextWatcher = watcher.after;
   }
@@ -111,7 +111,7 @@ export class EventSender {
     this.isSending = true;
     this.#sentBytes = this.#sends = 0;
     this.#deadlineMs = sinceMs + this.#limits.sendMsMax;
-    this.#isLate = false;
+    this.#isPastDeadline = false;
     batch.revision = revision;
   }
 
@@ -126,42 +126,43 @@ export class EventSender {
     indexes: readonly number[],
     liveRev: number,
   ): boolean {
-    const { liveEventsMax, responseBytes } = this.#limits;
+    const { liveEventsMax, responseBytesMax: responseBytes } = this.#limits;
     const wantsPrevious = (variant & variantBit.prevKv) !== 0;
     const tooMany =
       liveRev > 0 &&
-      (indexes.length > liveEventsMax || (wantsPrevious && !batch.lookUpWithin(indexes, responseBytes / 8)));
+      (indexes.length > liveEventsMax || (wantsPrevious && !batch.prefetchPrevKvs(indexes, responseBytes / 8)));
     /** Index in `indexes` from which events are currently encoded, or -1. */
     let encodedFrom = -1;
     let from = 0;
-    let any = batch.anyMatches(indexes, from, variant);
+    let hasMatches = batch.anyMatches(indexes, from, variant);
     for (let watcher = list.first; watcher !== undefined; watcher = this.#nextWatcher) {
       this.#nextWatcher = watcher.after;
       if (watcher.variant !== variant || (liveRev > 0 && watcher.next > liveRev)) continue;
       const first = liveRev > 0 ? 0 : firstIndexFrom(batch, indexes, watcher.next);
-      if (first !== from) any = batch.anyMatches(indexes, first, variant);
+      if (first !== from) hasMatches = batch.anyMatches(indexes, first, variant);
       from = first;
-      if (!any) continue;
-      const isOverBudget = this.#isLate || this.#sentBytes > this.#limits.sentBytesMax;
+      if (!hasMatches) continue;
+      const isOverBudget = this.#isPastDeadline || this.#sentBytes > this.#limits.sentBytesMax;
       if (isOverBudget && liveRev === 0) return false;
       if (
         tooMany ||
         isOverBudget ||
-        !(liveRev > 0 ? watcher.stream.sink.writable : this.#acceptsHistory(watcher.stream))
+        !(liveRev > 0 ? watcher.stream.sink.writable : this.#admitHistory(watcher.stream))
       ) {
         this.#postpone(watcher, list, liveRev);
         continue;
       }
       if (encodedFrom !== from) batch.encode(indexes, from, variant);
       encodedFrom = from;
-      // A shared response counts each time, because writing it to the socket takes time that the clock shows only later.
-      this.#sentBytes += bytesPerWatcher + batch.end - batch.start;
-      this.eventsSent += batch.encoded;
+      // Charge a shared response once per watcher. The socket writes happen later, so the deadline misses their cost.
+      this.#sentBytes += sendOverheadBytes + batch.end - batch.start;
+      this.eventsSent += batch.encodedCount;
       watcher.isIdle = false;
       if (liveRev === 0) watcher.next = batch.revision + 1;
       watcher.stream.sink.events(watcher, batch);
-      if (liveRev === 0 || batch.isRetainable) this.unread.sent(watcher.stream, batch);
-      if (++this.#sends % this.#limits.sendsPerClockRead === 0) this.#isLate = this.#thread.busyMs() > this.#deadlineMs;
+      if (liveRev === 0 || batch.isRetainable) this.unread.track(watcher.stream, batch);
+      if (++this.#sends % this.#limits.sendsPerClockRead === 0)
+        this.#isPastDeadline = this.#thread.busyMs() > this.#deadlineMs;
     }
     return true;
   }
@@ -170,9 +171,9 @@ export class EventSender {
    * A stream that fills up during a batch still accepts the rest of the batch while memory allows. Otherwise the same
    * history would be read again for each of its watchers.
    */
-  #acceptsHistory(stream: WatchStream): boolean {
-    if (!stream.sink.writable) return stream.batch === this.#batches && this.freeBytes > 0;
-    stream.batch = this.#batches;
+  #admitHistory(stream: WatchStream): boolean {
+    if (!stream.sink.writable) return stream.batch === this.#batchNumber && this.freeBytes > 0;
+    stream.batch = this.#batchNumber;
     return true;
   }
 }

@@ -30,15 +30,15 @@ export interface ScanOptions {
 
 /** Looking up one value in the index and the store costs as much as reading this many in sequence. */
 const valuesPerLookUp = 5;
-/** A round may have thousands of watchers, so only small responses are copied for each. */
+/** Larger responses are shared instead of copied per watcher, because a round may have thousands of watchers. */
 const copiedBytesMax = 32 << 10;
 
 export class HistoryScan {
   readonly events: EventCollector;
-  /** All older revisions have been collected. */
+  /** The next revision to read. All older ones have been collected. */
   cursor = 0;
-  /** True when the events, if there are any, are to be sent now. They then end with a complete revision. */
-  isComplete = false;
+  /** True when the collected events, if any, should be sent now. They then end at a revision boundary. */
+  isReadyToSend = false;
   /** The sub revision at which the next slice continues within `cursor`, or 0 at the start of a revision. */
   #sub = 0;
   readonly #history: History;
@@ -49,12 +49,12 @@ export class HistoryScan {
   #main = 0;
   /** The number of revisions in the events of each group, and the highest of these numbers. */
   readonly #revisionsOf: number[] = [];
-  #revisions = 0;
+  #revisionCount = 0;
   /** The size of the responses, one for each group. */
   #eventBytes = 0;
   // What the current slice has read.
-  #values = 0;
-  #bytes = 0;
+  #valuesRead = 0;
+  #bytesRead = 0;
 
   constructor(history: History, ranges: Ranges, limits: ScanLimits) {
     this.#history = history;
@@ -73,7 +73,7 @@ export class HistoryScan {
   /** Collects events for one slice. */
   step(options: ScanOptions): void {
     this.#options = options;
-    this.#values = this.#bytes = 0;
+    this.#valuesRead = this.#bytesRead = 0;
     const [main, sub, { revision, keptRevision, values, pins }] = [this.cursor, this.#sub, this.#history];
     const retained = main < keptRevision ? pins.viewAt(main) : undefined;
     this.cursor = retained?.until ?? revision + 1;
@@ -81,27 +81,27 @@ export class HistoryScan {
     this.events.resume();
     (retained?.view ?? values).scan(main, sub, this.cursor, this.#visit);
     this.events.suspend();
-    this.isComplete = this.#sub === 0 && (this.cursor > revision || this.#isFull || this.events.count === 0);
+    this.isReadyToSend = this.#sub === 0 && (this.cursor > revision || this.#isFull || this.events.count === 0);
   }
 
   /** True in the middle of a revision. */
-  get isInRevision(): boolean {
+  get isMidRevision(): boolean {
     return this.#sub > 0;
   }
 
-  /** Called when the events are sent. The next ones belong to another response. */
+  /** Clears the events after they were sent, to start a new response. */
   clearEvents(): void {
     this.events.clear();
-    this.isComplete = false;
-    this.#revisions = this.#eventBytes = 0;
+    this.isReadyToSend = false;
+    this.#revisionCount = this.#eventBytes = 0;
   }
 
   get #isOverBudget(): boolean {
-    return this.#values >= this.#limits.valuesMax || this.#bytes >= this.#limits.bytesMax;
+    return this.#valuesRead >= this.#limits.valuesMax || this.#bytesRead >= this.#limits.bytesMax;
   }
 
   get #isFull(): boolean {
-    return this.#revisions === this.#limits.revisionsMax || this.#eventBytes > this.#options.eventBytesMax;
+    return this.#revisionCount === this.#limits.revisionsMax || this.#eventBytes > this.#options.eventBytesMax;
   }
 
   readonly #visit: ValueVisitor = (main, sub, tombstone, value, skippedBytes) => {
@@ -112,8 +112,8 @@ export class HistoryScan {
       return false;
     }
     this.#main = main;
-    this.#values++;
-    this.#bytes += value.length + skippedBytes;
+    this.#valuesRead++;
+    this.#bytesRead += value.length + skippedBytes;
     this.#collect(main, tombstone, value);
     return true;
   };
@@ -134,8 +134,8 @@ export class HistoryScan {
     if (index < 0) return;
     const { wantsPrevKvs } = this.#options;
     const previousBytes = wantsPrevKvs ? this.events.batch.lookUpPrevKv(index) : 0;
-    if (wantsPrevKvs) this.#values += valuesPerLookUp;
-    this.#bytes += previousBytes;
+    if (wantsPrevKvs) this.#valuesRead += valuesPerLookUp;
+    this.#bytesRead += previousBytes;
     this.#eventBytes += groups * (columnBytes + value.length + previousBytes);
   }
 
@@ -146,6 +146,6 @@ export class HistoryScan {
     if (last !== undefined && events.batch.mainOf(last) === events.batch.mainOf(index)) return;
     const revisions = last === undefined ? 1 : (this.#revisionsOf[group.collectorIndex] as number) + 1;
     this.#revisionsOf[group.collectorIndex] = revisions;
-    this.#revisions = Math.max(this.#revisions, revisions);
+    this.#revisionCount = Math.max(this.#revisionCount, revisions);
   }
 }

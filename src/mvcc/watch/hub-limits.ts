@@ -10,9 +10,9 @@ export type HubLimits = ScanLimits & {
   readonly slicesMax: number;
   /** After this many slices, a round sends what it has if other watchers wait. */
   readonly collectingSlicesMax: number;
-  /** The event bytes that a round of resuming watchers may collect. Unread responses lower this, down to `bytesMax`. */
+  /** Maximum event bytes per round of resuming watchers. Unread responses reduce it, but not below `bytesMax`. */
   readonly collectedBytesMax: number;
-  /** The memory for collected events and unread responses. It is at most a quarter of `responseBytes`. */
+  /** The memory for collected events and unread responses. It is at most a quarter of `responseBytesMax`. */
   readonly unreadBytesMax: number;
   /** Number of events that a slice encodes. A larger response takes several slices. */
   readonly encodedMax: number;
@@ -20,12 +20,12 @@ export type HubLimits = ScanLimits & {
   readonly liveEventsMax: number;
   /** Number of bytes that one call sends, including a fixed cost per watcher. A single response may be larger. */
   readonly sentBytesMax: number;
-  /** The time for sending in a slice of history, and for sending to synced watchers in one turn. */
+  /** Time limit for sends, per slice of history and per turn of live events. */
   readonly sendMsMax: number;
-  /** Sends between clock reads. Each call thus makes progress, and a few watchers never hit the time limit. */
+  /** Number of sends between deadline checks. Every call completes at least this many, however late it is. */
   readonly sendsPerClockRead: number;
-  /** Watchers that need a revision with more events than fit in this are canceled, as if it were compacted. */
-  readonly responseBytes: number;
+  /** Memory limit for the events of one revision. Watchers that need a larger revision are canceled as compacted. */
+  readonly responseBytesMax: number;
 };
 
 /** The simulator lowers these, as it does `workSizes`. */
@@ -44,5 +44,5 @@ export const defaultHubLimits: HubLimits = {
   sentBytesMax: 8 << 20,
   sendMsMax: 2,
   sendsPerClockRead: 8,
-  responseBytes: Number.POSITIVE_INFINITY,
+  responseBytesMax: Number.POSITIVE_INFINITY,
 };

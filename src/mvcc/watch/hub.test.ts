@@ -36,7 +36,7 @@ function decodeEvents(batch: EventBatch): Sent[] {
     reader.leave(outer);
   }
   equal(reader.failure, 0);
-  equal(events.length, batch.encoded);
+  equal(events.length, batch.encodedCount);
   return events;
 }
 
@@ -199,7 +199,7 @@ class World {
       if (stream !== undefined) this.hub.drained(stream);
     });
     for (let rounds = 0; this.hub.catchUp(); rounds++) ok(rounds < 10_000, 'catching up ends');
-    equal(this.hub.rounds.isBehind, false);
+    equal(this.hub.rounds.hasWork, false);
   }
 
   verify(watcher: Watcher, requested: WatchRequest): void {
@@ -281,8 +281,8 @@ test('a response from history holds at most a thousand revisions', () => {
   const stream = hub.open(sink);
   const events = sink.events.bind(sink);
   sink.events = (watcher, batch) => {
-    sizes.push(batch.encoded);
-    equal(batch.revision, batch.mainOf(batch.indexAt(batch.encoded - 1)));
+    sizes.push(batch.encodedCount);
+    equal(batch.revision, batch.mainOf(batch.indexAt(batch.encodedCount - 1)));
     events(watcher, batch);
   };
   hub.watch(stream, {
@@ -306,7 +306,7 @@ function responsesOf(hub: WatchHub, ...starts: number[]) {
   const responses: [events: number, header: number][] = [];
   const events = sink.events.bind(sink);
   sink.events = (watcher, batch) => {
-    responses.push([batch.encoded, batch.revision]);
+    responses.push([batch.encodedCount, batch.revision]);
     events(watcher, batch);
   };
   const stream = hub.open(sink);
@@ -399,7 +399,7 @@ test('a slice of history stays within its limits, for unwatched values, for look
   const stream = hub.open(sink);
   const spec = { id: 0, key: utf8('k'), end: utf8('l'), startRevision: 2, progressNotify: false, fragment: false };
   for (const variant of [0, variantBit.prevKv]) hub.watch(stream, { ...spec, variant });
-  while (hub.rounds.isBehind) {
+  while (hub.rounds.hasWork) {
     Object.assign(done, { values: 0, bytes: 0, lookUps: 0 });
     hub.catchUp();
     ok(done.values + done.lookUps <= limits.valuesMax + 1, JSON.stringify(done));
@@ -513,7 +513,7 @@ test('a sink may cancel the watcher that is next', () => {
 
 test('a revision that does not fit in memory cancels only the watchers that need most of it', () => {
   const history = new PlainHistory();
-  const hub = new WatchHub(history, { valuesMax: 10, responseBytes: 5000 });
+  const hub = new WatchHub(history, { valuesMax: 10, responseBytesMax: 5000 });
   history.write(Array.from({ length: 200 }, (_, i) => [utf8(`k${i}`), utf8('v')] as const));
   const [large, next] = [history.revision, history.revision + 1];
   history.write([[utf8('k1'), utf8('w')]]);

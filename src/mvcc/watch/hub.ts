@@ -35,7 +35,7 @@ import { Watcher, type WatcherGroup, type WatchSink, WatchStream } from './watch
 
 /** A larger response to synced watchers is shared by them instead of copied. */
 const copiedLiveBytesMax = 1 << 20;
-/** Estimates of the memory that these take in the heap. A stream includes its call. */
+/** Estimated heap size per object. The size of a stream includes its RPC. */
 const heapBytes = { stream: 2048, watcher: 256, group: 512 } as const;
 const groupBytesOf = ({ key, end }: WatcherGroup): number => heapBytes.group + 2 * (key.length + (end?.length ?? 0));
 
@@ -58,7 +58,7 @@ export type WatchResult =
   | { readonly ok: false; readonly error: 'watchIdDuplicate' };
 
 export class WatchHub implements ChangeListener {
-  /** Called when watchers can catch up because output was written, which happens after the end of a turn. */
+  /** Called when a drained stream leaves catch-up work to do. Streams drain after the turn has ended. */
   onBehind = (): void => {};
   streams = 0;
   watchers = 0;
@@ -69,10 +69,10 @@ export class WatchHub implements ChangeListener {
   /** Events of the current transaction. */
   readonly #liveEvents: EventCollector;
   /**
-   * Undefined unless a transaction takes several turns. Then it holds the groups that the transaction has changed, and
-   * those that got a synced watcher since it began.
+   * Groups that must catch up after a multi-turn transaction: those that it changed, and those that gained a synced
+   * watcher meanwhile. Undefined if no such transaction is open.
    */
-  #suspended: Set<WatcherGroup> | undefined;
+  #deferredGroups: Set<WatcherGroup> | undefined;
   /** The newest revision that was sent to synced watchers. */
   #sentRevision: number;
   #groupBytes = 0;
@@ -108,9 +108,9 @@ export class WatchHub implements ChangeListener {
     return this.#sender.eventsSent;
   }
 
-  /** True while watchers that were synced catch up. */
+  /** True while previously synced watchers are catching up. */
   get isLiveBehind(): boolean {
-    return this.rounds.isBehind && !this.rounds.isReplaying;
+    return this.rounds.hasWork && !this.rounds.isReplaying;
   }
 
   open(sink: WatchSink): WatchStream {
@@ -136,12 +136,12 @@ export class WatchHub implements ChangeListener {
       return { ok: false, error: 'watchIdDuplicate' };
     }
     const { startRevision, variant, progressNotify, fragment } = spec;
-    const group = this.#ranges.groupOf(spec.key, spec.end);
+    const group = this.#ranges.getOrCreateGroup(spec.key, spec.end);
     const watcher = new Watcher(stream, id, group, startRevision, variant, progressNotify, fragment);
-    watcher.oldest = this.#history.compactedRevision;
+    watcher.floorRev = this.#history.compactedRevision;
     stream.watchers.set(id, watcher);
     if (group.watchers++ === 0) this.#groupBytes += groupBytesOf(group);
-    this.#count(watcher, 1);
+    this.#updateCounts(watcher, 1);
     const revision = this.#history.revision;
     if (startRevision === 0 || startRevision > revision) {
       watcher.next = Math.max(startRevision, revision + 1);
@@ -165,13 +165,13 @@ export class WatchHub implements ChangeListener {
 
   /** Called when the stream accepts data again. The watchers that waited for it catch up. */
   drained(stream: WatchStream): void {
-    stream.drains++;
+    stream.drainCount++;
     this.#sender.unread.release(stream);
     for (let watcher = stream.parked.first; watcher !== undefined; watcher = stream.parked.first) {
       stream.parked.remove(watcher);
       this.rounds.add(watcher);
     }
-    if (this.rounds.isBehind) this.onBehind();
+    if (this.rounds.hasWork) this.onBehind();
   }
 
   /** True when the watcher has been sent everything up to the current revision, so it may be notified of progress. */
@@ -194,7 +194,7 @@ export class WatchHub implements ChangeListener {
   }
 
   /** True when some watchers lag, and none is resuming or starts in the future. In etcd they would be synced. */
-  isOnlyLagging({ watchers }: WatchStream): boolean {
+  wouldBeSyncedInEtcd({ watchers }: WatchStream): boolean {
     const active = [...watchers.values()].filter(({ state }) => state !== 'compacted');
     return (
       active.some(({ state }) => state !== 'synced') &&
@@ -211,8 +211,8 @@ export class WatchHub implements ChangeListener {
       if (group.lastRevision !== main) group.revisions++;
       group.lastRevision = main;
       if (group.synced.first === undefined) continue;
-      if (this.#suspended !== undefined) {
-        this.#suspended.add(group);
+      if (this.#deferredGroups !== undefined) {
+        this.#deferredGroups.add(group);
         continue;
       }
       if (index < 0) index = this.#liveEvents.batch.add(main, tombstone, key, value);
@@ -221,18 +221,19 @@ export class WatchHub implements ChangeListener {
   }
 
   /**
-   * Other events may be sent before this transaction ends. So its collected events are dropped, and their watchers read
-   * them from the store once it has ended.
+   * Called when a transaction pauses until a later turn. Drops its collected events, because other events may be sent
+   * meanwhile. Their watchers read them from the store after the commit.
    */
   suspended(): void {
-    this.#suspended ??= new Set();
-    for (let i = 0; i < this.#liveEvents.count; i++) this.#suspended.add(this.#liveEvents.groups[i] as WatcherGroup);
+    this.#deferredGroups ??= new Set();
+    for (let i = 0; i < this.#liveEvents.count; i++)
+      this.#deferredGroups.add(this.#liveEvents.groups[i] as WatcherGroup);
     this.#liveEvents.clear();
   }
 
   committed(main: number): void {
     this.#sentRevision = main;
-    if (this.#suspended !== undefined) return this.#deferToCatchUp(main);
+    if (this.#deferredGroups !== undefined) return this.#deferToCatchUp(main);
     if (this.#liveEvents.count === 0) return;
     this.#sender.sendLive(this.#liveEvents, main);
     this.#liveEvents.clear();
@@ -240,8 +241,8 @@ export class WatchHub implements ChangeListener {
 
   #deferToCatchUp(main: number): void {
     this.suspended();
-    const groups = this.#suspended ?? [];
-    this.#suspended = undefined;
+    const groups = this.#deferredGroups ?? [];
+    this.#deferredGroups = undefined;
     for (const { synced } of groups) {
       for (let watcher = synced.first, after = watcher; watcher !== undefined; watcher = after) {
         after = watcher.after;
@@ -281,7 +282,7 @@ export class WatchHub implements ChangeListener {
   #markSynced(watcher: Watcher): void {
     watcher.state = 'synced';
     watcher.group.synced.add(watcher);
-    this.#suspended?.add(watcher.group);
+    this.#deferredGroups?.add(watcher.group);
   }
 
   #cancelCompacted(watcher: Watcher, compacted: number, reason?: string): void {
@@ -290,7 +291,7 @@ export class WatchHub implements ChangeListener {
     watcher.stream.sink.compacted(watcher, compacted, reason);
   }
 
-  #count({ stream: { sink }, group }: Watcher, change: number): void {
+  #updateCounts({ stream: { sink }, group }: Watcher, change: number): void {
     this.watchers += change;
     sink.count?.add(change);
     if (sink.usage === undefined) return;
@@ -298,14 +299,14 @@ export class WatchHub implements ChangeListener {
     sink.usage.watchBytes += change * (heapBytes.watcher + groupBytesOf(group));
   }
 
-  /** Removes the watcher from wherever it is. */
+  /** Removes the watcher from its list or queue, and removes its group if that is now empty. */
   #end(watcher: Watcher): void {
     if (watcher.state === 'compacted' || watcher.state === 'ended') return;
     this.#sender.skip(watcher);
     this.rounds.remove(watcher);
     watcher.list?.remove(watcher);
     watcher.state = 'ended';
-    this.#count(watcher, -1);
+    this.#updateCounts(watcher, -1);
     const { group } = watcher;
     group.watchers--;
     if (group.watchers > 0) return;

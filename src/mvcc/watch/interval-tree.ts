@@ -68,17 +68,17 @@ export class IntervalTree {
   }
 
   /** Writes the groups whose ranges contain `key` to `into[count...)`. Returns the new count. */
-  stab(key: Bytes, into: WatcherGroup[], count: number): number {
-    return stab(this.#root, key, into, count);
+  findContaining(key: Bytes, into: WatcherGroup[], count: number): number {
+    return findContaining(this.#root, key, into, count);
   }
 }
 
-function stab(node: Node | undefined, key: Bytes, into: WatcherGroup[], count: number): number {
+function findContaining(node: Node | undefined, key: Bytes, into: WatcherGroup[], count: number): number {
   if (node === undefined || !isBefore(key, node.maxEnd)) return count;
-  count = stab(node.left, key, into, count);
+  count = findContaining(node.left, key, into, count);
   if (compareBytes(node.group.key, key) > 0) return count;
   if (isBefore(key, node.group.end)) into[count++] = node.group;
-  return stab(node.right, key, into, count);
+  return findContaining(node.right, key, into, count);
 }
 
 function isBefore(key: Bytes, end: Bytes | undefined): boolean {
@@ -124,7 +124,7 @@ function remove(node: Node | undefined, group: WatcherGroup): Node | undefined {
   return updateMaxEnd(node);
 }
 
-/** All ranges in `left` come before all ranges in `right`. */
+/** Joins two subtrees. All ranges in `left` must sort before those in `right`. */
 function merge(left: Node | undefined, right: Node | undefined): Node | undefined {
   if (left === undefined) return right;
   if (right === undefined) return left;

@@ -1,6 +1,6 @@
 /**
- * Byte arrays that are packed into chunks and identified by number. A revision may have a million events, and as many
- * objects would fill the heap.
+ * Byte arrays that are packed into chunks and identified by a sequential ID. A revision may have a million events, and
+ * one object for each would fill the heap.
  */
 
 import type { Bytes } from '../../base/bytes.js';
@@ -18,14 +18,14 @@ export class PackedBytes {
   #currentChunk = 0;
   #used = 0;
   #count = 0;
-  /** The length of all arrays. */
+  /** Total length of all arrays. */
   bytes = 0;
   // One element per array.
   #chunkOf = new Uint32Array(16);
   #starts = new Uint32Array(16);
   #ends = new Uint32Array(16);
 
-  /** Adds a copy of an array and returns its number. */
+  /** Adds a copy of an array and returns its ID. */
   add(bytes: Bytes): number {
     const { length } = bytes;
     this.bytes += length;
@@ -40,21 +40,21 @@ export class PackedBytes {
     return this.#addEntry(this.#currentChunk, start, this.#used);
   }
 
-  /** The memory that holds array `number`, from `startOf` to `endOf`. */
-  memoryOf(number: number): Bytes {
-    return this.#chunks[this.#chunkOf[number] as number] as Bytes;
+  /** The chunk that holds array `id`, from `startOf` to `endOf`. */
+  memoryOf(id: number): Bytes {
+    return this.#chunks[this.#chunkOf[id] as number] as Bytes;
   }
 
-  startOf(number: number): number {
-    return this.#starts[number] as number;
+  startOf(id: number): number {
+    return this.#starts[id] as number;
   }
 
-  endOf(number: number): number {
-    return this.#ends[number] as number;
+  endOf(id: number): number {
+    return this.#ends[id] as number;
   }
 
-  lengthOf(number: number): number {
-    return this.endOf(number) - this.startOf(number);
+  lengthOf(id: number): number {
+    return this.endOf(id) - this.startOf(id);
   }
 
   clear(): void {

@@ -32,7 +32,7 @@ test('finds the same ranges as a comparison with all of them', () => {
         const key = someKey(random);
         const end = random.pick([endOfKey(key), endOfPrefix(key), someKey(random), undefined]);
         if (end !== undefined && compareBytes(key, end) >= 0) continue;
-        const group = ranges.groupOf(key, end);
+        const group = ranges.getOrCreateGroup(key, end);
         const same = [...list].find(([, each]) => String(each.key) === String(key) && String(each.end) === String(end));
         equal(same?.[0] ?? group, group);
         equal(list.has(group), same !== undefined);

@@ -70,11 +70,11 @@ export class Ranges {
       const group = this.#lookUp(this.#keys, mixHash(hash), key, key.length);
       if (group !== undefined) this.hits[count++] = group;
     }
-    return this.#others.size === 0 ? count : this.#others.stab(key, this.hits, count);
+    return this.#others.size === 0 ? count : this.#others.findContaining(key, this.hits, count);
   }
 
   /** The group of this range. Creates it if the range is not watched yet, with copies of the bytes. */
-  groupOf(key: Bytes, end: Bytes | undefined): WatcherGroup {
+  getOrCreateGroup(key: Bytes, end: Bytes | undefined): WatcherGroup {
     const kind = kindOf(key, end);
     if (kind === 'other') {
       const known = this.#others.find(key, end);

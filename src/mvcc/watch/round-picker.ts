@@ -1,9 +1,10 @@
 /**
  * Chooses the watcher at whose revision the next round of catching up begins. Others join it if they are a little ahead.
  *
- * Two rules alternate. A sweep moves from the oldest revision to the newest and collects the watchers on its way, so
- * many watchers that resume from scattered revisions share one read of the history. The other rounds rotate by client,
- * and take its longest waiting watcher, so no client waits for a full sweep or behind another client's watchers.
+ * Two strategies alternate. A sweep moves from the oldest revision to the newest and collects the watchers on its way,
+ * so many watchers that resume from scattered revisions share one read of the history. The other rounds go round-robin
+ * over the clients, taking each one's longest waiting watcher, so no client waits for a full sweep or behind another
+ * client's watchers.
  */
 import type { History } from '../changes.js';
 import type { Watcher } from './watcher.js';
@@ -23,14 +24,14 @@ export class RoundPicker {
   pick(waiting: Iterable<Watcher>, revision: number): Watcher | undefined {
     this.#rounds++;
     this.#revision = revision;
-    const chosen = this.#isSweep ? this.#nextOfSweep(waiting, revision) : lowest(waiting, lastRoundOf);
+    const chosen = this.#isSweep ? this.#nextOfSweep(waiting, revision) : minBy(waiting, lastRoundOf);
     const usage = chosen?.stream.sink.usage;
     if (usage !== undefined && !this.#isSweep) usage.round = this.#rounds;
     return chosen;
   }
 
-  /** The current round has read everything before `cursor`. */
-  advanced(cursor: number): void {
+  /** Records that the current round has read everything before `cursor`. */
+  onAdvance(cursor: number): void {
     if (this.#isSweep) this.#sweptTo = cursor;
   }
 
@@ -42,17 +43,17 @@ export class RoundPicker {
   }
 
   #nextOfSweep(waiting: Iterable<Watcher>, revision: number): Watcher | undefined {
-    const ahead = lowest(waiting, ({ next }) => (next >= this.#sweptTo && next <= this.#sweepEnd ? next : Infinity));
+    const ahead = minBy(waiting, ({ next }) => (next >= this.#sweptTo && next <= this.#sweepEnd ? next : Infinity));
     if (ahead !== undefined) return ahead;
     this.#sweepEnd = revision;
-    return lowest(waiting, ({ next }) => next);
+    return minBy(waiting, ({ next }) => next);
   }
 }
 
-/** The member's own watchers, such as those behind locks, go first. */
+/** The last round that served the watcher's client. -1 for internal watchers, such as for locks, so they go first. */
 const lastRoundOf = ({ stream }: Watcher): number => stream.sink.usage?.round ?? -1;
 
-function lowest(watchers: Iterable<Watcher>, rankOf: (watcher: Watcher) => number): Watcher | undefined {
+function minBy(watchers: Iterable<Watcher>, rankOf: (watcher: Watcher) => number): Watcher | undefined {
   let found: Watcher | undefined;
   let best = Infinity;
   for (const watcher of watchers) {

@@ -1,4 +1,4 @@
-/** Responses that wait in full streams. A shared one counts once, however many streams have it. */
+/** Tracks the memory of responses that are queued in full streams. A response shared by streams counts once. */
 import type { EventBatch } from './event-batch.js';
 import type { WatchStream } from './watcher.js';
 
@@ -12,7 +12,7 @@ export class UnreadResponses {
   readonly #byBuffer = new WeakMap<object, Response>();
   readonly #byStream = new Map<WatchStream, Response[]>();
 
-  sent(stream: WatchStream, batch: EventBatch): void {
+  track(stream: WatchStream, batch: EventBatch): void {
     if (stream.sink.writable || stream.watchers.size === 0) return;
     const response = this.#byBuffer.get(batch.bytes) ?? { bytes: batch.end, streams: 0 };
     if (batch.isRetainable) this.#byBuffer.set(batch.bytes, response);

@@ -36,12 +36,12 @@ export class Watcher {
    * always the next revision.
    */
   next: number;
-  /** The lowest revision it may read: the compacted revision at its creation, or a later one if it lost a view. */
-  oldest = -1;
+  /** The compacted revision when the watcher was created. Raised if the watcher stalls or its view is evicted. */
+  floorRev = -1;
   /** True from its creation at a past revision until it has caught up. */
   isResuming = false;
   /** `group.revisions` when it was parked. */
-  parkedAt = 0;
+  revisionsAtPark = 0;
   /** False when the watcher was sent events since the stream's last progress tick. */
   isIdle = true;
 
@@ -113,9 +113,9 @@ export interface WatchSink {
   readonly count?: { add(change: number): void } | undefined;
   /** False while the stream has too much data queued. */
   readonly writable: boolean;
-  /** Shrinks as the client reads a large response. */
+  /** Bytes queued for the client. Shows progress while the client reads one large response. */
   readonly queuedBytes?: number;
-  /** The batch's bytes are valid only during the call. */
+  /** Sends the batch's encoded events to the watcher. The bytes are valid only during the call. */
   events(watcher: Watcher, batch: EventBatch): void;
   /** The watcher has ended, because the next revision that it needs is older than the compacted one. */
   compacted(watcher: Watcher, compactedRevision: number, reason?: string): void;
@@ -125,10 +125,10 @@ export interface WatchSink {
 export class WatchStream {
   readonly watchers = new Map<Int64, Watcher>();
   readonly parked = new WatcherList();
-  /** The smallest id that the server has not assigned itself. */
+  /** The next candidate for an automatically assigned watch ID. */
   nextId = 0;
   /** How many times the stream has drained. */
-  drains = 0;
+  drainCount = 0;
   /** When the first of the parked watchers found the stream full. */
   fullSinceMs = 0;
   /** The number of the last batch of history for which the stream was writable. */

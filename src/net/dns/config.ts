@@ -1,7 +1,7 @@
 /** Parses the system's resolver configuration files as Go does. */
 import { canonicalHost, joinHostPort, parseIp } from '../../base/addresses/ip.js';
 
-/** From `resolv.conf`. */
+/** The settings from `resolv.conf`. */
 export interface DnsConfig {
   /** Name server addresses, such as `10.0.0.10:53`. */
   readonly servers: readonly string[];
@@ -15,7 +15,7 @@ export interface DnsConfig {
   readonly attempts: number;
   /** Whether to rotate the server that is queried first. */
   readonly rotates: boolean;
-  /** The query for IPv6 addresses waits for the response to the IPv4 query. */
+  /** If true, the A and AAAA queries are sent sequentially, not in parallel. */
   readonly isSingleRequest: boolean;
 }
 
@@ -27,11 +27,11 @@ const localServers = ['127.0.0.1:53', '[::1]:53'];
 
 const withFinalDot = (name: string): string => (name.endsWith('.') ? name : `${name}.`);
 
-/** The words of each line. `trim` also removes a byte order mark. */
+/** Splits each line into words, without comments. `trim` also removes a byte order mark. */
 const linesOf = (text: string, comment: RegExp): string[][] =>
   text.split('\n').map((line) => line.replace(comment, '').trim().split(/\s+/));
 
-/** Without search domains, the domain of the machine's own `hostname` is searched. */
+/** Parses `resolv.conf`. If it lists no search domain, the domain of `hostname` is used. */
 export function parseResolvConf(text: string, hostname: string): DnsConfig {
   const servers: string[] = [];
   const options: string[] = [];
@@ -43,7 +43,7 @@ export function parseResolvConf(text: string, hostname: string): DnsConfig {
     else if (keyword === 'search') search = values;
     else if (keyword === 'options') options.push(...values);
   }
-  const number = (name: string, fallback: number) => {
+  const numberOption = (name: string, fallback: number) => {
     const option = options.findLast((each) => each.startsWith(`${name}:`));
     return option === undefined ? fallback : Number(/:(\d*)/.exec(option)?.[1]);
   };
@@ -52,9 +52,9 @@ export function parseResolvConf(text: string, hostname: string): DnsConfig {
   return {
     servers: servers.length === 0 ? localServers : servers.slice(0, serversMax),
     search: domains.length === 0 && ownDomain !== undefined ? [withFinalDot(ownDomain)] : domains,
-    ndots: Math.min(number('ndots', 1), ndotsMax),
-    timeoutMs: Math.min(Math.max(number('timeout', 5), 1) * 1000, timeoutMsMax),
-    attempts: Math.max(number('attempts', 2), 1),
+    ndots: Math.min(numberOption('ndots', 1), ndotsMax),
+    timeoutMs: Math.min(Math.max(numberOption('timeout', 5), 1) * 1000, timeoutMsMax),
+    attempts: Math.max(numberOption('attempts', 2), 1),
     rotates: options.includes('rotate'),
     isSingleRequest: options.includes('single-request') || options.includes('single-request-reopen'),
   };
@@ -76,7 +76,7 @@ function isDomainName(name: string): boolean {
   return /[^\d.]/.test(name) && labels.every((label) => /^(?!-)[\w-]{1,63}(?<!-)$/.test(label));
 }
 
-/** The hosts file. Neither case nor a final dot matters in its names. */
+/** The hosts file. Name lookups ignore case and a trailing dot. */
 export class Hosts {
   readonly #addresses = new Map<string, string[]>();
   readonly #names = new Map<string, string[]>();
@@ -107,14 +107,14 @@ function append(lists: Map<string, string[]>, key: string, value: string): void 
   else list.push(value);
 }
 
-/** From the line `hosts:` of `nsswitch.conf`. */
-export interface Sources {
+/** The lookup sources from the `hosts:` line of `nsswitch.conf`. */
+export interface NssSources {
   readonly order: readonly ('files' | 'dns')[];
   /** Sources that only the C library supports, such as `mdns4_minimal`. */
   readonly others: readonly string[];
 }
 
-export function parseNsswitch(text: string): Sources {
+export function parseNsswitch(text: string): NssSources {
   const line = /^[ \t\ufeff]*hosts[ \t]*:([^#\n]*)/m.exec(text)?.[1] ?? '';
   const sources: readonly string[] = line.replace(/\[[^[\]]*\]/g, ' ').match(/\S+/g) ?? ['files', 'dns'];
   // As in Go, an unknown source such as `resolve` stands for DNS, unless DNS is listed itself.
@@ -126,13 +126,11 @@ export function parseNsswitch(text: string): Sources {
 }
 
 /** Whether a source that only the C library supports may resolve this name. The rules match Go's with cgo. */
-export function needsLibc({ others }: Sources, name: string, hostname: string): boolean {
-  const plain = name.toLowerCase().replace(/\.$/, '');
+export function needsLibc({ others }: NssSources, name: string, hostname: string): boolean {
+  const host = name.toLowerCase().replace(/\.$/, '');
   return others.some((source) => {
-    if (source.startsWith('mdns')) return plain.endsWith('.local');
+    if (source.startsWith('mdns')) return host.endsWith('.local');
     if (source !== 'myhostname') return true;
-    return (
-      plain === hostname.toLowerCase() || /(?:^|\.)localhost(?:\.localdomain)?$|^_gateway$|^_outbound$/.test(plain)
-    );
+    return host === hostname.toLowerCase() || /(?:^|\.)localhost(?:\.localdomain)?$|^_gateway$|^_outbound$/.test(host);
   });
 }

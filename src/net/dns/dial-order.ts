@@ -8,11 +8,11 @@ const isGlobalIpv6 = (address: string) => /^[23]...:/.test(address);
 
 /**
  * Orders the addresses of a dual-stack host, omitting a family that this machine lacks. Node allows only 250 ms for
- * each address but the last, so an unusable address must not follow a slow one. `own` returns the local addresses.
+ * each address but the last, so an unusable address must not follow a slow one.
  */
-export function inDialOrder(addresses: readonly string[], own = localAddresses): readonly string[] {
+export function inDialOrder(addresses: readonly string[], listLocal = localAddresses): readonly string[] {
   if (addresses.every(isIpv6) || !addresses.some(isIpv6)) return addresses;
-  const sources = own();
+  const sources = listLocal();
   const canReach = (address: string) =>
     sources.some(
       (source) =>

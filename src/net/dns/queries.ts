@@ -1,8 +1,8 @@
 /**
  * Queries name servers, in the order and with the timeouts of Go's resolver.
  *
- * Each query has a `Resolver` of `node:dns` to itself. That needs a socket and no thread, so any number of queries can
- * wait for an unresponsive server at the same time, and each can be cancelled.
+ * Each query uses its own `node:dns` `Resolver`, which needs a socket but no thread, so any number of queries can wait
+ * for an unresponsive server at the same time, and each can be cancelled.
  */
 import type { SrvRecord } from 'node:dns';
 import { Resolver } from 'node:dns/promises';
@@ -44,7 +44,7 @@ export function reasonOf(cause: unknown): string {
 }
 
 /** A query for one type of record. */
-export type Query<Found> = (resolver: Resolver, name: string) => Promise<Found[]>;
+export type Query<DnsRecord> = (resolver: Resolver, name: string) => Promise<DnsRecord[]>;
 
 export const addressQueries: readonly Query<string>[] = [
   (resolver, name) => resolver.resolve4(name),
@@ -54,15 +54,15 @@ export const nameQuery: Query<string> = (resolver, name) => resolver.resolvePtr(
 export const srvQuery: Query<SrvRecord> = (resolver, name) => resolver.resolveSrv(name);
 
 /** Returns the records of the first name in the search list that has any. Rejects with a `LookupError`. */
-export async function search<Found>(
+export async function search<DnsRecord>(
   name: string,
-  queries: readonly Query<Found>[],
+  queries: readonly Query<DnsRecord>[],
   config: DnsConfig,
   signal: AbortSignal,
-): Promise<Found[]> {
+): Promise<DnsRecord[]> {
   let failure: LookupError | undefined;
   for (const fullName of namesToTry(name, config)) {
-    const pending: Promise<Found[] | LookupError>[] = [];
+    const pending: Promise<DnsRecord[] | LookupError>[] = [];
     for (const query of queries) {
       if (config.isSingleRequest) await pending.at(-1);
       pending.push(queryServers(fullName, query, config, signal));
@@ -80,12 +80,12 @@ export async function search<Found>(
 let rotation = 0;
 
 /** Queries the servers in turn, until one has the records or says that there are none. */
-async function queryServers<Found>(
+async function queryServers<DnsRecord>(
   name: string,
-  query: Query<Found>,
+  query: Query<DnsRecord>,
   { servers, attempts, timeoutMs, rotates }: DnsConfig,
   signal: AbortSignal,
-): Promise<Found[] | LookupError> {
+): Promise<DnsRecord[] | LookupError> {
   const first = rotates ? rotation++ : 0;
   let failure = new LookupError(name, timedOut);
   for (let i = 0; i < attempts * servers.length && !signal.aborted; i++) {
@@ -104,12 +104,12 @@ async function queryServers<Found>(
 /** Node's resolver caps each try at this timeout. It still accepts a late response during the next try. */
 const tryMsMax = 5000;
 
-async function queryServer<Found>(
+async function queryServer<DnsRecord>(
   server: string,
-  send: (resolver: Resolver) => Promise<Found[]>,
+  send: (resolver: Resolver) => Promise<DnsRecord[]>,
   timeoutMs: number,
   signal: AbortSignal,
-): Promise<Found[]> {
+): Promise<DnsRecord[]> {
   const resolver = new Resolver({ timeout: timeoutMs, tries: Math.ceil(timeoutMs / tryMsMax) });
   // `setServers` drops IPv6 zones, so let the resolver read such a server from `resolv.conf` itself.
   if (!server.includes('%')) resolver.setServers([server]);

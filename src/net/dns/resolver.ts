@@ -1,5 +1,5 @@
 /**
- * Looks up names as Go's own resolver does: in the hosts file and in DNS. All programs look up names here.
+ * Looks up names as Go's own resolver does: in the hosts file and in DNS. All of Quorate's programs use this resolver.
  *
  * Node's `dns.lookup` calls `getaddrinfo` on the threads that also serve the disk. Only two such calls run at a time,
  * and none can be cancelled, so two lookups of a name that gets no response would hold up all other names.
@@ -12,12 +12,12 @@ import { domainToASCII } from 'node:url';
 import { canonicalHost, type Ip, ipBytes, isIpv4, parseIp, printIp } from '../../base/addresses/ip.js';
 import { addressQueries, LookupError, nameQuery, noSuchHost, search, srvQuery, timedOut } from './queries.js';
 import { SharedLookups } from './shared-lookups.js';
-import { type NameSystem, thisSystem } from './system.js';
+import { localNameSystem, type NameSystem } from './system.js';
 
 /** On systems that prefer the C library, how long to wait for it before also trying the hosts file and DNS. */
 const libcHeadStartMs = 300;
 
-type Texts = readonly string[];
+type Strings = readonly string[];
 
 /** All methods resolve to at least one result, or reject with a `LookupError` or the reason of the signal. */
 export class NameResolver {
@@ -26,14 +26,14 @@ export class NameResolver {
   readonly #names = new SharedLookups((address, signal) => this.#findNames(address, signal));
   readonly #services = new SharedLookups((name, signal) => search(name, [srvQuery], this.#system.dns(), signal));
   /** Pending `getaddrinfo` calls. They cannot be canceled, so there is at most one per name. */
-  readonly #libcLookups = new Map<string, Promise<Texts>>();
+  readonly #libcLookups = new Map<string, Promise<Strings>>();
 
   constructor(system: NameSystem) {
     this.#system = system;
   }
 
   /** The addresses of a host, as Go prints them. An IP address resolves to itself. */
-  async addressesOf(host: string, signal?: AbortSignal): Promise<Texts> {
+  async addressesOf(host: string, signal?: AbortSignal): Promise<Strings> {
     const ip = parseIp(host);
     return ip === undefined ? this.#addresses.get(asciiName(host), signal) : [printIp(ip)];
   }
@@ -45,7 +45,7 @@ export class NameResolver {
   }
 
   /** The names of an address, without a final dot. */
-  namesOf(address: string, signal?: AbortSignal): Promise<Texts> {
+  namesOf(address: string, signal?: AbortSignal): Promise<Strings> {
     return this.#names.get(canonicalHost(address), signal);
   }
 
@@ -53,7 +53,7 @@ export class NameResolver {
     return this.#services.get(asciiName(name), signal);
   }
 
-  async #findAddresses(name: string, signal: AbortSignal): Promise<Texts> {
+  async #findAddresses(name: string, signal: AbortSignal): Promise<Strings> {
     const system = this.#system;
     if (/^localhost\.?$/i.test(name)) {
       // RFC 6761: `localhost` is loopback, even in a container without a hosts file.
@@ -61,7 +61,7 @@ export class NameResolver {
       return listed.length > 0 ? [...new Set(listed)] : ['127.0.0.1', '::1'];
     }
     const builtIn = () =>
-      this.#inOrder(name, {
+      this.#trySources(name, {
         files: async () => system.hosts().addressesOf(name),
         dns: async () => (await search(name, addressQueries, system.dns(), signal)).map(canonicalHost),
       });
@@ -75,24 +75,24 @@ export class NameResolver {
           return this.#lookupInLibc(name).catch(() => Promise.reject(error));
         });
       case 'first': {
-        const library = this.#lookupInLibc(name);
+        const libcResult = this.#lookupInLibc(name);
         // An error from the C library is final. A DNS error is not, because the library has more sources.
-        const later = sleep(libcHeadStartMs, undefined, { signal }).then(builtIn);
-        return Promise.race([library, later.catch(() => library)]);
+        const fallback = sleep(libcHeadStartMs, undefined, { signal }).then(builtIn);
+        return Promise.race([libcResult, fallback.catch(() => libcResult)]);
       }
     }
   }
 
-  async #findNames(address: string, signal: AbortSignal): Promise<Texts> {
+  async #findNames(address: string, signal: AbortSignal): Promise<Strings> {
     const ip = parseIp(address);
     if (ip === undefined) throw new LookupError(address, 'unrecognized address');
-    return this.#inOrder(address, {
+    return this.#trySources(address, {
       files: async () => this.#system.hosts().namesOf(address),
       dns: () => search(reverseName(ip), [nameQuery], this.#system.dns(), signal),
     });
   }
 
-  async #inOrder(name: string, sources: Record<'files' | 'dns', () => Promise<Texts>>): Promise<Texts> {
+  async #trySources(name: string, sources: Record<'files' | 'dns', () => Promise<Strings>>): Promise<Strings> {
     let failure: unknown;
     for (const source of this.#system.order()) {
       try {
@@ -105,7 +105,7 @@ export class NameResolver {
     throw failure ?? new LookupError(name, noSuchHost);
   }
 
-  #lookupInLibc(name: string): Promise<Texts> {
+  #lookupInLibc(name: string): Promise<Strings> {
     const pending =
       this.#libcLookups.get(name) ??
       this.#system
@@ -119,7 +119,7 @@ export class NameResolver {
   }
 }
 
-/** `bücher.example` is `xn--bcher-kva.example` in DNS. */
+/** Converts a name to Punycode: `bücher.example` becomes `xn--bcher-kva.example`. */
 export const asciiName = (name: string): string => (/^[ -~]*$/.test(name) ? name : domainToASCII(name) || name);
 
 function reverseName(ip: Ip): string {
@@ -131,6 +131,6 @@ let sharedResolver: NameResolver | undefined;
 
 /** The resolver that the entire process shares. */
 export function resolver(): NameResolver {
-  sharedResolver ??= new NameResolver(thisSystem());
+  sharedResolver ??= new NameResolver(localNameSystem());
   return sharedResolver;
 }

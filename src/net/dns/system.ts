@@ -3,15 +3,15 @@ import { lookup, Resolver } from 'node:dns/promises';
 import { readFileSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { canonicalHost, joinHostPort, parseIp } from '../../base/addresses/ip.js';
-import { type DnsConfig, Hosts, needsLibc, parseNsswitch, parseResolvConf, type Sources } from './config.js';
+import { type DnsConfig, Hosts, type NssSources, needsLibc, parseNsswitch, parseResolvConf } from './config.js';
 
 export interface NameSystem {
   hosts(): Hosts;
   dns(): DnsConfig;
-  order(): Sources['order'];
+  order(): NssSources['order'];
   /**
-   * When a name is looked up through the C library. On macOS and Windows it comes first, because only it knows the name
-   * servers of a VPN. Elsewhere it comes last, and only for sources such as mDNS.
+   * Returns the C library's place in the lookup order. On macOS and Windows it is first, because only it knows a VPN's
+   * name servers. Elsewhere it is last, and is used only for sources such as mDNS.
    */
   libcOrder(name: string): 'first' | 'last' | 'never';
   /** Calls `getaddrinfo`, which occupies one of Node's few threads and cannot be cancelled. */
@@ -45,14 +45,14 @@ export function reloadingFile<Content>(
   };
 }
 
-/** Node omits the port of a name server if it is the usual one. */
+/** Appends port 53, which Node omits from name server addresses. */
 export const withDnsPort = (server: string): string =>
   parseIp(server) === undefined ? server : joinHostPort(server, 53);
 
-export function thisSystem(): NameSystem {
+export function localNameSystem(): NameSystem {
   const isWindows = process.platform === 'win32';
   const hasResolvConf = !isWindows && process.platform !== 'android';
-  const prefersLibrary = !hasResolvConf || process.platform === 'darwin';
+  const prefersLibc = !hasResolvConf || process.platform === 'darwin';
   const hostsPath = isWindows ? `${process.env.SystemRoot}\\System32\\drivers\\etc\\hosts` : '/etc/hosts';
   const sources = reloadingFile('/etc/nsswitch.conf', parseNsswitch);
   return {
@@ -61,7 +61,7 @@ export function thisSystem(): NameSystem {
       ? reloadingFile('/etc/resolv.conf', (text) => parseResolvConf(text, hostname()))
       : () => ({ ...parseResolvConf('', hostname()), servers: new Resolver().getServers().map(withDnsPort) }),
     order: () => sources().order,
-    libcOrder: (name) => (prefersLibrary ? 'first' : needsLibc(sources(), name, hostname()) ? 'last' : 'never'),
+    libcOrder: (name) => (prefersLibc ? 'first' : needsLibc(sources(), name, hostname()) ? 'last' : 'never'),
     getAddrInfo: async (name) => (await lookup(name, { all: true })).map(({ address }) => canonicalHost(address)),
   };
 }

@@ -15,7 +15,7 @@ const digitZero = 0x30;
 /** Any number with this many digits is a safe integer. */
 const digitsMax = 15;
 
-/** The cached handler for requests with the same head. See `Exchange.keep`. */
+/** The cached handler for requests with the same head. See `Exchange.cacheRoute`. */
 export interface CachedRoute {
   readonly serve: Serve;
   readonly head: HttpHead;
@@ -41,7 +41,7 @@ export class CachedHead {
     this.headers = headers;
   }
 
-  /** `bytes` is a complete head. */
+  /** Creates a cache entry from `bytes`, which hold a complete request head. */
   static of(bytes: Buffer, request: RequestHead, head: HttpHead | undefined): CachedHead {
     const headersAt = bytes.indexOf('\n') + 1;
     const headers = new CachedHeaders(bytes.subarray(headersAt), request.body);
@@ -98,7 +98,7 @@ export class CachedHeaders {
   }
 }
 
-/** Returns -1 if there is no digit at this offset. */
+/** Returns the value of the decimal digit at `at`, or -1 if there is none. */
 function digitAt(input: Buffer, at: number): number {
   const digit = at < input.length ? (input[at] as number) - digitZero : -1;
   return digit <= 9 ? digit : -1;

@@ -1,16 +1,16 @@
 /**
- * An HTTP/1 connection: requests go in, and the responses of a turn leave in one write.
+ * An HTTP/1 connection: parses requests, and sends each turn's responses in one write.
  *
  * Requests are served one at a time. Pipelined requests are buffered, and the socket is paused if the buffer grows too
  * large. No new request starts while too much output is waiting for the client.
  *
- * Rule: a request never begins within the call that responds to the previous one, because endpoints reuse their memory.
+ * Invariant: the next request never starts re-entrantly from a response, because endpoints reuse their buffers.
  */
 
 import { performance } from 'node:perf_hooks';
 import type { Duplex } from 'node:stream';
 import { type Bytes, noBytes, plainBytes } from '../../base/bytes.js';
-import { errorResponse, type HttpHead, readTarget } from '../../http/message.js';
+import { errorResponse, type HttpHead, parseTarget } from '../../http/message.js';
 import type { ConnectionInfo } from '../../wire/connection-info.js';
 import { headTooLarge, parseRequestHead, type RequestHead, withRequestLine } from '../../wire/http1/request-head.js';
 import { findTargetEnd, matchMethod, requestLineEnd } from '../../wire/http1/request-line.js';
@@ -20,7 +20,7 @@ import { hasPeerClosed } from '../http2-socket.js';
 import type { Flushable } from '../turn.js';
 import { CachedHead } from './cached-head.js';
 import { type ExchangeConnection, Http1Exchange } from './exchange.js';
-import type { ResponseHeads } from './response-head.js';
+import type { ResponseHeadCache } from './response-head.js';
 import type { Http1Deps } from './server.js';
 
 const headBytesMax = 64 * 1024;
@@ -30,9 +30,9 @@ const cachedHeadBytesMax = 1024;
 const bufferedBytesMax = 64 * 1024;
 /** Endpoints are paused while more output than this is queued. */
 const unsentBytesMax = 128 * 1024;
-/** Longer parts are sent without copying them. */
+/** Body chunks larger than this are sent without copying. */
 const copiedBytesMax = 8 * 1024;
-/** The delay before a finished socket is destroyed. Doing so while the client still sends would lose the response. */
+/** The delay between `end` and `destroy`. Destroying a socket while the client still sends would lose the response. */
 const lingerMs = 1000;
 
 /** When the server stops, a client that is sending a request has this long to complete it. */
@@ -41,7 +41,7 @@ const closeGraceMs = 500;
 const lineFeed = 0x0a;
 const carriageReturn = 0x0d;
 
-const tooSlow = errorResponse(408, 'Request Timeout', { Connection: 'close' });
+const timeoutResponse = errorResponse(408, 'Request Timeout', { Connection: 'close' });
 const emptyBuffer: Buffer = Buffer.alloc(0);
 
 /** What the connection is waiting for. Every state except `response` has a timeout. */
@@ -49,7 +49,7 @@ type Phase = 'request' | 'head' | 'body' | 'response' | 'end';
 
 export class Http1Connection implements Flushable, ExchangeConnection {
   isClosing = false;
-  readonly responseHeads: ResponseHeads;
+  readonly responseHeads: ResponseHeadCache;
   readonly #deps: Http1Deps;
   readonly #info: ConnectionInfo;
   #exchange: Http1Exchange | undefined;
@@ -61,7 +61,7 @@ export class Http1Connection implements Flushable, ExchangeConnection {
   #input = emptyBuffer;
   #isReading = false;
   /** True if the next request is deferred to the end of this turn. */
-  #hasNext = false;
+  #hasDeferredRequest = false;
   #lastHead: CachedHead | undefined;
   #unsent: Uint8Array[] = [];
   #unsentBytes = 0;
@@ -75,14 +75,14 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     this.responseHeads = deps.responseHeads;
     this.#info = info;
     this.#sinceMs = deps.nowMs;
-    // A client may end its side after its request and still read the response.
+    // A client may half-close after its request and still read the response.
     socket.allowHalfOpen = true;
-    readChunks(socket, (chunk) => this.#received(chunk));
+    readChunks(socket, (chunk) => this.#onData(chunk));
     socket.on('end', () => {
-      this.#inputEnded();
+      this.#onInputEnd();
       this.#cancelIfAbandoned();
     });
-    socket.on('drain', () => this.#drained());
+    socket.on('drain', () => this.#onDrain());
     socket.on('error', () => socket.destroy());
     socket.on('close', () => {
       this.#exchange?.cancel(!hasPeerClosed(socket));
@@ -102,19 +102,19 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     if (this.#exchange === undefined) return this.#finish();
     // Restart the timer, so that the client gets a grace period to finish sending the body.
     if (this.#phase === 'body') this.#setPhase('body');
-    this.#exchange.receiver.stopping?.();
+    this.#exchange.receiver.onShutdown?.();
   }
 
   tick(nowMs: number): void {
-    // A client may take its time to read the last response.
+    // The linger timeout starts only once the last response has been flushed.
     if (this.#phase === 'end' && this.#unsentBytes + this.socket.writableLength > 0) this.#sinceMs = nowMs;
     const { idleMs, headersTimeoutMs, requestTimeoutMs } = this.#deps.limits;
     const bodyTimeoutMs = this.isClosing ? closeGraceMs : requestTimeoutMs;
-    const isSending = this.#phase === 'body' && this.#exchange?.isReceived === false;
+    const awaitsBody = this.#phase === 'body' && this.#exchange?.isReceived === false;
     const waitedMs = nowMs - this.#sinceMs;
     if (this.#phase === 'request' && waitedMs >= idleMs) this.#finish();
     else if (this.#phase === 'head' && waitedMs >= headersTimeoutMs) this.#reject('408 Request Timeout');
-    else if (isSending && waitedMs >= bodyTimeoutMs) this.#timeOutRequest();
+    else if (awaitsBody && waitedMs >= bodyTimeoutMs) this.#timeOutRequest();
     else if (this.#phase === 'end' && waitedMs >= lingerMs) this.destroy();
   }
 
@@ -122,8 +122,8 @@ export class Http1Connection implements Flushable, ExchangeConnection {
   #timeOutRequest(): void {
     const exchange = this.#exchange;
     if (exchange?.ended !== false) return this.#finish();
-    exchange.respond(tooSlow);
-    // The endpoint has not responded, so it still holds what it has received, such as part of a snapshot.
+    exchange.respond(timeoutResponse);
+    // Cancel the endpoint, so that it releases what it has received, such as a partial snapshot.
     exchange.receiver.canceled?.(true);
   }
 
@@ -132,7 +132,7 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     this.#sinceMs = this.#deps.nowMs;
   }
 
-  #received(chunk: Buffer): void {
+  #onData(chunk: Buffer): void {
     // After the last response, the rest of the input is discarded.
     if (this.#phase === 'end') return;
     this.#lastReceivedMs = performance.now();
@@ -148,7 +148,7 @@ export class Http1Connection implements Flushable, ExchangeConnection {
   #read(): void {
     if (this.#isReading) return;
     this.#isReading = true;
-    this.#hasNext = false;
+    this.#hasDeferredRequest = false;
     const input = this.#input;
     const bytes = plainBytes(input);
     let at = 0;
@@ -171,7 +171,7 @@ export class Http1Connection implements Flushable, ExchangeConnection {
       this.#serve(cached);
       return after;
     }
-    const similar = cached && this.#startSimilar(cached, input, at);
+    const similar = cached && this.#startWithCachedHeaders(cached, input, at);
     if (similar !== undefined) return similar;
     // Some clients send an empty line after a body.
     if (input[at] === lineFeed || input[at] === carriageReturn) return at + 1;
@@ -184,15 +184,15 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     const request = parseRequestHead(input.toString('latin1', at, end).trimEnd());
     if ('statusLine' in request) this.#reject(request.statusLine);
     else {
-      const found = CachedHead.of(input.subarray(at, end), request, this.#headOf(request));
-      if (end - at <= cachedHeadBytesMax) this.#lastHead = found;
-      this.#serve(found);
+      const newHead = CachedHead.of(input.subarray(at, end), request, this.#headOf(request));
+      if (end - at <= cachedHeadBytesMax) this.#lastHead = newHead;
+      this.#serve(newHead);
     }
     return end;
   }
 
-  /** Begins a request that differs from the last one in its first line. Returns undefined if more than that differs. */
-  #startSimilar({ request, headers }: CachedHead, input: Buffer, at: number): number | undefined {
+  /** Starts a request that repeats the cached headers under a new request line. Returns undefined on a mismatch. */
+  #startWithCachedHeaders({ request, headers }: CachedHead, input: Buffer, at: number): number | undefined {
     const method = matchMethod(input, at);
     if (method === undefined) return undefined;
     const targetAt = at + method.length + 1;
@@ -207,7 +207,7 @@ export class Http1Connection implements Flushable, ExchangeConnection {
   }
 
   #headOf({ method, target, headers }: RequestHead): HttpHead | undefined {
-    const parsedTarget = readTarget(target);
+    const parsedTarget = parseTarget(target);
     if (parsedTarget === undefined) return undefined;
     const { path, escapedPath, query } = parsedTarget;
     const { secure, peer, commonName } = this.#info;
@@ -226,22 +226,22 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     exchange.completeIfReceived();
   }
 
-  #drained(): void {
+  #onDrain(): void {
     if (this.#exchange !== undefined) return this.#exchange.drained();
     this.#read();
-    if (this.socket.readableEnded) this.#inputEnded();
+    if (this.socket.readableEnded) this.#onInputEnd();
     this.#deps.turn.begin();
   }
 
-  #inputEnded(): void {
+  #onInputEnd(): void {
     const exchange = this.#exchange;
     // Stay open if buffered requests are waiting for the output to drain or for the turn to end.
-    if (exchange === undefined) return this.hasCapacity && !this.#hasNext ? this.#finish() : undefined;
+    if (exchange === undefined) return this.hasCapacity && !this.#hasDeferredRequest ? this.#finish() : undefined;
     exchange.inputEnded();
     this.#deps.turn.begin();
   }
 
-  /** Cancels a request whose client has left. A write waiting for a leader could undo its later writes. */
+  /** Cancels the request of a disconnected client, so that a delayed write cannot overwrite its newer ones. */
   #cancelIfAbandoned(): void {
     const { halfCloseMs = Number.POSITIVE_INFINITY } = this.#deps.limits;
     if (this.#exchange?.hasResponseStarted !== false || performance.now() - this.#lastReceivedMs < halfCloseMs) return;
@@ -256,7 +256,7 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     this.#finish();
   }
 
-  /** Sends what is left, and ends the connection. */
+  /** Ends the connection once pending output is flushed. */
   #finish(): void {
     if (this.#phase === 'end') return;
     this.#setPhase('end');
@@ -274,7 +274,7 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     if (exchange.isPaused) this.#updatePause();
     if (this.#input.length === 0 || this.#isReading) return;
     // Defer the next request, because the endpoint is still on the stack and may reuse its buffers.
-    this.#hasNext = true;
+    this.#hasDeferredRequest = true;
     if (this.#unsentBytes === 0) this.#deps.turn.markDirty(this);
   }
 
@@ -288,10 +288,10 @@ export class Http1Connection implements Flushable, ExchangeConnection {
 
   /** Pauses the socket while its input cannot be processed, and resumes it afterwards. */
   #updatePause(): void {
-    const isStopped =
+    const shouldPause =
       this.#phase !== 'end' && (this.#exchange?.isPaused === true || this.#input.length > bufferedBytesMax);
-    if (isStopped === this.socket.isPaused()) return;
-    if (isStopped) this.socket.pause();
+    if (shouldPause === this.socket.isPaused()) return;
+    if (shouldPause) this.socket.pause();
     else this.socket.resume();
   }
 
@@ -322,7 +322,7 @@ export class Http1Connection implements Flushable, ExchangeConnection {
   }
 
   sendResponse(head: Uint8Array, { bytes: rest, at: restBytes }: Writer, body: Bytes): void {
-    const all = this.#deps.turn.memory.take(head.length + restBytes + body.length);
+    const all = this.#deps.turn.memory.allocate(head.length + restBytes + body.length);
     all.set(head);
     for (let i = 0; i < restBytes; i++) all[head.length + i] = rest[i] as number;
     all.set(body, head.length + restBytes);
@@ -340,7 +340,7 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     writeChunks(this.socket, unsent, this.#deps.turn.memory);
     if (this.#phase === 'end') this.socket.end();
     // If the kernel takes everything at once, there is no `drain` event.
-    else if (this.#hasNext || (wasFull && this.hasCapacity)) this.#drained();
+    else if (this.#hasDeferredRequest || (wasFull && this.hasCapacity)) this.#onDrain();
   }
 }
 

@@ -15,7 +15,7 @@ import { ChunkedBody } from '../../wire/http1/chunked-body.js';
 import type { RequestHead } from '../../wire/http1/request-head.js';
 import { Writer } from '../../wire/proto/writer.js';
 import type { CachedHead } from './cached-head.js';
-import type { ResponseHeads } from './response-head.js';
+import type { ResponseHeadCache } from './response-head.js';
 
 /** The part of the connection that an exchange uses. */
 export interface ExchangeConnection {
@@ -23,12 +23,12 @@ export interface ExchangeConnection {
   readonly hasCapacity: boolean;
   /** No further request will be served on the connection. */
   readonly isClosing: boolean;
-  readonly responseHeads: ResponseHeads;
+  readonly responseHeads: ResponseHeadCache;
   /** The current time, formatted for the `Date` header. */
   date(): string;
-  /** Takes ownership of the bytes: the caller must not change them afterwards. */
+  /** Queues `before`, `bytes` and `after` for writing. The caller must not modify `bytes` afterwards. */
   send(before: string, bytes: Bytes, after: string): void;
-  /** Sends a response in one piece, and copies its body. `rest` completes the head. */
+  /** Queues a complete response, and copies its body. `rest` holds the remainder of the head. */
   sendResponse(head: Uint8Array, rest: Writer, body: Bytes): void;
   /** Called when the response is complete. */
   responded(): void;
@@ -41,7 +41,7 @@ export interface ExchangeConnection {
   destroy(): void;
 }
 
-/** How the client finds the end of the response. */
+/** How the response body is delimited. */
 type Framing = 'length' | 'chunks' | 'close' | 'nothing';
 
 const switchingProtocols = 101;
@@ -76,14 +76,14 @@ export class Http1Exchange extends Exchange {
     this.#connection = connection;
     this.#cachedHead = cached;
     this.#request = request;
-    if (route !== undefined) this.common = route.common;
+    if (route !== undefined) this.commonHeaders = route.common;
     this.keepAlive = request.keepAlive;
     this.#chunks = body === 'chunked' ? new ChunkedBody() : undefined;
     this.#bytesLeft = this.#bodyBytes = body === 'chunked' ? 0 : body;
   }
 
   override cacheRoute(serve: Serve): void {
-    this.#cachedHead.route = { serve, head: this.head, common: this.common };
+    this.#cachedHead.route = { serve, head: this.head, common: this.commonHeaders };
   }
 
   override get contentLength(): number {
@@ -107,7 +107,7 @@ export class Http1Exchange extends Exchange {
     return this.#chunks?.trailers ?? {};
   }
 
-  /** Takes a part of the request from `bytes[start, end)`. Returns the offset after it. */
+  /** Consumes request body bytes from `bytes[start, end)`. Returns the offset of the first unconsumed byte. */
   take(bytes: Bytes, start: number, end: number): number {
     if (this.isUpgraded) {
       this.receiver.data?.(bytes, start, end);
@@ -115,7 +115,8 @@ export class Http1Exchange extends Exchange {
     }
     if (this.isReceived) return start;
     if (this.#hasFullBody(end - start)) return this.#takeFullBody(bytes, start);
-    const after = this.#chunks === undefined ? this.#takePlain(bytes, start, end) : this.#takeChunks(bytes, start, end);
+    const after =
+      this.#chunks === undefined ? this.#takeFixedLength(bytes, start, end) : this.#takeChunks(bytes, start, end);
     this.completeIfReceived();
     return after;
   }
@@ -135,7 +136,7 @@ export class Http1Exchange extends Exchange {
     return after;
   }
 
-  #takePlain(bytes: Bytes, start: number, end: number): number {
+  #takeFixedLength(bytes: Bytes, start: number, end: number): number {
     const until = Math.min(end, start + this.#bytesLeft);
     this.#bytesLeft -= until - start;
     if (until > start) this.receiver.data?.(bytes, start, until);
@@ -199,7 +200,7 @@ export class Http1Exchange extends Exchange {
     const head = this.#connection.responseHeads.of(status, headers, common);
     this.isUpgraded = status === switchingProtocols;
     this.#head = head.text;
-    if (head.closes) this.keepAlive = false;
+    if (head.closesConnection) this.keepAlive = false;
     this.#framing = this.#framingOf(status, head.hasLength || this.isUpgraded);
     // Send the head now, because after a protocol switch the client may speak first.
     if (this.isUpgraded) this.#send('', noBytes, '');
@@ -233,7 +234,7 @@ export class Http1Exchange extends Exchange {
 
   end(last: Bytes = noBytes): void {
     if (this.ended) return;
-    // A response in one piece needs no chunks.
+    // The head is still unsent and this is the entire body, so use Content-Length.
     if (this.#head !== undefined && (this.#framing === 'chunks' || this.#framing === 'close')) {
       this.#head += `Content-Length: ${last.length}\r\n`;
       this.#framing = 'length';
@@ -248,14 +249,19 @@ export class Http1Exchange extends Exchange {
   override reply(kind: ReplyKind, body: Bytes, count = 0): void {
     const connection = this.#connection;
     const { isHttp10, method } = this.#request;
-    const head = connection.responseHeads.of(kind.status, kind.headers, this.common);
-    const isPlain = this.#framing === undefined && this.keepAlive && !isHttp10 && method !== 'HEAD';
-    if (!isPlain || head.closes || head.hasLength || connection.isClosing) return super.reply(kind, body, count);
+    const head = connection.responseHeads.of(kind.status, kind.headers, this.commonHeaders);
+    const canUseFastPath = this.#framing === undefined && this.keepAlive && !isHttp10 && method !== 'HEAD';
+    if (!canUseFastPath || head.closesConnection || head.hasLength || connection.isClosing)
+      return super.reply(kind, body, count);
     if (this.ended) return;
     this.reportStatus(kind.status, count);
     this.#framing = 'length';
     this.ended = true;
-    connection.sendResponse(head.untilLength(connection.date()), restOfHead(body.length, kind.counter, count), body);
+    connection.sendResponse(
+      head.encodePrefix(connection.date()),
+      restOfHead(body.length, kind.countHeader, count),
+      body,
+    );
     connection.responded();
   }
 
@@ -306,12 +312,12 @@ export class Http1Exchange extends Exchange {
 const rest = new Writer();
 
 /** Encodes the part of the head after `Content-Length: `. The result is valid until the next call. */
-function restOfHead(length: number, counter: string | undefined, count: number): Writer {
+function restOfHead(length: number, countHeader: string | undefined, count: number): Writer {
   rest.reset();
   writeInteger(rest, length);
-  if (counter !== undefined) {
+  if (countHeader !== undefined) {
     writeAscii(rest, '\r\n');
-    writeAscii(rest, counter);
+    writeAscii(rest, countHeader);
     writeAscii(rest, ': ');
     writeInteger(rest, count);
   }

@@ -3,22 +3,22 @@ import type { ResponseHeaders } from '../../http/exchange.js';
 import { statusText } from '../../wire/http1/status-text.js';
 
 export class ResponseHead {
-  /** The first line, and a line for each header. */
+  /** The status line and the header lines. */
   readonly text: string;
   readonly hasLength: boolean;
   /** True if the endpoint asked to close the connection. */
-  readonly closes: boolean;
+  readonly closesConnection: boolean;
   #date = '';
-  #untilLength = Buffer.alloc(0);
+  #prefix = Buffer.alloc(0);
 
   constructor(
     status: number,
     readonly headers: ResponseHeaders,
-    /** Headers of the endpoint replace common ones of the same name. */
+    /** Default headers. `headers` overrides those of the same name. */
     readonly common: ResponseHeaders,
   ) {
     this.hasLength = 'Content-Length' in headers || 'Content-Length' in common;
-    this.closes = (headers.Connection ?? common.Connection) === 'close';
+    this.closesConnection = (headers.Connection ?? common.Connection) === 'close';
     let text = `HTTP/1.1 ${status} ${statusText(status)}\r\n`;
     for (const name in common) text += this.#line(name, headers[name] ?? (common[name] as string));
     for (const name in headers) if (!(name in common)) text += this.#line(name, headers[name] as string);
@@ -26,16 +26,16 @@ export class ResponseHead {
   }
 
   #line(name: string, value: string): string {
-    return name === 'Connection' && this.closes ? '' : `${name}: ${oneLine(value)}\r\n`;
+    return name === 'Connection' && this.closesConnection ? '' : `${name}: ${oneLine(value)}\r\n`;
   }
 
   /** The encoded head up to the `Content-Length` value, for unchunked responses. */
-  untilLength(date: string): Uint8Array {
+  encodePrefix(date: string): Uint8Array {
     if (date !== this.#date) {
       this.#date = date;
-      this.#untilLength = Buffer.from(`${this.text}Date: ${date}\r\nContent-Length: `, 'latin1');
+      this.#prefix = Buffer.from(`${this.text}Date: ${date}\r\nContent-Length: `, 'latin1');
     }
-    return this.#untilLength;
+    return this.#prefix;
   }
 }
 
@@ -43,8 +43,8 @@ export class ResponseHead {
 const oneLine = (value: string) => (lineEnds.test(value) ? value.replace(/[\r\n]+/g, ' ') : value);
 const lineEnds = /[\r\n]/;
 
-/** Headers are compared by identity, so an endpoint that always sends the same ones should keep them in one object. */
-export class ResponseHeads {
+/** Caches the last head per status. Headers are compared by identity, so endpoints should reuse header objects. */
+export class ResponseHeadCache {
   readonly #last = new Map<number, ResponseHead>();
 
   of(status: number, headers: ResponseHeaders, common: ResponseHeaders): ResponseHead {

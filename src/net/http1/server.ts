@@ -13,7 +13,7 @@ import { Turn } from '../turn.js';
 import { Ticker } from '../wake-ups.js';
 import { Http1Connection } from './connection.js';
 import type { Http1Exchange } from './exchange.js';
-import { ResponseHeads } from './response-head.js';
+import { ResponseHeadCache } from './response-head.js';
 
 export type Http1Limits = {
   /** Handlers that need the entire body reject a larger one with 413. */
@@ -22,13 +22,13 @@ export type Http1Limits = {
   readonly headersTimeoutMs: number;
   /** Timeout for receiving a complete request. Long-lived requests are exempt. */
   readonly requestTimeoutMs: number;
-  /** Each part of a request renews its timeout. Snapshots may take long, but a sender must not stall. */
+  /** If true, each body chunk resets the request timeout, so a slow snapshot times out only if it stalls. */
   readonly renewsTimeout?: boolean;
   /** How long a connection may be idle between requests. Go's server sets no limit. */
   readonly idleMs: number;
   /**
-   * TCP does not distinguish a close from a half-close. A client half-closes right after its request, so a FIN later
-   * than this cancels the request, as any FIN does in Go's server. By default, no FIN cancels it.
+   * A FIN that arrives this long after the request cancels it, as any FIN does in Go's server. An earlier FIN is
+   * treated as a half-close, which TCP cannot distinguish from a close. By default, a FIN never cancels.
    */
   readonly halfCloseMs?: number | undefined;
 };
@@ -36,7 +36,7 @@ export type Http1Limits = {
 const overheadBytes = 512 * 1024;
 const tickMs = 500;
 
-/** `requestBytesMax`: `--max-request-bytes`. */
+/** Returns the default limits for a value of `--max-request-bytes`. */
 export function http1Limits(requestBytesMax: number): Http1Limits {
   // JSON makes a request a third larger because of base64, and field names add to that.
   const bodyBytesMax = requestBytesMax * 2 + overheadBytes;
@@ -55,14 +55,14 @@ export interface Http1Deps {
   readonly nowMs: number;
   /** The time of the last tick, formatted for the `Date` header. */
   readonly date: string;
-  readonly responseHeads: ResponseHeads;
+  readonly responseHeads: ResponseHeadCache;
   closed(connection: Http1Connection): void;
 }
 
 export class Http1Server implements Http1Deps {
   nowMs = performance.now();
   date = new Date().toUTCString();
-  readonly responseHeads = new ResponseHeads();
+  readonly responseHeads = new ResponseHeadCache();
   readonly #connections = new Set<Http1Connection>();
   #timer: Ticker | undefined;
   #isClosing = false;

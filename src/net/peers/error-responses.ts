@@ -7,8 +7,8 @@ import { logUnlessRepeated } from './log-throttle.js';
 import type { PeerDeps } from './peer-deps.js';
 
 export const removedText = 'the member has been permanently removed from the cluster';
-const incompatible = 'incompatible version';
-const otherCluster = 'cluster ID mismatch';
+const versionMismatch = 'incompatible version';
+const clusterMismatch = 'cluster ID mismatch';
 
 /** Explains why a peer rejected a stream. */
 export function streamErrorText(
@@ -25,19 +25,19 @@ export function streamErrorText(
   if (status === 404) return `peer ${idToHex(peer)} failed to find local node ${idToHex(deps.memberId)}`;
   if (status !== 412) return `unhandled http status ${status}`;
   const text = body.replace(/\n$/, '');
-  if (text === incompatible) {
-    const error = incompatible;
+  if (text === versionMismatch) {
+    const error = versionMismatch;
     logUnlessRepeated(deps, 'warn', 'request sent was ignored by remote peer due to server version incompatibility', {
       ...ids,
       error,
     });
-  } else if (text === otherCluster) {
+  } else if (text === clusterMismatch) {
     logUnlessRepeated(deps, 'warn', 'request sent was ignored by remote peer due to cluster ID mismatch', {
       'remote-peer-id': idToHex(peer),
       'remote-peer-cluster-id': headers.get('x-etcd-cluster-id') ?? '',
       'local-member-id': idToHex(deps.memberId),
       'local-member-cluster-id': idToHex(deps.clusterId),
-      error: otherCluster,
+      error: clusterMismatch,
     });
   } else return `unhandled error ${quote(body)} when precondition failed`;
   return text;
@@ -61,9 +61,9 @@ export function checkPostResponse(deps: PeerDeps, peer: MemberId, response: Post
   }
   if (status !== 412) return `unexpected http status ${response.statusText} while posting to ${quote(response.url)}`;
   const text = body.replace(/\n$/, '');
-  if (text === incompatible) {
+  if (text === versionMismatch) {
     logUnlessRepeated(deps, 'error', 'request sent was ignored by peer', { 'remote-peer-id': idToHex(peer) });
-  } else if (text === otherCluster) {
+  } else if (text === clusterMismatch) {
     logUnlessRepeated(deps, 'error', 'request sent was ignored due to cluster ID mismatch', {
       'remote-peer-id': idToHex(peer),
       'remote-peer-cluster-id': response.clusterId,

@@ -10,7 +10,7 @@ import { AppendOrder } from '../../wire/peer/append-order.js';
 import type { StreamDecoder } from '../../wire/peer/message-stream.js';
 import { type ResponseHead, ResponseReader } from '../../wire/peer/response-reader.js';
 import { messageType } from '../../wire/raftpb/types.js';
-import { HttpRoute } from '../http-route.js';
+import { HttpDialer } from '../http-route.js';
 import { dialErrorText } from '../tls/tls-errors.js';
 import { streamErrorText } from './error-responses.js';
 import { featuresHeader, ownFeatures, type PeerDeps, requestHeaders } from './peer-deps.js';
@@ -19,7 +19,7 @@ import type { PeerAddress, UrlPicker } from './peer-url.js';
 
 const redialMs = 100;
 /**
- * Appends may arrive out of order. One that leaves a gap waits for the missing ones until the stream has been idle for
+ * Appends may arrive out of order. An early append is buffered until the gap fills or the stream has been idle for
  * `gapIdleMs`, but no longer than `gapMsMax`.
  */
 const gapIdleMs = 20;
@@ -72,7 +72,7 @@ export class IncomingStream {
     const address = this.#picker.pick();
     if (this.#stopped) return;
     if (address === undefined) {
-      // An update of the membership may bring a usable URL.
+      // Retry, because a membership update may add a valid URL.
       this.#redial = setTimeout(() => this.#dial(), redialMs);
       return;
     }
@@ -95,10 +95,10 @@ export class IncomingStream {
     if (this.#stopped) return;
     if (connection.established) {
       this.#deps.log.warn('lost TCP streaming connection with remote peer', { ...this.#fields(), error: reason });
-      // A peer that closes its stream properly may only be restarting.
+      // After a clean close, keep the peer active, because it may only be restarting.
       if (!isClean) this.#status.deactivate(this.#options.channel, 'read', reason);
     } else {
-      this.#picker.unreachable(connection.address);
+      this.#picker.reportUnreachable(connection.address);
       this.#status.deactivate(this.#options.channel, 'dial', reason);
     }
     this.#redial = setTimeout(() => this.#dial(), redialMs);
@@ -140,14 +140,14 @@ class StreamConnection {
     this.#decoder = options.makeDecoder();
     this.#order = new AppendOrder((message) => deps.events.received(message));
     this.#timer = setTimeout(() => this.#end(`dial tcp ${address.authority}: i/o timeout`), deps.dialTimeoutMs);
-    const route = new HttpRoute(address, { dialing: deps.dialing });
+    const dialer = new HttpDialer(address, { dialing: deps.dialing });
     const callback = (length: number) => {
       // Copy out of the shared buffer, because decoded entries keep references to their chunk.
       if (this.#socket !== undefined) this.#receive(this.#chunks.copy(input, 0, length));
       return true;
     };
-    route.dial(this.#dialAbort.signal, { buffer: input, callback }).then(
-      (socket) => this.#connected(socket, route, options.path),
+    dialer.dial(this.#dialAbort.signal, { buffer: input, callback }).then(
+      (socket) => this.#onConnect(socket, dialer, options.path),
       (error: Error) => this.#end(dialErrorText(error)),
     );
   }
@@ -157,13 +157,13 @@ class StreamConnection {
     this.#socket?.destroy();
   }
 
-  #connected(socket: Socket, route: HttpRoute, path: string): void {
+  #onConnect(socket: Socket, dialer: HttpDialer, path: string): void {
     const { deps, status } = this;
     this.#socket = socket;
     clearTimeout(this.#timer);
     socket.setTimeout(timerDelayMs(deps.timeouts.readMs), () => this.#ifStillIdle(() => this.#end('i/o timeout')));
     socket.write(
-      requestText(route, path, { ...requestHeaders(deps), ...ownFeatures(deps), 'X-Raft-To': idToHex(status.id) }),
+      requestText(dialer, path, { ...requestHeaders(deps), ...ownFeatures(deps), 'X-Raft-To': idToHex(status.id) }),
     );
     socket.on('data', (chunk: Buffer) => this.#receive(plainBytes(chunk)));
     socket.on('end', () => this.#end(this.#rejectionReason() ?? 'EOF', true));
@@ -207,10 +207,10 @@ class StreamConnection {
       return this.#end(decoder.error === 'tooLarge' ? 'rafthttp: error limit exceeded' : 'malformed message');
     }
     this.onMessage(bytes);
-    this.#watchGap();
+    this.#resetGapTimer();
   }
 
-  #watchGap(): void {
+  #resetGapTimer(): void {
     clearTimeout(this.#gapTimer);
     if (this.#order.waiting === 0) {
       this.#gapSinceMs = 0;
@@ -218,13 +218,13 @@ class StreamConnection {
     }
     const nowMs = performance.now();
     this.#gapSinceMs ||= nowMs;
-    this.#gapTimer = setTimeout(() => this.#endGap(), Math.min(gapIdleMs, this.#gapSinceMs + gapMsMax - nowMs));
+    this.#gapTimer = setTimeout(() => this.#onGapTimeout(), Math.min(gapIdleMs, this.#gapSinceMs + gapMsMax - nowMs));
   }
 
-  #endGap(): void {
+  #onGapTimeout(): void {
     this.#ifStillIdle(() => {
       if (this.#order.waiting === 0) return;
-      // The missing appends have not arrived.
+      // Give up on the missing appends, and deliver the buffered ones.
       this.#gapSinceMs = 0;
       this.#order.flush();
       this.deps.turn.begin();
@@ -270,7 +270,7 @@ class StreamConnection {
   }
 }
 
-function requestText(route: HttpRoute, path: string, headers: Readonly<Record<string, string>>): string {
-  const lines = Object.entries({ ...route.headers, ...headers }).map(([name, value]) => `${name}: ${value}\r\n`);
-  return `GET ${route.target(path)} HTTP/1.1\r\n${lines.join('')}\r\n`;
+function requestText(dialer: HttpDialer, path: string, headers: Readonly<Record<string, string>>): string {
+  const lines = Object.entries({ ...dialer.headers, ...headers }).map(([name, value]) => `${name}: ${value}\r\n`);
+  return `GET ${dialer.target(path)} HTTP/1.1\r\n${lines.join('')}\r\n`;
 }

@@ -3,7 +3,7 @@ import { performance } from 'node:perf_hooks';
 import type { Fields } from '../../base/logger.js';
 import type { PeerDeps } from './peer-deps.js';
 
-const quietMs = 600_000;
+const suppressMs = 600_000;
 const keysMax = 100;
 const logged = new WeakMap<PeerDeps, Map<string, number>>();
 
@@ -12,7 +12,7 @@ export function logUnlessRepeated(deps: PeerDeps, level: 'warn' | 'error', msg: 
   const times = logged.get(deps) ?? new Map<string, number>();
   logged.set(deps, times);
   const key = `${msg} ${Object.values(fields)}`;
-  if (performance.now() - (times.get(key) ?? -quietMs) < quietMs) return;
+  if (performance.now() - (times.get(key) ?? -suppressMs) < suppressMs) return;
   if (times.size >= keysMax) times.clear();
   times.set(key, performance.now());
   deps.log[level](msg, fields);

@@ -39,7 +39,7 @@ export class OutgoingStream implements Flushable {
   #writer = new Writer(16 * 1024);
   #heartbeatDue = false;
   #dirty = false;
-  /** The bytes written and the rest of the current write, as of the last check, and when either last changed. */
+  /** For stall detection: bytes written and still pending at the last check, and when either count last changed. */
   #writtenBytes = 0;
   #pendingBytes = 0;
   #progressMs = 0;
@@ -64,7 +64,7 @@ export class OutgoingStream implements Flushable {
     return this.#socket !== undefined;
   }
 
-  /** Continues on `socket`, to which the head of the HTTP response has been written. Closes the previous connection. */
+  /** Switches the stream to `socket`, and closes the previous one. The HTTP response head must already be sent. */
   attach(socket: Socket): void {
     const { log } = this.#deps;
     if (this.#end()) log.warn('closed TCP streaming connection with remote peer', this.#fields());
@@ -84,7 +84,7 @@ export class OutgoingStream implements Flushable {
     log.info('established TCP streaming connection with remote peer', this.#fields());
   }
 
-  /** Returns false if the queue is full. */
+  /** Queues a message. Returns false if the queue is full. */
   send(message: Message): boolean {
     const queue = this.#queue;
     const last = queue.at(-1);
@@ -101,7 +101,7 @@ export class OutgoingStream implements Flushable {
     this.#markDirty();
   }
 
-  /** Whether queued bytes have not moved for the entire timeout. */
+  /** Whether pending writes have made no progress within the write timeout. */
   isStalled(): boolean {
     if (this.#socket === undefined) return false;
     this.#noteProgress(this.#socket);
@@ -184,7 +184,7 @@ export class OutgoingStream implements Flushable {
     return true;
   }
 
-  /** Flushes the queue first, so that a member that is being removed learns of its removal. */
+  /** Flushes the queue and ends the stream, so that a member that is being removed learns of its removal. */
   stop(): void {
     const { log } = this.#deps;
     const socket = this.#socket;
@@ -212,30 +212,30 @@ interface Handle {
   readonly _parent?: Handle;
 }
 
-/** On a slow link, one write can outlast the timeout. Node has no public API for its progress. */
+/** Returns the unsent bytes of the current write, which can outlast the timeout. Node has no public API for this. */
 function pendingWriteBytes(socket: Socket): number {
   const handle = Reflect.get(socket, '_handle') as Handle | null;
   return (handle?._parent ?? handle)?.writeQueueSize ?? 0;
 }
 
 /**
- * Whether `message` is an append that makes the queued append `before` redundant: same position, and no fewer entries.
+ * Whether `message` is an append that makes the append `queued` redundant: same position, and no fewer entries.
  *
- * A leader that does not know yet where a follower's log ends sends as much as it may with each heartbeat response.
- * Reads cause hundreds of those a second.
+ * A leader that is probing a follower resends a full append for each heartbeat response, and reads cause hundreds of
+ * heartbeats per second.
  */
-function supersedes(message: Message, before: Message): boolean {
+function supersedes(message: Message, queued: Message): boolean {
   return (
     message.type === messageType.app &&
-    before.type === messageType.app &&
-    message.term === before.term &&
-    message.index === before.index &&
-    message.logTerm === before.logTerm &&
-    message.entries.length >= before.entries.length
+    queued.type === messageType.app &&
+    message.term === queued.term &&
+    message.index === queued.index &&
+    message.logTerm === queued.logTerm &&
+    message.entries.length >= queued.entries.length
   );
 }
 
-/** Writes `length`, which is not 0, at the end of the space reserved for it. Returns where the line begins. */
+/** Writes the chunk-size line, right-aligned in the reserved space, and returns its offset. `length` must not be 0. */
 function writeSizeLine({ bytes }: Writer, length: number): number {
   let at = sizeLineBytes;
   bytes[--at] = 0x0a;

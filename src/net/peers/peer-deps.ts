@@ -30,9 +30,9 @@ export interface SnapshotStore {
 /** The callbacks from the transport to the member. */
 export interface PeerEvents extends SnapshotStore {
   received(message: Message): void;
-  /** The last messages to `id` have probably not arrived. */
+  /** Called when recent messages to `id` were probably lost. */
   unreachable(id: MemberId): void;
-  /** A peer says that this member was removed from the cluster. */
+  /** Called when a peer reports that this member was removed from the cluster. */
   removedByPeer(peer: MemberId): void;
   /** Exports the current value files, if they are large enough to send as files. */
   exportFiles?(): ExportedFiles | undefined;
@@ -51,7 +51,7 @@ export interface PeerDeps {
   readonly leaderPriority?: number;
   /** The rate limit for each outgoing snapshot. Default: none. */
   readonly snapshotBytesPerSecond?: number | undefined;
-  /** `--replica`. */
+  /** True if the member runs with `--replica`. */
   readonly readReplica?: boolean;
   readonly log: Logger;
   readonly counters: PeerCounters;
@@ -101,7 +101,7 @@ export function requestHeaders(deps: PeerDeps): Record<string, string> {
     'X-Server-Version': apiVersion,
     'X-Min-Cluster-Version': minClusterVersion,
     'X-Etcd-Cluster-ID': idToHex(deps.clusterId),
-    // Go also escapes the characters beyond ASCII when it prints a URL.
+    // Percent-encode non-ASCII characters, as Go does when it prints a URL.
     'X-PeerURLs': deps.peerUrls.join(',').replace(/[^ -~\p{Surrogate}]/gu, encodeURIComponent),
   };
 }

@@ -34,7 +34,7 @@ async function forgetful(t: TestContext) {
   const send = (method: 'GET' | 'POST', body?: string) =>
     new Promise<HttpResult>((resolve) => {
       const options = { method, path: '/', headers: {}, body: body === undefined ? undefined : utf8(body) };
-      http.options(address, { ...options, timeoutMs: 60_000 }, resolve);
+      http.request(address, { ...options, timeoutMs: 60_000 }, resolve);
     });
   t.after(() => {
     http.close();
@@ -69,6 +69,6 @@ test('an answer may be as long as the keys of a large lease', async (t) => {
   });
   const address = peerAddress(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
   const options = { method: 'POST', path: '/', headers: {}, body: undefined, timeoutMs: 0 } as const;
-  const result = await new Promise<HttpResult>((resolve) => http.options(address, options, resolve));
+  const result = await new Promise<HttpResult>((resolve) => http.request(address, options, resolve));
   equal(result.ok && result.body.length, keys.length);
 });

@@ -3,8 +3,8 @@ import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { type Bytes, concatBytes, plainBytes } from '../../base/bytes.js';
 import { errorText } from '../../base/error-text.js';
-import { HttpRoute } from '../http-route.js';
-import { RouteAgent } from '../route-agent.js';
+import { HttpDialer } from '../http-route.js';
+import { DialerAgent } from '../route-agent.js';
 import type { SecureDialing } from '../tls/secure-dialing.js';
 import { dialErrorText } from '../tls/tls-errors.js';
 import type { PeerAddress } from './peer-url.js';
@@ -34,21 +34,21 @@ export type HttpResult =
     }
   | { readonly ok: false; readonly reason: string };
 
-/** Longer responses count as failures. One may list all keys of a lease. Source: etcd `maxLeaseHTTPResponseSize`. */
+/** The limit is high because a response may list all keys of a lease. Source: etcd `maxLeaseHTTPResponseSize`. */
 const responseBytesMax = 100 * 1024 * 1024;
 export const bodyTooLarge = 'request body too large';
 
 export class PeerHttp {
-  readonly #agent: RouteAgent;
+  readonly #agent: DialerAgent;
   readonly #dialing: SecureDialing;
 
   constructor(dialing: SecureDialing, dialTimeoutMs?: number) {
-    this.#agent = new RouteAgent({ keepAlive: true, dialTimeoutMs });
+    this.#agent = new DialerAgent({ keepAlive: true, dialTimeoutMs });
     this.#dialing = dialing;
   }
 
-  /** Calls `onResponse` once. The returned function cancels the request, and `onResponse` is then not called. */
-  options(address: PeerAddress, options: PeerHttpRequest, onResponse: (result: HttpResult) => void): () => void {
+  /** Sends a request, and calls `onResponse` once. Returns a function that cancels the request and the callback. */
+  request(address: PeerAddress, options: PeerHttpRequest, onResponse: (result: HttpResult) => void): () => void {
     let request: ClientRequest | undefined;
     let isDone = false;
     const done = (result: HttpResult) => {
@@ -57,21 +57,21 @@ export class PeerHttp {
       clearTimeout(timer);
       onResponse(result);
     };
-    const failed = (reason: string) => {
+    const fail = (reason: string) => {
       done({ ok: false, reason });
       request?.destroy();
     };
     const timer =
-      options.timeoutMs > 0 ? setTimeout(() => failed('context deadline exceeded'), options.timeoutMs) : undefined;
+      options.timeoutMs > 0 ? setTimeout(() => fail('context deadline exceeded'), options.timeoutMs) : undefined;
     const send = (mayRetry: boolean) => {
-      const sent = this.open(address, options, (message) => readResponse(message, responseBytesMax, done));
-      request = sent;
-      sent.on('error', (error) => {
+      const attempt = this.open(address, options, (message) => readResponse(message, responseBytesMax, done));
+      request = attempt;
+      attempt.on('error', (error) => {
         // The peer may have closed a keep-alive connection just as we reused it. Retry only if that is safe.
-        if (sent.reusedSocket && mayRetry && !isDone && isReplayable(options, error)) return send(false);
-        failed(dialErrorText(error));
+        if (attempt.reusedSocket && mayRetry && !isDone && isReplayable(options, error)) return send(false);
+        fail(dialErrorText(error));
       });
-      sent.end(options.body);
+      attempt.end(options.body);
     };
     send(true);
     return () => {
@@ -84,8 +84,8 @@ export class PeerHttp {
   /** Opens a request whose body the caller writes. */
   open(address: PeerAddress, head: PeerHttpHead, onResponse: (message: IncomingMessage) => void): ClientRequest {
     const { method, path, headers, onSocket } = head;
-    const route = new HttpRoute(address, { dialing: this.#dialing });
-    const request = this.#agent.open(route, { method, path, headers }, onResponse);
+    const dialer = new HttpDialer(address, { dialing: this.#dialing });
+    const request = this.#agent.open(dialer, { method, path, headers }, onResponse);
     return onSocket === undefined ? request : request.once('socket', onSocket);
   }
 

@@ -16,7 +16,7 @@ export function peerAddress(url: string): PeerAddress {
   return { ...address, url, authority: authority.replace(/^[^:]+/, asciiName) };
 }
 
-/** Skips invalid URLs, because the membership may contain any text. A member without a valid one is unreachable. */
+/** Parses peer URLs. Skips invalid ones, because the membership may contain arbitrary text. */
 function addressesOf(urls: readonly string[]): readonly PeerAddress[] {
   return urls.flatMap((url) => {
     try {
@@ -27,7 +27,7 @@ function addressesOf(urls: readonly string[]): readonly PeerAddress[] {
   });
 }
 
-/** Chooses one URL until it fails, then the next. */
+/** Sticks to one URL until it fails, then rotates to the next. */
 export class UrlPicker {
   #addresses: readonly PeerAddress[];
   #picked = 0;
@@ -50,7 +50,7 @@ export class UrlPicker {
     return this.#addresses[this.#picked];
   }
 
-  unreachable(address: PeerAddress | undefined): void {
+  reportUnreachable(address: PeerAddress | undefined): void {
     if (address !== undefined && address === this.pick()) this.#picked = (this.#picked + 1) % this.#addresses.length;
   }
 }

@@ -18,7 +18,7 @@ import { PeerStatus } from './peer-status.js';
 import { UrlPicker } from './peer-url.js';
 import { Pipeline } from './pipeline.js';
 import { Prober } from './prober.js';
-import { canceled, SnapshotSender } from './snapshot-sender.js';
+import { lostLeadershipText, SnapshotSender } from './snapshot-sender.js';
 
 export type StreamKind = 'msgapp' | 'message';
 
@@ -52,16 +52,16 @@ export class Peer {
     this.#snapshots = new SnapshotSender(deps, status, picker, http);
     this.#appends = new OutgoingStream(deps, status, 'stream MsgApp v2', () => new AppendEncoder());
     this.#messages = new OutgoingStream(deps, status, 'stream Message', () => new MessageEncoder());
-    const own = idToHex(memberId);
+    const localId = idToHex(memberId);
     this.#incoming = [
       new IncomingStream(deps, status, picker, {
         channel: 'stream MsgApp v2',
-        path: `/raft/stream/msgapp/${own}`,
+        path: `/raft/stream/msgapp/${localId}`,
         makeDecoder: () => new AppendDecoder(memberId, id),
       }),
       new IncomingStream(deps, status, picker, {
         channel: 'stream Message',
-        path: `/raft/stream/message/${own}`,
+        path: `/raft/stream/message/${localId}`,
         makeDecoder: () => new MessageDecoder(),
       }),
     ];
@@ -94,10 +94,10 @@ export class Peer {
     const isAppend = message.type === messageType.app;
     const stream = isAppend && this.#appends.attached ? this.#appends : this.#messages;
     const isQueued = stream.attached ? stream.send(message) : this.#pipeline.send(message);
-    if (!isQueued) this.#dropped(message, stream.attached ? stream.channel : 'pipeline');
+    if (!isQueued) this.#reportDropped(message, stream.attached ? stream.channel : 'pipeline');
   }
 
-  #dropped(message: Message, channel: string): void {
+  #reportDropped(message: Message, channel: string): void {
     const { log, memberId, events } = this.#deps;
     this.counters.sendFailures++;
     log.warn('dropped internal Raft message since sending buffer is full', {
@@ -116,7 +116,7 @@ export class Peer {
   }
 
   cancelSnapshot(): void {
-    this.#snapshots.stop(canceled);
+    this.#snapshots.stop(lostLeadershipText);
   }
 
   update(urls: readonly string[]): void {

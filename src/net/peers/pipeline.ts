@@ -1,4 +1,4 @@
-/** Posts messages singly to a peer that has not opened its streams. Four may be in flight, and a few more queued. */
+/** POSTs each message to a peer that has not opened its streams. Four may be in flight, and a few more queued. */
 import { text } from '../../base/bytes.js';
 import { idToHex } from '../../base/ids.js';
 import { Writer } from '../../wire/proto/writer.js';
@@ -31,7 +31,7 @@ export class Pipeline {
     deps.log.info('started HTTP pipelining with remote peer', this.#logFields());
   }
 
-  /** Returns false if the queue is full. */
+  /** Posts or queues a message. Returns false if the queue is full. */
   send(message: Message): boolean {
     if (this.#inFlight.size < postsMax) this.#post(message);
     else if (this.#waiting.length < waitingMax) this.#waiting.push(message);
@@ -62,7 +62,7 @@ export class Pipeline {
       body: body.bytes,
       timeoutMs: postTimeoutMs,
     } as const;
-    const cancel = this.#http.options(address, request, (result) => {
+    const cancel = this.#http.request(address, request, (result) => {
       this.#inFlight.delete(cancel);
       this.#onResult(address, result, body.bytes.length);
       const next = this.#waiting.shift();
@@ -79,7 +79,7 @@ export class Pipeline {
       counters.sentBytes += bytes;
       return;
     }
-    this.#picker.unreachable(address);
+    this.#picker.reportUnreachable(address);
     this.#status.deactivate('pipeline', 'write', error);
     counters.sendFailures++;
     this.#deps.events.unreachable(id);

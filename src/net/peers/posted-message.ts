@@ -3,7 +3,7 @@ import { type Bytes, concatBytes, noBytes } from '../../base/bytes.js';
 import type { Receiver } from '../../http/exchange.js';
 import { bodyTooLarge } from './peer-http.js';
 
-/** Messages are a few megabytes at most, unless the limit for requests is set extremely high. */
+/** Messages are a few megabytes at most, unless `--max-request-bytes` is extremely high. */
 const messageBytesMax = 64 * 1024 * 1024;
 
 /** Exactly one of these callbacks is called, once. */

@@ -10,7 +10,7 @@ import { type PeerDeps, streamTimeoutMsMin } from './peer-deps.js';
 import type { HttpResult, PeerHttp } from './peer-http.js';
 import type { UrlPicker } from './peer-url.js';
 
-/** Below a peer's read timeout, so that the connection stays open between probes. Source: etcd `proberInterval`. */
+/** Shorter than the peer's read timeout, to keep the connection open. Source: etcd `proberInterval`. */
 const probeEveryMs = streamTimeoutMsMin - 1000;
 /** Interval at which results are reported. The shorter one applies at first and while the peer is unhealthy. */
 const reportEveryMs = 30_000;
@@ -33,7 +33,7 @@ export class Prober {
   #healthy = false;
   #error = '';
   #roundTripMs = 0;
-  #recentMs: readonly number[] = [];
+  #recentRoundTripsMs: readonly number[] = [];
   #driftMs = 0;
   #cancel: () => void = () => {};
 
@@ -54,9 +54,9 @@ export class Prober {
     this.#reportTimer = setTimeout(() => this.#report(), reportSoonMs);
   }
 
-  /** The shortest recent round trip, which a pause of either member does not inflate. It is 0 until the second probe. */
+  /** The minimum recent round-trip time, which filters out process pauses. It is 0 until the second probe. */
   get minRoundTripMs(): number {
-    return this.#recentMs.length < 2 ? 0 : Math.min(...this.#recentMs);
+    return this.#recentRoundTripsMs.length < 2 ? 0 : Math.min(...this.#recentRoundTripsMs);
   }
 
   stop(): void {
@@ -78,11 +78,11 @@ export class Prober {
       body: undefined,
       timeoutMs: probeEveryMs,
     } as const;
-    this.#cancel = this.#http.options(address, request, (result) => this.#onResult(result, performance.now() - sentMs));
+    this.#cancel = this.#http.request(address, request, (result) => this.#onResult(result, performance.now() - sentMs));
   }
 
   #onResult(result: HttpResult, tookMs: number): void {
-    const serverMs = result.ok ? timeOf(text(result.body)) : undefined;
+    const serverMs = result.ok ? parsePeerTime(text(result.body)) : undefined;
     this.#healthy = serverMs !== undefined;
     if (serverMs === undefined) {
       this.#counters.probes.failures++;
@@ -92,10 +92,10 @@ export class Prober {
     }
     this.#error = '';
     this.#counters.probes.observe(tookMs);
-    this.#recentMs = [...this.#recentMs.slice(-3), tookMs];
+    this.#recentRoundTripsMs = [...this.#recentRoundTripsMs.slice(-3), tookMs];
     this.#roundTripMs = this.#roundTripMs * (1 - smoothingFactor) + tookMs * smoothingFactor;
     this.#driftMs = Date.now() - serverMs - tookMs / 2;
-    // The peer read its clock at some time during the round trip, so a slow response must not look like a wrong clock.
+    // Discount half the round trip, which is the measurement error, so that a slow response does not look like skew.
     this.#counters.clockOffsetMs = Math.max(0, -this.#driftMs - tookMs / 2) - Math.max(0, this.#driftMs - tookMs / 2);
   }
 
@@ -114,7 +114,7 @@ export class Prober {
 }
 
 /** Reads the peer's time from a valid response. */
-function timeOf(body: string): number | undefined {
+function parsePeerTime(body: string): number | undefined {
   try {
     const health = parseJson(body);
     if (typeof health !== 'object' || health === null || !('OK' in health) || health.OK !== true) return undefined;

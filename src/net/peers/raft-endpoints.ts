@@ -1,7 +1,7 @@
 /**
  * Serves `/raft` on the peer port: message streams, posted messages, snapshots and probes.
  *
- * Requests are checked as etcd checks them, and rejected with its texts.
+ * Requests are checked as etcd checks them, and rejected with etcd's error messages.
  */
 
 import { Socket } from 'node:net';
@@ -23,7 +23,7 @@ import { logUnlessRepeated } from './log-throttle.js';
 import type { Peer, StreamKind } from './peer.js';
 import { featuresHeader, ownFeatures, type PeerDeps } from './peer-deps.js';
 import { PostedMessage } from './posted-message.js';
-import { filePaths } from './snapshot-files.js';
+import { fileEndpoints } from './snapshot-files.js';
 import { SnapshotInbox } from './snapshot-inbox.js';
 
 /** etcd's name in the metrics for snapshots from an unknown sender. */
@@ -59,8 +59,8 @@ export class RaftEndpoints {
   serve(exchange: Http1Exchange): Receiver | undefined {
     const { path } = exchange.head;
     if (path === '/raft') return this.#serveMessage(exchange);
-    if (path === '/raft/snapshot' || Object.values(filePaths).includes(path)) return this.#serveSnapshot(exchange);
-    if (path === '/raft/probing') return probe(exchange);
+    if (path === '/raft/snapshot' || Object.values(fileEndpoints).includes(path)) return this.#serveSnapshot(exchange);
+    if (path === '/raft/probing') return serveProbe(exchange);
     return path.startsWith('/raft/stream/') ? this.#serveStream(exchange) : undefined;
   }
 
@@ -70,8 +70,8 @@ export class RaftEndpoints {
     const { log, memberId, clusterId, events } = this.#deps;
     exchange.addHeaders({ 'X-Server-Version': apiVersion });
     if (!this.#checkCluster(exchange)) return noReceiver;
-    const own = idToHex(memberId);
-    const ids = { 'local-member-id': own, 'remote-peer-id-stream-handler': own };
+    const localId = idToHex(memberId);
+    const ids = { 'local-member-id': localId, 'remote-peer-id-stream-handler': localId };
     const [, stream, name = ''] = /^(.*)\/([^/]*)$/.exec(path) ?? [];
     const kind = kindOf(stream);
     if (kind === undefined) {
@@ -96,7 +96,7 @@ export class RaftEndpoints {
       return reject(exchange, 404, 'error sender not found');
     }
     const to = headerOf(exchange, 'x-raft-to');
-    if (to !== own) {
+    if (to !== localId) {
       log.warn('ignored streaming request; ID mismatch', { ...fields, 'remote-peer-id-header': to, ...cluster });
       return reject(exchange, 412, 'to field mismatch');
     }
@@ -117,10 +117,10 @@ export class RaftEndpoints {
     const { log, counters } = this.#deps;
     const { peer: address = '' } = exchange.head;
     return new PostedMessage({
-      read: (body) => this.#takeMessage(body, address, exchange),
+      read: (body) => this.#onMessageBody(body, address, exchange),
       failed: (error, isTooLarge) => {
         log.warn('failed to read Raft message', { ...this.#localField, error });
-        counters.failedReceive(address);
+        counters.countReceiveFailure(address);
         exchange.addHeaders(closeHeader);
         if (isTooLarge) reject(exchange, 413, error);
         else reject(exchange, 400, 'error reading raft message');
@@ -128,17 +128,17 @@ export class RaftEndpoints {
     });
   }
 
-  #takeMessage(body: Bytes, address: string, exchange: Exchange): void {
+  #onMessageBody(body: Bytes, address: string, exchange: Exchange): void {
     const { log, counters } = this.#deps;
-    const malformed = () => {
+    const rejectMalformed = () => {
       log.warn('failed to unmarshal Raft message', { ...this.#localField, error: 'malformed message' });
-      counters.failedReceive(address);
+      counters.countReceiveFailure(address);
       reject(exchange, 400, 'error unmarshalling raft message');
     };
     const message = decodeMessage(body, 0, body.length);
-    if (typeof message === 'number') return malformed();
+    if (typeof message === 'number') return rejectMalformed();
     counters.of(idToHex(message.from)).receivedBytes += body.length;
-    // As in etcd, the sender and the addressee are checked before the content.
+    // As in etcd, the sender and the recipient are checked before the content.
     const reason = this.#checkMessage(message);
     if (reason !== undefined) {
       log.warn('failed to process Raft message', { ...this.#localField, error: reason });
@@ -148,7 +148,7 @@ export class RaftEndpoints {
       reject(exchange, 500, 'error processing raft message');
       return;
     }
-    if (!isValidMessage(message)) return malformed();
+    if (!isValidMessage(message)) return rejectMalformed();
     if (message.type === messageType.snap) {
       // Snapshots must be posted with their database. Without it, raft would rely on values that do not exist.
       log.warn('unexpected Raft message type', {
@@ -216,20 +216,20 @@ export class RaftEndpoints {
     if (urls !== '') this.#peers.addRemote(id, urls.split(','));
   }
 
-  /** Returns false if the request was rejected. */
+  /** Checks the sender's cluster ID and version. On a mismatch, rejects the request and returns false. */
   #checkCluster(exchange: Exchange): boolean {
     const { memberId, clusterId } = this.#deps;
     exchange.addHeaders({ 'X-Etcd-Cluster-ID': idToHex(clusterId) });
-    const found = checkPeer({
+    const mismatch = checkPeer({
       serverVersion: headerOf(exchange, 'x-server-version'),
       minClusterVersion: headerOf(exchange, 'x-min-cluster-version'),
       clusterId: headerOf(exchange, 'x-etcd-cluster-id'),
       from: headerOf(exchange, 'x-server-from'),
       ownClusterId: idToHex(clusterId),
     });
-    if (found === undefined) return true;
-    logUnlessRepeated(this.#deps, 'warn', found.msg, { 'local-member-id': idToHex(memberId), ...found.fields });
-    reject(exchange, 412, found.text);
+    if (mismatch === undefined) return true;
+    logUnlessRepeated(this.#deps, 'warn', mismatch.msg, { 'local-member-id': idToHex(memberId), ...mismatch.fields });
+    reject(exchange, 412, mismatch.text);
     return false;
   }
 }
@@ -262,7 +262,7 @@ function rejectMethod(exchange: Exchange, allowed: string): Receiver {
   return noReceiver;
 }
 
-const probe = bodiless((_, respond) => {
+const serveProbe = bodiless((_, respond) => {
   const body = `{"OK":true,"Now":"${new Date().toISOString()}"}\n`;
   respond({ status: 200, headers: { 'Content-Type': textType }, body });
 });

@@ -11,7 +11,7 @@ import { ExportedFiles } from '../../disk/snapshot/exported-files.js';
 import { IncomingFiles } from '../../disk/snapshot/incoming-files.js';
 import { committed, openStoredValues } from '../../disk/values/stored-values.js';
 import { servePeer } from '../../sim/machine/peer-process.js';
-import { type FileLink, receiveFiles, sendFiles } from './snapshot-files.js';
+import { type FileTransport, receiveFiles, sendFiles } from './snapshot-files.js';
 
 /** Checks that the first file arrives intact, and returns the number of buffers in which chunks were sent. */
 async function transfer(t: TestContext, count: number, valueBytes: number): Promise<number> {
@@ -23,7 +23,7 @@ async function transfer(t: TestContext, count: number, valueBytes: number): Prom
   await committed(values);
   const intake = IncomingFiles.in(values.io, folder);
   const buffers = new Set<ArrayBufferLike>();
-  const post: FileLink['post'] = (path, headers, body = noBytes) =>
+  const post: FileTransport['post'] = (path, headers, body = noBytes) =>
     new Promise((resolve, reject) =>
       servePeer(
         (exchange) => receiveFiles(exchange, intake),

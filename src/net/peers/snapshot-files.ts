@@ -15,7 +15,7 @@ import type { Exchange, Receiver } from '../../http/exchange.js';
 import { errorResponse, jsonResponse } from '../../http/message.js';
 import { PostedMessage } from './posted-message.js';
 
-export const filePaths = {
+export const fileEndpoints = {
   list: '/raft/snapshot/files',
   chunk: '/raft/snapshot/chunk',
   records: '/raft/snapshot/records',
@@ -24,16 +24,16 @@ export const tokenHeader = 'x-quorate-transfer';
 const chunkHeader = 'x-quorate-chunk';
 const inFlightMax = 4;
 
-/** Calls `onHandled` just before the response. */
-export function receiveFiles(exchange: Exchange, intake: FileReceiver, onHandled?: (error?: string) => void): Receiver {
+/** Serves a `files` or `chunk` request. Calls `onHandled` just before responding. */
+export function receiveFiles(exchange: Exchange, files: FileReceiver, onHandled?: (error?: string) => void): Receiver {
   const { path, headers } = exchange.head;
   const handle = async (body: Bytes) => {
-    if (path === filePaths.list) return intake.begin(JSON.parse(text(body)));
+    if (path === fileEndpoints.list) return files.begin(JSON.parse(text(body)));
     const [name = '', offset, length, sum = ''] = (headers[chunkHeader] ?? '').split(' ');
     const position = { token: headers[tokenHeader] ?? '', name, offset: Number(offset) };
-    if (body.length === 0) return intake.has(position, Number(length), sum);
+    if (body.length === 0) return files.has(position, Number(length), sum);
     if (sum !== checksumOf(body)) throw new Error('a chunk does not match its checksum');
-    await intake.write(position, body);
+    await files.write(position, body);
     return true;
   };
   const reject = (reason: string) => {
@@ -52,21 +52,21 @@ export function receiveFiles(exchange: Exchange, intake: FileReceiver, onHandled
 
 const checksumOf = (bytes: Bytes): string => checksum(bytes, 0, bytes.length, 0).toString(16);
 
-export interface FileLink {
+export interface FileTransport {
   /** Resolves to the body of a successful response. */
   post(path: string, headers: Record<string, string>, body: Bytes | undefined): Promise<Bytes>;
   /** Resolves when the rate limit allows sending this many bytes. */
   pace(bytes: number): Promise<void>;
 }
 
-/** Resolves to the transfer's token when the receiver has all files on its disk. */
-export async function sendFiles(files: ExportedFiles, { post, pace }: FileLink): Promise<string> {
-  const response = await post(filePaths.list, {}, utf8(JSON.stringify(files.lengths)));
+/** Sends the chunks that the receiver lacks. Resolves to the transfer token once it has all files on disk. */
+export async function sendFiles(files: ExportedFiles, { post, pace }: FileTransport): Promise<string> {
+  const response = await post(fileEndpoints.list, {}, utf8(JSON.stringify(files.lengths)));
   const { token, present }: { token: string; present: FileLengths } = JSON.parse(text(response));
   const send = async ({ name, offset, bytes }: Chunk) => {
     const offer = async (sum: string, body?: Bytes) => {
       const headers = { [tokenHeader]: token, [chunkHeader]: [name, offset, bytes.length, sum].join(' ') };
-      return text(await post(filePaths.chunk, headers, body)).trim() === 'true';
+      return text(await post(fileEndpoints.chunk, headers, body)).trim() === 'true';
     };
     if (offset + bytes.length <= (present[name] ?? 0) && (await offer(hashOfChunk(bytes)))) return;
     await pace(bytes.length);

@@ -1,6 +1,6 @@
 /**
- * Serves the requests that carry snapshots. It reports what happens to `IncomingSnapshots`, and carries out its
- * decisions. It has no socket or timer of its own, so the simulator runs it too.
+ * Serves the requests that carry snapshots. It feeds events to the `IncomingSnapshots` state machine, and applies the
+ * effects. It has no socket or timer of its own, so the simulator runs it too.
  */
 
 import type { MemberId } from '../../base/ids.js';
@@ -10,15 +10,15 @@ import { errorResponse } from '../../http/message.js';
 import {
   type AbortReason,
   IncomingSnapshots,
-  keepsEtcdWaiting,
   type RaftPosition,
+  shouldDelayEtcdResponse,
   type TransferEffect,
   type TransferEvent,
   type TransferId,
 } from '../../member/snapshot/incoming-snapshots.js';
 import { newMessage } from '../../raft/message.js';
 import { messageType } from '../../wire/raftpb/types.js';
-import { filePaths, receiveFiles } from './snapshot-files.js';
+import { fileEndpoints, receiveFiles } from './snapshot-files.js';
 import { type ReceiverDeps, type SnapshotExchange, SnapshotReceiver } from './snapshot-receiver.js';
 
 const abortTexts: Readonly<Record<AbortReason, string>> = {
@@ -36,7 +36,7 @@ export class SnapshotInbox {
     { readonly id: TransferId; readonly exchange: SnapshotExchange }
   >();
   readonly #receivers = new Map<TransferId, SnapshotReceiver>();
-  /** Value files come over several connections. They count as one transfer, because one may starve on a congested link. */
+  /** The file transfer of each sender. Its connections share one ID, because a congested link may starve any one. */
   readonly #fileTransfers = new Map<MemberId, TransferId>();
   #delayedResponses: { readonly databaseBytes: number; readonly respond: () => void }[] = [];
   #lastId = 0;
@@ -50,7 +50,7 @@ export class SnapshotInbox {
   }
 
   serve(exchange: SnapshotExchange, from: MemberId): Receiver {
-    const isFileRequest = [filePaths.list, filePaths.chunk].includes(exchange.head.path);
+    const isFileRequest = [fileEndpoints.list, fileEndpoints.chunk].includes(exchange.head.path);
     const id = (isFileRequest ? this.#fileTransfers.get(from) : undefined) ?? this.#open(from);
     if (isFileRequest) this.#fileTransfers.set(from, id);
     this.#posts.set(exchange.socket, { id, exchange });
@@ -80,21 +80,21 @@ export class SnapshotInbox {
       this.#report({ kind: 'ended', id });
     }
     this.#report({ kind: 'tick', timeoutMs });
-    if (this.#delayedResponses.length > 0) this.#respondToEtcd(this.#deps.store.position?.());
+    if (this.#delayedResponses.length > 0) this.#flushDelayedResponses(this.#deps.store.position?.());
     const { space } = this.#deps.store;
     if (space?.areWritesBlocked === true) this.#report({ kind: 'writesBlocked', stored: space.databases() });
   }
 
   stop(): void {
     this.#report({ kind: 'stopped' });
-    this.#respondToEtcd(undefined);
+    this.#flushDelayedResponses(undefined);
   }
 
-  #respondToEtcd(raft: RaftPosition | undefined): void {
+  #flushDelayedResponses(raft: RaftPosition | undefined): void {
     const posts = this.#delayedResponses;
     this.#delayedResponses = [];
     for (const post of posts) {
-      if (keepsEtcdWaiting(post.databaseBytes, raft)) this.#delayedResponses.push(post);
+      if (shouldDelayEtcdResponse(post.databaseBytes, raft)) this.#delayedResponses.push(post);
       else post.respond();
     }
   }
@@ -106,13 +106,13 @@ export class SnapshotInbox {
   }
 
   #receiveFiles(id: TransferId, exchange: SnapshotExchange): Receiver {
-    const intake = this.#deps.store.receiveFiles?.();
-    if (intake === undefined) {
+    const fileReceiver = this.#deps.store.receiveFiles?.();
+    if (fileReceiver === undefined) {
       exchange.respond(errorResponse(503, 'this member cannot accept snapshot files now'));
       return {};
     }
-    return receiveFiles(exchange, intake, (error) =>
-      error === undefined ? this.#report({ kind: 'filesAccepted', id }) : this.#failed(id, error),
+    return receiveFiles(exchange, fileReceiver, (error) =>
+      error === undefined ? this.#report({ kind: 'filesAccepted', id }) : this.#onFailure(id, error),
     );
   }
 
@@ -122,21 +122,21 @@ export class SnapshotInbox {
       received: () => this.#report({ kind: 'received', id }),
       stored: () => this.#report({ kind: 'stored', id }),
       ended: (error) => {
-        if (error !== undefined) this.#failed(id, error);
+        if (error !== undefined) this.#onFailure(id, error);
         this.#receivers.delete(id);
         this.#posts.delete(exchange.socket);
         this.#report({ kind: 'ended', id });
       },
-      cameFromEtcd: (databaseBytes, respond) => {
+      onEtcdSnapshot: (databaseBytes, respond) => {
         this.#delayedResponses.push({ databaseBytes, respond });
-        this.#respondToEtcd(this.#deps.store.position?.());
+        this.#flushDelayedResponses(this.#deps.store.position?.());
       },
     });
     this.#receivers.set(id, receiver);
     return receiver;
   }
 
-  #failed(id: TransferId, error: string): void {
+  #onFailure(id: TransferId, error: string): void {
     if (isDiskFullText(error))
       this.#report({ kind: 'outOfSpace', id, stored: this.#deps.store.space?.databases() ?? [] });
   }
@@ -169,7 +169,7 @@ export class SnapshotInbox {
     }
   }
 
-  /** Idle connections are closed too, because the sender's next request may be stuck on one of them. */
+  /** Closes all connections of a transfer, even idle ones, on which the sender's next request may be stuck. */
   #abortTransfer(id: TransferId, reason: AbortReason): void {
     const exchanges = this.#exchangesOf(id);
     if (reason === 'stalled' && exchanges.some(({ ended }) => !ended))

@@ -16,7 +16,7 @@ import { SnapshotPostReader } from '../../wire/peer/snapshot-post.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import type { Http1Exchange } from '../http1/exchange.js';
 import { checksumTrailer, type PeerDeps, type SnapshotStore } from './peer-deps.js';
-import { filePaths, tokenHeader } from './snapshot-files.js';
+import { fileEndpoints, tokenHeader } from './snapshot-files.js';
 
 const unexpectedEof = 'unexpected EOF';
 const errorTexts: Readonly<Record<StreamError, string>> = {
@@ -40,10 +40,10 @@ export interface ReceiverListener {
   started(database: PostedDatabase): void;
   received(): void;
   stored(): void;
-  /** Called before the response. */
+  /** Called when the transfer ends, before the response is sent. */
   ended(error?: string): void;
-  /** Raft has the snapshot, and it is from etcd. `respond` sends the response. */
-  cameFromEtcd(databaseBytes: number, respond: () => void): void;
+  /** Called once a snapshot from etcd has been passed to Raft. The listener decides when to call `respond`. */
+  onEtcdSnapshot(databaseBytes: number, respond: () => void): void;
 }
 
 export class SnapshotReceiver implements Receiver {
@@ -52,7 +52,7 @@ export class SnapshotReceiver implements Receiver {
   readonly #listener: ReceiverListener;
   readonly #reader = new SnapshotPostReader();
   readonly #startedMs = performance.now();
-  #intake: DatabaseReceiver | undefined;
+  #databaseReceiver: DatabaseReceiver | undefined;
   #checksum = 0;
   #databaseBytes = 0;
   #writing = false;
@@ -70,8 +70,8 @@ export class SnapshotReceiver implements Receiver {
   }
 
   /**
-   * Removes the partial file, and ignores the rest. The sender sees a snapshot that raft has ignored, because etcd
-   * would take an error to mean that this member is down, and then reject membership changes.
+   * Removes the partial file and drops the remaining input, but still responds with success. On an error, etcd would
+   * consider this member down and reject membership changes.
    */
   discard(): void {
     this.#isDiscarded = true;
@@ -80,24 +80,24 @@ export class SnapshotReceiver implements Receiver {
   }
 
   #removeFile(): void {
-    this.#intake?.abort();
-    this.#intake = undefined;
+    this.#databaseReceiver?.abort();
+    this.#databaseReceiver = undefined;
   }
 
   data(bytes: Bytes, start: number, end: number): void {
     if (this.#isDone) return;
     this.#checksum = checksum(bytes, start, end, this.#checksum);
-    const before = this.#reader.message;
+    const previousMessage = this.#reader.message;
     // Copy the bytes, because they are written to disk asynchronously.
     const piece = this.#reader.add(bytes.slice(start, end));
     const { error, message } = this.#reader;
     if (error !== undefined) return this.#failDecode(errorTexts[error]);
     if (message === undefined) return;
-    if (before === undefined && !this.#start(message)) return;
+    if (previousMessage === undefined && !this.#start(message)) return;
     if (piece.length > 0 && !this.#isDiscarded) this.#write(piece);
   }
 
-  /** Handles the message before the database. Returns false if it was rejected. */
+  /** Handles the Raft message that precedes the database. Returns false if it was rejected. */
   #start(message: Message): boolean {
     const { log, store } = this.#deps;
     const ids = this.#logFields();
@@ -117,8 +117,8 @@ export class SnapshotReceiver implements Receiver {
     });
     this.#counters.snapshotsReceiving++;
     const { path, headers } = this.#exchange.head;
-    const transfer = path === filePaths.records ? (headers[tokenHeader] ?? '') : undefined;
-    this.#intake = store.receiveDatabase(snapshot.metadata.index, transfer);
+    const transfer = path === fileEndpoints.records ? (headers[tokenHeader] ?? '') : undefined;
+    this.#databaseReceiver = store.receiveDatabase(snapshot.metadata.index, transfer);
     this.#listener.started({ term: message.term, index: snapshot.metadata.index, usesFiles: transfer !== undefined });
     return true;
   }
@@ -127,7 +127,7 @@ export class SnapshotReceiver implements Receiver {
     this.#databaseBytes += piece.length;
     this.#writing = true;
     this.#exchange.pause();
-    this.#intake?.write(piece, (error) => {
+    this.#databaseReceiver?.write(piece, (error) => {
       this.#writing = false;
       if (this.#isDiscarded && error === undefined) this.#removeFile();
       if (error !== undefined) this.#failSave(error);
@@ -158,15 +158,15 @@ export class SnapshotReceiver implements Receiver {
     if (this.#isDiscarded) {
       this.#counters.snapshotsReceiving--;
       this.#listener.ended();
-      return this.#confirm();
+      return this.#respondSuccess();
     }
-    this.#intake?.finish((error) => {
+    this.#databaseReceiver?.finish((error) => {
       if (error !== undefined) this.#failSave(error);
-      else this.#saved(message);
+      else this.#onSaved(message);
     });
   }
 
-  #saved(message: Message): void {
+  #onSaved(message: Message): void {
     const tookMs = performance.now() - this.#startedMs;
     const bytes = this.#databaseBytes;
     const counters = this.#counters;
@@ -188,14 +188,15 @@ export class SnapshotReceiver implements Receiver {
       return this.#exchange.respond(errorResponse(500, `failed to process raft message (${error})`));
     }
     this.#listener.ended();
-    // Every version of Quorate announces a checksum.
-    if (this.#exchange.head.headers.trailer === undefined) this.#listener.cameFromEtcd(bytes, () => this.#confirm());
-    else this.#confirm();
+    // Quorate always announces a checksum trailer, so a sender without one is etcd.
+    if (this.#exchange.head.headers.trailer === undefined)
+      this.#listener.onEtcdSnapshot(bytes, () => this.#respondSuccess());
+    else this.#respondSuccess();
     counters.snapshotsReceived++;
     counters.snapshotReceiveSeconds.observe(tookMs / 1000);
   }
 
-  #confirm(): void {
+  #respondSuccess(): void {
     this.#exchange.begin(204, {});
     this.#exchange.end();
   }
@@ -221,7 +222,7 @@ export class SnapshotReceiver implements Receiver {
     const { log, memberId, counters } = this.#deps;
     const from = { 'local-member-id': idToHex(memberId), 'remote-snapshot-sender-id': idToHex(noMember) };
     log.warn('failed to decode Raft message', { ...from, error });
-    counters.failedReceive(this.#exchange.head.peer ?? '');
+    counters.countReceiveFailure(this.#exchange.head.peer ?? '');
     counters.of(idToHex(noMember)).snapshotRecvErrors++;
     this.#reject(400, `failed to decode raft message (${error})`);
   }

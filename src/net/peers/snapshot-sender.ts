@@ -2,7 +2,7 @@
  * Posts a snapshot message to a peer, followed by the database. The database is produced piece by piece, as fast as the
  * peer takes it, while writes continue. A peer with our data format first gets the revisions as files.
  *
- * The connections get etcd's keepalive, because Node's would end them in an outage that the timeouts allow.
+ * Connections use etcd's TCP keepalive settings, because Node's defaults would drop them before our timeouts expire.
  */
 
 import type { ClientRequest } from 'node:http';
@@ -28,12 +28,12 @@ import { checksumTrailer, type PeerDeps, requestHeaders } from './peer-deps.js';
 import { type HttpResult, headerOf, type PeerHttp, readResponse } from './peer-http.js';
 import type { PeerStatus } from './peer-status.js';
 import type { PeerAddress, UrlPicker } from './peer-url.js';
-import { type FileLink, filePaths, sendFiles, tokenHeader } from './snapshot-files.js';
+import { type FileTransport, fileEndpoints, sendFiles, tokenHeader } from './snapshot-files.js';
 
 /** The number of bytes to produce and write at a time. */
 const pieceBytes = 256 * 1024;
 const responseBytesMax = 64 * 1024;
-export const canceled = 'this member no longer leads';
+export const lostLeadershipText = 'this member no longer leads';
 
 export class SnapshotSender {
   readonly #deps: PeerDeps;
@@ -49,7 +49,7 @@ export class SnapshotSender {
     this.#http = http;
   }
 
-  /** Closes `dump` at the end, and calls `done` in a later turn. */
+  /** Starts a transfer. When it ends, closes `dump` and calls `done`, always asynchronously. */
   send(message: Message, dump: DatabaseDump, done: (arrived: boolean) => void): void {
     const { counters } = this.#status;
     const address = this.#picker.pick();
@@ -59,8 +59,8 @@ export class SnapshotSender {
       this.#transfers.delete(transfer);
       dump.close();
       counters.snapshotsSending--;
-      if (error === undefined) this.#arrived(transfer, (performance.now() - startedMs) / 1000);
-      else this.#failed(transfer, error, address);
+      if (error === undefined) this.#onSuccess(transfer, (performance.now() - startedMs) / 1000);
+      else this.#onFailure(transfer, error, address);
       done(error === undefined);
       this.#deps.turn.begin();
     });
@@ -72,22 +72,22 @@ export class SnapshotSender {
     for (const transfer of this.#transfers) transfer.end(reason);
   }
 
-  #arrived(transfer: Transfer, seconds: number): void {
+  #onSuccess(transfer: Transfer, seconds: number): void {
     const { counters } = this.#status;
     this.#status.activate();
-    this.#deps.log.info('sent database snapshot', transfer.fields());
+    this.#deps.log.info('sent database snapshot', transfer.logFields());
     counters.sentBytes += transfer.totalBytes;
     counters.snapshotsSent++;
     counters.snapshotSendSeconds.observe(seconds);
   }
 
-  #failed(transfer: Transfer, error: string, address: PeerAddress | undefined): void {
+  #onFailure(transfer: Transfer, error: string, address: PeerAddress | undefined): void {
     const { counters, id } = this.#status;
-    this.#deps.log.warn('failed to send database snapshot', { ...transfer.fields(), error });
+    this.#deps.log.warn('failed to send database snapshot', { ...transfer.logFields(), error });
     counters.snapshotSendErrors++;
-    if (error === canceled) return;
-    // The other format must go to the URL that has responded. With two URLs, it would always go to the other one.
-    if (!this.#status.snapshotAttempts.filesDidNotFit) this.#picker.unreachable(address);
+    if (error === lostLeadershipText) return;
+    // If the files did not fit, keep this URL for the retry as a database. Rotating could always pick a dead URL.
+    if (!this.#status.snapshotAttempts.filesDidNotFit) this.#picker.reportUnreachable(address);
     this.#status.deactivate('sendMsgSnap', 'post', error);
     this.#deps.events.unreachable(id);
     counters.sendFailures++;
@@ -104,13 +104,13 @@ class Transfer {
   readonly #files: ExportedFiles | undefined;
   #fileBytes = 0;
   /** When the rate limit allows the next bytes. */
-  #dueMs = 0;
+  #nextSendMs = 0;
   #request: ClientRequest | undefined;
   /** The cancel function of each pending file request. */
   readonly #pendingRequests = new Set<() => void>();
   readonly #stall = new StallDetector();
   readonly #ticker = new Ticker(transferTickMs, () => this.#tick());
-  #planned = false;
+  #isSizeKnown = false;
   #checksum = 0;
   #ended = false;
 
@@ -135,12 +135,12 @@ class Transfer {
     new MessageEncoder().write(this.#head, message);
   }
 
-  /** 0 until the size is known. */
+  /** The size of the entire transfer, or 0 until it is known. */
   get totalBytes(): number {
-    return this.#planned ? this.#head.at + this.#dump.sizeBytes + this.#fileBytes : 0;
+    return this.#isSizeKnown ? this.#head.at + this.#dump.sizeBytes + this.#fileBytes : 0;
   }
 
-  fields() {
+  logFields() {
     return {
       'snapshot-index': this.#message.snapshot?.metadata.index,
       'remote-peer-id': idToHex(this.#status.id),
@@ -154,8 +154,8 @@ class Transfer {
     if (address === undefined) return this.end('the peer has no known URL');
     const plan = () => {
       if (this.#ended) return;
-      this.#planned = this.#dump.plan(pieceBytes);
-      if (!this.#planned) setImmediate(plan);
+      this.#isSizeKnown = this.#dump.plan(pieceBytes);
+      if (!this.#isSizeKnown) setImmediate(plan);
       else if (this.#files === undefined) this.#open(http, address);
       else this.#sendFiles(this.#files, http, address).catch((cause) => this.end(errorText(cause)));
     };
@@ -176,8 +176,8 @@ class Transfer {
 
   async #sendFiles(files: ExportedFiles, http: PeerHttp, address: PeerAddress): Promise<void> {
     const bytes = Object.values(files.lengths).reduce((sum, length) => sum + length);
-    this.#deps.log.info('sending value files', { ...this.fields(), bytes, size: printBytes(bytes) });
-    const post: FileLink['post'] = async (path, extraHeaders, body) => {
+    this.#deps.log.info('sending value files', { ...this.logFields(), bytes, size: printBytes(bytes) });
+    const post: FileTransport['post'] = async (path, extraHeaders, body) => {
       if (this.#ended) throw new Error('stopped');
       const request = {
         method: 'POST',
@@ -188,7 +188,7 @@ class Transfer {
         onSocket: setEtcdKeepalive,
       } as const;
       const result = await new Promise<HttpResult>((resolve) => {
-        const cancel = http.options(address, request, (response) => {
+        const cancel = http.request(address, request, (response) => {
           this.#pendingRequests.delete(cancel);
           this.#stall.progressed();
           resolve(response);
@@ -209,14 +209,14 @@ class Transfer {
     const rate = this.#deps.snapshotBytesPerSecond;
     if (rate === undefined) return nextTurn();
     const nowMs = performance.now();
-    const waitMs = Math.max(0, this.#dueMs - nowMs);
-    this.#dueMs = nowMs + waitMs + (1000 * bytes) / rate;
+    const waitMs = Math.max(0, this.#nextSendMs - nowMs);
+    this.#nextSendMs = nowMs + waitMs + (1000 * bytes) / rate;
     return sleep(waitMs);
   }
 
   #open(http: PeerHttp, address: PeerAddress, token?: string): void {
-    const path = token === undefined ? '/raft/snapshot' : filePaths.records;
-    this.#deps.log.info('sending database snapshot', this.fields());
+    const path = token === undefined ? '/raft/snapshot' : fileEndpoints.records;
+    this.#deps.log.info('sending database snapshot', this.logFields());
     const headers = {
       'Content-Type': 'application/octet-stream',
       Trailer: checksumTrailer,
@@ -260,7 +260,7 @@ class Transfer {
     request.end();
   }
 
-  /** Reports the end once, and in a later turn, so that `send` has returned by then. */
+  /** Ends the transfer. Idempotent. `onEnd` runs asynchronously, so that `send` has returned by then. */
   end(error: string | undefined, outcome = outcomeOf(error)): void {
     if (this.#ended) return;
     this.#ended = true;
@@ -268,7 +268,7 @@ class Transfer {
     for (const cancel of this.#pendingRequests) cancel();
     this.#request?.destroy();
     this.#files?.close();
-    this.#status.snapshotAttempts.ended(outcome, this.#files !== undefined);
+    this.#status.snapshotAttempts.recordOutcome(outcome, this.#files !== undefined);
     setImmediate(this.#onEnd, error);
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Connects a member to its peers: who they are, what is sent to them, and what they request at the peer port.
+ * The Raft transport: tracks a member's peers, sends messages to them, and serves their requests on the peer port.
  *
  *     member --send--> Peer --one write a turn--> its streams
  *     streams, posts --received--> member
@@ -33,7 +33,7 @@ export class PeerTransport implements Peers {
 
   constructor(deps: PeerDeps) {
     this.#deps = deps;
-    // Raft sends a follower no entries while the dial for its snapshot hangs. The extra time is for the TLS handshake.
+    // Limit the dial time, because Raft pauses replication while a snapshot is pending. Add time for the TLS handshake.
     this.#http = new PeerHttp(deps.dialing, deps.dialTimeoutMs + streamTimeoutMsMin);
     this.#endpoints = new RaftEndpoints(deps, this);
   }
@@ -63,7 +63,7 @@ export class PeerTransport implements Peers {
     this.#deps.log.info('removed remote peer', fields);
   }
 
-  /** Notes the URLs of a sender that claims to be a member, and adds it if it is not in our membership yet. */
+  /** Records the URLs that a sender announces, and adds it as a remote if it is not in our membership yet. */
   addRemote(id: MemberId, peerUrls: readonly string[]): void {
     if (this.#stopped || id === this.#deps.memberId) return;
     const isKnown = this.#peers.has(id) || this.#remotes.has(id);
@@ -122,7 +122,7 @@ export class PeerTransport implements Peers {
       request.triesAnnouncedUrls === true ? new UrlPicker(this.#announcedUrls.get(id) ?? []).addresses : [];
     const addresses = [...known, ...announced.filter(({ url }) => !known.some((each) => each.url === url))];
     const peer = this.#peers.get(id);
-    // Callers choose their timeouts for a nearby peer. A request on a new TLS connection takes up to four round trips.
+    // Callers' timeouts assume low latency, so add the four round trips of a request on a new TLS connection.
     const timeoutMs = request.timeoutMs && request.timeoutMs + 4 * Math.floor(peer?.minRoundTripMs ?? 0);
     if (addresses.length > 0) this.#requestAt(addresses, { ...request, timeoutMs }, onResponse);
     else setImmediate(onResponse, undefined);
@@ -135,7 +135,7 @@ export class PeerTransport implements Peers {
     onResponse: (response: PeerResponse | undefined) => void,
   ): void {
     if (address === undefined) return onResponse(undefined);
-    this.#http.options(address, request, (response) => {
+    this.#http.request(address, request, (response) => {
       if (this.#stopped) return;
       if (!response.ok) return this.#requestAt(others, request, onResponse);
       onResponse({ status: response.status, body: response.body });

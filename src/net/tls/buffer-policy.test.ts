@@ -52,22 +52,22 @@ test('45 % of the limit stays free, and at least 128 MiB', () => {
 
 test('in a process that is not its own, the estimate decides at once', () => {
   const policy = new BufferPolicy();
-  equal(policy.grow(keeping(501), 1 * MiB), true);
+  equal(policy.recordGrowth(keeping(501), 1 * MiB), true);
   equal(policy.excessBytes(keeping(501), 100), MiB);
   equal(policy.needsChecks(keeping(501)), false);
 });
 
 test('growth by a step does not wait for the next regular check', () => {
   const { policy } = policyWith(1000);
-  deepEqual([policy.grow(keeping(500), 500 * MiB), policy.grow(keeping(510), 10 * MiB)], [false, true]);
+  deepEqual([policy.recordGrowth(keeping(500), 500 * MiB), policy.recordGrowth(keeping(510), 10 * MiB)], [false, true]);
   policy.excessBytes(keeping(510), 0);
-  deepEqual([policy.grow(keeping(600), 90 * MiB), policy.grow(keeping(610), 10 * MiB)], [false, true]);
+  deepEqual([policy.recordGrowth(keeping(600), 90 * MiB), policy.recordGrowth(keeping(610), 10 * MiB)], [false, true]);
   equal(policy.needsChecks(keeping(610)), true);
 });
 
 test('the memory of connections that have closed is returned once, and then the checks end', () => {
   const { policy, calls } = policyWith(1000);
-  policy.grow(keeping(400), 400 * MiB);
+  policy.recordGrowth(keeping(400), 400 * MiB);
   deepEqual([policy.needsChecks(keeping(301)), policy.needsChecks(keeping(300))], [false, true]);
   deepEqual([policy.excessBytes(keeping(300), 0), calls], [0, all]);
   equal(policy.needsChecks(keeping(300)), false);

@@ -1,25 +1,25 @@
 /**
  * Decides when the buffers of TLS connections cost too much memory, and which connections must close.
  *
- * The count of the buffers is an estimate, and the rest of the process rarely takes all that is planned for it. So a
- * measurement must confirm the shortage. Closing a connection does not lower that measurement, because the allocator
- * keeps what is freed. So the allocator is trimmed first, or connections would be closed for ever.
+ * Buffer usage is only an estimate, and the rest of the process rarely uses its full budget, so measured memory must
+ * confirm a shortage. The allocator is trimmed before measuring. Otherwise it would keep the memory of closed
+ * connections, and eviction would never stop.
  *
- * Invariant: no connection is closed while the buffers fit into their budget, whatever is measured.
+ * Invariant: no connection is closed while the buffers fit into their budget, regardless of measured memory.
  */
 
 /**
- * The memory that must stay free: a share of the limit, with a minimum. Closing connections is too slow for a burst of
- * large writes, which takes up to 40 % of the limit. A tool in the same container takes about 100 MiB.
+ * The memory that must stay free: a fraction of the limit, with a minimum. Closing connections is too slow for a burst
+ * of large writes, which takes up to 40 % of the limit. A tool in the same container takes about 100 MiB.
  */
-const freeShare = 0.45;
+const freeFraction = 0.45;
 const freeBytesMin = 128 << 20;
-/** A change of the buffers by this part of the limit is worth a measurement or a trim. */
-const stepShare = 1 / 32;
+/** Measure or trim again once buffer usage has changed by this fraction of the limit. */
+const stepFraction = 1 / 32;
 
 export interface ProcessMemory {
   limitBytes(): number;
-  /** The resident memory that no file backs. Undefined if it cannot be measured, or if `trim` is unavailable. */
+  /** Anonymous resident memory. Undefined if it cannot be measured, or if `trim` is unavailable. */
   anonymousBytes(): number | undefined;
   /** Returns the allocator's free memory to the system. */
   trim(): void;
@@ -30,24 +30,24 @@ export interface BufferUsage {
   readonly retainedBytes: number;
   /** The memory that those buffers may always use. */
   readonly budgetBytes: number;
-  /** All that open connections hold, including those that are closing. */
+  /** The total memory of all open connections, including those that are closing. */
   readonly totalBytes: number;
 }
 
 export class BufferPolicy {
   readonly #memory: ProcessMemory | undefined;
-  /** The most that connections have held since the last trim. The allocator still has that much. */
+  /** Peak `totalBytes` since the last trim. The allocator still holds that much. */
   #peakBytes = 0;
-  /** How much more connections may hold before the next measurement. */
+  /** The growth allowed before the next measurement. */
   #allowanceBytes = 0;
 
-  /** Without `memory`, the estimate alone decides. */
+  /** If `memory` is undefined, decisions use only the estimate. */
   constructor(memory?: ProcessMemory) {
     this.#memory = memory;
   }
 
-  /** Notes that connections hold `addedBytes` more. Returns whether `excessBytes` cannot wait for its regular call. */
-  grow(usage: BufferUsage, addedBytes: number): boolean {
+  /** Records growth by `addedBytes`. Returns true if `excessBytes` must run now, before the next periodic check. */
+  recordGrowth(usage: BufferUsage, addedBytes: number): boolean {
     this.#peakBytes = Math.max(this.#peakBytes, usage.totalBytes);
     this.#allowanceBytes -= addedBytes;
     return usage.retainedBytes > usage.budgetBytes && this.#allowanceBytes <= 0;
@@ -56,7 +56,7 @@ export class BufferPolicy {
   /** Whether `excessBytes` must be called regularly. */
   needsChecks({ retainedBytes, budgetBytes, totalBytes }: BufferUsage): boolean {
     if (this.#memory === undefined) return false;
-    return retainedBytes > budgetBytes || this.#peakBytes - totalBytes >= stepShare * this.#memory.limitBytes();
+    return retainedBytes > budgetBytes || this.#peakBytes - totalBytes >= stepFraction * this.#memory.limitBytes();
   }
 
   /** Measures and trims as needed, and returns the bytes of buffers to close. `closingBytes` are about to be freed. */
@@ -64,9 +64,9 @@ export class BufferPolicy {
     const estimatedBytes = Math.max(0, usage.retainedBytes - usage.budgetBytes);
     const memory = this.#memory;
     if (memory === undefined || !this.needsChecks(usage)) return estimatedBytes;
-    const bytesMax = memory.limitBytes() - Math.max(freeShare * memory.limitBytes(), freeBytesMin);
+    const bytesMax = memory.limitBytes() - Math.max(freeFraction * memory.limitBytes(), freeBytesMin);
     let measuredBytes = memory.anonymousBytes();
-    // If the buffers fit, this call is for connections that have closed. The data budget counts on their memory.
+    // Also trim when within budget, to return the memory of closed connections, which the data budget relies on.
     if (measuredBytes !== undefined && (measuredBytes > bytesMax || estimatedBytes === 0)) {
       memory.trim();
       this.#peakBytes = usage.totalBytes;
@@ -77,7 +77,7 @@ export class BufferPolicy {
       this.#allowanceBytes = 0;
       return estimatedBytes;
     }
-    this.#allowanceBytes = stepShare * memory.limitBytes();
+    this.#allowanceBytes = stepFraction * memory.limitBytes();
     return Math.min(estimatedBytes, Math.max(0, measuredBytes - closingBytes - bytesMax));
   }
 }
@@ -90,7 +90,7 @@ export interface BufferHolder {
 
 /**
  * Chooses connections to close that free `excessBytes`. `holders` is ordered by last large message. Those with a watch
- * or a lock wait are chosen last. The newest always stays, so that a response of any size can be sent.
+ * or a lock wait are chosen last. The most recent one is never chosen, so that a response of any size can be sent.
  */
 export function chooseToClose<T extends BufferHolder>(holders: ReadonlySet<T>, excessBytes: number): T[] {
   const chosen: T[] = [];

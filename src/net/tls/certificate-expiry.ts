@@ -3,7 +3,7 @@ import type { TLSSocket } from 'node:tls';
 import { silentLogger } from '../../base/logger.js';
 import { timerDelayMs } from '../../base/timers/timer-limit.js';
 import { FileBacked } from '../file-backed.js';
-import { HttpRoute } from '../http-route.js';
+import { HttpDialer } from '../http-route.js';
 import { peerAddress } from '../peers/peer-url.js';
 import { readCas, readKeyPair } from './certificate-files.js';
 import { SecureDialing } from './secure-dialing.js';
@@ -19,7 +19,7 @@ export interface Expiry {
 }
 
 /**
- * Tracks expiry times as the files change. As with connections, the old certificate counts until the new one matches
+ * Tracks expiry times as the files change. As for connections, the old certificate is used until the new one matches
  * its key. Throws if the files are invalid initially.
  */
 export function trackExpiry({ cert, key, ca }: Pick<TlsSettings, 'cert' | 'key' | 'ca'>): FileBacked<Expiry> {
@@ -56,11 +56,11 @@ function caExpiry(cas: readonly Certificate[], chain: readonly Certificate[]): n
 export async function presentedExpiry(url: string, tls: TlsSettings, timeoutMs: number): Promise<number | undefined> {
   try {
     const dialing = new SecureDialing({ ...tls, isSelfSigned: true }, silentLogger);
-    const socket = (await new HttpRoute(peerAddress(url), { dialing }).dial(
+    const socket = (await new HttpDialer(peerAddress(url), { dialing }).dial(
       AbortSignal.timeout(timerDelayMs(timeoutMs)),
     )) as TLSSocket;
     const { raw } = socket.getPeerCertificate();
-    // Closing before our last message has left would make the server log a failed handshake.
+    // Flush our last handshake message before closing, or the server logs a failed handshake.
     socket.end(() => socket.destroy());
     return expiresAt(parseCertificate(raw));
   } catch {

@@ -11,7 +11,7 @@ export interface CertificateHosts {
   readonly names: readonly string[];
 }
 
-/** Matches the subject alternative names. Node quotes a value with a comma, so it is not taken for several. */
+/** Matches the subject alternative names. Node quotes a value with a comma, so that it parses as one name. */
 const alternativeNames = /(?:^|, )([^:,"]+):("(?:[^"\\]|\\.)*"|[^,]*)/g;
 
 export function hostsOf({ subjectAltName = '' }: Pick<X509Certificate, 'subjectAltName'>): CertificateHosts {
@@ -24,8 +24,8 @@ export function hostsOf({ subjectAltName = '' }: Pick<X509Certificate, 'subjectA
 }
 
 /**
- * Checks that `remoteAddress` belongs to the certificate's owner, and resolves to an error or undefined. It must be one
- * of the certificate's addresses, or belong to one of its names. A certificate without hosts is valid from everywhere.
+ * Checks that `remoteAddress` belongs to the certificate's owner, and resolves to an error or undefined. The address
+ * must match an IP SAN, or a DNS SAN by forward or reverse lookup. A certificate without either passes.
  */
 export async function checkRemoteAddress(
   certificate: Pick<X509Certificate, 'subjectAltName'>,
@@ -43,7 +43,7 @@ export async function checkRemoteAddress(
   const abort = new AbortController();
   setMaxListeners(0, abort.signal);
   const lookups = [
-    dns.namesOf(address, abort.signal).then((all) => all.some((name) => names.some((valid) => covers(valid, name)))),
+    dns.namesOf(address, abort.signal).then((all) => all.some((name) => names.some((valid) => matchName(valid, name)))),
     ...names
       .filter((name) => !name.startsWith('*.'))
       .map((name) => dns.addressesOf(name, abort.signal).then((all) => all.includes(address))),
@@ -60,5 +60,5 @@ export async function checkRemoteAddress(
   }
 }
 
-const covers = (valid: string, name: string): boolean =>
-  valid.startsWith('*.') ? name.endsWith(valid.slice(1)) : name === valid;
+const matchName = (pattern: string, name: string): boolean =>
+  pattern.startsWith('*.') ? name.endsWith(pattern.slice(1)) : name === pattern;

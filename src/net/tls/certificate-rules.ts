@@ -1,4 +1,4 @@
-/** Decides whether the certificates of the other side of a connection are accepted. The errors are etcd's. */
+/** Verifies a TLS peer's certificate chain, with etcd's error messages. */
 import type { Bytes } from '../../base/bytes.js';
 import { errorText } from '../../base/error-text.js';
 import { quote } from '../../base/text/go-text.js';
@@ -63,9 +63,9 @@ export function checkChain(chain: Chain, { trusted, host, isAllowed, revocations
 
 /** Returns a predicate for the allowed common names or hosts. Throws etcd's error if both lists are set. */
 export function allowListOf({ allowedCommonNames: names = [], allowedHosts: hosts = [] }: TlsSettings) {
-  const shown = (texts: readonly string[]) => `[${texts.map(quote).join(' ')}]`;
+  const formatList = (texts: readonly string[]) => `[${texts.map(quote).join(' ')}]`;
   if (names.length > 0 && hosts.length > 0) {
-    const details = `cns=${shown(names)}, hostnames=${shown(hosts)}`;
+    const details = `cns=${formatList(names)}, hostnames=${formatList(hosts)}`;
     throw new Error(`AllowedCNs and AllowedHostnames are mutually exclusive (${details})`);
   }
   return (certificate: Certificate): boolean => {
@@ -90,8 +90,8 @@ export class Revocations {
   /**
    * Checks all certificates that a client has sent. Returns etcd's error, or undefined.
    *
-   * As in etcd, a serial number matches whoever has issued it. But OpenSSL also sends CAs from its CA file, and their
-   * numbers often equal a leaf's. So a trusted CA is revoked only by the CA above it, and a root never is.
+   * As in etcd, serial numbers match regardless of issuer. But OpenSSL also sends CAs from its CA file, whose serials
+   * often collide with a leaf's. So only its own issuer can revoke a trusted CA, and a root is never revoked.
    */
   check(certificates: readonly Certificate[], trusted: CertificatePool): string | undefined {
     const serials = this.#serials?.value;

@@ -25,7 +25,7 @@ export interface CertificateOptions {
 }
 
 export class KeyedCertificate {
-  /** In PEM, like `key`. */
+  /** The certificate and its private key, in PEM. */
   readonly cert: string;
   readonly key: string;
   readonly #privateKey: KeyObject;
@@ -96,7 +96,7 @@ const sequence = (...parts: readonly Bytes[]): Bytes => der(tag.sequence, ...par
 const integer = (bytes: readonly number[]): Bytes => der(tag.integer, Uint8Array.from(bytes));
 const bitString = (bytes: Bytes, unusedBits = 0): Bytes => der(tag.bitString, Uint8Array.of(unusedBits), bytes);
 
-/** Encodes `2.5.4.3`. The first two numbers share a byte, and the others are written in groups of seven bits. */
+/** Encodes an OID such as `2.5.4.3`. The first two arcs share a byte, and the others are in base 128. */
 function objectId(dotted: string): Bytes {
   const [first = 0, second = 0, ...others] = dotted.split('.').map(Number);
   const bytes = [first * 40 + second];
@@ -110,7 +110,7 @@ function objectId(dotted: string): Bytes {
 
 const ecdsaWithSha256 = sequence(objectId('1.2.840.10045.4.3.2'));
 
-/** Years from 2050 on are written with four digits. Source: RFC 5280, section 4.1.2.5. */
+/** Encodes a date as UTCTime, or from 2050 on as GeneralizedTime. Source: RFC 5280, section 4.1.2.5. */
 function time(date: Date): Bytes {
   const digits = date.toISOString().replace(/\.\d+|[-:T]/g, '');
   return date.getUTCFullYear() < 2050
@@ -138,7 +138,7 @@ const extensionId = {
 } as const;
 const purposes = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2' } as const;
 const derTrue = der(tag.boolean, Uint8Array.of(0xff));
-/** Bits are in the order of RFC 5280, section 4.2.1.3. */
+/** Key usage bit strings. Source: RFC 5280, section 4.2.1.3. */
 const usage = { signature: bitString(Uint8Array.of(0x80), 7), signatureAndIssuing: bitString(Uint8Array.of(0x86), 1) };
 
 function extensionsOf(options: CertificateOptions, keyId: Bytes, issuerKeyId: Bytes): readonly Bytes[] {

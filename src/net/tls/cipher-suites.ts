@@ -1,12 +1,12 @@
 /**
- * Cipher suites by the names that Go uses, and therefore `--cipher-suites`, with OpenSSL's names for them.
+ * Maps Go's cipher suite names, which `--cipher-suites` takes, to OpenSSL's.
  *
  * They apply to TLS 1.2. As in Go, all suites of TLS 1.3 are always offered.
  */
 import { quote } from '../../base/text/go-text.js';
 import type { TlsSettings } from './tls-settings.js';
 
-/** OpenSSL has no RC4 and no 3DES any more. Go still knows their names, so they are accepted, but never offered. */
+/** Marks RC4 and 3DES suites, which OpenSSL has dropped. Their names are accepted, as in Go, but never offered. */
 const unsupported = '';
 
 const tls13Suites = ['TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256'] as const;
@@ -60,7 +60,7 @@ export function openSslCiphers(names: readonly string[]): string {
 
 const http2Suites = ['TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256', 'TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256'] as const;
 
-/** HTTP/2 forbids most suites of TLS 1.2 and requires one. Without it, some clients could not connect. */
+/** Throws unless a TLS 1.2 suite that HTTP/2 requires is enabled, because some clients could not connect. */
 export function checkHttp2Ciphers({ cipherSuites = [], minVersion }: TlsSettings): void {
   const isValid = cipherSuites.length === 0 || http2Suites.some((name) => cipherSuites.includes(name));
   if (isValid || minVersion === 'TLSv1.3') return;

@@ -14,7 +14,7 @@ import { checkRemoteAddress } from './certificate-hosts.js';
 import { allowListOf, type CertificateRules, checkChain, Revocations, type VerifyResult } from './certificate-rules.js';
 import { presentedChains } from './presented-chain.js';
 import { reloadingContext, type TlsContext } from './secure-context.js';
-import { forgetSecret, noteSecret, rawSocketOf, sendAlert } from './tls-alert.js';
+import { forgetSecret, rawSocketOf, recordSecret, sendAlert } from './tls-alert.js';
 import { type TlsError, tlsErrorText } from './tls-errors.js';
 import { requiresCertificates, type TlsSettings } from './tls-settings.js';
 import type { UnreadableFiles } from './tls-warnings.js';
@@ -81,15 +81,15 @@ export class Handshakes {
     // This server never listens. `begin` passes it the connections.
     this.#server = createServer({
       requestCert,
-      // `#secured` verifies certificates, by Go's rules instead of OpenSSL's.
+      // `#onSecureConnection` verifies certificates, by Go's rules instead of OpenSSL's.
       rejectUnauthorized: false,
       handshakeTimeout: timeoutMs,
       ALPNCallback: ({ protocols }) => events.protocols().find((protocol) => protocols.includes(protocol)),
     });
     requirePrivateInterfaces(this.#server);
-    this.#server.on('secureConnection', (socket) => void this.#secured(socket));
-    if (requestCert) this.#server.on('keylog', (line, socket) => noteSecret(socket, 'server', line));
-    this.#server.on('tlsClientError', (error, socket) => this.#failed(error, socket));
+    this.#server.on('secureConnection', (socket) => void this.#onSecureConnection(socket));
+    if (requestCert) this.#server.on('keylog', (line, socket) => recordSecret(socket, 'server', line));
+    this.#server.on('tlsClientError', (error, socket) => this.#onClientError(error, socket));
   }
 
   get size(): number {
@@ -101,20 +101,20 @@ export class Handshakes {
     this.#inProgress.add(socket);
     socket.on('error', () => socket.destroy());
     this.#waiting.push(socket);
-    if (!this.#isStarting) this.#startSome(performance.now());
+    if (!this.#isStarting) this.#startWaiting(performance.now());
   }
 
   /** Starts the waiting handshakes, in this turn and in the following ones. */
-  #startSome(startedMs: number): void {
+  #startWaiting(startedMs: number): void {
     const socket = this.#waiting.shift();
     this.#isStarting = socket !== undefined;
     if (socket === undefined) return;
     if (socket.destroyed) this.#inProgress.delete(socket);
     else this.#start(socket);
-    // Node processes the first message in the next tick, before this callback.
+    // Node handles the ClientHello in the next tick, before this callback, so the elapsed time includes it.
     process.nextTick(() => {
-      if (performance.now() - startedMs < startMsMax) this.#startSome(startedMs);
-      else setImmediate(() => this.#startSome(performance.now()));
+      if (performance.now() - startedMs < startMsMax) this.#startWaiting(startedMs);
+      else setImmediate(() => this.#startWaiting(performance.now()));
     });
   }
 
@@ -128,13 +128,13 @@ export class Handshakes {
    * Verifies the client after the handshake, which proved only that it holds its certificate's key. Nothing reads from
    * the socket until it is passed to `secured`.
    */
-  async #secured(socket: TLSSocket): Promise<void> {
+  async #onSecureConnection(socket: TLSSocket): Promise<void> {
     const raw = rawSocketOf(socket);
-    const lost = () => {
+    const onDisconnect = () => {
       this.#inProgress.delete(raw);
       socket.destroy();
     };
-    socket.on('error', lost).on('close', lost);
+    socket.on('error', onDisconnect).on('close', onDisconnect);
     const result = this.#requiresCertificates ? this.#verifyPeer(socket) : undefined;
     const { leaf } = result ?? {};
     // Reject before any `await`, because the TLS alert must be sent synchronously. As in etcd, an address mismatch gets
@@ -143,7 +143,7 @@ export class Handshakes {
     if (!this.#inProgress.delete(raw)) return void socket.destroy();
     if (error !== undefined)
       return this.#reject(socket, { error, ...(leaf && { certificate: new X509Certificate(leaf.raw) }) });
-    socket.off('error', lost).off('close', lost);
+    socket.off('error', onDisconnect).off('close', onDisconnect);
     if (leaf !== undefined && this.#usesCommonName) setCommonName(socket, leaf.subject.commonName);
     this.#events.secured(socket);
   }
@@ -161,7 +161,7 @@ export class Handshakes {
     return checkRemoteAddress(new X509Certificate(certificate), remoteAddress.replace(/^::ffff:/, ''));
   }
 
-  #failed(error: TlsError, socket: TLSSocket): void {
+  #onClientError(error: TlsError, socket: TLSSocket): void {
     if (!this.#inProgress.delete(rawSocketOf(socket))) return;
     this.#reject(socket, { error: tlsErrorText(error) });
   }
@@ -179,9 +179,9 @@ export class Handshakes {
   }
 }
 
-/** Without these two of Node's private properties, every handshake would fail or be dropped, and nothing would say why. */
+/** Throws if Node lacks two private properties that we use. Without them, every handshake would fail silently. */
 function requirePrivateInterfaces(server: Server): void {
-  // Other runtimes set them up differently, so the probe says nothing about them.
+  // Skip Bun and Deno, which initialize these properties differently.
   if ('bun' in process.versions || 'deno' in process.versions) return;
   const probe = new TLSSocket(new Socket());
   const hasParent = rawSocketOf(probe) !== probe;

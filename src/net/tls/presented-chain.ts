@@ -4,13 +4,12 @@
  * Only `getPeerX509Certificate` returns all of them, but in older versions of Node it leaks the memory of all but the
  * first. `getPeerCertificate` does not leak, but returns only those that OpenSSL identifies as the leaf's issuers. On
  * those versions, the complete list is therefore read once per leaf certificate, and rejected connections may leak only
- * a fixed amount. Beyond that amount, a new certificate is accepted only if the issuers that OpenSSL has found are
- * enough.
+ * a fixed amount. Once that budget is spent, a new certificate is accepted only if its partial chain verifies.
  */
 import { createHash } from 'node:crypto';
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
 
-/** In DER, the leaf first. */
+/** DER certificates, leaf first. */
 export type Chain = readonly Buffer[];
 
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
@@ -35,12 +34,12 @@ export class PresentedChains {
   /** Runs `verifyPeer` on the socket's chain. Call it once per socket, because Node returns the chain only once. */
   verify<Result extends { readonly ok: boolean }>(socket: TLSSocket, verifyPeer: (chain: Chain) => Result): Result {
     if (!this.leaks) return verifyPeer(orEmpty(() => completeChain(socket)));
-    const linked = orEmpty(() => linkedChain(socket.getPeerCertificate(true)));
-    // The hash must cover the leaf, or one peer would be checked against the certificates of another.
-    if (linked.length === 0) return verifyPeer(linked);
-    const id = createHash('sha256').update(Buffer.concat(linked)).digest('base64');
+    const partial = orEmpty(() => partialChain(socket.getPeerCertificate(true)));
+    // Bypass the cache if there is no leaf. All such peers would share one key, and get each other's chains.
+    if (partial.length === 0) return verifyPeer(partial);
+    const id = createHash('sha256').update(Buffer.concat(partial)).digest('base64');
     const cached = this.#cache.get(id);
-    const tentative = verifyPeer(cached ?? linked);
+    const tentative = verifyPeer(cached ?? partial);
     if (cached !== undefined && tentative.ok) this.#addToCache(id, cached);
     if (tentative.ok ? cached !== undefined : this.#leakBudgetBytes <= 0) return tentative;
     const complete = orEmpty(() => completeChain(socket));
@@ -78,7 +77,7 @@ function completeChain(socket: TLSSocket): Chain {
 }
 
 /** Flattens the result of `getPeerCertificate(true)`. The chain may end with trusted CAs that the peer did not send. */
-export function linkedChain(leaf: DetailedPeerCertificate): Chain {
+export function partialChain(leaf: DetailedPeerCertificate): Chain {
   const chain = new Set<DetailedPeerCertificate>();
   for (let each = leaf; each?.raw !== undefined && !chain.has(each); each = each.issuerCertificate) chain.add(each);
   return [...chain].map(({ raw }) => raw);

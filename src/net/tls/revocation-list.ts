@@ -15,13 +15,13 @@ interface Element {
   readonly content: Bytes;
 }
 
-/** Serial numbers in upper-case hex, each with the issuers whose lists name it. An issuer is a `Name.id` without its header. */
+/** Maps each revoked serial, in upper-case hex, to its CRL issuers. An issuer is a `Name.id` without the DER header. */
 export type RevokedSerials = ReadonlyMap<string, readonly string[]>;
 
-/** Accepts DER, and unlike etcd also PEM. */
+/** Parses a CRL file in DER or, unlike etcd, in PEM. */
 export function revokedSerials(file: Bytes): RevokedSerials {
   const serials = new Map<string, string[]>();
-  for (const { issuer, entries } of listsIn(file).map(partsOf)) {
+  for (const { issuer, entries } of crlsIn(file).map(parseCrl)) {
     for (const { content } of entries) {
       const [serial] = elementsOf(content);
       if (serial?.tag !== tag.integer) throw new Error(malformed);
@@ -35,7 +35,7 @@ export function revokedSerials(file: Bytes): RevokedSerials {
 /** Normalizes a serial number by removing leading zeros. */
 export const serialText = (hex: string): string => hex.replace(/^0+/, '').toUpperCase();
 
-function listsIn(file: Bytes): readonly Bytes[] {
+function crlsIn(file: Bytes): readonly Bytes[] {
   if (file[0] === tag.sequence) return [file];
   const { blocks: all, isComplete } = readPem(file);
   const blocks = all.filter(({ label }) => label === 'X509 CRL');
@@ -43,8 +43,8 @@ function listsIn(file: Bytes): readonly Bytes[] {
   return blocks.map(({ bytes }) => plainBytes(bytes));
 }
 
-/** The issuer follows the algorithm. The entries are the sequence that follows the dates, if there is one. */
-function partsOf(list: Bytes): { issuer: string; entries: readonly Element[] } {
+/** Extracts the issuer, which follows the algorithm, and the optional entry list, which follows the dates. */
+function parseCrl(list: Bytes): { issuer: string; entries: readonly Element[] } {
   const [outer] = elementsOf(list);
   const [toBeSigned] = elementsOf(outer?.content ?? list);
   const parts = elementsOf(toBeSigned?.content ?? list);
@@ -60,11 +60,11 @@ function partsOf(list: Bytes): { issuer: string; entries: readonly Element[] } {
 function elementsOf(bytes: Bytes): readonly Element[] {
   const elements: Element[] = [];
   for (let at = 0; at < bytes.length; ) {
-    const [type = 0, short = 0] = bytes.subarray(at, at + 2);
-    const lengthBytes = short < 0x80 ? 0 : short & 0x7f;
+    const [type = 0, firstLengthByte = 0] = bytes.subarray(at, at + 2);
+    const lengthBytes = firstLengthByte < 0x80 ? 0 : firstLengthByte & 0x7f;
     const start = at + 2 + lengthBytes;
     const length = bytes.subarray(at + 2, start).reduce((sum, byte) => sum * 256 + byte, 0);
-    const end = start + (lengthBytes === 0 ? short : length);
+    const end = start + (lengthBytes === 0 ? firstLengthByte : length);
     if (end > bytes.length) throw new Error(malformed);
     elements.push({ tag: type, content: bytes.subarray(start, end) });
     at = end;

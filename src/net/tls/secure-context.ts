@@ -26,12 +26,12 @@ export interface TlsContext {
 }
 
 /**
- * Sessions cannot be resumed: there are no tickets, and we store no sessions. A resumed session would skip the checks of
- * a certificate that has expired or been revoked in the meantime.
+ * Disables session resumption: no tickets, and no session cache. A resumed session would skip the checks of a
+ * certificate that has expired or been revoked in the meantime.
  */
 const secureOptions = () => constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION;
 
-/** Throws on invalid settings or files. A failed reload calls `onError`, and keeps the previous context. */
+/** Loads a context, and throws if it is invalid. A failed reload calls `onError`, and keeps the previous context. */
 export function reloadingContext(
   tls: TlsSettings,
   { cert, key, ca, verifies }: ContextFiles,
@@ -39,7 +39,7 @@ export function reloadingContext(
 ): FileBacked<TlsContext> {
   checkPairs(tls);
   const { cipherSuites = [], minVersion = 'TLSv1.2', maxVersion = 'TLSv1.3' } = tls;
-  const versions = { ciphers: withSecurityLevel(openSslCiphers(cipherSuites)), minVersion, maxVersion };
+  const protocolOptions = { ciphers: withSecurityLevel(openSslCiphers(cipherSuites)), minVersion, maxVersion };
   const usesSystem = verifies && ca === undefined;
   const named = (file: FileOrContent | undefined, content: Uint8Array) => ({
     name: pathOf(file) ?? 'the given text',
@@ -48,15 +48,15 @@ export function reloadingContext(
   return new FileBacked(
     [cert, key, usesSystem ? systemBundle() : ca],
     ([certificate, privateKey, bundle]) => {
-      const own = certificate && privateKey && readKeyPair(named(cert, certificate), named(key, privateKey));
+      const keyPair = certificate && privateKey && readKeyPair(named(cert, certificate), named(key, privateKey));
       const cas = usesSystem ? systemCas(bundle) : bundle ? readCas(named(ca, bundle)) : [];
       const trusted = new CertificatePool(cas);
       try {
         const secureContext = createSecureContext({
-          ...(own && { key: own.key, cert: withRoot(own.cert, trusted) }),
-          ...versions,
+          ...(keyPair && { key: keyPair.key, cert: withRoot(keyPair.cert, trusted) }),
+          ...protocolOptions,
           // OpenSSL advertises these CAs to clients and completes our own chain with them. We verify peers ourselves.
-          ca: withoutLoops(cas).map(({ raw }) => writePem({ label: 'CERTIFICATE', bytes: raw })),
+          ca: withoutCycles(cas).map(({ raw }) => writePem({ label: 'CERTIFICATE', bytes: raw })),
           secureOptions: secureOptions(),
           honorCipherOrder: true,
           allowPartialTrustChain: true,
@@ -71,9 +71,9 @@ export function reloadingContext(
 }
 
 /**
- * Appends the root CA that has issued a lone certificate. OpenSSL would send that CA anyway, but it would search for it
- * and verify our own certificate in every handshake. Other chains are left to OpenSSL, which chooses among several
- * issuers by the current time.
+ * Appends the issuing root CA to a certificate without intermediates. OpenSSL would send that CA anyway, but it would
+ * search for it and verify our own certificate in every handshake. Other chains are left to OpenSSL, which chooses
+ * among several issuers by the current time.
  */
 export function withRoot(cert: string, trusted: CertificatePool): string {
   if (readPem(Buffer.from(cert)).blocks.length > 1) return cert;
@@ -94,8 +94,8 @@ function withSecurityLevel(ciphers: string): string {
   return /(^|:)(?!TLS_)/.test(ciphers) ? `${ciphers}:@SECLEVEL=1` : ciphers;
 }
 
-/** Leaves out CAs that have signed each other, because `getPeerCertificate` would follow them forever. */
-function withoutLoops(cas: readonly Certificate[]): readonly Certificate[] {
+/** Removes CAs that cross-sign in a cycle, because `getPeerCertificate` would follow them forever. */
+function withoutCycles(cas: readonly Certificate[]): readonly Certificate[] {
   // Check signatures only for CAs that another CA in the list could have issued. Most are plain roots.
   const signed = new Map(
     cas
@@ -107,18 +107,18 @@ function withoutLoops(cas: readonly Certificate[]): readonly Certificate[] {
     if (start === undefined || start.checkIssued(start)) return true;
     const issuersOf = (child: X509Certificate) =>
       [...signed.values()].filter((each) => each !== child && child.checkIssued(each));
-    const above = new Set(issuersOf(start));
-    for (const each of above) for (const issuer of issuersOf(each)) above.add(issuer);
-    return !above.has(start);
+    const ancestors = new Set(issuersOf(start));
+    for (const each of ancestors) for (const issuer of issuersOf(each)) ancestors.add(issuer);
+    return !ancestors.has(start);
   });
 }
 
 /** Checks that certificates and keys are given in pairs, with etcd's error messages. */
 function checkPairs({ cert, key, clientCert, clientKey }: TlsSettings): void {
-  const shown = (file: FileOrContent | undefined) => (file === undefined ? '' : (pathOf(file) ?? 'given as text'));
+  const describe = (file: FileOrContent | undefined) => (file === undefined ? '' : (pathOf(file) ?? 'given as text'));
   if ((cert === undefined) !== (key === undefined))
-    throw new Error(`KeyFile and CertFile must both be present[key: ${shown(key)}, cert: ${shown(cert)}]`);
+    throw new Error(`KeyFile and CertFile must both be present[key: ${describe(key)}, cert: ${describe(cert)}]`);
   if ((clientCert === undefined) === (clientKey === undefined)) return;
-  const details = `key: ${shown(clientKey)}, cert: ${shown(clientCert)}]`;
+  const details = `key: ${describe(clientKey)}, cert: ${describe(clientCert)}]`;
   throw new Error(`ClientKeyFile and ClientCertFile must both be present or both absent: ${details}`);
 }

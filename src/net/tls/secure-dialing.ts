@@ -4,14 +4,14 @@ import type { DetailedPeerCertificate } from 'node:tls';
 import type { Logger } from '../../base/logger.js';
 import type { FileBacked } from '../file-backed.js';
 import { allowListOf, type CertificateRules, checkChain } from './certificate-rules.js';
-import { linkedChain, presentedChains } from './presented-chain.js';
+import { partialChain, presentedChains } from './presented-chain.js';
 import { reloadingContext, type TlsContext } from './secure-context.js';
 import type { SecureOptions } from './secure-socket.js';
 import { hasCertificate, type TlsSettings } from './tls-settings.js';
 import { logReloadFailure } from './tls-warnings.js';
 
 export class SecureDialing {
-  /** Options for every connection, secure or not. */
+  /** The source address, as socket options. It applies to plaintext connections too. */
   readonly from: { readonly localAddress?: string };
   readonly #tls: TlsSettings;
   readonly #log: Logger;
@@ -38,12 +38,12 @@ export class SecureDialing {
     if (this.#tls.ca === undefined) this.#domain = domain;
   }
 
-  /** Options for `connectSecurely`. */
+  /** Returns the `connectSecurely` options for a connection to `serverName`. */
   to(serverName: string): SecureOptions {
     this.#context ??= this.#loadContext();
     const { secureContext, trusted } = this.#context.value;
     const host = this.#domain ?? serverName;
-    // The name to ask for (SNI) must not be an address.
+    // SNI does not allow IP addresses.
     const options = { secureContext, servername: isIP(host) === 0 ? host : '' };
     if (this.#tls.isSelfSigned === true) return { ...options, rejectUnauthorized: false };
     const rules = { trusted, host, isAllowed: this.#isAllowed };
@@ -53,7 +53,7 @@ export class SecureDialing {
       // Node's own `connect` ignores `verifyPeer`. In that case, a certificate must pass OpenSSL's rules and then ours.
       rejectUnauthorized: true,
       checkServerIdentity: (_, leaf) => {
-        const result = checkChain(linkedChain(leaf as DetailedPeerCertificate), rules);
+        const result = checkChain(partialChain(leaf as DetailedPeerCertificate), rules);
         return result.ok ? undefined : new Error(result.error);
       },
     };

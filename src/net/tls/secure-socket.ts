@@ -6,7 +6,7 @@
  */
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import type { VerifyResult } from './certificate-rules.js';
-import { forgetSecret, noteSecret, sendAlert } from './tls-alert.js';
+import { forgetSecret, recordSecret, sendAlert } from './tls-alert.js';
 
 export interface SecureOptions extends ConnectionOptions {
   /** Verifies the server at the end of the handshake. Without it, Node's own rules apply. */
@@ -28,10 +28,9 @@ export function connectSecurely({ verifyPeer, ...options }: SecureOptions): TLSS
     return result.ok ? undefined : new Error(result.error);
   };
   const socket = connect({ ...options, session: undefined, rejectUnauthorized: true, checkServerIdentity: verify });
-  socket.on('keylog', (line) => noteSecret(socket, 'client', line));
-  // Override the internal method from which Node gets OpenSSL's result, because there is no public API. If the event,
-  // the handle or the method goes away, a certificate has to pass OpenSSL's rules, and then ours in
-  // `checkServerIdentity`.
+  socket.on('keylog', (line) => recordSecret(socket, 'client', line));
+  // Override the internal method from which Node gets OpenSSL's result, because there is no public API. If Node changes
+  // these internals, this fails safe: both OpenSSL's rules and `checkServerIdentity` apply.
   socket.prependOnceListener('secure', () => {
     const error = verify();
     Reflect.set(Object(Reflect.get(socket, '_handle')), 'verifyError', () => error);

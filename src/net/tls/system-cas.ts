@@ -1,11 +1,11 @@
-/** The CAs that this system trusts, which apply where no file with CAs is configured. */
+/** The system's trusted CAs, used when no CA file is configured. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import tls from 'node:tls';
 import { type Certificate, parseCertificate } from './x509/parse.js';
 import { readPem } from './x509/pem.js';
 
-/** Source: Go's `crypto/x509`. Distributions keep the files in different places. */
+/** CA bundle paths of the various distributions. Source: Go's `crypto/x509`. */
 const bundles = [
   '/etc/ssl/certs/ca-certificates.crt',
   '/etc/pki/tls/certs/ca-bundle.crt',
@@ -16,22 +16,22 @@ const bundles = [
 ];
 const folders = ['/etc/ssl/certs', '/etc/pki/tls/certs'];
 
-/** Returns the path of the system's file in PEM, or undefined if it has none. */
+/** Returns the path of the system's CA bundle, or undefined if it has none. */
 export function systemBundle(): string | undefined {
   return process.env.SSL_CERT_FILE || bundles.find((path) => existsSync(path));
 }
 
 /**
- * Returns the certificates in `bundle`, the content of that file, and in the system's folders. As in Go, what cannot be
- * read is skipped. If the system has no file and no folder is named, Node's own list applies.
+ * Returns the CAs in the system's `bundle` and certificate directories. As in Go, unreadable ones are skipped. Without
+ * a bundle or `SSL_CERT_DIR`, Node's built-in list is used.
  */
 export function systemCas(bundle: Uint8Array | undefined): readonly Certificate[] {
-  const named = process.env.SSL_CERT_DIR;
-  const paths = (named ? named.split(delimiter) : folders).flatMap(pathsIn);
-  const files = [...(bundle === undefined ? (named ? [] : nodeCas()) : [bundle]), ...paths.flatMap(contentOf)];
+  const certDirs = process.env.SSL_CERT_DIR;
+  const paths = (certDirs ? certDirs.split(delimiter) : folders).flatMap(pathsIn);
+  const files = [...(bundle === undefined ? (certDirs ? [] : nodeCas()) : [bundle]), ...paths.flatMap(contentOf)];
   const blocks = files.flatMap((file) => readPem(file).blocks).filter(({ label }) => label === 'CERTIFICATE');
   const distinct = new Map(blocks.map(({ bytes }) => [bytes.toString('latin1'), bytes]));
-  return [...distinct.values()].flatMap((bytes) => orNone(() => [parseCertificate(bytes)]));
+  return [...distinct.values()].flatMap((bytes) => orEmpty(() => [parseCertificate(bytes)]));
 }
 
 function nodeCas(): readonly Uint8Array[] {
@@ -40,10 +40,10 @@ function nodeCas(): readonly Uint8Array[] {
   return [Buffer.from(listed.join('\n')), ...contentOf(process.env.NODE_EXTRA_CA_CERTS ?? '')];
 }
 
-const pathsIn = (folder: string) => orNone(() => readdirSync(folder).map((name) => join(folder, name)));
-const contentOf = (path: string) => orNone(() => [readFileSync(path)]);
+const pathsIn = (folder: string) => orEmpty(() => readdirSync(folder).map((name) => join(folder, name)));
+const contentOf = (path: string) => orEmpty(() => [readFileSync(path)]);
 
-function orNone<T>(read: () => readonly T[]): readonly T[] {
+function orEmpty<T>(read: () => readonly T[]): readonly T[] {
   try {
     return read();
   } catch {

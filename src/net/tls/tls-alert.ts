@@ -13,7 +13,7 @@ import { writeSync } from 'node:fs';
 import { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 
-const descriptions = {
+const alertCodes = {
   handshakeFailure: 40,
   badCertificate: 42,
   unsupportedCertificate: 43,
@@ -23,37 +23,37 @@ const descriptions = {
   certificateRequired: 116,
 } as const;
 
-export type Alert = keyof typeof descriptions;
+export type Alert = keyof typeof alertCodes;
 export type Side = 'server' | 'client';
 
 /** The traffic secret that encrypts each side's alert. A server has already sent `Finished`, but a client has not. */
 const secretLabels = { server: 'SERVER_TRAFFIC_SECRET_0', client: 'CLIENT_HANDSHAKE_TRAFFIC_SECRET' } as const;
 const secrets = new WeakMap<TLSSocket, Buffer>();
 
-/** Call this with each `keylog` event. */
-export function noteSecret(socket: TLSSocket, side: Side, line: Buffer): void {
+/** Saves the traffic secret that `sendAlert` needs. Call it for each `keylog` event. */
+export function recordSecret(socket: TLSSocket, side: Side, line: Buffer): void {
   const [label, , secret = ''] = line.toString().trim().split(' ');
   if (label === secretLabels[side]) secrets.set(socket, Buffer.from(secret, 'hex'));
 }
 
-/** Call this once the certificate is accepted. */
+/** Drops the saved secret. Call it once verification is done. */
 export function forgetSecret(socket: TLSSocket): void {
   secrets.delete(socket);
 }
 
-/** Call this only within the event that ends the handshake, and destroy the socket before that event returns. */
+/** Sends a fatal alert. Call it only in the handshake's final event handler, and destroy the socket there too. */
 export function sendAlert(socket: TLSSocket, side: Side, alert: Alert): void {
   const secret = secrets.get(socket);
   const suite = suites[socket.getCipher().standardName];
-  if (secret !== undefined && suite !== undefined) writeRaw(socket, encrypted(alert, secret, suite));
+  if (secret !== undefined && suite !== undefined) writeRaw(socket, encryptAlert(alert, secret, suite));
   // In TLS 1.2, the server's records are still unencrypted at this point. The client's are not, so it sends no alert.
   else if (side === 'server' && socket.getProtocol() === 'TLSv1.2') {
-    const description = descriptions[alert === 'certificateRequired' ? 'handshakeFailure' : alert];
+    const description = alertCodes[alert === 'certificateRequired' ? 'handshakeFailure' : alert];
     writeRaw(socket, Buffer.of(recordType.alert, 3, 3, 0, 2, fatal, description));
   }
 }
 
-const recordType = { alert: 21, encrypted: 23 } as const;
+const recordType = { alert: 21, encryptAlert: 23 } as const;
 const fatal = 2;
 const tagBytes = 16;
 
@@ -69,17 +69,17 @@ const suites: Readonly<Record<string, Suite>> = {
   TLS_CHACHA20_POLY1305_SHA256: { cipher: 'chacha20-poly1305', keyBytes: 32, hash: 'sha256' },
 };
 
-function encrypted(alert: Alert, secret: Buffer, { cipher, keyBytes, hash }: Suite): Buffer {
-  const derived = (name: string, length: number) => {
+function encryptAlert(alert: Alert, secret: Buffer, { cipher, keyBytes, hash }: Suite): Buffer {
+  const derive = (name: string, length: number) => {
     const label = Buffer.from(`tls13 ${name}`);
     const info = Buffer.of(0, length, label.length, ...label, 0, 1);
     return createHmac(hash, secret).update(info).digest().subarray(0, length);
   };
-  const content = Buffer.of(fatal, descriptions[alert], recordType.alert);
-  const head = Buffer.of(recordType.encrypted, 3, 3, 0, content.length + tagBytes);
-  const sealing = createCipheriv(cipher, derived('key', keyBytes), derived('iv', 12)) as CipherGCM;
-  sealing.setAAD(head);
-  return Buffer.concat([head, sealing.update(content), sealing.final(), sealing.getAuthTag()]);
+  const content = Buffer.of(fatal, alertCodes[alert], recordType.alert);
+  const head = Buffer.of(recordType.encryptAlert, 3, 3, 0, content.length + tagBytes);
+  const aead = createCipheriv(cipher, derive('key', keyBytes), derive('iv', 12)) as CipherGCM;
+  aead.setAAD(head);
+  return Buffer.concat([head, aead.update(content), aead.final(), aead.getAuthTag()]);
 }
 
 function writeRaw(socket: TLSSocket, record: Buffer): void {

@@ -6,7 +6,7 @@ import { Agent, get } from 'node:https';
 import type { Readable } from 'node:stream';
 import { test } from 'node:test';
 import { bodiless } from '../../http/exchange.js';
-import { plainHandler } from '../../http/http2.js';
+import { nonGrpcHandler } from '../../http/http2.js';
 import { createGrpcServer } from '../../wire/grpc/server.js';
 import { ConnectionLimiter } from '../connection-limiter.js';
 import { limits, listenerWith, ofServer, open, trusting } from '../fixtures/tls-files.js';
@@ -48,7 +48,7 @@ for (const [protocol, client] of Object.entries(clients))
     const buffers = new TlsBuffers(() => 0, dismissed.resolve);
     const listener = listenerWith({ connections: new ConnectionLimiter(() => 10, 0, dismissed.resolve, buffers) });
     const url = await open(listener, 'https', ofServer);
-    const grpc = createGrpcServer(new Map(), { plain: plainHandler(serve, limits) });
+    const grpc = createGrpcServer(new Map(), { nonGrpc: nonGrpcHandler(serve, limits) });
     listener.serve({ grpc, http1: new Http1Server(serve, limits) });
 
     const [first, second] = [client(url), client(url)];

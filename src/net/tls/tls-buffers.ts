@@ -4,9 +4,8 @@
  * Node passes encrypted bytes through a ring of buffers in each direction (`NodeBIO`). It allocates them as large as one
  * read or write, and keeps two of each ring until the connection closes. Smaller writes would slow large responses.
  *
- * So the buffers are counted. If `buffer-policy.ts` finds that they cost too much, connections are closed as at a
- * shutdown: their requests in flight are served first. A client that is still in use connects again, with small
- * buffers.
+ * This module tracks those buffers. If `buffer-policy.ts` finds that they use too much memory, connections are closed
+ * gracefully, after their requests in flight. Active clients reconnect, and start with small buffers.
  */
 import { performance } from 'node:perf_hooks';
 import type { Duplex } from 'node:stream';
@@ -20,13 +19,13 @@ import {
 
 /** The memory that an idle TLS connection takes after messages of a few kilobytes, as measured on Linux. */
 export const secureConnectionBytes = 96 * 1024;
-/** That basic cost covers reads and writes up to this size. */
+/** Reads and writes up to this size are included in `secureConnectionBytes`. */
 const smallBytesMax = 8192;
 const buffersPerRing = 2;
 const checkEveryMs = 50;
 /** A trim takes longer in a large process, so the pause after a check is at least this many times its duration. */
 const pauseFactor = 4;
-/** A connection that takes longer to close may never do so, and others must then make up for it. */
+/** A closing connection counts as freed memory for this long. After that it may be stuck, so others are evicted. */
 const closingMsMax = 1000;
 
 interface Holder extends BufferHolder {
@@ -43,7 +42,7 @@ export class TlsBuffers {
   readonly #nowMs: () => number;
   /** The connections that keep large buffers, in the order of their last large read or write. */
   readonly #holders = new Set<Holder>();
-  /** When each connection was told to close, for those that are still expected to. */
+  /** The eviction time of each connection that is still closing. */
   readonly #closing = new Map<Holder, number>();
   #retainedBytes = 0;
   #totalBytes = 0;
@@ -63,7 +62,7 @@ export class TlsBuffers {
     const record = (direction: keyof typeof largest, bytes: number) => {
       if (bytes <= smallBytesMax || socket.destroyed || holder.isClosing) return;
       largest[direction] = Math.max(largest[direction], bytes);
-      this.#count(holder, buffersPerRing * (largest.read + largest.write));
+      this.#setUsage(holder, buffersPerRing * (largest.read + largest.write));
     };
     const { push, _write: write, _writev: writev } = socket;
     let readBytes = raw.bytesRead;
@@ -87,14 +86,14 @@ export class TlsBuffers {
   }
 
   /** Closes the connections whose buffers cost too much. Call it if their budget may have shrunk. */
-  shed(): void {
+  evictExcess(): void {
     const startedMs = this.#nowMs();
     const excessBytes = this.#policy.excessBytes(this.#usage(), this.#closingBytes(startedMs));
     for (const holder of chooseToClose(this.#holders, excessBytes)) {
-      this.#forget(holder);
+      this.#untrack(holder);
       holder.isClosing = true;
       this.#closing.set(holder, startedMs);
-      // This may run within a read or a write of a connection.
+      // Defer the close, because this may run inside a socket read or write.
       queueMicrotask(holder.close);
       this.#onEvict();
     }
@@ -118,14 +117,14 @@ export class TlsBuffers {
     if (this.#timer !== undefined || !this.#policy.needsChecks(this.#usage())) return;
     const check = () => {
       this.#timer = undefined;
-      this.shed();
+      this.evictExcess();
     };
     this.#timer = setTimeout(check, Math.max(checkEveryMs, pauseMs)).unref();
   }
 
-  #count(holder: Holder, bytes: number): void {
+  #setUsage(holder: Holder, bytes: number): void {
     const addedBytes = bytes - holder.bytes;
-    this.#forget(holder);
+    this.#untrack(holder);
     holder.bytes = bytes;
     this.#holders.add(holder);
     this.#retainedBytes += bytes;
@@ -134,16 +133,16 @@ export class TlsBuffers {
 
   #grow(addedBytes: number): void {
     this.#totalBytes += addedBytes;
-    if (this.#policy.grow(this.#usage(), addedBytes)) this.shed();
+    if (this.#policy.recordGrowth(this.#usage(), addedBytes)) this.evictExcess();
     else this.#schedule();
   }
 
-  #forget(holder: Holder): void {
+  #untrack(holder: Holder): void {
     if (this.#holders.delete(holder)) this.#retainedBytes -= holder.bytes;
   }
 
   #release(holder: Holder): void {
-    this.#forget(holder);
+    this.#untrack(holder);
     this.#closing.delete(holder);
     this.#totalBytes -= secureConnectionBytes + holder.bytes;
     this.#schedule();

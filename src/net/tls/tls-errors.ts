@@ -40,14 +40,14 @@ const contextTexts: Readonly<Record<string, string>> = {
 /** Formats the error of an incoming handshake. */
 export function tlsErrorText(error: TlsError): string {
   const { code = '', reason, message, syscall } = error;
-  // Node reports this code also for a client that just disconnected, but then without a system call.
+  // Node also reports a plain disconnect as ECONNRESET, but without `syscall`.
   if (code === 'ECONNRESET') return syscall === undefined ? 'EOF' : errorText(error);
   return goTextOfCode(String(code)) ?? reason ?? message;
 }
 
 /** Formats the error of a connection that this member has opened. */
 export function dialErrorText(error: TlsError): string {
-  // The code of an aborted attempt, a `DOMException`, is a number.
+  // An aborted dial throws a `DOMException`, whose code is a number.
   const code = String(error.code);
   if (unknownCa.test(code)) return 'tls: failed to verify certificate: x509: certificate signed by unknown authority';
   return goTextOfCode(code) ?? errorText(error);

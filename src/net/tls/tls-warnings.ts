@@ -25,7 +25,7 @@ export interface UnreadableFiles {
 }
 
 export function tlsWarnings(log: Logger, traffic: 'client' | 'peer'): TlsWarnings {
-  const plain = traffic === 'client' ? 'http or unix' : 'HTTP';
+  const schemes = traffic === 'client' ? 'http or unix' : 'HTTP';
   const flag = traffic === 'client' ? '--client-cert-auth' : '--peer-client-cert-auth';
   return {
     rejected({ peer, serverName, certificate, error }) {
@@ -41,9 +41,9 @@ export function tlsWarnings(log: Logger, traffic: 'client' | 'peer'): TlsWarning
     ignored(url, tls) {
       const fields = { [`${traffic}-url`]: url };
       if (hasCertificate(tls))
-        log.warn(`scheme is ${plain} while key and cert files are present; ignoring key and cert files`, fields);
+        log.warn(`scheme is ${schemes} while key and cert files are present; ignoring key and cert files`, fields);
       if (tls.requestCert === true)
-        log.warn(`scheme is ${plain} while ${flag} is enabled; ignoring client cert auth for this URL`, fields);
+        log.warn(`scheme is ${schemes} while ${flag} is enabled; ignoring client cert auth for this URL`, fields);
     },
     unreadable: (files) => logReloadFailure(log, files),
   };

@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import { equalBytes, text, utf8 } from '../../base/bytes.js';
 import { UnaryClient } from '../../client/unary.js';
-import { plainHandler } from '../../http/http2.js';
+import { nonGrpcHandler } from '../../http/http2.js';
 import { createGrpcServer } from '../../wire/grpc/server.js';
 import type { Method } from '../../wire/grpc/service.js';
 import { frameType, preface } from '../../wire/http2/protocol.js';
@@ -53,7 +53,7 @@ const methods = new Map([
   ['/test/Repeat', repeat],
 ]);
 const serving = () => ({
-  grpc: createGrpcServer(methods, { plain: plainHandler(serve, limits) }),
+  grpc: createGrpcServer(methods, { nonGrpc: nonGrpcHandler(serve, limits) }),
   http1: new Http1Server(serve, limits),
 });
 

@@ -1,15 +1,15 @@
-/** Reference-counted state, shared by clients with the same token. */
+/** Keeps one state object per auth token, shared by that token's clients, and closes it once it is unused. */
 
 import type { Init, Method } from '../../base/message-table.js';
 import type { Caller, CallOptions, Stream, StreamEvents } from '../../client/caller.js';
 
-export interface Shared {
+export interface TokenState {
   readonly isUnused: boolean;
   tick(nowMs: number): void;
   close(): void;
 }
 
-export class ByToken<Value extends Shared> {
+export class PerTokenPool<Value extends TokenState> {
   readonly #caller: Caller;
   readonly #create: (caller: Caller, token: string) => Value;
   readonly #values = new Map<string, Value>();

@@ -23,11 +23,11 @@ import type { Mapping } from './mapping.js';
 import { extraWindowBytes } from './upstream.js';
 
 /** Holds responses until their status arrives, which is usually immediately. */
-const received = new Slab();
+const responseSlab = new Slab();
 /** The large response that each attempt is receiving, if a mapping needs it complete. */
-const incomplete = new WeakMap<ClientCall, Bytes>();
+const partialResponses = new WeakMap<ClientCall, Bytes>();
 /** Retries stop after this time. */
-const timeoutMs = 10_000;
+const retryTimeoutMs = 10_000;
 
 export interface Route {
   readonly kind: Method['kind'];
@@ -76,7 +76,7 @@ export class ForwardedCall extends RequestCall {
     if (this.isDone) return;
     this.finish();
     this.cancelAttempts();
-    if (!this.#hasResponded) this.dispatcher.gaveUp(this);
+    if (!this.#hasResponded) this.dispatcher.onAbandoned(this);
   }
 
   /** Called when the client resumes reading. */
@@ -103,10 +103,10 @@ export class ForwardedCall extends RequestCall {
   override message(call: ClientCall, bytes: Bytes, start: number, end: number): void {
     if (this.isDone) return;
     this.#selectWinner(call);
-    if (this.#isTooLong(end - start)) return;
+    if (this.#failIfTooLarge(end - start)) return;
     const { mapping, kind } = this.#route;
     const response =
-      mapping === undefined ? received.copy(bytes, start, end) : mapping.response(bytes.slice(start, end));
+      mapping === undefined ? responseSlab.copy(bytes, start, end) : mapping.response(bytes.slice(start, end));
     if (kind === 'unary') {
       this.dispatcher.received(this, response);
       this.#response = { bytes: response, source: call.connection.http2 };
@@ -123,7 +123,7 @@ export class ForwardedCall extends RequestCall {
     this.#selectWinner(call);
     if (!this.#isInMessage) {
       const lengthBytes = call.partBytesLeft + end - start;
-      if (this.#isTooLong(lengthBytes)) return;
+      if (this.#failIfTooLarge(lengthBytes)) return;
       if (!this.#hasResponded) call.connection.http2.grantOwed(call, extraWindowBytes);
       this.#client.beginMessage(lengthBytes);
       this.#hasResponded = true;
@@ -133,21 +133,21 @@ export class ForwardedCall extends RequestCall {
     this.#pauseIfBlocked();
   }
 
-  /** The connection could collect the parts too, but it would use its loans for that, and so delay large events. */
+  /** Reassembles a large response. Doing so in the connection would use up its window loans and delay large events. */
   #collect(call: ClientCall, part: Bytes): void {
-    let response = incomplete.get(call);
+    let response = partialResponses.get(call);
     if (response === undefined) {
       response = new Uint8Array(part.length + call.partBytesLeft);
-      incomplete.set(call, response);
+      partialResponses.set(call, response);
       if (!this.#hasResponded) call.connection.http2.grantOwed(call, extraWindowBytes);
     }
     response.set(part, response.length - call.partBytesLeft - part.length);
     if (call.partBytesLeft > 0) return;
-    incomplete.delete(call);
+    partialResponses.delete(call);
     this.message(call, response, 0, response.length);
   }
 
-  #isTooLong(length: number): boolean {
+  #failIfTooLarge(length: number): boolean {
     const max = this.#route.receivedBytesMax;
     if (length <= max) return false;
     const text = `grpc: received message larger than max (${length} vs. ${max})`;
@@ -173,9 +173,9 @@ export class ForwardedCall extends RequestCall {
 
   #attemptFailed(call: ClientCall, code: GrpcCode, text: string): void {
     const error = this.errorOf(code, text);
-    const failure = { code, text, isUntouched: call.isUnprocessed };
-    if (mayHaveApplied(failure)) this.dispatcher.gaveUp(this);
-    const hasTime = this.dispatcher.nowMs() - this.#startedMs < timeoutMs;
+    const failure = { code, text, isUnprocessed: call.isUnprocessed };
+    if (mayHaveApplied(failure)) this.dispatcher.onAbandoned(this);
+    const hasTime = this.dispatcher.nowMs() - this.#startedMs < retryTimeoutMs;
     if (this.#hasResponded || !hasTime) return this.fail(error);
     this.#response = undefined;
     this.dispatcher.failed(this, retryDecisionOf(this.settings.traits.path, this.request, failure), error);
@@ -186,7 +186,7 @@ export class ForwardedCall extends RequestCall {
   }
 
   protected override failed(error: EtcdError): void {
-    const { code, text } = this.#forClient(error);
+    const { code, text } = this.#clientErrorOf(error);
     this.#response = undefined;
     this.#settle();
     // The rest of the response is lost, so only the client can repeat the read.
@@ -196,8 +196,8 @@ export class ForwardedCall extends RequestCall {
     else this.#client.fail(code, text);
   }
 
-  /** No client retries a write after `Unavailable`, so Go's gets `DeadlineExceeded`, and ours "no leader". */
-  #forClient(error: EtcdError): ApiError {
+  /** Maps `Unavailable` on a write, which no client retries, to `DeadlineExceeded` (Go) or "no leader" (ours). */
+  #clientErrorOf(error: EtcdError): ApiError {
     if (!error.is('unreachable') || this.isStream || retryableMethods.has(this.settings.traits.path)) return error;
     return this.settings.needsLeader ? errors.noLeader : { code: grpcCode.deadlineExceeded, text: error.text };
   }

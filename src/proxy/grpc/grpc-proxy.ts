@@ -14,9 +14,9 @@ import type { Logger } from '../../base/logger.js';
 import { Counters } from '../../base/metrics/counters.js';
 import { Etcd } from '../../client/etcd.js';
 import type { Serve } from '../../http/exchange.js';
-import { plainHandler } from '../../http/http2.js';
+import { nonGrpcHandler } from '../../http/http2.js';
 import { Gateway } from '../../http/json/gateway.js';
-import { countMethods, grpcFamilies } from '../../http/metrics/grpc-metrics.js';
+import { createMethodCounters, grpcFamilies } from '../../http/metrics/grpc-metrics.js';
 import { type Rows, rowFamilies } from '../../http/metrics/metric-rows.js';
 import type { Family } from '../../http/metrics/metrics-text.js';
 import { type Routes, router } from '../../http/router.js';
@@ -32,7 +32,7 @@ import { Turn } from '../../net/turn.js';
 import { createGrpcServer, type GrpcServerOptions, grpcDefaults } from '../../wire/grpc/server.js';
 import type { SlowCall } from '../../wire/grpc/slow-calls.js';
 import type { RangeCache } from './cache/range-cache.js';
-import { pageRoutes } from './pages.js';
+import { httpRoutes } from './pages.js';
 import { Registration, type RegistrationOptions } from './registration.js';
 import { type ProxyServices, proxyServices, type ServiceOptions } from './services.js';
 import type { WatchStats } from './watch/watch-method.js';
@@ -66,8 +66,8 @@ export class GrpcProxy {
   readonly #registration: Registration | undefined;
   readonly #services: ProxyServices;
   readonly #gateway: Gateway;
-  readonly #clients: Listener;
-  readonly #scrapers: Listener;
+  readonly #clientListener: Listener;
+  readonly #metricsListener: Listener;
   readonly #timer: NodeJS.Timeout;
 
   constructor(options: GrpcProxyOptions) {
@@ -76,14 +76,14 @@ export class GrpcProxy {
     this.#cluster = new Etcd(channel);
     const turn = new Turn();
     if (resolver !== undefined) {
-      const space = namespace === '' ? this.#cluster : this.#cluster.namespace(namespace);
-      this.#registration = new Registration(space, { ...resolver, address: advertised, log });
+      const namespaced = namespace === '' ? this.#cluster : this.#cluster.namespace(namespace);
+      this.#registration = new Registration(namespaced, { ...resolver, address: advertised, log });
     }
     this.#services = proxyServices(options, this.#registration);
     const { methods } = this.#services;
     const counters = new Counters();
     const calls = {
-      counters: countMethods(counters, methods),
+      counters: createMethodCounters(counters, methods),
       traffic: counters.client,
       messageBytesMax: grpcDefaults.messageBytesMax,
       slow: {
@@ -93,7 +93,7 @@ export class GrpcProxy {
       },
     };
     this.#gateway = new Gateway(methods, { ...calls, guard: allowAllGuard });
-    const pages = pageRoutes({
+    const pages = httpRoutes({
       cluster: this.#cluster,
       proxy: self,
       members: { caller: channel, endpoints: () => channel.endpoints, dialing },
@@ -106,15 +106,15 @@ export class GrpcProxy {
     const httpLimits = http1Limits(calls.messageBytesMax);
     const http1 = (routes: Routes) => new Http1Server(router(routes), httpLimits, turn);
     const routes = new Map([...pages, ...(options.pages ?? []), ...gatewayRoutes(this.#gateway)]);
-    const plain = plainHandler(router(routes), httpLimits);
+    const plain = nonGrpcHandler(router(routes), httpLimits);
     const warnings = tlsWarnings(log, 'client');
-    this.#clients = new Listener({ turn, warnings, ...(connections && { connections }) });
-    this.#clients.serve({
-      grpc: createGrpcServer(methods, { ...calls, plain, inflate: inflaters, ...limits }),
+    this.#clientListener = new Listener({ turn, warnings, ...(connections && { connections }) });
+    this.#clientListener.serve({
+      grpc: createGrpcServer(methods, { ...calls, nonGrpc: plain, inflate: inflaters, ...limits }),
       http1: http1(routes),
     });
-    this.#scrapers = new Listener({ turn, warnings });
-    this.#scrapers.serve({ http1: http1(pages) });
+    this.#metricsListener = new Listener({ turn, warnings });
+    this.#metricsListener.serve({ http1: http1(pages) });
     this.#timer = setInterval(() => this.#tick(performance.now()), tickMs).unref();
   }
 
@@ -125,12 +125,12 @@ export class GrpcProxy {
 
   /** Listens for clients on this URL. Rejects if listening fails. */
   listen(url: string, tls?: TlsSettings): Promise<NetAddress> {
-    return this.#clients.listen({ url, tls });
+    return this.#clientListener.listen({ url, tls });
   }
 
   /** Serves only metrics and health checks on this URL. */
   listenForMetrics(url: string, tls?: TlsSettings): Promise<NetAddress> {
-    return this.#scrapers.listen({ url, tls });
+    return this.#metricsListener.listen({ url, tls });
   }
 
   #tick(nowMs: number): void {
@@ -143,7 +143,7 @@ export class GrpcProxy {
   async close(): Promise<void> {
     this.#gateway.drain();
     await this.#registration?.close();
-    await Promise.all([this.#clients.close(graceMs), this.#scrapers.close(0)]);
+    await Promise.all([this.#clientListener.close(graceMs), this.#metricsListener.close(0)]);
     clearInterval(this.#timer);
     this.#services.watch.close();
     this.#services.replayChannel.close();
@@ -155,14 +155,14 @@ export class GrpcProxy {
 
 /** Like a member, the proxy also serves the JSON API under its etcd 3.3 path. */
 function gatewayRoutes({ serve }: Gateway): Routes {
-  const serveOld: Serve = (exchange) => {
+  const serveV3Beta: Serve = (exchange) => {
     const { head } = exchange;
     exchange.head = { ...head, path: head.path.replace('/v3beta/', '/v3/'), escapedPath: undefined };
     return serve(exchange);
   };
   return new Map([
     ['/v3/', serve],
-    ['/v3beta/', serveOld],
+    ['/v3beta/', serveV3Beta],
   ]);
 }
 

@@ -8,7 +8,7 @@ import { unaryDecodeError } from '../../wire/proto/failure.js';
 import type { Namespace } from './namespace.js';
 
 /**
- * The operation limit of a transaction, because rewriting allocates several objects per operation. By default, a member
+ * Limits the operations in a transaction, because rewriting allocates several objects for each. By default, a member
  * allows 128 per list.
  */
 const operationsMax = 50_000;
@@ -31,11 +31,11 @@ export class NamespaceMapping implements Mapping {
   request(bytes: Bytes): Bytes | ApiError {
     if (this.#method.name === 'Txn' && bytes.length > operationsMax && operationsIn(bytes) > operationsMax)
       return errors.tooManyOps;
-    return mapped(this.#method.input, bytes, (message) => this.#namespace.request(message));
+    return rewriteEncoded(this.#method.input, bytes, (message) => this.#namespace.request(message));
   }
 
   response(bytes: Bytes): Bytes {
-    const response = mapped(this.#method.output, bytes, (message) => this.#namespace.response(message));
+    const response = rewriteEncoded(this.#method.output, bytes, (message) => this.#namespace.response(message));
     return response instanceof Uint8Array ? response : bytes;
   }
 }
@@ -53,7 +53,7 @@ function operationsIn(bytes: Bytes): number {
   return count;
 }
 
-function mapped<Schema extends DescMessage>(
+function rewriteEncoded<Schema extends DescMessage>(
   schema: Schema,
   bytes: Bytes,
   change: <Message extends object>(message: Message) => Message,

@@ -6,7 +6,7 @@ import { encode } from '../../wire/proto/table-codec.js';
 import type { ProxyMember, Registration } from './registration.js';
 
 /** Lists the real members, for `quoratectl doctor`, which queries each of them. etcd's proxy has no such method. */
-export const listBehindProxy = { ...clusterService.memberList, path: '/quorate.Cluster/MemberList' };
+export const upstreamMemberList = { ...clusterService.memberList, path: '/quorate.Cluster/MemberList' };
 
 /** Lists the registered proxies, or only this one if none is registered yet. */
 export function memberListMethod(address: string, registration: Registration | undefined): Method {

@@ -12,7 +12,7 @@ import { onlyGet } from '../../http/router.js';
 import { get, type HttpClientResponse } from '../../net/http-client.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 
-export interface Members {
+export interface Upstreams {
   readonly caller: Caller;
   /** The members' client URLs. */
   endpoints(): readonly string[];
@@ -20,17 +20,19 @@ export interface Members {
 }
 
 const timeoutMs = 3_000;
-const scrapeMs = 10_000;
+const scrapeTimeoutMs = 10_000;
 /** As in etcd, `HTTP_PROXY` does not apply. */
 const direct = { proxy: 'none' } as const;
 
-/** Serves one member's metrics, choosing a different member each time. */
-export function memberMetrics({ endpoints, dialing }: Members): Handler {
+/** Serves one member's metrics, choosing the member at random. */
+export function memberMetrics({ endpoints, dialing }: Upstreams): Handler {
   const scrape = async (): Promise<HttpResponse> => {
     const urls = endpoints();
     const first = Math.floor(Math.random() * urls.length);
     for (const url of [...urls.slice(first), ...urls.slice(0, first)]) {
-      const response = await get(url, '/metrics', { ...direct, timeoutMs: scrapeMs, dialing }).catch(() => undefined);
+      const response = await get(url, '/metrics', { ...direct, timeoutMs: scrapeTimeoutMs, dialing }).catch(
+        () => undefined,
+      );
       if (response?.status === 200)
         return { status: 200, headers: { 'Content-Type': 'text/plain; version=0.0.4' }, body: response.body };
     }
@@ -40,7 +42,7 @@ export function memberMetrics({ endpoints, dialing }: Members): Handler {
 }
 
 /** Serves `/version`, which JSON API clients request first to choose the API's path. */
-export function memberVersion(members: Members): Handler {
+export function memberVersion(members: Upstreams): Handler {
   const version = async (): Promise<HttpResponse> => {
     const response = await bestResponse(members, '/version');
     if (response?.status === 200) return jsonResponse(response.body);
@@ -60,7 +62,7 @@ async function versionByStatus(caller: Caller): Promise<HttpResponse> {
  * Serves `/readyz` or one of its checks, which passes if it passes on any member. Falls back to `fallback` if no member
  * responds, apart from one under repair.
  */
-export function memberChecks(members: Members, fallback: () => Promise<HttpResponse>): Handler {
+export function memberChecks(members: Upstreams, fallback: () => Promise<HttpResponse>): Handler {
   const check = async (target: string): Promise<HttpResponse> => {
     const response = await bestResponse(members, target);
     if (response === undefined) return fallback();
@@ -75,7 +77,10 @@ export function memberChecks(members: Members, fallback: () => Promise<HttpRespo
 }
 
 /** Queries all members in parallel. Returns the first successful response, or any response if none succeeds. */
-async function bestResponse({ endpoints, dialing }: Members, target: string): Promise<HttpClientResponse | undefined> {
+async function bestResponse(
+  { endpoints, dialing }: Upstreams,
+  target: string,
+): Promise<HttpClientResponse | undefined> {
   let failure: HttpClientResponse | undefined;
   const query = async (url: string) => {
     const response = await get(url, target, { ...direct, timeoutMs, dialing });

@@ -3,7 +3,7 @@ import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Caller } from '../../client/caller.js';
 import { EtcdError } from '../../client/errors.js';
-import { quorumFault } from './pages.js';
+import { checkQuorum } from './pages.js';
 
 test('a member that says no, or lets the question wait, is a fault', async () => {
   const responses = [
@@ -12,6 +12,6 @@ test('a member that says no, or lets the question wait, is a fault', async () =>
     () => Promise.reject(EtcdError.of('contextDeadlineExceeded')),
     () => Promise.reject(EtcdError.of('unknownHealthService')),
   ];
-  const errors = await Promise.all(responses.map((call) => quorumFault({ call } as unknown as Caller)));
+  const errors = await Promise.all(responses.map((call) => checkQuorum({ call } as unknown as Caller)));
   deepEqual(errors.map(Boolean), [false, true, true, false]);
 });

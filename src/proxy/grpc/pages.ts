@@ -14,27 +14,27 @@ import { scrapeHandler } from '../../http/metrics/scrape.js';
 import { bodilessRoutes, onlyGet, type Routes } from '../../http/router.js';
 import { quorumService } from '../../rpc/health.js';
 import { grpcCode } from '../../wire/grpc/service.js';
-import { type Members, memberChecks, memberMetrics, memberVersion } from './member-pages.js';
+import { memberChecks, memberMetrics, memberVersion, type Upstreams } from './member-pages.js';
 
-export interface PagesParts {
+export interface HttpRoutesDeps {
   readonly cluster: Etcd;
   /** A client connected to this proxy's advertised address, if it has one. */
   readonly proxy: Etcd | undefined;
-  readonly members: Members;
+  readonly members: Upstreams;
   families(): readonly Family[];
 }
 
-const readMs = 1_000;
-const watchMs = 3_000;
-const passed: HttpResponse = { status: 200, headers: { 'Content-Type': textType }, body: 'ok\n' };
+const readTimeoutMs = 1_000;
+const watchTimeoutMs = 3_000;
+const okResponse: HttpResponse = { status: 200, headers: { 'Content-Type': textType }, body: 'ok\n' };
 
-export function pageRoutes({ cluster, proxy, members, families }: PagesParts): Routes {
-  const checkServing = async () => (await checkRead(cluster)) ?? (await quorumFault(members.caller));
+export function httpRoutes({ cluster, proxy, members, families }: HttpRoutesDeps): Routes {
+  const checkServing = async () => (await checkRead(cluster)) ?? (await checkQuorum(members.caller));
   const checkCluster = (query: string) =>
     new URLSearchParams(query).get('serializable') === 'true' ? checkRead(cluster, true) : checkServing();
   const checks = memberChecks(members, async () => {
     const error = await checkServing();
-    return error === undefined ? passed : errorResponse(503, `[-]linearizable_read failed: ${error}`);
+    return error === undefined ? okResponse : errorResponse(503, `[-]linearizable_read failed: ${error}`);
   });
   const checkProxy = async () =>
     proxy === undefined ? 'no connection to proxy' : ((await checkRead(proxy)) ?? (await checkWatch(proxy)));
@@ -42,7 +42,7 @@ export function pageRoutes({ cluster, proxy, members, families }: PagesParts): R
     ['/version', memberVersion(members)],
     ['/metrics', memberMetrics(members)],
     // Liveness passes even if the cluster is down, because restarting the proxy would not help.
-    ['/livez', onlyGet((_, respond) => respond(passed))],
+    ['/livez', onlyGet((_, respond) => respond(okResponse))],
     ['/livez/', checks],
     ['/readyz', checks],
     ['/readyz/', checks],
@@ -65,7 +65,7 @@ function health(check: (query: string) => Promise<string | undefined>): Handler 
 /** Tries a read, and returns its error if it fails. An authentication error counts as healthy. */
 async function checkRead(etcd: Etcd, serializable = false): Promise<string | undefined> {
   try {
-    await etcd.get('a', { serializable, timeoutMs: readMs });
+    await etcd.get('a', { serializable, timeoutMs: readTimeoutMs });
     return undefined;
   } catch (cause) {
     const isAuthError = cause instanceof EtcdError && cause.is('permissionDenied', 'userEmpty');
@@ -81,8 +81,8 @@ const checkMethod: Method<{ readonly service: string }, { readonly status: numbe
 const serving = 1;
 
 /** Checks that a quorum commits writes. etcd lacks this check, but there the preceding read would have failed. */
-export async function quorumFault(caller: Caller): Promise<string | undefined> {
-  const isServing = await caller.call(checkMethod, { service: quorumService }, { timeoutMs: readMs }).then(
+export async function checkQuorum(caller: Caller): Promise<string | undefined> {
+  const isServing = await caller.call(checkMethod, { service: quorumService }, { timeoutMs: readTimeoutMs }).then(
     ({ status }) => status === serving,
     (cause: unknown) => !(cause instanceof EtcdError && cause.code === grpcCode.deadlineExceeded),
   );
@@ -90,7 +90,7 @@ export async function quorumFault(caller: Caller): Promise<string | undefined> {
 }
 
 async function checkWatch(etcd: Etcd): Promise<string | undefined> {
-  const signal = AbortSignal.timeout(watchMs);
+  const signal = AbortSignal.timeout(watchTimeoutMs);
   const watch = etcd.watch('a', { signal });
   try {
     await watch.ready;

@@ -65,7 +65,7 @@ export class Registration {
     }
   }
 
-  /** Resolves when the registration has ended. */
+  /** Puts the leased key, then blocks until the lease is lost or the proxy closes. */
   async #register(signal: AbortSignal, registered: () => void): Promise<void> {
     const { prefix, address, ttlSeconds, log } = this.#options;
     await using lease = await this.#cluster.lease(ttlSeconds, { signal });

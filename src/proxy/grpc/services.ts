@@ -15,7 +15,7 @@ import { isKvPath } from './cache/touched-spans.js';
 import { type ForwardedMethod, Forwarding } from './forwarding.js';
 import { KeepAliveProxy } from './lease/keep-alive-method.js';
 import { NamespaceMapping } from './mapping.js';
-import { listBehindProxy, memberListMethod } from './member-list.js';
+import { memberListMethod, upstreamMemberList } from './member-list.js';
 import { Namespace } from './namespace.js';
 import type { Registration } from './registration.js';
 import { Span } from './span.js';
@@ -50,25 +50,25 @@ export function proxyServices(options: ServiceOptions, registration: Registratio
   const namespace = prefix === '' ? undefined : new Namespace(utf8(prefix));
   const cache = new RangeCache();
   // Invalidate the cache, so that a client that has seen an event cannot read the older value.
-  const changed = (keys: Iterable<Bytes>) => {
+  const invalidateKeys = (keys: Iterable<Bytes>) => {
     if (cache.size === 0) return;
     for (const key of keys) cache.invalidate(new Span(namespace?.request({ key }).key ?? key, noBytes));
   };
-  const restored = () => {
+  const onRestore = () => {
     cache.clear();
     watch.restored();
   };
-  const replayChannel = new ReplayChannel(channel, restored);
+  const replayChannel = new ReplayChannel(channel, onRestore);
   const deps = {
     nowMs: () => performance.now(),
     defer: (callback: () => void) => void setImmediate(callback),
     budgetBytes: () => windowBytesMax ?? budgetOf(options.memoryLimitBytes?.() ?? Number.POSITIVE_INFINITY),
-    changed,
+    changed: invalidateKeys,
   };
   const watch = new WatchProxy({ shared: channel, replays: replayChannel }, deps, namespace);
   channel.monitor.on('historyReset', () => {
-    restored();
-    // Otherwise it would report the same restore again.
+    onRestore();
+    // Close the replay channel, or it would report the same restore again.
     replayChannel.close();
   });
   const keepAlive = new KeepAliveProxy(channel);
@@ -76,7 +76,7 @@ export function proxyServices(options: ServiceOptions, registration: Registratio
   for (const method of forwardedMethods) {
     const { path } = method;
     const mapping = mappingOf(method, namespace);
-    const settled = changesKeys.test(path) ? () => cache.clear() : undefined;
+    const settled = cacheClearingMethods.test(path) ? () => cache.clear() : undefined;
     if (!isKvPath(path)) methods.set(path, new Forwarding(method, options, { mapping, settled }));
     else
       methods.set(
@@ -91,7 +91,7 @@ export function proxyServices(options: ServiceOptions, registration: Registratio
   methods.set('/etcdserverpb.Watch/Watch', watch);
   methods.set('/etcdserverpb.Lease/LeaseKeepAlive', keepAlive);
   if (advertised !== '') {
-    methods.set(listBehindProxy.path, methods.get(memberList) as Method);
+    methods.set(upstreamMemberList.path, methods.get(memberList) as Method);
     methods.set(memberList, memberListMethod(advertised, registration));
   }
   if (isOrdered) methods.set(range, linearized(methods.get(range) as Method));
@@ -102,13 +102,13 @@ const range = '/etcdserverpb.KV/Range';
 const memberList = '/etcdserverpb.Cluster/MemberList';
 
 /** The methods whose messages contain keys. Auth methods are excluded, because users and roles are cluster-wide. */
-const withKeys = /^\/(etcdserverpb\.KV\/(?!Compact)|etcdserverpb\.Lease\/LeaseTimeToLive|v3lockpb|v3electionpb)/;
+const keyedMethods = /^\/(etcdserverpb\.KV\/(?!Compact)|etcdserverpb\.Lease\/LeaseTimeToLive|v3lockpb|v3electionpb)/;
 
 /** Non-KV methods that change keys which their requests do not name. */
-const changesKeys = /^\/(etcdserverpb\.Lease\/LeaseRevoke|v3lockpb|v3electionpb)/;
+const cacheClearingMethods = /^\/(etcdserverpb\.Lease\/LeaseRevoke|v3lockpb|v3electionpb)/;
 
 const mappingOf = ({ path, desc }: ForwardedMethod, namespace: Namespace | undefined) =>
-  namespace === undefined || !withKeys.test(path) ? undefined : new NamespaceMapping(desc, namespace);
+  namespace === undefined || !keyedMethods.test(path) ? undefined : new NamespaceMapping(desc, namespace);
 
 /** These methods block until another client acts, so shutdown does not wait for them. */
 const longLivedMethods: ReadonlySet<string> = new Set(['Lock', 'Campaign', 'Observe']);
@@ -135,8 +135,8 @@ function linearized(inner: Method): Method {
   return {
     kind: inner.kind,
     message(call: Call, bytes: Bytes, start: number, end: number) {
-      const isRead = request.decode(bytes, start, end) === decodeFailure.none;
-      if (!isRead || !request.serializable) return inner.message(call, bytes, start, end);
+      const isDecoded = request.decode(bytes, start, end) === decodeFailure.none;
+      if (!isDecoded || !request.serializable) return inner.message(call, bytes, start, end);
       const linearizable = encode(RangeRequest, { ...decode(RangeRequest, bytes, start, end), serializable: false });
       inner.message(call, linearizable, 0, linearizable.length);
     },

@@ -13,7 +13,7 @@ export class SpanIndex<Value extends { readonly span: Span }> {
   add(value: Value): void {
     if (value.span.isEmpty) return;
     this.#ranges ??= new Ranges();
-    const group = this.#ranges.groupOf(value.span.key, value.span.end);
+    const group = this.#ranges.getOrCreateGroup(value.span.key, value.span.end);
     this.#groups.set(value, group);
     this.#values.set(group, (this.#values.get(group) ?? new Set<Value>()).add(value));
   }
@@ -28,7 +28,7 @@ export class SpanIndex<Value extends { readonly span: Span }> {
     this.#ranges?.remove(group);
   }
 
-  /** The index may be changed while the result is in use. */
+  /** Returns the values whose ranges contain `key`, as a copy that later changes to the index do not affect. */
   containing(key: Bytes): Value[] {
     const hits = this.#ranges?.match(key) ?? 0;
     if (hits === 0) return [];

@@ -21,9 +21,9 @@ export const callOptionsOf = (call: Call): CallOptions => ({
 });
 
 /**
- * The limits of the main connection. Each token has its own watch stream, so one large event arrives once for each
- * token. Events that exceed the window arrive one at a time.
+ * Flow-control limits of the main connection. Each token has its own watch stream, so one large event arrives once for
+ * each token. Events that exceed the window arrive one at a time.
  */
 export const upstreamLimits = { streamWindowBytes: 256 << 10, loanBytesMax: 8 << 20 };
-/** A large response to a forwarded call arrives in parts, without a loan, and gets a window of 1 MiB in all. */
+/** Raises the stream window to 1 MiB for a large forwarded response, which streams in parts without a loan. */
 export const extraWindowBytes = 768 << 10;

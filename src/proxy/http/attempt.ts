@@ -43,8 +43,8 @@ export class Attempt {
         responded(response);
       });
       this.#startTimer(timeouts.dialMs, 'dial');
-      request.on('socket', () => this.#connected());
-      request.on('finish', () => this.#sent());
+      request.on('socket', () => this.#onConnect());
+      request.on('finish', () => this.#onSent());
       request.on('error', (error) => {
         clearTimeout(this.#timer);
         if (this.#isDone) return;
@@ -68,12 +68,12 @@ export class Attempt {
     this.#request.destroy();
   }
 
-  #connected(): void {
+  #onConnect(): void {
     this.#mayHaveArrived = true;
     this.#startTimer(this.#timeouts.writeMs, 'write');
   }
 
-  #sent(): void {
+  #onSent(): void {
     clearTimeout(this.#timer);
     const { readMs } = this.#timeouts;
     if (readMs > 0)

@@ -28,8 +28,8 @@ export class ClusterFile {
     }
     const text = decodeTextFile(content);
     if (!text.ok) throw new Error(`${this.path}: ${text.why}`);
-    const read = parseJson(text.value);
-    const urls = typeof read === 'object' && read !== null && 'PeerURLs' in read ? read.PeerURLs : undefined;
+    const json = parseJson(text.value);
+    const urls = typeof json === 'object' && json !== null && 'PeerURLs' in json ? json.PeerURLs : undefined;
     if (!Array.isArray(urls) || !urls.every((url) => typeof url === 'string'))
       throw new Error(
         `${this.path} does not list peer URLs in valid JSON; remove it to use the peer URLs in the flags`,

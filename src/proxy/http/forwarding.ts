@@ -77,8 +77,8 @@ class Forwarding implements Receiver {
   }
 
   /**
-   * The client has probably left. A late write could replace its newer ones, and a lock or a watch would be orphaned.
-   * etcd cancels plain reads too, but some health probes end their side and still wait for the response.
+   * Aborts writes and long polls, because the client has probably left. A late write could overwrite a newer one, and a
+   * lock or watch would be orphaned. etcd also cancels reads, but some health probes half-close and then wait.
    */
   halfClosed(): void {
     const { head } = this.#exchange;
@@ -86,7 +86,7 @@ class Forwarding implements Receiver {
   }
 
   /** Cancels a long poll, which would otherwise block shutdown. */
-  stopping(): void {
+  onShutdown(): void {
     if (isLongPoll(this.#exchange.head)) this.#exchange.abort();
   }
 
@@ -104,10 +104,10 @@ class Forwarding implements Receiver {
       return this.#reject(508, 'the members of the cluster advertise the URL of this proxy');
     const urls = this.#deps.upstreams.available;
     if (urls.length === 0) return this.#drop(503, 'zero endpoints currently available', 'zero_endpoints');
-    this.#try(urls, 0, body);
+    this.#tryEndpoint(urls, 0, body);
   }
 
-  #try(urls: readonly string[], at: number, body: Bytes, wasProbed = false): void {
+  #tryEndpoint(urls: readonly string[], at: number, body: Bytes, wasProbed = false): void {
     const url = urls[at];
     if (url === undefined) return this.#giveUp(urls.length);
     const { head } = this.#exchange;
@@ -122,13 +122,13 @@ class Forwarding implements Receiver {
       log.warn('failed to direct request', { endpoint: url, error });
       upstreams.failed(url);
       if (mayHaveArrived && request.method === 'POST') this.#giveUp(at + 1);
-      else this.#try(urls, at + 1, body);
+      else this.#tryEndpoint(urls, at + 1, body);
     };
     const responded = (response: IncomingMessage) => {
       upstreams.responded(url);
       if (!isProbe) return this.#relay(response);
       response.on('error', () => {}).resume();
-      this.#try(urls, at, body, true);
+      this.#tryEndpoint(urls, at, body, true);
     };
     this.#attempt = new Attempt(http, url, request, timeouts, responded, failed);
   }
@@ -170,24 +170,25 @@ class Forwarding implements Receiver {
 const isLongPoll = ({ query }: HttpHead): boolean =>
   parseBoolean(new URLSearchParams(query).get('wait') ?? '') === true;
 
-/** The path was decoded, so it is encoded again. */
+/** Returns the request target: the re-encoded path, and the query. */
 function targetOf({ path, query }: HttpHead): string {
   const encoded = encodeURI(path).replaceAll('?', '%3F').replaceAll('#', '%23');
   return query === '' ? encoded : `${encoded}?${query}`;
 }
 
 function headersFor({ headers, host, peer = '' }: HttpHead, body: Bytes, name: string): Record<string, string> {
-  const sent: Record<string, string> = {};
+  const forwarded: Record<string, string> = {};
   // `Connection` can name more hop-by-hop headers.
-  const named = new Set(headers.connection?.toLowerCase().split(/\s*,\s*/));
+  const extraHops = new Set(headers.connection?.toLowerCase().split(/\s*,\s*/));
   for (const [name, value] of Object.entries(headers))
-    if (value !== undefined && !hopByHopHeaders.has(name) && !named.has(name) && name !== 'expect') sent[name] = value;
+    if (value !== undefined && !hopByHopHeaders.has(name) && !extraHops.has(name) && name !== 'expect')
+      forwarded[name] = value;
   const client = splitHostPort(peer)?.host;
-  const before = headers['x-forwarded-for'];
-  if (client !== undefined) sent['x-forwarded-for'] = before === undefined ? client : `${before}, ${client}`;
-  sent.via = headers.via === undefined ? `1.1 ${name}` : `${headers.via}, 1.1 ${name}`;
-  if (body.length > 0) sent['content-length'] = String(body.length);
-  return host === '' ? sent : { ...sent, host };
+  const prior = headers['x-forwarded-for'];
+  if (client !== undefined) forwarded['x-forwarded-for'] = prior === undefined ? client : `${prior}, ${client}`;
+  forwarded.via = headers.via === undefined ? `1.1 ${name}` : `${headers.via}, 1.1 ${name}`;
+  if (body.length > 0) forwarded['content-length'] = String(body.length);
+  return host === '' ? forwarded : { ...forwarded, host };
 }
 
 /** `raw` alternates between names and values. */

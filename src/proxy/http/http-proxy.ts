@@ -1,6 +1,6 @@
 /**
  * etcd's proxy for the v2 API: it runs on a machine without a member, and forwards HTTP requests to the members of a
- * cluster, which it follows as they change.
+ * cluster. It tracks membership changes.
  *
  *     const proxy = new HttpProxy({ peerUrls, file, ... });
  *     await proxy.refresh();
@@ -35,7 +35,7 @@ export interface HttpProxyOptions {
   /** TLS settings for dialing peer URLs and client URLs. */
   readonly dialing: { readonly peers: SecureDialing; readonly clients: SecureDialing };
   readonly timeouts: AttemptTimeouts;
-  /** The timeout for connecting to a peer. If it is 0 or absent, only that of the whole request applies. */
+  /** The timeout for connecting to a peer. If it is 0 or absent, only the overall request timeout applies. */
   readonly peerDialMs?: number;
   /** How long to skip a member after it fails. */
   readonly failureWaitMs: number;
@@ -59,7 +59,7 @@ export class HttpProxy {
   readonly #upstreams: Upstreams;
   readonly #http: PeerHttp;
   #peerUrls: readonly string[];
-  #next: NodeJS.Timeout | undefined;
+  #refreshTimer: NodeJS.Timeout | undefined;
   #isClosed = false;
 
   constructor(options: HttpProxyOptions) {
@@ -79,15 +79,15 @@ export class HttpProxy {
     if (this.#isClosed) return;
     if (result.ok) {
       const { members } = result.value;
-      this.#follow([...new Set(members.flatMap(({ peerUrls }) => peerUrls))].sort());
+      this.#updatePeerUrls([...new Set(members.flatMap(({ peerUrls }) => peerUrls))].sort());
       this.#upstreams.replace([...new Set(members.flatMap(({ clientUrls }) => clientUrls))]);
     } else {
       // Keep the known members. etcd forgets them, and rejects all requests until a peer responds again.
       log.warn('failed to get cluster from remote peers', { 'peer-urls': this.#peerUrls, error: result.why });
     }
     const needsQuickRefresh = refreshMs >= slowRefreshMs && this.#upstreams.available.length === 0;
-    clearTimeout(this.#next);
-    this.#next = setTimeout(
+    clearTimeout(this.#refreshTimer);
+    this.#refreshTimer = setTimeout(
       () => void this.refresh(),
       needsQuickRefresh ? quickRefreshMs : timerDelayMs(Math.max(refreshMs, refreshMsMin)),
     );
@@ -95,11 +95,11 @@ export class HttpProxy {
 
   close(): void {
     this.#isClosed = true;
-    clearTimeout(this.#next);
+    clearTimeout(this.#refreshTimer);
     this.#http.close();
   }
 
-  #follow(peerUrls: readonly string[]): void {
+  #updatePeerUrls(peerUrls: readonly string[]): void {
     const { file, log } = this.#options;
     const isNew = peerUrls.join() !== this.#peerUrls.join();
     if (isNew) log.info('proxy updated peer URLs', { from: this.#peerUrls, to: peerUrls });
@@ -116,7 +116,7 @@ export class HttpProxy {
     const counts = new ProxyCounts();
     const name = `quorate-${randomUUID()}`;
     const forward = forwarding({ name, upstreams: this.#upstreams, http: this.#http, timeouts, counts, log });
-    const local = bodiless(
+    const configHandler = bodiless(
       onlyGet((_, respond) => {
         const body = `${jsonText({ endpoints: this.#upstreams.available })}\n`;
         respond({ status: 200, headers: { 'Content-Type': textType }, body });
@@ -125,7 +125,7 @@ export class HttpProxy {
     const inner = router(
       new Map([
         ['/', forward],
-        ['/v2/config/local/proxy', local],
+        ['/v2/config/local/proxy', configHandler],
       ]),
     );
     const checked = withAccess(rules, log, inner);

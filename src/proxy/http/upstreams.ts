@@ -2,7 +2,7 @@
 import { performance } from 'node:perf_hooks';
 import { Random } from '../../base/random.js';
 
-const recentMs = 250;
+const responsiveWindowMs = 250;
 
 export class Upstreams {
   #urls: readonly string[] = [];
@@ -34,7 +34,7 @@ export class Upstreams {
 
   /** Whether the URL has responded so recently that its member probably still serves. */
   isResponsive(url: string): boolean {
-    return this.#nowMs() - (this.#respondedMs.get(url) ?? Number.NEGATIVE_INFINITY) < recentMs;
+    return this.#nowMs() - (this.#respondedMs.get(url) ?? Number.NEGATIVE_INFINITY) < responsiveWindowMs;
   }
 
   responded(url: string): void {

@@ -1,4 +1,4 @@
-/** Opens the gateway's connections to the cluster, but none to the gateway itself. As in etcd, they use no HTTP proxy. */
+/** Dials the cluster's endpoints, and rejects any that loop back to the gateway. Like etcd, it uses no HTTP proxy. */
 import type { Socket } from 'node:net';
 import { joinHostPort, parseIp } from '../../base/addresses/ip.js';
 import { type DialOptions, dial } from '../../net/dial.js';
@@ -8,7 +8,7 @@ import type { OwnAddress } from './own-address.js';
 import { addressOf, type Endpoint } from './remotes.js';
 
 export interface DialerOptions {
-  readonly own: OwnAddress;
+  readonly ownAddress: OwnAddress;
   /** Verifies the certificates of endpoints that require verification. */
   readonly dialing: SecureDialing;
   /** The connect timeout. etcd uses the system's, which can be minutes. */
@@ -41,12 +41,12 @@ export class Dialer {
     const { timeoutMs } = this.#options;
     const filter = (addresses: readonly string[]) => this.#withoutOwn(addresses, endpoint);
     if (host === '' || parseIp(host) !== undefined) filter([host]);
-    const dialing = new AbortController();
-    const cancel = () => dialing.abort(new Error('the client disconnected'));
-    const timer = setTimeout(() => dialing.abort(new Error(`connection timed out after ${timeoutMs} ms`)), timeoutMs);
+    const aborter = new AbortController();
+    const cancel = () => aborter.abort(new Error('the client disconnected'));
+    const timer = setTimeout(() => aborter.abort(new Error(`connection timed out after ${timeoutMs} ms`)), timeoutMs);
     client?.once('close', cancel);
     try {
-      return await dial({ ...options, host, port, filter, signal: dialing.signal });
+      return await dial({ ...options, host, port, filter, signal: aborter.signal });
     } catch (cause) {
       throw new Error(cause instanceof Error ? dialErrorText(cause) : String(cause), { cause });
     } finally {
@@ -57,13 +57,13 @@ export class Dialer {
 
   /** Filters out the gateway's own addresses. Throws if none remain. */
   #withoutOwn(addresses: readonly string[], endpoint: Endpoint): readonly string[] {
-    const others = addresses.filter((address) => !this.#options.own.isAt(address, endpoint.port));
-    if (others.length === 0) throw this.#loop(endpoint, addresses[0] ?? endpoint.host);
+    const others = addresses.filter((address) => !this.#options.ownAddress.matches(address, endpoint.port));
+    if (others.length === 0) throw this.#loopError(endpoint, addresses[0] ?? endpoint.host);
     return others;
   }
 
-  #loop(endpoint: Endpoint, address: string): Error {
-    return new Error(loopText(endpoint, address, addressOf(this.#options.own)));
+  #loopError(endpoint: Endpoint, address: string): Error {
+    return new Error(loopText(endpoint, address, addressOf(this.#options.ownAddress)));
   }
 }
 

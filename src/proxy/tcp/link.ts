@@ -15,8 +15,8 @@ export class Link {
   constructor(client: Socket, server: Socket, closed: () => void) {
     this.#client = client;
     this.#server = server;
-    pass(client, server);
-    pass(server, client);
+    pipe(client, server);
+    pipe(server, client);
     let open = 2;
     for (const socket of [client, server]) socket.once('close', () => --open === 0 && closed());
   }
@@ -37,7 +37,7 @@ export class Link {
 /**
  * Pipes one direction. If one socket aborts, so does the other, so that a truncated response does not look complete.
  */
-function pass(from: Socket, to: Socket): void {
+function pipe(from: Socket, to: Socket): void {
   from.pipe(to);
   from.on('error', () => {});
   from.on('close', () => {

@@ -55,7 +55,7 @@ for (const scheme of ['http', 'https']) {
       checkMs: 60_000,
     });
     after(() => gateway.close(1));
-    return gateway.own.port;
+    return gateway.ownAddress.port;
   };
 
   for (const isHttpOnly of [false, true])

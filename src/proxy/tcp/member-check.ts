@@ -1,6 +1,6 @@
 /**
- * Finds out whether a member that accepts connections also serves clients. One that is starting holds or closes
- * them, and one under repair keeps its port open for probes.
+ * Finds out whether a member that accepts connections also serves clients. A starting member stalls or closes
+ * connections, and a member under repair keeps its port open for probes.
  *
  * The gateway has no client certificate, so it cannot ask for `/readyz`. It sends the first bytes of a request instead:
  *
@@ -8,7 +8,7 @@
  *     plaintext   GET /version                       closes the connection. Version 0.4.0 responds with status 503
  *     TLS         a ClientHello without HTTP/1.1     rejects the protocols that it offers
  *
- * A member that serves logs no warning for either, nor does etcd 3.7.
+ * Neither probe makes a healthy member, or etcd 3.7, log a warning.
  */
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
@@ -21,9 +21,9 @@ import type { Remote } from './remotes.js';
 export type Protocol = 'plain' | 'tls';
 
 /** A member that serves is checked again after this long, before it gets the next client. */
-const servingMs = 250;
+const servingRecheckMs = 250;
 /** A member that does not serve is checked again after this long, while clients go to the others. */
-const notServingMs = 1000;
+const notServingRecheckMs = 1000;
 
 const tlsHandshake = 22;
 const tlsAlert = 21;
@@ -37,28 +37,28 @@ interface CheckState {
 
 export class MemberCheck {
   readonly #dialer: Pick<Dialer, 'dial'>;
-  readonly #changed: (remote: Remote, isServing: boolean) => void;
-  readonly #checked = { plain: new WeakMap<Remote, CheckState>(), tls: new WeakMap<Remote, CheckState>() };
+  readonly #onChange: (remote: Remote, isServing: boolean) => void;
+  readonly #states = { plain: new WeakMap<Remote, CheckState>(), tls: new WeakMap<Remote, CheckState>() };
   readonly #timeoutMs: number;
   #hello: Promise<Buffer> | undefined;
 
-  constructor(dialer: Pick<Dialer, 'dial'>, timeoutMs: number, changed: (remote: Remote, isServing: boolean) => void) {
+  constructor(dialer: Pick<Dialer, 'dial'>, timeoutMs: number, onChange: (remote: Remote, isServing: boolean) => void) {
     this.#dialer = dialer;
     this.#timeoutMs = timeoutMs;
-    this.#changed = changed;
+    this.#onChange = onChange;
   }
 
-  async serves(remote: Remote, protocol: Protocol): Promise<boolean> {
-    const known = this.#checked[protocol];
-    const checked = known.get(remote) ?? { isServing: true, atMs: Number.NEGATIVE_INFINITY, running: undefined };
-    known.set(remote, checked);
-    if (performance.now() - checked.atMs >= (checked.isServing ? servingMs : notServingMs))
-      checked.running ??= this.#probe(remote, protocol).then((isServing) => {
-        if (isServing !== checked.isServing) this.#changed(remote, isServing);
-        Object.assign(checked, { isServing, atMs: performance.now(), running: undefined });
+  async isServing(remote: Remote, protocol: Protocol): Promise<boolean> {
+    const states = this.#states[protocol];
+    const state = states.get(remote) ?? { isServing: true, atMs: Number.NEGATIVE_INFINITY, running: undefined };
+    states.set(remote, state);
+    if (performance.now() - state.atMs >= (state.isServing ? servingRecheckMs : notServingRecheckMs))
+      state.running ??= this.#probe(remote, protocol).then((isServing) => {
+        if (isServing !== state.isServing) this.#onChange(remote, isServing);
+        Object.assign(state, { isServing, atMs: performance.now(), running: undefined });
       });
-    if (checked.isServing) await checked.running;
-    return checked.isServing;
+    if (state.isServing) await state.running;
+    return state.isServing;
   }
 
   async #probe({ endpoint, address }: Remote, protocol: Protocol): Promise<boolean> {
@@ -73,12 +73,12 @@ export class MemberCheck {
         socket.once('data', (reply: Buffer) => {
           clearTimeout(timer);
           resolve(!isRejection(reply));
-          // The rest of the response is read, because a reset would be logged.
+          // Close gracefully and drain the response, because the member would log a reset.
           socket.end();
         });
         socket.unref().write(request ?? '');
       };
-      // The client's own connection fails likewise, and that deactivates the endpoint.
+      // Report a failed dial as serving: the client's own dial will fail too, and deactivate the endpoint.
       this.#dialer.dial(endpoint).then(send, () => resolve(true));
     });
   }

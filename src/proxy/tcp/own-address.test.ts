@@ -21,7 +21,7 @@ const cases: readonly [host: string, own: readonly string[], foreign: readonly s
 for (const [host, own, foreign] of cases)
   test(`a gateway on ${host || 'all addresses'}`, () => {
     const gateway = new OwnAddress(host, 2379);
-    for (const address of own) equal(gateway.isAt(address, 2379), true, address);
-    for (const address of own) equal(gateway.isAt(address, 2380), false, `${address}, with another port`);
-    for (const address of foreign) equal(gateway.isAt(address, 2379), false, address);
+    for (const address of own) equal(gateway.matches(address, 2379), true, address);
+    for (const address of own) equal(gateway.matches(address, 2380), false, `${address}, with another port`);
+    for (const address of foreign) equal(gateway.matches(address, 2379), false, address);
   });

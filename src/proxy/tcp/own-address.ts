@@ -16,7 +16,7 @@ export class OwnAddress {
   ) {}
 
   /** Whether a connection to this address would arrive at the gateway. */
-  isAt(address: string, port: number): boolean {
+  matches(address: string, port: number): boolean {
     // Compare the port first, which usually avoids listing the network interfaces.
     if (port !== this.port) return false;
     const target = parseIp(address === '' ? '0.0.0.0' : address);

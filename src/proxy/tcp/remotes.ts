@@ -3,8 +3,8 @@
  *
  * Endpoints with the lowest priority number come first. Among them, weights are shares of the connections (RFC 2782),
  * and without weights the endpoints take turns. An endpoint that failed is marked inactive, and is used again only once
- * it responds, or if no other is left. In that case etcd rejects all connections, although the cluster may have
- * restarted.
+ * it responds, or if no other is left. (With none left, etcd rejects all connections, even if the cluster has
+ * restarted.)
  */
 export interface Endpoint {
   readonly host: string;
@@ -57,11 +57,11 @@ export class Remotes {
 
   /** Returns the endpoint to try next, or undefined if all have been tried. */
   pick(tried: ReadonlySet<Remote>): Remote | undefined {
-    const left = this.#all.filter((remote) => !tried.has(remote));
-    const active = left.filter(({ isInactive }) => !isInactive);
-    const usable = active.length > 0 ? active : left;
-    const first = Math.min(...usable.map(({ endpoint }) => endpoint.priority));
-    return this.#pickOne(usable.filter(({ endpoint }) => endpoint.priority === first));
+    const untried = this.#all.filter((remote) => !tried.has(remote));
+    const active = untried.filter(({ isInactive }) => !isInactive);
+    const usable = active.length > 0 ? active : untried;
+    const priorityMin = Math.min(...usable.map(({ endpoint }) => endpoint.priority));
+    return this.#pickOne(usable.filter(({ endpoint }) => endpoint.priority === priorityMin));
   }
 
   #pickOne(candidates: readonly Remote[]): Remote | undefined {

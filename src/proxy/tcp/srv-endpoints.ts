@@ -51,17 +51,17 @@ export class SrvEndpoints {
     });
   }
 
-  /** Calls `changed` whenever the records have changed. The previous endpoints stay in use while a lookup fails. */
-  follow(everyMs: number, changed: (endpoints: readonly Endpoint[]) => void): NodeJS.Timeout {
+  /** Calls `onChange` whenever the records have changed. The previous endpoints stay in use while a lookup fails. */
+  poll(intervalMs: number, onChange: (endpoints: readonly Endpoint[]) => void): NodeJS.Timeout {
     const refresh = async () => {
       try {
         const endpoints = await this.lookUp();
-        if (endpoints !== undefined && endpoints.length > 0) changed(endpoints);
+        if (endpoints !== undefined && endpoints.length > 0) onChange(endpoints);
       } catch (cause) {
         const { domain, log } = this.#options;
         log.warn('failed to look up SRV records', { 'srv-server': domain, error: errorText(cause) });
       }
     };
-    return setInterval(() => void refresh(), timerDelayMs(everyMs));
+    return setInterval(() => void refresh(), timerDelayMs(intervalMs));
   }
 }

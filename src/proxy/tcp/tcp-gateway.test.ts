@@ -43,7 +43,7 @@ async function gatewayTo(endpoints: readonly Endpoint[], options: Partial<TcpGat
   const timeouts = { retryDelayMs: 3_600_000, dialTimeoutMs: 60_000, checkMs: 60_000 };
   const gateway = await TcpGateway.listen({ address, endpoints, dialing, ...timeouts, log, ...options });
   after(() => gateway.close(1));
-  return { gateway, log, port: gateway.own.port };
+  return { gateway, log, port: gateway.ownAddress.port };
 }
 
 async function dial(port: number): Promise<Socket> {
@@ -71,14 +71,14 @@ test('an endpoint that fails is set aside until it answers again', async () => {
   deepEqual([await ask(port), await ask(port), await ask(port)], ['b?', 'b?', 'b?']);
   const address = `${loopback}:${dead}`;
   const fields = { address, interval: '1h0m0s', error: `dial tcp ${address}: connect: connection refused` };
-  await gateway.retry();
+  await gateway.probeInactive();
   const failed = 'failed to activate endpoint (stay inactive for another interval)';
   deepEqual(log.lines, [
     { msg: 'deactivated endpoint', fields },
     { msg: failed, fields },
   ]);
   await echo('back', dead);
-  await gateway.retry();
+  await gateway.probeInactive();
   deepEqual(log.find('activated'), { address });
   deepEqual([await ask(port), await ask(port)].sort(), ['b?', 'back?']);
 });
@@ -95,7 +95,7 @@ test('endpoints change, and open connections stay', async () => {
   const { gateway, port } = await gatewayTo([at(await echo('a'))]);
   const early = await dial(port);
   deepEqual(String(await once(early, 'data')), 'a');
-  await gateway.use([at(await echo('b'))]);
+  await gateway.setEndpoints([at(await echo('b'))]);
   equal(await ask(port), 'b?');
   early.end('still here');
   equal(String(Buffer.concat(await early.toArray())), 'still here');
@@ -108,7 +108,7 @@ test('a client that does not read holds no memory, and others are served', async
   const { gateway, port } = await gatewayTo([at(source)]);
   const slow = await dial(port);
   await once(slow, 'readable');
-  await gateway.use([at(await echo('b'))]);
+  await gateway.setEndpoints([at(await echo('b'))]);
   // Without backpressure, the gateway would read everything in these turns.
   for (let turn = 0; turn < 200; turn++) equal(await ask(port), 'b?');
   ok(!isAllSent);
@@ -135,14 +135,14 @@ test('an endpoint that needs a proof is used only if its certificate is valid', 
   const forged = stranger.issue({ commonName: 'server', hosts: [loopback], ...validity });
   const [good, bad, plain] = [await securely(ofServer), await securely(forged), await echo('plain')];
   const { gateway, log, port } = await gatewayTo([at(good, true), at(bad, true), at(plain, true)]);
-  await gateway.retry();
+  await gateway.probeInactive();
   deepEqual(log.find('activated'), { address: `${loopback}:${good}` });
   const reasons = log.lines.filter(({ msg }) => msg.startsWith('failed to activate')).map(({ fields }) => fields.error);
   deepEqual(reasons.sort(), [
     'tls: failed to verify certificate: x509: certificate signed by unknown authority',
     'tls: first record does not look like a TLS handshake',
   ]);
-  await gateway.use([at(bad, true), at(plain, true)]);
+  await gateway.setEndpoints([at(bad, true), at(plain, true)]);
   equal(await ask(port), '', 'not even if there is no other');
 });
 

@@ -3,7 +3,7 @@
  * into them, so TLS, gRPC and HTTP pass through it. Members that do not serve are tried last: see `member-check.ts`.
  *
  *     const gateway = await TcpGateway.listen({ address, endpoints, dialing, ... });
- *     await gateway.use(others);    // at any time; open connections stay
+ *     await gateway.setEndpoints(others);    // at any time; open connections stay
  *     ...
  *     await gateway.close();
  */
@@ -38,7 +38,7 @@ export interface TcpGatewayOptions {
   readonly checkMs?: number;
   /** Number of file descriptors that the process may open. 0 if unknown. */
   readonly descriptorsMax?: number;
-  /** The memory that connections may take. */
+  /** Returns the memory limit for all connections. */
   readonly connectionBytes?: () => number;
   readonly log: Logger;
 }
@@ -56,7 +56,7 @@ const graceMs = 5000;
 const hasLeft = (client: Socket): boolean => client.destroyed || (client.readableEnded && client.bytesRead === 0);
 
 export class TcpGateway {
-  readonly own: OwnAddress;
+  readonly ownAddress: OwnAddress;
   readonly #remotes = new Remotes((bound) => randomInt(bound));
   readonly #dialer: Dialer;
   readonly #check: MemberCheck;
@@ -64,7 +64,7 @@ export class TcpGateway {
   readonly #connections: ConnectionLimiter;
   readonly #links = new Set<Link>();
   readonly #server: Server;
-  readonly #retry: NodeJS.Timeout;
+  readonly #retryTimer: NodeJS.Timeout;
 
   /** Resolves once the gateway is listening. Rejects with Go's error message. */
   static async listen(options: TcpGatewayOptions): Promise<TcpGateway> {
@@ -82,8 +82,8 @@ export class TcpGateway {
 
   private constructor(options: TcpGatewayOptions, server: Server, { host, port }: NetAddress) {
     const { dialing, dialTimeoutMs: timeoutMs = dialTimeoutMsDefault, descriptorsMax: limit = 0, log } = options;
-    this.own = new OwnAddress(host, port);
-    this.#dialer = new Dialer({ own: this.own, dialing, timeoutMs });
+    this.ownAddress = new OwnAddress(host, port);
+    this.#dialer = new Dialer({ ownAddress: this.ownAddress, dialing, timeoutMs });
     this.#check = new MemberCheck(this.#dialer, options.checkMs ?? checkMsDefault, ({ address }, isServing) => {
       if (isServing) log.info('the endpoint serves clients again', { address });
       else log.warn('the endpoint does not serve clients; preferring the others', { address });
@@ -100,7 +100,7 @@ export class TcpGateway {
       nowMs: () => performance.now(),
     }).clients;
     this.#remotes.replace(options.endpoints);
-    this.#retry = setInterval(() => void this.retry(), timerDelayMs(options.retryDelayMs));
+    this.#retryTimer = setInterval(() => void this.probeInactive(), timerDelayMs(options.retryDelayMs));
   }
 
   get endpoints(): readonly string[] {
@@ -108,13 +108,12 @@ export class TcpGateway {
   }
 
   /** Replaces the endpoints. Resolves when those that require verification have been probed. */
-  async use(endpoints: readonly Endpoint[]): Promise<void> {
+  async setEndpoints(endpoints: readonly Endpoint[]): Promise<void> {
     this.#remotes.replace(endpoints);
-    await this.retry();
+    await this.probeInactive();
   }
 
-  /** Probes the inactive endpoints. */
-  async retry(): Promise<void> {
+  async probeInactive(): Promise<void> {
     const inactive = this.#remotes.all.filter((remote) => remote.isInactive);
     await Promise.all(
       inactive.map(async (remote) => {
@@ -127,7 +126,7 @@ export class TcpGateway {
 
   /** Stops accepting connections, and closes the open ones, between requests where possible. */
   async close(idleMs = idleMsDefault): Promise<void> {
-    clearInterval(this.#retry);
+    clearInterval(this.#retryTimer);
     this.#server.close();
     for (let restMs = graceMs; restMs > 0 && this.#links.size > 0; restMs -= idleMs) {
       for (const link of this.#links) link.endIfIdle();
@@ -160,7 +159,7 @@ export class TcpGateway {
       tried.add(remote);
       if (hasLeft(client)) return undefined;
       if (remote.isInactive && (await this.#probe(remote)) !== undefined) continue;
-      const isSkipped = protocol !== undefined && !(await this.#check.serves(remote, protocol));
+      const isSkipped = protocol !== undefined && !(await this.#check.isServing(remote, protocol));
       if (isSkipped) skipped.push(remote);
       const server = isSkipped ? undefined : await this.#dial(remote, client);
       if (server !== undefined) return server;

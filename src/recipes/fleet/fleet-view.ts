@@ -1,6 +1,6 @@
 /** All machines of a fleet, with their latest reports. */
 import type { Change, Pair } from '../../client/index.js';
-import { jsonOf } from '../presence/json-of.js';
+import { tryParseJson } from '../presence/json-of.js';
 import { Roster } from '../presence/roster.js';
 import type { Report } from './heartbeat.js';
 
@@ -38,7 +38,7 @@ export class FleetView<State> extends Roster<Machine<State>> {
 }
 
 function machineOf<State>(id: string, pair: Pair, isSilent: boolean): Machine<State> | undefined {
-  const report = jsonOf<Report<State>>(pair);
+  const report = tryParseJson<Report<State>>(pair);
   // Skip the keys of a nested fleet such as `machines/reports`, which lie among the reports of `machines`.
   if (typeof report?.atMs !== 'number' || (report.id ?? id) !== id) return undefined;
   return { id, state: report.state, reportedAt: new Date(report.atMs), isSilent };

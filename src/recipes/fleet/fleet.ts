@@ -7,7 +7,7 @@
  * A report outlives its machine, so that missing machines remain visible.
  */
 import { type Limits, type Namespace, retry, signalOf } from '../../client/index.js';
-import { asWrite } from '../error-context.js';
+import { markTimeoutAmbiguous } from '../error-context.js';
 import { checkedName } from '../names.js';
 import { Presence, type PresenceOptions } from '../presence/presence.js';
 import type { RosterOptions } from '../presence/roster.js';
@@ -49,7 +49,7 @@ export class Fleet<State> {
     const isAlive = this.#keys.at(`alive/${name}`).version.greaterThan(0);
     const heartbeat = new Heartbeat({ id: name, reports, presence, isAlive, everyMs: everySeconds * 1000, state });
     try {
-      await asWrite(retry(() => heartbeat.report({ signal }), signal));
+      await markTimeoutAmbiguous(retry(() => heartbeat.report({ signal }), signal));
       signal?.throwIfAborted();
     } catch (cause) {
       heartbeat.leave().catch(() => {});

@@ -2,10 +2,10 @@
 import { EventEmitter } from 'node:events';
 import { timerMsMax } from '../../base/timers/timer-limit.js';
 import { abortable, type Comparison, type Limits, type Namespace } from '../../client/index.js';
-import { asWrite } from '../error-context.js';
+import { markTimeoutAmbiguous } from '../error-context.js';
 import { OrderedWrites } from '../ordered-writes.js';
 import type { Presence } from '../presence/presence.js';
-import { limitOf } from '../time-limit.js';
+import { timeoutSignalOf } from '../time-limit.js';
 
 /** The events that a `Heartbeat` emits. */
 export interface HeartbeatEvents {
@@ -13,7 +13,7 @@ export interface HeartbeatEvents {
   failed: [cause: unknown];
 }
 
-/** What `reports/ID` holds, as JSON. */
+/** The JSON value of the key `reports/ID`. */
 export interface Report<State> {
   readonly state: State;
   readonly atMs: number;
@@ -26,7 +26,7 @@ export interface HeartbeatDeps<State> {
   readonly reports: Namespace;
   /** The leased key that shows that the machine is alive between reports. */
   readonly presence: Presence<string>;
-  /** Succeeds while that key exists. */
+  /** A transaction condition that holds while the presence key exists. */
   readonly isAlive: Comparison;
   readonly everyMs: number;
   state(): State | Promise<State>;
@@ -58,7 +58,7 @@ export class Heartbeat<State> extends EventEmitter<HeartbeatEvents> implements A
   report(limits: Limits = {}): Promise<void> {
     const report = this.#report();
     this.#reported = Promise.allSettled([this.#reported, report]);
-    return asWrite(abortable(report, limitOf(this.#deps.reports, limits)));
+    return markTimeoutAmbiguous(abortable(report, timeoutSignalOf(this.#deps.reports, limits)));
   }
 
   async #report(): Promise<void> {
@@ -74,7 +74,7 @@ export class Heartbeat<State> extends EventEmitter<HeartbeatEvents> implements A
    * and is listed as silent.
    */
   leave(limits: Limits = {}): Promise<void> {
-    return asWrite(abortable(this.#leave(), limitOf(this.#deps.reports, limits)));
+    return markTimeoutAmbiguous(abortable(this.#leave(), timeoutSignalOf(this.#deps.reports, limits)));
   }
 
   async #leave(): Promise<void> {

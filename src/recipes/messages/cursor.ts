@@ -20,18 +20,18 @@ export class Cursor implements Disposable {
   readonly #signal: AbortSignal;
   /** Messages published up to this time have been read, or predate the subscription. */
   #seenUs = (Date.now() + 1) * 1000;
-  /** Restores that `rewind` has not dealt with. */
+  /** Restores that `rewind` has not handled yet. */
   readonly #resets: HistoryResetError[] = [];
 
   /** The cursor listens for restores until it is disposed, or the signal is aborted. */
   constructor(keys: Namespace, signal: AbortSignal) {
     this.#keys = keys;
     this.#signal = signal;
-    keys.on('historyReset', this.#reset);
+    keys.on('historyReset', this.#onReset);
     signal.addEventListener('abort', this.#dispose);
   }
 
-  readonly #reset = (error: HistoryResetError) => void this.#resets.push(error);
+  readonly #onReset = (error: HistoryResetError) => void this.#resets.push(error);
   readonly #dispose = () => this[Symbol.dispose]();
 
   /** Whether the position predates a restore. */
@@ -44,7 +44,7 @@ export class Cursor implements Disposable {
     this.#seenUs = Math.max(this.#seenUs, publishedUsOf(key));
   }
 
-  /** `list` returns the messages up to a position, the oldest first. */
+  /** Moves back to just before the first unseen message. `list` returns the messages up to a position, oldest first. */
   async rewind(newest: number, list: (until: number) => Promise<readonly StoredMessage[]>): Promise<void> {
     // Messages published after the client detected the restore are new, regardless of their timestamps.
     const resetRevisions = this.#resets.map(({ revision }) => revision || newest);
@@ -55,7 +55,7 @@ export class Cursor implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    this.#keys.off('historyReset', this.#reset);
+    this.#keys.off('historyReset', this.#onReset);
     this.#signal.removeEventListener('abort', this.#dispose);
   }
 }

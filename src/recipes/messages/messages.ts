@@ -52,17 +52,17 @@ export interface Subscription<Value> {
 const readBatchSize = 100;
 
 /** Watches for messages from now on. */
-export const watchFor = <Value>({ messages, signal }: Subscription<Value>): Watch<Value> =>
+export const watchMessages = <Value>({ messages, signal }: Subscription<Value>): Watch<Value> =>
   messages.watch({ prefix: '' }, { only: 'put', signal, waitsForRoom: true });
 
-/** `watch` must already be running, so that new messages are delivered even if they expire before they are read. */
+/** Yields unread messages. `watch` must already be running, so that it captures new messages before they expire. */
 export async function* messagesOf<Value>(
   sub: Subscription<Value>,
   watch: Watch<Value>,
 ): AsyncGenerator<Message<Value>, void, undefined> {
   const { cursor, bookmark, signal } = sub;
   using _ = cursor;
-  for (let current = watch; ; current = watchFor(sub)) {
+  for (let current = watch; ; current = watchMessages(sub)) {
     try {
       const newest = (await current.ready) - 1;
       if (cursor.isStale) {
@@ -94,7 +94,7 @@ async function* unread<Value>(sub: Subscription<Value>, newest: number, watch: W
     if (pair !== undefined && isMessageKey(key) && pair.createRevision > cursor.position) yield pair;
 }
 
-/** The messages after one position and up to another, without their values. */
+/** Lists the messages with positions in (`after`, `until`], without their values. */
 async function keysBetween<Value>({ messages, signal }: Subscription<Value>, after: number, until: number) {
   if (after >= until) return [];
   const between = { minCreateRevision: after + 1, maxCreateRevision: until } as const;
@@ -103,7 +103,7 @@ async function keysBetween<Value>({ messages, signal }: Subscription<Value>, aft
   return pairs.filter(({ key }) => isMessageKey(key));
 }
 
-/** Reads only a few values at a time, because a topic may not fit in memory. */
+/** Fetches the values of `pairs` in batches, because a topic may not fit in memory. */
 async function* withValues<Value>(
   { keys, messages, signal }: Subscription<Value>,
   pairs: readonly Pair<Value>[],

@@ -6,14 +6,14 @@
 import { abortable, EtcdError, type Leases, retry } from '../../client/index.js';
 
 /** The rotation period, as a fraction of the retention. Keys outlive their retention by at most this fraction. */
-const periodShare = 0.1;
+const periodFraction = 0.1;
 
 export class RotatingLease {
   readonly #leases: Leases;
   readonly #retentionSeconds: number;
   /** The lease of the current period. */
   #id: Promise<bigint> | undefined;
-  #endMs = 0;
+  #periodEndMs = 0;
 
   constructor(leases: Leases, keepSeconds: number) {
     if (typeof keepSeconds !== 'number' || !(keepSeconds >= 0))
@@ -33,16 +33,16 @@ export class RotatingLease {
         return await put(id);
       } catch (cause) {
         if (!(cause instanceof EtcdError && cause.is('leaseNotFound'))) throw cause;
-        this.#endMs = 0;
+        this.#periodEndMs = 0;
       }
     }
   }
 
   #currentId(): Promise<bigint> {
     const nowMs = performance.now();
-    if (this.#id !== undefined && nowMs < this.#endMs) return this.#id;
-    const periodSeconds = this.#retentionSeconds * periodShare;
-    this.#endMs = nowMs + periodSeconds * 1000;
+    if (this.#id !== undefined && nowMs < this.#periodEndMs) return this.#id;
+    const periodSeconds = this.#retentionSeconds * periodFraction;
+    this.#periodEndMs = nowMs + periodSeconds * 1000;
     const granted = this.#leases.grant(Math.ceil(this.#retentionSeconds + periodSeconds)).then(({ id }) => id);
     granted.catch(() => {
       if (this.#id === granted) this.#id = undefined;

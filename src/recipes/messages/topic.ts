@@ -17,13 +17,13 @@ import {
   signalOf,
   type Watch,
 } from '../../client/index.js';
-import { asWrite } from '../error-context.js';
+import { markTimeoutAmbiguous } from '../error-context.js';
 import { checkedName } from '../names.js';
-import { limitOf } from '../time-limit.js';
+import { timeoutSignalOf } from '../time-limit.js';
 import { Bookmark } from './bookmark.js';
 import { Cursor } from './cursor.js';
 import { newMessageKey } from './message-key.js';
-import { type Message, messagesOf, type Subscription, watchFor } from './messages.js';
+import { type Message, messagesOf, type Subscription, watchMessages } from './messages.js';
 import { RotatingLease } from './rotating-lease.js';
 
 /** Options for `topic`. */
@@ -76,10 +76,10 @@ export class Topic<Value> {
    * can get the message twice.
    */
   publish(value: Value, limits: Limits = {}): Promise<number> {
-    const signal = limitOf(this.#keys, limits);
+    const signal = timeoutSignalOf(this.#keys, limits);
     return this.#lease.use((lease) => {
       const key = newMessageKey(lease);
-      return asWrite(retry(() => this.#put(key, value, { lease, signal }), signal));
+      return markTimeoutAmbiguous(retry(() => this.#put(key, value, { lease, signal }), signal));
     }, signal);
   }
 
@@ -120,9 +120,9 @@ export class Topic<Value> {
   async #start(sub: Subscription<Value>, after: number | undefined, signal: AbortSignal): Promise<Watch<Value>> {
     const { keys, cursor, bookmark } = sub;
     const position = (await bookmark?.read(signal)) ?? after;
-    // A position that the cluster has not reached is from before a restore, and would hide new messages.
+    // Cap the position at the current revision. A higher one predates a restore, and would skip new messages.
     const { revision } = await keys.list('messages/', { keysOnly: true, signal });
-    const watch = watchFor(sub);
+    const watch = watchMessages(sub);
     try {
       const newest = (await abortable(watch.ready, signal)) - 1;
       cursor.position = position === undefined ? newest : Math.min(position, revision);

@@ -19,8 +19,8 @@ import {
   signalOf,
   untilDeleted,
 } from '../../client/index.js';
-import { asWrite } from '../error-context.js';
-import { limitOf } from '../time-limit.js';
+import { markTimeoutAmbiguous } from '../error-context.js';
+import { timeoutSignalOf } from '../time-limit.js';
 
 /** Options for registering a process through a `Presence`, the key that shows that the process is alive. */
 export interface PresenceOptions {
@@ -49,7 +49,7 @@ export interface PresenceEvents {
 }
 
 /** One registration of the key, from its put until it is lost. */
-interface Incarnation {
+interface KeyRegistration {
   readonly lease: Lease;
   readonly createRevision: number;
   /** A revision at which the key is known to have existed. */
@@ -70,7 +70,7 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
   /** The value to publish. */
   #value: Value;
   /** Undefined while the key is lost. */
-  #current: Incarnation | undefined;
+  #current: KeyRegistration | undefined;
   readonly #leaving = new AbortController();
   #done: Promise<void> = Promise.resolve();
 
@@ -91,7 +91,7 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
     signal?.throwIfAborted();
     const first = await retry(() => presence.#register(signal), signal);
     presence.#done = presence.#maintain(first);
-    // `leave` reports this failure to its caller.
+    // Avoid an unhandled rejection. `leave` reports the error to its caller.
     presence.#done.catch(() => {});
     return presence;
   }
@@ -125,7 +125,7 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
   /** Deletes the key. If this rejects, the key remains visible until its lease ends. */
   leave(limits: Limits = {}): Promise<void> {
     this.#leaving.abort();
-    return asWrite(abortable(this.#done, limitOf(this.#keys, limits)));
+    return markTimeoutAmbiguous(abortable(this.#done, timeoutSignalOf(this.#keys, limits)));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -133,7 +133,7 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
   }
 
   /** Makes one attempt to register. If `signal` aborts, the key is not left behind. */
-  async #register(signal?: AbortSignal): Promise<Incarnation> {
+  async #register(signal?: AbortSignal): Promise<KeyRegistration> {
     const { key, encode } = this.#spec;
     const lease = await this.#freshLease(signal ?? this.#leaving.signal);
     const value = this.#value;
@@ -170,8 +170,8 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
   }
 
   /** Keeps the key registered until the process leaves. */
-  async #maintain(first: Incarnation): Promise<void> {
-    for (let current: Incarnation | undefined = first; current !== undefined; current = await this.#reregister()) {
+  async #maintain(first: KeyRegistration): Promise<void> {
+    for (let current: KeyRegistration | undefined = first; current !== undefined; current = await this.#reregister()) {
       if (current !== first) void this.#emitSafely(() => this.emit('returned'));
       const cause = await this.#untilLost(current);
       this.#current = undefined;
@@ -183,7 +183,7 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
   }
 
   /** Resolves to the reason when the key is lost or the process leaves. */
-  async #untilLost({ lease, createRevision, revision }: Incarnation): Promise<unknown> {
+  async #untilLost({ lease, createRevision, revision }: KeyRegistration): Promise<unknown> {
     const { key } = this.#spec;
     const signal = anySignal(lease.signal, this.#leaving.signal);
     try {
@@ -195,7 +195,7 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
   }
 
   /** Registers again, retrying until it succeeds. Resolves to undefined if the process leaves first. */
-  async #reregister(): Promise<Incarnation | undefined> {
+  async #reregister(): Promise<KeyRegistration | undefined> {
     const { signal } = this.#leaving;
     for (let failures = 0; !signal.aborted; failures++) {
       try {

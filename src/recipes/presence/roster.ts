@@ -2,7 +2,7 @@
 import { EventEmitter, once, setMaxListeners } from 'node:events';
 import { anySignal } from '../../base/timers/any-signal.js';
 import type { Change, Limits, Mirror, Namespace } from '../../client/index.js';
-import { limitOf } from '../time-limit.js';
+import { timeoutSignalOf } from '../time-limit.js';
 
 /** The events that a `Roster` emits when a process joins, changes or leaves. */
 export interface RosterEvents<Item> {
@@ -37,7 +37,7 @@ export abstract class Roster<Item> extends EventEmitter<RosterEvents<Item>> impl
     super();
     this.#keys = keys;
     this.#mirror = keys.mirror({ prefix: '' }, { signal, timeoutMs });
-    // Any number of callers may wait for an item.
+    // Disable the listener limit, because any number of callers may wait for an item.
     setMaxListeners(0, this, this.#mirror, this.#closed.signal);
     this.#mirror.on('change', (change) => this.learn(change));
     this.#mirror.on('error', (cause) => {
@@ -49,7 +49,7 @@ export abstract class Roster<Item> extends EventEmitter<RosterEvents<Item>> impl
     this.ready.catch((cause: unknown) => this.#closed.abort(cause));
   }
 
-  /** Calls `update` for each item that a change concerns. */
+  /** Applies a key change to the roster, by calling `update` for each affected item. */
   protected abstract learn(change: Change): void;
 
   /** Sets the item with this name, or removes it if `item` is undefined. */
@@ -83,7 +83,10 @@ export abstract class Roster<Item> extends EventEmitter<RosterEvents<Item>> impl
 
   /** Calls `find` now and after every change to the roster, and resolves to the first result that is not undefined. */
   async until<Found>(find: () => Found | undefined, limits: Limits | AbortSignal = {}): Promise<Found> {
-    const signal = anySignal(this.#closed.signal, limits instanceof AbortSignal ? limits : limitOf(this.#keys, limits));
+    const signal = anySignal(
+      this.#closed.signal,
+      limits instanceof AbortSignal ? limits : timeoutSignalOf(this.#keys, limits),
+    );
     for (;;) {
       signal.throwIfAborted();
       const found = find();

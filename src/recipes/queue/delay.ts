@@ -1,7 +1,7 @@
 /** Computes the delays and due times of items, by the local clock. */
 import { exponentialMs } from '../../base/backoff.js';
 
-/** A due time has 15 digits in a key. */
+/** The latest due time that fits in a key's 15 digits. */
 const dueMsMax = 1e15 - 1;
 
 export function dueAfter(delayMs: number): number {
@@ -18,4 +18,5 @@ const redeliveryMsMin = 1_000;
 const redeliveryMsMax = 60_000;
 
 /** The redelivery delay for an unfinished item, which lets other items proceed. */
-export const redeliveryMs = (attempt: number): number => exponentialMs(redeliveryMsMin, attempt - 1, redeliveryMsMax);
+export const redeliveryDelayMs = (attempt: number): number =>
+  exponentialMs(redeliveryMsMin, attempt - 1, redeliveryMsMax);

@@ -12,9 +12,9 @@ import {
   type Pair,
   type WaitQueueEntry,
 } from '../../client/index.js';
-import { asWrite } from '../error-context.js';
+import { markTimeoutAmbiguous } from '../error-context.js';
 import { checkReleaseOptions } from '../mistyped-options.js';
-import { limitOf } from '../time-limit.js';
+import { timeoutSignalOf } from '../time-limit.js';
 import { dueAfter } from './delay.js';
 
 export interface Claim {
@@ -23,7 +23,7 @@ export interface Claim {
   readonly attempt: number;
 }
 
-/** How to settle an item. With `also`, it is done. Otherwise it returns to the queue, immediately or at `dueMs`. */
+/** Either complete the item, with extra operations (`also`), or requeue it, immediately or at `dueMs`. */
 export type ItemOutcome = { readonly also: readonly Operation<unknown>[] } | { readonly dueMs?: number | undefined };
 
 /** Options for returning an item to its queue. */
@@ -55,7 +55,7 @@ class Settlement {
       if (!('also' in this.outcome) && this.#entry.lease.isAlive) this.#settled = undefined;
       throw cause;
     });
-    return asWrite(abortable(this.#settled, limitOf(this.#keys, limits)));
+    return markTimeoutAmbiguous(abortable(this.#settled, timeoutSignalOf(this.#keys, limits)));
   }
 }
 
@@ -158,5 +158,5 @@ const isOperation = (argument: Operation<unknown> | Limits): argument is Operati
 const isLimits = (argument: Operation<unknown> | Limits): argument is Limits =>
   argument?.constructor?.name === 'Object' && !isOperation(argument);
 
-export const itemLost = (key: string): LockEndedError =>
+export const itemLostError = (key: string): LockEndedError =>
   new LockEndedError('lost', `'${key}' was lost, so another worker will process it`);

@@ -23,17 +23,17 @@ import {
   retry,
   WaitQueueEntry,
 } from '../../client/index.js';
-import { asWrite } from '../error-context.js';
+import { markTimeoutAmbiguous } from '../error-context.js';
 import { numericRange } from '../names.js';
 import { retryOverQuota } from '../retry-over-quota.js';
-import { dueAfter, redeliveryMs } from './delay.js';
-import { type Claim, type ItemOutcome, itemLost } from './item.js';
+import { dueAfter, redeliveryDelayMs } from './delay.js';
+import { type Claim, type ItemOutcome, itemLostError } from './item.js';
 
 export const priorityMin = -50_000;
 export const priorityMax = 49_999;
 /** The number of items to add or move per transaction. The default limit is 128 operations, and a move takes two. */
 export const batchSizeMax = 60;
-/** Stays below the default request limit of 1.5 MiB. A single item may be larger if the cluster allows it. */
+/** The batch size limit, below the default request limit of 1.5 MiB. One item may be larger if the cluster allows. */
 const batchBytesMax = 1 << 20;
 
 /** Returns how many of the first values fit into one transaction. It is at least one. */
@@ -98,13 +98,13 @@ export class QueueLayout {
   }
 
   /** Names a new item. `index` orders the items that are added together. */
-  itemAt(priority: number, revision: number, index: number): string {
+  newItemName(priority: number, revision: number, index: number): string {
     const order = `${digits(priority - priorityMin, 5)}/${digits(revision, 16)}`;
     return `${order}/${digits(index, 3)}-${randomUUID()}`;
   }
 
   /** Extracts the item's name from a key in any section. */
-  itemOf(key: string): string {
+  itemNameOf(key: string): string {
     return key.split('/').slice(-3).join('/');
   }
 
@@ -120,13 +120,13 @@ export class QueueLayout {
       .txn()
       .if(...isNew)
       .then(...puts);
-    await asWrite(retry(() => txn.commit({ signal }), signal));
+    await markTimeoutAmbiguous(retry(() => txn.commit({ signal }), signal));
   }
 
   /** Claims an item. Resolves to undefined if another worker took it first. */
   async take(pair: Pair, lease: Lease): Promise<Claim | undefined> {
     const { signal } = lease;
-    const item = this.itemOf(pair.key);
+    const item = this.itemNameOf(pair.key);
     const worker = this.#keys.at(this.worker(item));
     const attempts = this.#attempts(item).get();
     const id = randomUUID();
@@ -149,14 +149,14 @@ export class QueueLayout {
     } catch (cause) {
       // Release the item if the cluster rejected the caller's operations, for example because they are too large.
       if ('also' in outcome && cause instanceof EtcdError)
-        await this.#settle(claim, { dueMs: dueAfter(redeliveryMs(claim.attempt)) }).catch(() => {});
+        await this.#settle(claim, { dueMs: dueAfter(redeliveryDelayMs(claim.attempt)) }).catch(() => {});
       throw cause;
     }
   }
 
   async #settle({ entry, pair }: Claim, outcome: ItemOutcome): Promise<void> {
     const { lease, exists, key } = entry;
-    const item = this.itemOf(key);
+    const item = this.itemNameOf(key);
     const attempts = this.#attempts(item);
     const next =
       'also' in outcome
@@ -177,7 +177,7 @@ export class QueueLayout {
     if (succeeded) return;
     // No other client settles the item while our lease exists, so an earlier attempt must have succeeded.
     const isOurs = commits > 1 && (await this.#leaseExists(lease));
-    if (!isOurs) throw itemLost(key);
+    if (!isOurs) throw itemLostError(key);
   }
 
   /** Checks with the cluster that the lease exists, because another client may have revoked it. */
@@ -192,7 +192,7 @@ export class QueueLayout {
     const txn = this.#keys
       .txn()
       .if(...due.map(({ key, modRevision }) => this.#keys.at(key).modRevision.equals(modRevision)))
-      .then(...due.flatMap((pair) => this.#move(pair, this.ready(this.itemOf(pair.key)))));
+      .then(...due.flatMap((pair) => this.#move(pair, this.ready(this.itemNameOf(pair.key)))));
     await retryOverQuota(() => txn.commit({ signal }), signal);
   }
 
@@ -204,7 +204,7 @@ export class QueueLayout {
     check(done.succeeded, 'a transaction without conditions succeeds');
     const [taken, workers] = done.results;
     const present = new Set(workers.pairs.map(({ key }) => key));
-    const orphans = taken.pairs.filter(({ key }) => this.isOwn(key) && !present.has(this.worker(this.itemOf(key))));
+    const orphans = taken.pairs.filter(({ key }) => this.isOwn(key) && !present.has(this.worker(this.itemNameOf(key))));
     for (const { key } of orphans) await this.#moveOrphan(key, signal);
     return orphans.length > 0;
   }
@@ -212,7 +212,7 @@ export class QueueLayout {
   async #moveOrphan(key: string, signal: AbortSignal): Promise<void> {
     const pair = await retry(() => this.#keys.get(key, { signal }), signal);
     if (pair === undefined) return;
-    const item = this.itemOf(key);
+    const item = this.itemNameOf(key);
     const txn = this.#keys
       .txn()
       .if(this.#keys.at(key).modRevision.equals(pair.modRevision), this.#keys.at(this.worker(item)).version.equals(0))

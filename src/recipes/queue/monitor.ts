@@ -15,7 +15,7 @@ import {
 import { firstOwnKeys, numericRange, type Range } from '../names.js';
 import { batchSizeMax, type QueueLayout } from './layout.js';
 
-/** The polling interval while a quota rejects the watch. Other consumers are queued behind this one. */
+/** The polling interval while a quota rejects the watch. Waiting for quota would block the workers behind this one. */
 const pollMs = 500;
 
 /** The key range that holds the next items. */
@@ -32,7 +32,7 @@ export interface FullScan extends Scan {
   readonly window: Window | undefined;
   /** Delayed items that are now due. */
   readonly due: readonly Pair[];
-  /** Some items may have lost their workers. */
+  /** True if some taken items may have lost their workers. */
   readonly mayHaveOrphans: boolean;
 }
 
@@ -124,7 +124,7 @@ export class QueueMonitor {
       let moved = '';
       for await (const { type, key } of watch) {
         if (!this.#layout.isOwn(key)) continue;
-        const item = this.#layout.itemOf(key);
+        const item = this.#layout.itemNameOf(key);
         const isAdded = type === 'put' && (key === this.#layout.ready(item) || key.startsWith(this.#layout.later()));
         // An item that is deleted together with its worker key is not orphaned: it is done, or has moved.
         const isOrphaned = type === 'delete' && key === this.#layout.worker(item) && item !== moved;

@@ -1,4 +1,4 @@
-/** Queues of work that is not lost when a worker dies. */
+/** Work queues that redeliver an item if its worker dies. */
 
 import { plainBytes, utf8 } from '../../base/bytes.js';
 import { anySignal } from '../../base/timers/any-signal.js';
@@ -15,10 +15,10 @@ import {
   signalOf,
 } from '../../client/index.js';
 import { awaitCleanup } from '../cleanup.js';
-import { asWrite, withErrorContext } from '../error-context.js';
+import { markTimeoutAmbiguous, withErrorContext } from '../error-context.js';
 import { checkAddOptions } from '../mistyped-options.js';
 import { checkedName } from '../names.js';
-import { dueAfter, redeliveryMs } from './delay.js';
+import { dueAfter, redeliveryDelayMs } from './delay.js';
 import type { Item } from './item.js';
 import { batchSizeOf, priorityMax, priorityMin, QueueLayout } from './layout.js';
 import { QueueMonitor } from './monitor.js';
@@ -97,7 +97,7 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
       // Order items by the current revision, which every earlier addition has raised. This needs no clock or counter.
       const { revision } = await retry(() => keys.list(`${name}/`, { keysOnly: true, signal }), signal);
       const count = batchSizeOf(rest);
-      const items = rest.slice(0, count).map((value, i) => [layout.itemAt(priority, revision, i), value] as const);
+      const items = rest.slice(0, count).map((value, i) => [layout.newItemName(priority, revision, i), value] as const);
       await layout.add(new Map(items), dueMs, signal);
       return count;
     };
@@ -122,9 +122,9 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
   async take(options: LockOptions = {}): Promise<Item<Read>> {
     const signal = signalOf(options);
     for (;;) {
-      const worker = await this.#withName(Worker.create(this.#context, { ...options, signal }));
+      const worker = await this.#withErrorContext(Worker.create(this.#context, { ...options, signal }));
       try {
-        return await this.#withName(worker.take());
+        return await this.#withErrorContext(worker.take());
       } catch (cause) {
         if (options.lease !== undefined || !worker.hasLostLease(cause)) throw cause;
       } finally {
@@ -159,7 +159,7 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
   async *#items(options: LockOptions): AsyncGenerator<Item<Read>, void, undefined> {
     const { signal } = options;
     for (;;) {
-      const worker = await this.#withName(Worker.create(this.#context, options));
+      const worker = await this.#withErrorContext(Worker.create(this.#context, options));
       try {
         yield* this.#itemsOf(worker, signal);
       } catch (cause) {
@@ -173,11 +173,11 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
 
   async *#itemsOf(worker: Worker<Read>, signal: AbortSignal | undefined): AsyncGenerator<Item<Read>, void, undefined> {
     for (;;) {
-      const item = await this.#withName(worker.take());
+      const item = await this.#withErrorContext(worker.take());
       let delayMs: number | undefined;
       try {
         yield item;
-        delayMs = redeliveryMs(item.attempt);
+        delayMs = redeliveryDelayMs(item.attempt);
       } finally {
         // Ignore errors, because an explicit `done` or `release` has already reported its own.
         await awaitCleanup(item.release({ delayMs }), signal);
@@ -187,15 +187,15 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
 
   /** Lets workers begin to take items from a queue that is being held back by the option `startsWhen`. */
   start(limits: Limits = {}): Promise<void> {
-    return this.#withName(asWrite(this.#context.start.open(signalOf(limits))));
+    return this.#withErrorContext(markTimeoutAmbiguous(this.#context.start.open(signalOf(limits))));
   }
 
   /** Returns the number of waiting items, excluding those that are delayed or in progress. */
   size(options: CallOptions = {}): Promise<number> {
-    return this.#withName(this.#context.monitor.size(options));
+    return this.#withErrorContext(this.#context.monitor.size(options));
   }
 
-  #withName<Result>(call: Promise<Result>): Promise<Result> {
+  #withErrorContext<Result>(call: Promise<Result>): Promise<Result> {
     return withErrorContext(`queue '${this.#context.name}'`, call);
   }
 }

@@ -39,7 +39,7 @@ export class StartGate {
   async open(signal?: AbortSignal): Promise<void> {
     await retry(() => this.#keys.put(this.#key, '', { signal }), signal).catch(async (cause: unknown) => {
       if (!(cause instanceof QuotaExceededError)) throw cause;
-      // A full queue drains only once started. A put conditional on one of its keys may use the quota's margin.
+      // A full queue must start in order to drain. Make the put conditional on a queue key, to use the quota margin.
       const first = { limit: 1, keysOnly: true, signal };
       const [own] = (await retry(() => this.#keys.list({ prefix: this.#prefix }, first), signal)).pairs;
       if (own === undefined) throw cause;
@@ -52,11 +52,11 @@ export class StartGate {
   /** Waits for the queue to start. Only one worker waits here, and it starts the queue once the condition is met. */
   async waitUntilOpen(signal: AbortSignal): Promise<void> {
     while (!(await this.isOpen(signal)))
-      if (await this.#isReached(signal)) await retryOverQuota(() => this.open(signal), signal);
+      if (await this.#awaitCondition(signal)) await retryOverQuota(() => this.open(signal), signal);
   }
 
   /** Resolves to true when the condition holds, or to false when somebody else has started the queue. */
-  async #isReached(signal: AbortSignal): Promise<boolean> {
+  async #awaitCondition(signal: AbortSignal): Promise<boolean> {
     const condition = this.#condition;
     const size = typeof condition === 'object' && 'size' in condition ? condition.size : Number.POSITIVE_INFINITY;
     const last = typeof condition === 'object' && 'item' in condition ? condition.item : undefined;

@@ -39,7 +39,7 @@ const fullScanShare = 1 / 20;
 export class Worker<Value> {
   readonly #context: WorkerContext<Value>;
   readonly #workerLease: WorkerLease;
-  /** Shared by all items, because Node leaks a little memory for each signal derived from a long-lived one. */
+  /** Aborts with the lease or the caller's signal. It is reused, because Node leaks memory for each derived signal. */
   readonly #signal: AbortSignal;
   /** Whether the queue has started. Caching this is safe, because a restore also ends this worker's lease. */
   #hasStarted = false;
@@ -47,7 +47,7 @@ export class Worker<Value> {
   /** When the next full scan is due. */
   #nextFullScanMs = 0;
   /** The number of items to pick from. It is 1 without contention, and grows as this worker loses races. */
-  #candidates = 1;
+  #candidateCount = 1;
 
   private constructor(context: WorkerContext<Value>, workerLease: WorkerLease, signal: AbortSignal | undefined) {
     this.#context = context;
@@ -71,7 +71,7 @@ export class Worker<Value> {
     return this.#workerLease.release();
   }
 
-  /** Waits for an item if there is none. */
+  /** Takes the next item, waiting if the queue is empty. */
   async take(): Promise<Item<Value>> {
     const { start } = this.#context;
     const signal = this.#signal;
@@ -109,7 +109,7 @@ export class Worker<Value> {
     for (;;) {
       const { ready, revision } = (await this.#scanWindow(signal)) ?? (await this.#scanAll(signal));
       if (ready.length === 0) return revision;
-      const item = await this.#take(ready[randomInt(ready.length)] as Pair, signal);
+      const item = await this.#claim(ready[randomInt(ready.length)] as Pair, signal);
       if (item !== undefined) return item;
     }
   }
@@ -117,7 +117,7 @@ export class Worker<Value> {
   /** Scans only the current window. Resolves to undefined if a full scan is needed. */
   async #scanWindow(signal: AbortSignal) {
     if (this.#window === undefined || performance.now() > this.#nextFullScanMs) return undefined;
-    const scan = await this.#context.monitor.scanWindow(this.#window, this.#candidates, signal);
+    const scan = await this.#context.monitor.scanWindow(this.#window, this.#candidateCount, signal);
     if (scan.ready.length > 0) return scan;
     this.#window = undefined;
     return undefined;
@@ -128,7 +128,7 @@ export class Worker<Value> {
     for (;;) {
       const startedMs = performance.now();
       const end = this.#window?.to;
-      const scan = await monitor.scanAll(this.#candidates, Date.now(), signal, end);
+      const scan = await monitor.scanAll(this.#candidateCount, Date.now(), signal, end);
       const tookMs = performance.now() - startedMs;
       this.#nextFullScanMs = startedMs + Math.max(fullScanIntervalMs, tookMs / fullScanShare);
       this.#window = scan.window;
@@ -138,14 +138,14 @@ export class Worker<Value> {
     }
   }
 
-  async #take(pair: Pair, signal: AbortSignal): Promise<Item<Value> | undefined> {
+  async #claim(pair: Pair, signal: AbortSignal): Promise<Item<Value> | undefined> {
     const { layout } = this.#context;
     const workerLease = this.#workerLease;
     // Release an item that was claimed after the caller aborted, because the lease may be long-lived.
     const release = (claim: Claim | undefined) => claim && layout.settle(claim, {});
     const taken = await abortable(layout.take(pair, workerLease.lease), signal, release);
-    this.#candidates =
-      taken === undefined ? Math.min(this.#candidates * 2, candidatesMax) : Math.max(this.#candidates - 1, 1);
+    this.#candidateCount =
+      taken === undefined ? Math.min(this.#candidateCount * 2, candidatesMax) : Math.max(this.#candidateCount - 1, 1);
     if (taken === undefined) return undefined;
     const leave = workerLease.retain();
     return new Item(taken, this.#context, (outcome) => layout.settle(taken, outcome).finally(leave));

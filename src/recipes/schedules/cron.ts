@@ -75,14 +75,14 @@ export class Cron {
     const fromMs = afterMs + this.#clock.offsetMs(afterMs) - shiftMsMax;
     const firstDay = Math.floor(fromMs / dayMs);
     for (let day = firstDay; day <= firstDay + daysMax; day++) {
-      if (!this.#hasDay(new Date(day * dayMs))) continue;
+      if (!this.#matchesDay(new Date(day * dayMs))) continue;
       const next = this.#nextOn(day * dayMs, fromMs, afterMs);
       if (next < Number.POSITIVE_INFINITY) return next;
     }
     return Number.POSITIVE_INFINITY;
   }
 
-  #hasDay(date: Date): boolean {
+  #matchesDay(date: Date): boolean {
     if (!this.#months.has(date.getUTCMonth() + 1)) return false;
     const isDay = this.#days.has(date.getUTCDate());
     const isWeekday = this.#weekdays.has(date.getUTCDay());
@@ -136,13 +136,13 @@ function valuesOf(field: Field, text: string): ReadonlySet<number> {
     const openEnd = first === '*' || part.includes('/') ? field.max : from;
     const end = last === undefined ? openEnd : numberOf(field, last);
     const to = end < from && field.words !== undefined ? end + period : end;
-    if (!(from <= to)) throw new TypeError(`'${part}' is not a valid ${field.name}: ${rangeOf(field)}`);
+    if (!(from <= to)) throw new TypeError(`'${part}' is not a valid ${field.name}: ${rangeHint(field)}`);
     for (let value = from; value <= to; value += Number(step)) values.add(field.min + ((value - field.min) % period));
   }
   return values;
 }
 
-/** NaN if the text is not a value of the field. */
+/** Parses one number or name. Returns NaN if it is not valid for the field. */
 function numberOf({ min, max, words = [] }: Field, text: string): number {
   const word = words.findIndex((word) => [word, abbreviate(word)].includes(text.toUpperCase()));
   const value = word >= 0 ? min + word : /^\d+$/.test(text) ? Number(text) : Number.NaN;
@@ -151,5 +151,5 @@ function numberOf({ min, max, words = [] }: Field, text: string): number {
 
 const abbreviate = (word: string) => word.slice(0, 3);
 
-const rangeOf = ({ min, max, words }: Field) =>
+const rangeHint = ({ min, max, words }: Field) =>
   `use ${min} to ${max}${words === undefined ? '' : `, or ${words.map(abbreviate).join(', ')}`}, or * for all`;

@@ -8,13 +8,13 @@ import { EventEmitter } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { checkOneOf } from '../../base/option-checks.js';
 import { abortable, type Leadership, type Limits, LockEndedError, type Namespace, retry } from '../../client/index.js';
-import { asWrite } from '../error-context.js';
+import { markTimeoutAmbiguous } from '../error-context.js';
 import { checkScheduleOptions } from '../mistyped-options.js';
 import { checkedName } from '../names.js';
 import { OrderedWrites } from '../ordered-writes.js';
 import { whileLeading } from '../presence/leading.js';
 import { retryOverQuota } from '../retry-over-quota.js';
-import { limitOf } from '../time-limit.js';
+import { timeoutSignalOf } from '../time-limit.js';
 import { Cron } from './cron.js';
 
 /** A cron expression such as `30 3 * * MON-FRI`, or a fixed interval. */
@@ -60,7 +60,7 @@ const waitMsMax = 60_000;
 export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDisposable {
   readonly #keys: Namespace;
   readonly #lastWrites: OrderedWrites;
-  readonly #next: (afterMs: number) => number;
+  readonly #nextDueMs: (afterMs: number) => number;
   readonly #work: (run: ScheduledRun) => unknown;
   readonly #skipsMissed: boolean;
   readonly #stopped = new AbortController();
@@ -73,7 +73,7 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
     if (typeof work !== 'function') throw new TypeError(`a scheduled job must be a function, not ${typeof work}`);
     this.#keys = keys;
     this.#lastWrites = new OrderedWrites(keys, 'last');
-    this.#next = timesOf(when, options.timeZone);
+    this.#nextDueMs = compileSchedule(when, options.timeZone);
     this.#work = work;
     this.#skipsMissed = options.missed === 'skip';
     const { signal } = this.#stopped;
@@ -91,7 +91,7 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
    */
   stop(limits: Limits = {}): Promise<void> {
     this.#stopped.abort();
-    return asWrite(abortable(this.#done, limitOf(this.#keys, limits)));
+    return markTimeoutAmbiguous(abortable(this.#done, timeoutSignalOf(this.#keys, limits)));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -101,9 +101,9 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
   async #lead(leadership: Leadership, signal: AbortSignal): Promise<void> {
     let lastMs = await this.#loadLast(leadership, signal);
     for (;;) {
-      const dueMs = this.#next(this.#skipsMissed ? Math.max(lastMs, Date.now()) : lastMs);
+      const dueMs = this.#nextDueMs(this.#skipsMissed ? Math.max(lastMs, Date.now()) : lastMs);
       await waitUntil(dueMs, signal);
-      // After a pause of the process, this timer can fire before the one that ends the lease.
+      // Recheck leadership, because after a process pause this timer can fire before the lease's expiry timer.
       leadership.signal.throwIfAborted();
       // One run covers all missed times.
       const doneMs = Math.max(dueMs, Date.now());
@@ -131,7 +131,7 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
     return nowMs;
   }
 
-  /** Rejects if another process may have taken over. */
+  /** Stores the time up to which runs have been handled. Rejects if another process may have taken over. */
   async #saveLast(lastMs: number, { held, key, signal }: Leadership): Promise<void> {
     const put = () => this.#lastWrites.put(new Date(lastMs).toISOString(), [held], { signal });
     const succeeded = await retryOverQuota(put, signal);
@@ -140,7 +140,7 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
   }
 }
 
-function timesOf(when: ScheduleSpec, timeZone: string | undefined): (afterMs: number) => number {
+function compileSchedule(when: ScheduleSpec, timeZone: string | undefined): (afterMs: number) => number {
   if (typeof when === 'string') {
     const cron = new Cron(when, timeZone);
     return (afterMs) => cron.next(afterMs);

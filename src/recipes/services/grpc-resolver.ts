@@ -42,7 +42,7 @@ type GrpcCallback = {
   call(endpoints: object, attributes: object, serviceConfig: object | null, note: string): boolean;
 }['call'];
 
-/** A function since version 1.14, and an object before. */
+/** The resolver's listener: a function since grpc-js 1.14, and an object before. */
 type GrpcListener =
   | GrpcCallback
   | {
@@ -64,7 +64,7 @@ export function resolveGrpc(grpc: GrpcModule, etcd: Namespace): void {
     readonly #listener: GrpcListener;
     readonly #config: object | null;
     #instances: Instances | undefined;
-    #isReporting = false;
+    #isReportScheduled = false;
 
     constructor({ path }: GrpcTarget, listener: GrpcListener, options: GrpcOptions) {
       this.#name = path;
@@ -80,7 +80,7 @@ export function resolveGrpc(grpc: GrpcModule, etcd: Namespace): void {
       return /^[\w.-]+$/.test(path) && URL.canParse(`http://${path}`) ? path : 'etcd';
     }
 
-    /** gRPC also calls this when a connection is lost. There is nothing to do then, because all changes are reported. */
+    /** Starts watching the instances. gRPC also calls this after a lost connection, which is a no-op while watching. */
     updateResolution(): void {
       if (this.#instances !== undefined) return;
       const instances = service(etcd, this.#name).instances();
@@ -100,10 +100,10 @@ export function resolveGrpc(grpc: GrpcModule, etcd: Namespace): void {
 
     /** Reports changes to gRPC, batching those that arrive together. */
     #changed(instances: Instances): void {
-      if (this.#isReporting) return;
-      this.#isReporting = true;
+      if (this.#isReportScheduled) return;
+      this.#isReportScheduled = true;
       setImmediate(() => {
-        this.#isReporting = false;
+        this.#isReportScheduled = false;
         this.#report(instances);
       });
     }
@@ -133,7 +133,7 @@ export function resolveGrpc(grpc: GrpcModule, etcd: Namespace): void {
   grpc.experimental.registerResolver('etcd', EtcdResolver);
 }
 
-/** `10.0.0.7:8080`, `payments-1:8080` or `[fd00::7]:8080`. Returns undefined for anything else. */
+/** Parses `10.0.0.7:8080`, `payments-1:8080` or `[fd00::7]:8080`. Returns undefined for anything else. */
 function endpointOf(address: string): GrpcEndpoint | undefined {
   const [, bracketed, plain, port] = /^(?:\[(.+)\]|([^:]+)):(\d+)$/.exec(address) ?? [];
   const host = bracketed ?? plain;

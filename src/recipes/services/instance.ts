@@ -5,7 +5,7 @@
  *     payments/10.0.0.7:8080   {"Op":0,"Addr":"10.0.0.7:8080","Metadata":{"zone":"a"}}
  */
 import type { Pair } from '../../client/index.js';
-import { jsonOf } from '../presence/json-of.js';
+import { tryParseJson } from '../presence/json-of.js';
 
 /** One registered server of a service. */
 export interface Instance<Metadata = unknown> {
@@ -23,16 +23,17 @@ export interface LiveInstance<Metadata> extends Instance<Metadata> {
   calls: number;
 }
 
-export function endpointText(address: string, metadata: unknown): string {
+export function encodeEndpoint(address: string, metadata: unknown): string {
   return JSON.stringify({ Op: 0, Addr: address, Metadata: metadata ?? null });
 }
 
-/** Returns undefined if the value is not an endpoint. A known instance keeps its count of calls in flight. */
+/** Parses an instance, or returns undefined if it is invalid. Reuses `old`, to keep its count of calls in flight. */
 export function readInstance<Metadata>(
   pair: Pair,
   old: LiveInstance<Metadata> | undefined,
 ): LiveInstance<Metadata> | undefined {
-  const { Addr: address, Metadata: metadata } = jsonOf<{ Addr?: unknown; Metadata?: Metadata } | null>(pair) ?? {};
+  const { Addr: address, Metadata: metadata } =
+    tryParseJson<{ Addr?: unknown; Metadata?: Metadata } | null>(pair) ?? {};
   if (typeof address !== 'string' || address === '') return undefined;
   if (old?.address !== address) return { address, metadata: metadata ?? undefined, calls: 0 };
   old.metadata = metadata ?? undefined;

@@ -2,7 +2,7 @@
 import type { Namespace } from '../../client/index.js';
 import { checkedName } from '../names.js';
 import { Presence, type PresenceOptions } from '../presence/presence.js';
-import { endpointText } from './instance.js';
+import { encodeEndpoint } from './instance.js';
 import { Instances, type InstancesOptions } from './instances.js';
 
 /** Options for `Service.register`. */
@@ -33,7 +33,7 @@ export class Service<Metadata = unknown> {
     if (checkedName(address, 'an address') === '')
       throw new TypeError(`an instance of '${this.#name}' needs an address`);
     const { metadata, ...rest } = options;
-    const encode = (metadata: Metadata | undefined) => endpointText(address, metadata);
+    const encode = (metadata: Metadata | undefined) => encodeEndpoint(address, metadata);
     return Presence.begin(this.#keys, { ...rest, key: address, value: metadata, encode });
   }
 

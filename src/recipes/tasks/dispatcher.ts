@@ -11,7 +11,7 @@ import { inboxKey, taskRefs } from './task-keys.js';
 /** The maximum number of transactions in flight. */
 const inFlightMax = 64;
 /** The timeout of a claim. It is short, because a member with a dead leader responds late, and retrying is safe. */
-const timeoutMs = 2_000;
+const claimTimeoutMs = 2_000;
 /** The pause after a failed claim, which lets the mirror catch up. */
 const pauseMs = 100;
 
@@ -21,7 +21,7 @@ export class Dispatcher {
   readonly #mirror: Mirror;
   readonly #plan = new Assignments();
   /** The revisions of accepted claims that the mirror has not reached yet. A reload of the mirror may skip a claim. */
-  readonly #claimedAt = new Map<string, number>();
+  readonly #claimRevisions = new Map<string, number>();
   #inFlight = 0;
 
   /** The dispatcher runs until the signal aborts. */
@@ -32,7 +32,7 @@ export class Dispatcher {
     this.#mirror.on('change', (change) => this.#onChange(change));
   }
 
-  /** Rejects when the signal is aborted, or if the tasks cannot be read. */
+  /** Dispatches until the signal aborts or the tasks cannot be read, and then rejects. */
   async run(): Promise<never> {
     await this.#mirror.ready;
     const [cause] = await once(this.#mirror, 'error', { signal: this.#signal });
@@ -61,9 +61,9 @@ export class Dispatcher {
   }
 
   #assign(): void {
-    for (const [task, revision] of this.#claimedAt) {
+    for (const [task, revision] of this.#claimRevisions) {
       if (revision > this.#mirror.revision) continue;
-      this.#claimedAt.delete(task);
+      this.#claimRevisions.delete(task);
       this.#releaseIfUnclaimed(task);
     }
     while (this.#inFlight < inFlightMax && !this.#signal.aborted) {
@@ -81,7 +81,7 @@ export class Dispatcher {
     if (revision === undefined) {
       await sleep(pauseMs, undefined, { signal: this.#signal }).catch(() => {});
       this.#releaseIfUnclaimed(task);
-    } else this.#claimedAt.set(task, revision);
+    } else this.#claimRevisions.set(task, revision);
     this.#assign();
   }
 
@@ -89,7 +89,7 @@ export class Dispatcher {
     if (!this.#mirror.has(`claims/${task}`)) this.#plan.release(task, this.#mirror.has(`tasks/${task}`));
   }
 
-  /** Resolves to the claim's revision, or to undefined if the task is claimed, or it or the worker is gone. */
+  /** Writes a claim and resolves to its revision. Undefined if the task is taken or deleted, or the worker has left. */
   async #claim({ task: id, worker }: Assignment): Promise<number | undefined> {
     const lease = this.#mirror.get(`workers/${worker}`)?.lease;
     if (lease === undefined) return undefined;
@@ -100,7 +100,7 @@ export class Dispatcher {
       .txn()
       .if(task.version.greaterThan(0), claim.version.equals(0), slots.lease.equals(lease), slots.value.notEquals('0'))
       .then(claim.put(worker, { lease }), inbox.put('', { lease }), tries.put(''));
-    const { succeeded, revision } = await txn.commit({ signal: this.#signal, timeoutMs });
+    const { succeeded, revision } = await txn.commit({ signal: this.#signal, timeoutMs: claimTimeoutMs });
     return succeeded ? revision : undefined;
   }
 }

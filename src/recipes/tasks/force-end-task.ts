@@ -1,7 +1,7 @@
 /** Ends a task, regardless of which worker has claimed it. */
 import { type Namespace, retry } from '../../client/index.js';
-import { asWrite } from '../error-context.js';
-import { endTask, taskRefs } from './task-keys.js';
+import { markTimeoutAmbiguous } from '../error-context.js';
+import { endTaskOps, taskRefs } from './task-keys.js';
 
 export interface TaskEnd {
   readonly id: string;
@@ -25,11 +25,11 @@ export async function forceEndTask(keys: Namespace, end: TaskEnd, signal: AbortS
       task.createRevision.equals(pair.createRevision),
       claim.createRevision.equals(claimed?.createRevision ?? 0),
     ];
-    const changes = endTask(keys, { id, worker: claimed?.text() }, outcome, lease);
+    const changes = endTaskOps(keys, { id, worker: claimed?.text() }, outcome, lease);
     const txn = keys
       .txn()
       .if(...isSame)
       .then(...changes);
-    if ((await asWrite(retry(() => txn.commit({ signal }), signal))).succeeded) return;
+    if ((await markTimeoutAmbiguous(retry(() => txn.commit({ signal }), signal))).succeeded) return;
   }
 }

@@ -34,7 +34,7 @@ export function taskRefs(keys: Namespace, id: string): TaskRefs {
 
 export const inboxKey = (worker: string, id: string) => `inboxes/${worker}/${id}`;
 
-/** Tasks without an input have an empty value, because JSON has no undefined. */
+/** Encodes a task's input as JSON. Undefined, which JSON cannot represent, becomes an empty string. */
 export function encodeInput(input: unknown): string {
   const json = input === undefined ? '' : JSON.stringify(input);
   if (json === undefined) throw new TypeError(`the task input must be a JSON value, not a ${typeof input}`);
@@ -44,13 +44,13 @@ export function encodeInput(input: unknown): string {
 export const inputOf = <Input>(task: Pair): Input =>
   task.valueBytes.length === 0 ? (undefined as Input) : task.json<Input>();
 
-/** What `reports/ID/result` holds, as JSON. */
+/** The JSON value of the key `reports/ID/result`. */
 export type Outcome = { readonly value?: unknown } | { readonly error: string };
 
-export const failure = (error: string) => JSON.stringify({ error } satisfies Outcome);
+export const encodeFailure = (error: string) => JSON.stringify({ error } satisfies Outcome);
 
 /** Returns the operations that end a task, leaving only its result. `worker` is undefined if the task is unassigned. */
-export function endTask(
+export function endTaskOps(
   keys: Namespace,
   { id, worker }: { readonly id: string; readonly worker: string | undefined },
   outcome: string,

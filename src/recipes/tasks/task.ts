@@ -1,9 +1,9 @@
 /** The handle of a submitted task. */
 import { type Limits, type Namespace, retry, signalOf } from '../../client/index.js';
 import type { RotatingLease } from '../messages/rotating-lease.js';
-import { limitOf } from '../time-limit.js';
+import { timeoutSignalOf } from '../time-limit.js';
 import { forceEndTask } from './force-end-task.js';
-import { failure, type Outcome, taskRefs } from './task-keys.js';
+import { encodeFailure, type Outcome, taskRefs } from './task-keys.js';
 
 /**
  * The error for a task that has no result. Either its handler threw, or the task was cancelled, or too many workers
@@ -49,8 +49,8 @@ export class Task<Result, Progress> {
     const reports = this.#keys.namespace(`reports/${this.id}/`);
     // This range leaves out most keys of nested IDs, such as `order-7/mail` below `order-7`, but not all.
     for await (const step of reports.follow({ from: 'progress', to: 'result\0' }, signal && { signal })) {
-      // After a restore, the task may be gone.
-      if (step.type === 'current') await this.#checkKnown(signal);
+      // After each listing, check that the task exists, because a restore may have removed it.
+      if (step.type === 'current') await this.#requireExists(signal);
       if (step.type !== 'put') continue;
       if (step.key === 'progress') onProgress?.(step.pair.json<Progress>());
       if (step.key === 'result') return this.#resultOf(step.pair.json<Outcome>());
@@ -64,7 +64,7 @@ export class Task<Result, Progress> {
   }
 
   /** Throws if neither the task nor its result exists, because the caller would wait forever. */
-  async #checkKnown(signal: AbortSignal | undefined): Promise<void> {
+  async #requireExists(signal: AbortSignal | undefined): Promise<void> {
     const { task, result } = taskRefs(this.#keys, this.id);
     const txn = this.#keys.txn().then(task.get(), result.get());
     const { results } = await retry(() => txn.commit({ signal }), signal);
@@ -74,8 +74,8 @@ export class Task<Result, Progress> {
 
   /** Cancels the task, whether or not it is running. A task that has already finished keeps its result. */
   async cancel(limits: Limits = {}): Promise<void> {
-    const signal = limitOf(this.#keys, limits);
-    const outcome = failure('it was cancelled');
+    const signal = timeoutSignalOf(this.#keys, limits);
+    const outcome = encodeFailure('it was cancelled');
     await this.#resultLease.use((lease) => forceEndTask(this.#keys, { id: this.id, outcome, lease }, signal), signal);
   }
 }

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { type Limits, type Namespace, retry, signalOf } from '../../client/index.js';
-import { asWrite } from '../error-context.js';
+import { markTimeoutAmbiguous } from '../error-context.js';
 import { RotatingLease } from '../messages/rotating-lease.js';
 import { checkedName } from '../names.js';
 import { whileLeading } from '../presence/leading.js';
@@ -65,7 +65,7 @@ export class Tasks<Input, Result, Progress> {
       .txn()
       .if(...isNew)
       .then(task.put(encodeInput(input)));
-    await asWrite(retry(() => txn.commit({ signal }), signal));
+    await markTimeoutAmbiguous(retry(() => txn.commit({ signal }), signal));
     return this.task(id);
   }
 
@@ -98,7 +98,7 @@ export class Tasks<Input, Result, Progress> {
   }
 }
 
-/** Later ids are greater, so that a new dispatcher finds the oldest tasks first. */
+/** Returns a unique ID that sorts by creation time, so that a new dispatcher finds the oldest tasks first. */
 const newId = () => `${Date.now().toString(36)}-${randomUUID().slice(0, 13)}`;
 
 /**

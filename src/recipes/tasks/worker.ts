@@ -12,13 +12,13 @@ import {
   retry,
   signalOf,
 } from '../../client/index.js';
-import { asWrite } from '../error-context.js';
+import { markTimeoutAmbiguous } from '../error-context.js';
 import type { RotatingLease } from '../messages/rotating-lease.js';
 import type { Presence } from '../presence/presence.js';
 import { retryOverQuota } from '../retry-over-quota.js';
-import { limitOf } from '../time-limit.js';
+import { timeoutSignalOf } from '../time-limit.js';
 import { forceEndTask } from './force-end-task.js';
-import { endTask, failure, inputOf, type Outcome, taskRefs } from './task-keys.js';
+import { encodeFailure, endTaskOps, inputOf, type Outcome, taskRefs } from './task-keys.js';
 
 /** A task as its handler sees it. */
 export interface AssignedTask<Input, Progress> {
@@ -62,7 +62,7 @@ interface HandlerResult {
   readonly hasFailed: boolean;
 }
 
-const failed = (error: string): HandlerResult => ({ outcome: failure(error), hasFailed: true });
+const failed = (error: string): HandlerResult => ({ outcome: encodeFailure(error), hasFailed: true });
 
 /** How long a departing worker waits for its last assignments to reach its inbox. */
 const drainTimeoutMs = 10_000;
@@ -108,7 +108,7 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
   /** Stops accepting tasks, finishes those in progress, and deregisters the worker. */
   leave(limits: Limits = {}): Promise<void> {
     this.#leaving ??= this.#leave();
-    return asWrite(abortable(this.#leaving, limitOf(this.#deps.keys, limits)));
+    return markTimeoutAmbiguous(abortable(this.#leaving, timeoutSignalOf(this.#deps.keys, limits)));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -140,7 +140,7 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
 
   #start(id: string, claim: Pair): void {
     const stop = new AbortController();
-    const done = this.#complete(id, claim, stop.signal)
+    const done = this.#runTask(id, claim, stop.signal)
       .catch((cause) => {
         if (!stop.signal.aborted) this.#fail(cause);
       })
@@ -156,7 +156,7 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
     this.#running.delete(id);
   }
 
-  async #complete(id: string, claimed: Pair, signal: AbortSignal): Promise<void> {
+  async #runTask(id: string, claimed: Pair, signal: AbortSignal): Promise<void> {
     const { keys } = this.#deps;
     const { task, tries, claim, progress } = taskRefs(keys, id);
     // This worker may still be storing the result of an earlier attempt at the same task.
@@ -173,7 +173,7 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
         .txn()
         .if(claim.createRevision.equals(claimed.createRevision), progress.version.lessThan(++reports));
       const put = progress.put(JSON.stringify(value), { lease: claimed.lease });
-      await asWrite(retry(() => txn.then(put).commit({ signal: stop }), stop)).catch((cause: unknown) => {
+      await markTimeoutAmbiguous(retry(() => txn.then(put).commit({ signal: stop }), stop)).catch((cause: unknown) => {
         // Drop a report that exceeds the quota, rather than fail the task.
         if (!(cause instanceof QuotaExceededError)) throw cause;
       });
@@ -182,7 +182,7 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
     if (signal.aborted) return;
     const store = (result: HandlerResult, retryWith: typeof retryOverQuota) =>
       this.#store(result, pair.createRevision, { id, claimed: claimed.createRevision }, retryWith);
-    // A result or error may never fit the quota. The task then fails with a short message, whose write waits for quota.
+    // The result may never fit the quota. If it is rejected, store a short failure instead, and wait for quota.
     const storing = store(result, retry).catch((cause: Error) =>
       store(failed(`its result cannot be stored: ${cause.message}`), retryOverQuota),
     );
@@ -208,7 +208,7 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
       const txn = keys
         .txn()
         .if(isOurs)
-        .then(...endTask(keys, { id, worker }, outcome, lease));
+        .then(...endTaskOps(keys, { id, worker }, outcome, lease));
       const { succeeded } = await retryWith(() => txn.commit({ signal }), signal);
       if (!succeeded && !hasFailed) await forceEndTask(keys, { id, createRevision, outcome, lease }, signal);
     }, signal);

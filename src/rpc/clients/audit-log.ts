@@ -15,13 +15,13 @@ import { type RequestOp, TxnRequest } from '../../wire/messages/txn-request.js';
 import { decodeFailure } from '../../wire/proto/failure.js';
 import { Reader } from '../../wire/proto/reader.js';
 
-/** Takes the members of a JSON object, and adds the time. It must not block. */
-export type AuditSink = (members: string) => void;
+/** Writes one audit line from comma-separated JSON fields, and adds a timestamp. It must not block. */
+export type AuditSink = (jsonFields: string) => void;
 
-/** By field number: the name in the line, or the fields of a nested message. */
+/** Maps a protobuf field number to its JSON name, or to the `Fields` of a nested message. */
 type Fields = { readonly [number: number]: string | Fields };
 
-const idNames = ['lease', 'member'];
+const idFields = ['lease', 'member'];
 const [user, role, member, leader] = [{ 1: 'user' }, { 1: 'role' }, { 1: 'member' }, { 1: { 2: 'key' } }];
 
 const methodsOf = (service: string, methods: Readonly<Record<string, Fields>>) =>
@@ -68,7 +68,7 @@ const responseFields: Readonly<Record<string, Fields>> = {
 };
 
 const textBytesMax = 1024;
-/** Long lines must not crowd out other clients' lines. Anybody can send a request that is rejected. */
+/** Caps the key list, so one client cannot flood the log. Rejected requests, which anyone can send, get less. */
 const keysLengthMax = 256 << 10;
 const rejectedKeysLengthMax = 4096;
 const rejections: readonly GrpcCode[] = [grpcCode.invalidArgument, grpcCode.permissionDenied, grpcCode.unauthenticated];
@@ -84,7 +84,7 @@ export class AuditLog {
     this.#sink = sink;
   }
 
-  /** `details` are further members, each after a comma. */
+  /** Writes one line. `details` holds extra JSON fields, each with a leading comma. */
   write(client: string, address: string, method: string, details: string): void {
     if (client !== this.#last.client || address !== this.#last.address)
       this.#last = { client, address, text: `"client":${quoted(client)},"address":${quoted(address)},"method":"` };
@@ -100,12 +100,12 @@ export class AuditLog {
     if (request === undefined) {
       reader.open(bytes, start, end);
       entry.details = readFields(method.fields);
-      // Without an action, it only lists the alarms.
+      // Skip Alarm requests that only list the alarms.
       if (method.name === 'Alarm' && !/"action":[1-9]/.test(entry.details)) return;
     } else {
       if (request.decode(bytes, start, end) !== decodeFailure.none) return;
-      entry.keys = request.kind === 'txn' ? writesIn(request.success) : writeOf(request);
-      entry.keysOnFailure = request.kind === 'txn' ? writesIn(request.failure) : '';
+      entry.keys = request.kind === 'txn' ? formatWrites(request.success) : formatWrite(request);
+      entry.keysOnFailure = request.kind === 'txn' ? formatWrites(request.failure) : '';
       if (entry.keys === '' && entry.keysOnFailure === '') return;
     }
     call.observer = entry;
@@ -169,7 +169,7 @@ class AuditEntry implements CallObserver {
     );
   }
 
-  /** Without a response, nobody knows which branch of a transaction ran, if any. */
+  /** Formats the written keys. A failed transaction lists both branches, because either one may have run. */
   #keysText(isOk: boolean): string {
     const { method, keys, keysOnFailure } = this;
     if (method !== 'Txn') return keys && `,"keys":[${keys}]`;
@@ -178,8 +178,8 @@ class AuditEntry implements CallObserver {
   }
 }
 
-/** Lists both branches of nested transactions. They may be thousands deep, so this does not recurse. */
-function writesIn(branch: readonly RequestOp[]): string {
+/** Formats the writes of `branch` and of all nested branches. Iterative, because nesting can be thousands deep. */
+function formatWrites(branch: readonly RequestOp[]): string {
   const ops = [...branch];
   const writes: string[] = [];
   let length = 0;
@@ -187,7 +187,7 @@ function writesIn(branch: readonly RequestOp[]): string {
     if (length > keysLengthMax) return `${writes.join()},{"omitted":${ops.length - i}}`;
     if (op.kind === 'txn') for (const inner of [...op.success, ...op.failure]) ops.push(inner);
     else if (op.kind === 'put' || op.kind === 'deleteRange') {
-      const write = writeOf(op, i >= branch.length);
+      const write = formatWrite(op, i >= branch.length);
       length += write.length;
       writes.push(write);
     }
@@ -195,33 +195,33 @@ function writesIn(branch: readonly RequestOp[]): string {
   return writes.join();
 }
 
-function writeOf(op: PutRequest | DeleteRangeRequest, isNested = false): string {
-  const end = op.kind === 'deleteRange' && op.rangeEnd.length > 0 ? textMember('end', op.rangeEnd) : '';
-  return `{"op":"${op.kind === 'put' ? 'put' : 'delete'}"${textMember('key', op.key)}${end}${isNested ? ',"nested":true' : ''}}`;
+function formatWrite(op: PutRequest | DeleteRangeRequest, isNested = false): string {
+  const end = op.kind === 'deleteRange' && op.rangeEnd.length > 0 ? jsonTextField('end', op.rangeEnd) : '';
+  return `{"op":"${op.kind === 'put' ? 'put' : 'delete'}"${jsonTextField('key', op.key)}${end}${isNested ? ',"nested":true' : ''}}`;
 }
 
-/** As in protobuf, the last of repeated fields counts. */
-function readFields(fields: Fields, members = new Map<string, string>()): string {
+/** Decodes `fields` from `reader` into JSON fields. As in protobuf, the last occurrence of a field wins. */
+function readFields(fields: Fields, jsonFields = new Map<string, string>()): string {
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     const field = fields[tag >>> 3];
     const [isNumber, isText] = [(tag & 7) === 0, (tag & 7) === 2];
     if (typeof field === 'object' && isText) {
       const outer = reader.enter();
-      readFields(field, members);
+      readFields(field, jsonFields);
       reader.leave(outer);
     } else if (typeof field !== 'string') reader.skip(tag);
-    else if (isText && textNames.includes(field)) members.set(field, textMember(field, reader.view()));
-    else if (!isNumber || textNames.includes(field)) reader.skip(tag);
-    else if (idNames.includes(field)) members.set(field, `,"${field}":"${reader.unsignedBigint().toString(16)}"`);
-    else members.set(field, `,"${field}":${reader.signedBigint()}`);
+    else if (isText && textFields.includes(field)) jsonFields.set(field, jsonTextField(field, reader.view()));
+    else if (!isNumber || textFields.includes(field)) reader.skip(tag);
+    else if (idFields.includes(field)) jsonFields.set(field, `,"${field}":"${reader.unsignedBigint().toString(16)}"`);
+    else jsonFields.set(field, `,"${field}":${reader.signedBigint()}`);
   }
-  return [...members.values()].join('');
+  return [...jsonFields.values()].join('');
 }
 
-const textNames = ['user', 'role', 'name', 'key', 'end', 'version'];
+const textFields = ['user', 'role', 'name', 'key', 'end', 'version'];
 
-/** Bytes that are not UTF-8 also come in Base64. */
-export function textMember(name: string, bytes: Bytes): string {
+/** Formats `bytes` as a JSON string field. Adds a Base64 field if they are not valid UTF-8. */
+export function jsonTextField(name: string, bytes: Bytes): string {
   const isTruncated = bytes.length > textBytesMax;
   const prefix = isTruncated ? bytes.subarray(0, textBytesMax) : bytes;
   const decoded = text(prefix);

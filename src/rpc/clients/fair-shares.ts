@@ -2,22 +2,22 @@
  * Keeps a flood of requests from slowing other clients, and other classes of work.
  *
  * Each turn has a budget of time. A client's first request of a turn starts at once, and further ones only within the
- * budget. The rest wait here for the scheduler, and start round-robin by client. Writes also wait while their client
- * has enough in flight to keep the disks busy, because everybody's writes would queue behind more.
+ * budget. The rest wait here for the scheduler, and start round-robin by client. Writes also wait once their client has
+ * enough in flight to saturate the disks, because more would only delay other clients.
  *
  * A lone client's writes wait only at the limit of writes in flight, and its reads are never rejected.
  *
  * A read also waits while its connection has unread responses. Such reads are rejected first when the queue is full.
  *
- * A request is rejected if the waiting ones fill their memory and its client holds more than its share of that. A write
- * is also rejected after a full request timeout, or if its client does not read its responses. Streams, such as
- * keep-alives and watches, never wait.
+ * A request is rejected if the queues are at their memory limit and its client exceeds its fair share. A write is also
+ * rejected after a full request timeout, or if its client does not read its responses. Streams, such as keep-alives and
+ * watches, never wait.
  */
 
 import type { Usage } from '../../base/metrics/usage.js';
-import { fullPlan } from '../../member/config/memory-plan.js';
+import { unlimitedPlan } from '../../member/config/memory-plan.js';
 import type { AdmissionDecisions, RejectionReason } from '../../member/proposals/admission.js';
-import { callBytes } from '../../member/proposals/writes-in-flight.js';
+import { callOverheadBytes } from '../../member/proposals/writes-in-flight.js';
 import type { Call } from '../../wire/grpc/service.js';
 import { reject } from '../responder.js';
 import { type Lane, type QueuedRequest, RequestQueue } from './request-queue.js';
@@ -33,18 +33,18 @@ export const lanes: Readonly<Record<string, Lane>> = {
   '/etcdserverpb.Lease/LeaseRevoke': 'lease',
 };
 
-/** The time for requests that start at once in a turn, and for one slice of those that have waited. */
+/** The time budget per turn for requests that start immediately, and per slice for queued requests. */
 const budgetMs = 1;
-/** Clients compete for this long after two of them have sent a request. */
+/** The member counts as contended for this long after requests from two different clients. */
 const contentionMs = 10_000;
 /**
  * The writes that one client may have in flight while others compete. It is fixed, because write latency cannot
  * distinguish a slow disk from the queue that a flood causes.
  */
 const windowBytes = 8 << 20;
-/** Even a small member holds the burst of several thousand callers. */
+/** Lower bound of the queues' memory limit, so that even a small member absorbs a burst of thousands of calls. */
 const queuesBytesMin = 16 << 20;
-/** What a write still costs after its method has returned: its part of the batch, and its response. */
+/** The estimated cost of a write after its handler returns: its share of the batch, and its response. */
 const asyncCostMs = { request: 0.01, byte: 2e-6 };
 
 export interface FairSharesDeps {
@@ -69,9 +69,9 @@ export class FairShares {
   #turn = 0;
   #spentMs = 0;
   #lastClient: Usage | undefined;
-  #lastMs = Number.NEGATIVE_INFINITY;
+  #lastRequestMs = Number.NEGATIVE_INFINITY;
   /** When a client other than `#lastClient` last sent a request. */
-  #otherMs = Number.NEGATIVE_INFINITY;
+  #otherClientMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: FairSharesDeps) {
     this.#deps = deps;
@@ -79,16 +79,16 @@ export class FairShares {
   }
 
   get #isContended(): boolean {
-    return this.#lastMs - this.#otherMs < contentionMs;
+    return this.#lastRequestMs - this.#otherClientMs < contentionMs;
   }
 
-  /** Returns true if the request may start now. The caller must then call `charge`, and otherwise `delay`. */
+  /** Returns true if the request may start now. Call `charge` after true, and `delay` after false. */
   admit(usage: Usage, lane: Lane | undefined, atMs: number): boolean {
     if (usage !== this.#lastClient) {
       this.#lastClient = usage;
-      this.#otherMs = this.#lastMs;
+      this.#otherClientMs = this.#lastRequestMs;
     }
-    this.#lastMs = atMs;
+    this.#lastRequestMs = atMs;
     return lane === undefined || this.#mayStart(usage, lane);
   }
 
@@ -99,19 +99,19 @@ export class FairShares {
   }
 
   #hasWindow({ writeBytes, leaseBytes }: Usage, lane: Lane): boolean {
-    // A small member has no memory for a queue beside all those writes.
-    if (!this.#isContended) return lane !== 'write' || writeBytes < fullPlan.writeBytes;
+    // Without contention, use the full-size limit. A small member lacks the memory to queue on top of its own limit.
+    if (!this.#isContended) return lane !== 'write' || writeBytes < unlimitedPlan.writeBytes;
     if (lane === 'read') return true;
     return (lane === 'write' ? writeBytes : leaseBytes) < Math.min(windowBytes, this.#deps.writeBytesMax / 4);
   }
 
-  /** `pendingBytes` is the size of the request if it is still pending, and otherwise 0. */
+  /** Charges a request's time to its client. `pendingBytes` is the request's size, or 0 if it has completed. */
   charge(usage: Usage, lane: Lane | undefined, startedMs: number, pendingBytes: number): void {
-    const workMs = this.#count(usage, lane, startedMs, pendingBytes);
+    const workMs = this.#recordWork(usage, lane, startedMs, pendingBytes);
     if (lane === 'read' || this.#isContended) this.#spentMs += workMs;
   }
 
-  #count(usage: Usage, lane: Lane | undefined, startedMs: number, pendingBytes: number): number {
+  #recordWork(usage: Usage, lane: Lane | undefined, startedMs: number, pendingBytes: number): number {
     const isEstimated = pendingBytes > 0 && lane !== 'read';
     const workMs =
       this.busyMs() - startedMs + (isEstimated ? asyncCostMs.request + pendingBytes * asyncCostMs.byte : 0);
@@ -132,7 +132,7 @@ export class FairShares {
 
   delay(call: Call, lane: Lane, bytes: number, start: () => void): void {
     this.enqueue(call, lane, bytes, start);
-    // A lone client's reads wait for the thread, not for its share.
+    // Do not count a lone client's reads as throttled: they only wait for the event loop.
     if (call.usage === undefined || call.ended || (lane === 'read' && !this.#isContended)) return;
     call.usage.delayed++;
     this.#deps.decisions.record('clientShare', call.usage);
@@ -142,7 +142,7 @@ export class FairShares {
   enqueue(call: Call, lane: Lane, bytes: number, start: () => void): void {
     const { usage } = call;
     if (usage === undefined) return start();
-    if (this.#isFullFor(this.#byClient[lane].get(usage))) {
+    if (this.#isQueueFull(this.#byClient[lane].get(usage))) {
       if (lane === 'read' && !this.#isContended) return start();
       if (!this.#rejectBlocked(this.#byClient[lane].get(usage))) return this.#reject(call, 'queueFull');
     }
@@ -153,21 +153,21 @@ export class FairShares {
       this.#roundRobin.add(queue);
     }
     queue.add(call, bytes, start);
-    this.#bytes += bytes + callBytes;
+    this.#bytes += bytes + callOverheadBytes;
   }
 
-  #isFullFor(queue: RequestQueue | undefined): boolean {
+  #isQueueFull(queue: RequestQueue | undefined): boolean {
     const bytesMax = Math.max(this.#deps.writeBytesMax, queuesBytesMin);
     const isAboveShare = queue !== undefined && queue.bytes >= bytesMax / this.#roundRobin.size;
     return this.#bytes >= (isAboveShare ? bytesMax : 2 * bytesMax);
   }
 
-  /** Rejects reads of connections whose client does not read, until a request fits. Returns whether one does. */
+  /** Frees queue space by rejecting reads on connections with unread responses. Returns true if enough was freed. */
   #rejectBlocked(queue: RequestQueue | undefined): boolean {
     for (let first = queue?.first; first !== undefined && queue?.isBlocked(first); first = queue.first) {
       this.#remove(queue, first);
       this.#reject(first.call, 'unreadResponses');
-      if (!this.#isFullFor(queue)) return true;
+      if (!this.#isQueueFull(queue)) return true;
     }
     return false;
   }
@@ -203,13 +203,13 @@ export class FairShares {
       if (call.ended) continue;
       const startedMs = this.busyMs();
       start();
-      spentMs += this.#count(queue.usage, queue.lane, startedMs, call.ended ? 0 : bytes);
+      spentMs += this.#recordWork(queue.usage, queue.lane, startedMs, call.ended ? 0 : bytes);
     }
   }
 
   #remove(queue: RequestQueue, delayed: QueuedRequest): void {
     queue.remove(delayed);
-    this.#bytes -= delayed.bytes + callBytes;
+    this.#bytes -= delayed.bytes + callOverheadBytes;
     if (queue.bytes > 0) return;
     this.#roundRobin.delete(queue);
     this.#byClient[queue.lane].delete(queue.usage);

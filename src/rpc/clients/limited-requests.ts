@@ -9,7 +9,7 @@ import { decodeGenerated } from '../../wire/messages/generated.js';
 import { PutRequest, RangeRequest } from '../../wire/messages/kv-requests.js';
 import { type RequestOp, TxnRequest } from '../../wire/messages/txn-request.js';
 import { decodeFailure } from '../../wire/proto/failure.js';
-import { createdAt, keyUnder, prefixOf } from '../acquisition.js';
+import { createRevisionEquals, keyUnder, prefixOf } from '../acquisition.js';
 import { validatePut } from '../validate.js';
 import { validateTxn } from '../validate-txn.js';
 
@@ -18,23 +18,23 @@ export interface RequestLimits {
   readonly maxRequestBytes: number;
 }
 
-/** A `counted` request stores no key, and counts only for its user's rate. So does an invalid one. */
+/** `counted` requests, which store no key or are invalid, count only toward their user's rate limit. */
 type RequestClass = RequestOp | 'counted' | 'exempt';
 
-/** Stands for the lease that the member grants to a caller who names none. */
+/** Placeholder for the lease that the member grants if a Lock or Campaign request has none. */
 const placeholderLease = 2n ** 63n - 1n;
 
 export function classifyRequest(path: string, bytes: Bytes, limits: RequestLimits): RequestClass {
   switch (path) {
     case '/etcdserverpb.KV/Range':
-      return isForWatch(bytes) ? 'exempt' : 'counted';
+      return isWatchPermissionProbe(bytes) ? 'exempt' : 'counted';
     case '/etcdserverpb.KV/RangeStream':
     case '/etcdserverpb.Lease/LeaseGrant':
     case '/etcdserverpb.Lease/LeaseLeases':
     case '/v3electionpb.Election/Leader':
       return 'counted';
     case '/etcdserverpb.Lease/LeaseTimeToLive': {
-      // Clients ask for the remaining time before they begin to renew a lease.
+      // Exempt without `keys`, because clients query the TTL before they start keep-alives.
       const decoded = decodeGenerated(LeaseTimeToLiveRequestSchema, bytes, 0, bytes.length);
       return decoded.ok && !decoded.message.keys ? 'exempt' : 'counted';
     }
@@ -55,13 +55,17 @@ export function classifyRequest(path: string, bytes: Bytes, limits: RequestLimit
       if (!decoded.ok) return 'counted';
       const { name, lease, value } = { value: noBytes, ...decoded.message };
       const key = keyUnder(prefixOf(name), (lease || placeholderLease) as LeaseId);
-      return guardedPut([], { key, value, lease: lease || placeholderLease }, limits);
+      return classifyConditionalPut([], { key, value, lease: lease || placeholderLease }, limits);
     }
     case '/v3electionpb.Election/Proclaim': {
       const decoded = decodeGenerated(ProclaimRequestSchema, bytes, 0, bytes.length);
       if (!decoded.ok || decoded.message.leader === undefined) return 'counted';
       const { key, rev, lease } = decoded.message.leader;
-      return guardedPut([createdAt(key, rev)], { key, value: decoded.message.value, lease }, limits);
+      return classifyConditionalPut(
+        [createRevisionEquals(key, rev)],
+        { key, value: decoded.message.value, lease },
+        limits,
+      );
     }
     default:
       return 'exempt';
@@ -73,8 +77,8 @@ const tryDecode = (into: PutRequest | TxnRequest, bytes: Bytes, { maxRequestByte
 
 const range = new RangeRequest();
 
-/** The gRPC proxies, etcd's and ours, check the permission for each watch with such a read. It returns no key. */
-const isForWatch = (bytes: Bytes): boolean =>
+/** Detects the count-only range that gRPC proxies (etcd's and ours) send to check the permission for a watch. */
+const isWatchPermissionProbe = (bytes: Bytes): boolean =>
   range.decode(bytes, 0, bytes.length) === decodeFailure.none &&
   range.countOnly &&
   range.limit === 1 &&
@@ -87,8 +91,8 @@ function classifyTxn(bytes: Bytes, limits: RequestLimits): RequestClass {
   return hasOperation(txn, ({ kind }) => kind === 'deleteRange') ? 'exempt' : 'counted';
 }
 
-function guardedPut(
-  compare: ReturnType<typeof createdAt>[],
+function classifyConditionalPut(
+  compare: ReturnType<typeof createRevisionEquals>[],
   value: { readonly key: Bytes; readonly value: Bytes; readonly lease: bigint },
   limits: RequestLimits,
 ): RequestClass {

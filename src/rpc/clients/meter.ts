@@ -1,4 +1,4 @@
-/** Finds the client of each request, and counts the request for it and for its key's prefix. */
+/** Identifies the client of each request, and tracks usage per client and per key prefix. */
 import { type Caller, type Credentials, callerOf } from '../../auth/caller.js';
 import type { Guard } from '../../auth/guard.js';
 import type { Bytes } from '../../base/bytes.js';
@@ -9,7 +9,7 @@ import { Reader } from '../../wire/proto/reader.js';
 import type { AuditLog } from './audit-log.js';
 
 /** Prefixes are counted exactly for this many requests between two ticks, and then from a sample. */
-const exactMax = 10;
+const exactRequestsPerTick = 10;
 /** A prime, so that the sample does not alias with a client's periodic pattern. */
 const sampleEvery = 61;
 const nameLengthMax = 200;
@@ -20,7 +20,7 @@ export class Meter {
   readonly prefixes: UsageTable;
   readonly audit: AuditLog | undefined;
   readonly #guard: Guard;
-  #exactLeft = exactMax;
+  #exactLeft = exactRequestsPerTick;
   #unsampled = 0;
 
   constructor(guard: Guard, nowMs: number, audit?: AuditLog) {
@@ -35,7 +35,7 @@ export class Meter {
     return call.usage;
   }
 
-  /** A client is its user, else the name in its certificate, else its address. */
+  /** Returns the client's usage counters. Clients are keyed by user name, else certificate name, else IP address. */
   identify(credentials: Credentials, certificateName?: string): Usage {
     const identified = this.#guard.identify(credentials);
     const caller = typeof identified === 'string' ? callerOf(credentials, '', 0) : identified;
@@ -44,9 +44,9 @@ export class Meter {
     return caller.usage;
   }
 
-  #lookUp({ username, address: from, isPresumed }: Caller, commonName: string | undefined): Usage {
-    if (username !== '' && !isPresumed) return this.ofUser(username);
-    return this.clients.of(commonName ? `cert:${commonName.slice(0, nameLengthMax)}` : `ip:${hostOfPeer(from)}`);
+  #lookUp({ username, address, isFromCertWithoutAuth }: Caller, commonName: string | undefined): Usage {
+    if (username !== '' && !isFromCertWithoutAuth) return this.ofUser(username);
+    return this.clients.of(commonName ? `cert:${commonName.slice(0, nameLengthMax)}` : `ip:${hostOfPeer(address)}`);
   }
 
   ofUser(name: string): Usage {
@@ -65,7 +65,7 @@ export class Meter {
     return usage;
   }
 
-  /** The number of requests that the next one stands for. 0 if it is not in the sample. */
+  /** Advances the sampler, and returns the sampling weight of this request, or 0 if it is not sampled. */
   sampleWeight(): number {
     if (this.#exactLeft-- > 0) return 1;
     this.#unsampled = (this.#unsampled + 1) % sampleEvery;
@@ -79,7 +79,7 @@ export class Meter {
   }
 
   tick(nowMs: number): void {
-    this.#exactLeft = exactMax;
+    this.#exactLeft = exactRequestsPerTick;
     this.clients.tick(nowMs);
     this.prefixes.tick(nowMs);
   }

@@ -8,7 +8,7 @@ import { text, utf8 } from '../../base/bytes.js';
 import { KV, Lease, Watch } from '../../gen/etcdserverpb/rpc_pb.js';
 import { Election } from '../../gen/v3electionpb/v3election_pb.js';
 import { Lock } from '../../gen/v3lockpb/v3lock_pb.js';
-import { rulesOf } from '../../quotas/rules.js';
+import { rulesFromYaml } from '../../quotas/rules.js';
 import { historyRateOf } from '../../quotas/tenant.js';
 import { MemoryCluster } from '../../server/fixtures/memory-cluster.js';
 import { RecordingCall } from '../../server/fixtures/recording-call.js';
@@ -20,9 +20,10 @@ const guard: Guard = {
   ...allowAllGuard,
   allowsAll: false,
   identify: (call) => callerOf(call, call.metadata('token') ?? '', 0),
-  root: ({ username }) => (['root', ''].includes(username) ? undefined : 'permissionDenied'),
-  read: (caller, key, end) => guard.write(caller, key, end),
-  write: ({ username }, key) => (username === 'eve' && !text(key).startsWith('/eve/') ? 'permissionDenied' : undefined),
+  checkRoot: ({ username }) => (['root', ''].includes(username) ? undefined : 'permissionDenied'),
+  checkRead: (caller, key, end) => guard.checkWrite(caller, key, end),
+  checkWrite: ({ username }, key) =>
+    username === 'eve' && !text(key).startsWith('/eve/') ? 'permissionDenied' : undefined,
 };
 
 const pair = (key: string, bytes = 1) => ({ key: utf8(key), value: new Uint8Array(bytes) });
@@ -35,7 +36,7 @@ const modified = (key: string, at: bigint) => ({
 });
 
 function parsed(rules: object[]) {
-  const result = rulesOf({ rules });
+  const result = rulesFromYaml({ rules });
   ok(result.ok);
   return result.value;
 }
@@ -178,7 +179,7 @@ for (const rule of [
 test('a rule that only warns counts, and holds nothing back', () => {
   const { put, member } = started({ prefix: '/t/', keys: '1', bytesPerSecond: '1kB', warnOnly: 'true' });
   deepEqual([put('/t/1', 9000), put('/t/2', 9000)], ['ok', 'ok']);
-  equal(member.server.services.quotas?.excesses.size, 1);
+  equal(member.server.services.quotas?.violations.size, 1);
   equal(member.assembled.counters.server.admissionDecisions.get('tenantWait') ?? 0, 0);
 });
 

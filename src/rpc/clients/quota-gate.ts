@@ -1,13 +1,13 @@
 /**
- * Lets a request pass, wait or fail by the rules of `--quotas-file`, just before its method sees it.
+ * Enforces the rules of `--quotas-file`: admits, delays or rejects each request just before its handler runs.
  *
  *     above a size    this member catches up with the leader, checks again, and only then rejects
  *     below a size    a member that lags catches up first, because its counts lack the writes that it has forwarded
  *     above a rate    the request waits for its turn, or is rejected after half a second if its turn would come later
  *
- * An update passes after that half second instead, while the reserve for its kind lasts. A member cannot tell a
- * leader's claim from a flood of the same kind, so the operator can also exempt keys. A write that its caller may not
- * make skips the prefix rules, and fails as usual. So nobody learns another tenant's usage, or spends its rate.
+ * A rate-limited update is admitted after that half second instead, while the rate reserve for its kind lasts. A leader
+ * election's write looks like any other in a flood, so the operator can also exempt keys. Unauthorized writes skip the
+ * prefix rules and fail as usual, so nobody can learn another tenant's usage or spend its rate.
  */
 
 import type { Caller } from '../../auth/caller.js';
@@ -16,7 +16,7 @@ import { type Bytes, noBytes } from '../../base/bytes.js';
 import { quotaText } from '../../diagnosis/quotas.js';
 import { backgroundContext } from '../../member/ports/member-api.js';
 import type { AdmissionDecisions } from '../../member/proposals/admission.js';
-import { callBytes } from '../../member/proposals/writes-in-flight.js';
+import { callOverheadBytes } from '../../member/proposals/writes-in-flight.js';
 import type { Quotas, TenantLimit } from '../../quotas/quotas.js';
 import { budgets, type Tenant } from '../../quotas/tenant.js';
 import type { WriteGrowth } from '../../quotas/write-growth.js';
@@ -37,7 +37,7 @@ export interface QuotaGateDeps extends RequestLimits {
   readonly quotas: Quotas;
   readonly responder: Responder;
   readonly decisions: AdmissionDecisions;
-  /** The memory for waiting requests. Small writes may use up to twice as much, and rejections only half. */
+  /** The memory limit for delayed requests. Small writes may use up to twice this, and delayed rejections half. */
   readonly waitingBytesMax: number;
 }
 
@@ -52,20 +52,20 @@ export class QuotaGate {
   readonly #deps: QuotaGateDeps;
   #waiting: DelayedCall[] = [];
   #heldBytes = 0;
-  /** The keys that plain puts have used their reserve for since `#clearedMs`. One busy key must not spend it all. */
-  readonly #putKeys = new Set<string>();
+  /** Keys whose puts have used the rate reserve since `#clearedMs`. Stops one hot key from draining the reserve. */
+  readonly #reservePutKeys = new Set<string>();
   #clearedMs = 0;
   #lastWriteMs = -Infinity;
   /** When this member started to wait for a read index that confirms that it is up to date. */
-  #checkStartedMs = Infinity;
-  #isChecking = false;
+  #lagCheckStartedMs = Infinity;
+  #isCheckingLag = false;
 
   constructor(deps: QuotaGateDeps) {
     this.#deps = deps;
   }
 
   /** Returns true if the request may start now. Otherwise it is rejected, or is later passed to `resume`. */
-  admits(call: Call, bytes: Bytes, resume: Resume, hasCaughtUp = false): boolean {
+  admit(call: Call, bytes: Bytes, resume: Resume, hasCaughtUp = false): boolean {
     const { quotas, responder } = this.#deps;
     const request = quotas.rules.length === 0 ? 'exempt' : classifyRequest(call.path, bytes, this.#deps);
     if (request === 'exempt' || (request === 'counted' && !quotas.hasUserRules)) return true;
@@ -75,7 +75,7 @@ export class QuotaGate {
     const checksPrefixes =
       request !== 'counted' && (guard.allowsAll || !hasOperation(request, (op) => isForbidden(op, guard, caller)));
     const growth = checksPrefixes ? quotas.growthOf(request) : undefined;
-    const overSize = growth && quotas.exceededSize(growth);
+    const overSize = growth && quotas.checkSizeLimit(growth);
     if (overSize !== undefined) {
       const hasCapacity = this.#hasCapacity(growth?.isSmall ? 1.5 : 1);
       if (hasCaughtUp || member.canReadLocally || !hasCapacity) this.#prepareRejection(call, 'tenantSize', overSize)();
@@ -83,8 +83,8 @@ export class QuotaGate {
       return false;
     }
     if (growth !== undefined) this.#lastWriteMs = member.nowMs();
-    const lags = !hasCaughtUp && this.#lastWriteMs - this.#checkStartedMs >= waitMsMax;
-    if (growth !== undefined && lags && quotas.limitsSize(growth)) {
+    const lags = !hasCaughtUp && this.#lastWriteMs - this.#lagCheckStartedMs >= waitMsMax;
+    if (growth !== undefined && lags && quotas.growsLimitedTenant(growth)) {
       if (this.#hasCapacity(growth.isSmall ? 1.5 : 1)) this.#catchUp(call, bytes.slice(), resume);
       else reject(call, this.#deps.decisions.reject('queueFull', call.usage));
       return false;
@@ -94,7 +94,7 @@ export class QuotaGate {
     const throttled = quotas.throttle(user, growth, this.#hasCapacity(1) ? waitMsMax : 0);
     if (throttled === 0) return true;
     if (typeof throttled === 'number') this.#delay(call, bytes.slice(), throttled, resume);
-    else if (growth !== undefined && this.#usesReserve(user, growth))
+    else if (growth !== undefined && this.#tryUseReserve(user, growth))
       this.#delay(call, bytes.slice(), waitMsMax, resume);
     else this.#rejectSlowly(call, throttled);
     return false;
@@ -104,31 +104,32 @@ export class QuotaGate {
     return this.#heldBytes < share * this.#deps.waitingBytesMax;
   }
 
-  /** Checks in the background, so that the writes on a healthy member wait for nothing. */
+  /** Measures this member's lag with a background read index, so that writes on a healthy member never wait. */
   #checkLag(nowMs: number): void {
-    // The checks continue after the last write, because one that overtook it would say nothing about it.
-    if (this.#isChecking || (nowMs - this.#lastWriteMs > 2 * waitMsMax && this.#checkStartedMs === Infinity)) return;
-    this.#isChecking = true;
-    this.#checkStartedMs = Math.min(this.#checkStartedMs, nowMs);
+    // Keep checking for a while after the last write, because an earlier read index may have overtaken that write.
+    if (this.#isCheckingLag || (nowMs - this.#lastWriteMs > 2 * waitMsMax && this.#lagCheckStartedMs === Infinity))
+      return;
+    this.#isCheckingLag = true;
+    this.#lagCheckStartedMs = Math.min(this.#lagCheckStartedMs, nowMs);
     const onDone = (isConfirmed: boolean) => {
-      this.#isChecking = false;
-      if (isConfirmed) this.#checkStartedMs = Infinity;
+      this.#isCheckingLag = false;
+      if (isConfirmed) this.#lagCheckStartedMs = Infinity;
     };
     const { member } = this.#deps.responder;
     member.readIndex({ context: backgroundContext, confirmed: () => onDone(true), failed: () => onDone(false) });
   }
 
-  /** The client may just have created the key, or freed space, through another member. */
+  /** Rechecks after a read index, because the client may have created the key or freed space via another member. */
   #catchUp(call: Call, copy: Bytes, resume: Resume): void {
     const { responder } = this.#deps;
     if (responder.rejectIfNoLeader(call)) return;
-    const heldBytes = copy.length + callBytes;
+    const heldBytes = copy.length + callOverheadBytes;
     this.#heldBytes += heldBytes;
     responder.member.readIndex({
       context: new CallContext(call),
       confirmed: () => {
         this.#heldBytes -= heldBytes;
-        if (this.admits(call, copy, resume, true)) resume(call, copy);
+        if (this.admit(call, copy, resume, true)) resume(call, copy);
       },
       failed: (error) => {
         this.#heldBytes -= heldBytes;
@@ -137,14 +138,14 @@ export class QuotaGate {
     });
   }
 
-  /** Charges an update to its reserve. Returns false if it has none, or if that is spent. */
-  #usesReserve(user: Tenant | undefined, growth: WriteGrowth): boolean {
-    const { reserve, firstKey } = growth;
+  /** Charges an update to the rate reserve for its kind. Returns false if there is none or it is exhausted. */
+  #tryUseReserve(user: Tenant | undefined, growth: WriteGrowth): boolean {
+    const { reserveBudget: reserve, firstKey } = growth;
     if (reserve === undefined || !this.#hasCapacity(2)) return false;
     const name = reserve === budgets.smallPut ? String.fromCharCode(...firstKey) : undefined;
-    if (name !== undefined && this.#putKeys.has(name)) return false;
+    if (name !== undefined && this.#reservePutKeys.has(name)) return false;
     if (typeof this.#deps.quotas.throttle(user, growth, waitMsMax, reserve) !== 'number') return false;
-    if (name !== undefined) this.#putKeys.add(name);
+    if (name !== undefined) this.#reservePutKeys.add(name);
     return true;
   }
 
@@ -154,7 +155,7 @@ export class QuotaGate {
     this.#wait(call, copy.length, waitMs, () => resume(call, copy));
   }
 
-  /** The wait slows down a client that retries at once. */
+  /** Rejects the call after a delay, to slow down clients that retry immediately. */
   #rejectSlowly(call: Call, exceeded: TenantLimit): void {
     const send = this.#prepareRejection(call, 'tenantRate', exceeded);
     if (this.#hasCapacity(0.5)) this.#wait(call, 0, waitMsMax, send);
@@ -165,14 +166,14 @@ export class QuotaGate {
   #prepareRejection(call: Call, reason: 'tenantSize' | 'tenantRate', exceeded: TenantLimit): () => void {
     const { quotas, decisions } = this.#deps;
     const { code, text } = errors[decisions.reject(reason, call.usage)];
-    quotas.recordExcess(exceeded);
+    quotas.recordViolation(exceeded);
     if (call.usage !== undefined) call.usage.refused++;
     const message = `${text}: ${quotaText(quotas.rowOf(exceeded))}`;
     return () => call.fail(code, message);
   }
 
   #wait(call: Call, bytes: number, waitMs: number, proceed: () => void): void {
-    const heldBytes = bytes + callBytes;
+    const heldBytes = bytes + callOverheadBytes;
     this.#heldBytes += heldBytes;
     this.#waiting.push({ call, heldBytes, proceed, untilMs: this.#deps.responder.member.nowMs() + waitMs });
   }
@@ -181,7 +182,7 @@ export class QuotaGate {
     this.#deps.quotas.tick(nowMs);
     this.#checkLag(nowMs);
     if (nowMs - this.#clearedMs >= waitMsMax / 2) {
-      this.#putKeys.clear();
+      this.#reservePutKeys.clear();
       this.#clearedMs = nowMs;
     }
     const due = this.#waiting.filter(({ untilMs }) => untilMs <= nowMs);
@@ -197,9 +198,10 @@ export class QuotaGate {
   }
 }
 
-/** Covers the keys whose state a quota decision can reveal. */
+/** True if the caller lacks permission for a key of `op` whose state a quota decision could reveal. */
 function isForbidden(op: RequestOp, guard: Guard, caller: Caller): boolean {
-  if (op.kind === 'txn') return op.compare.some(({ key, rangeEnd }) => guard.read(caller, key, rangeEnd) !== undefined);
-  if (op.kind === 'put') return guard.write(caller, op.key, noBytes) !== undefined;
-  return op.kind === 'deleteRange' && guard.write(caller, op.key, op.rangeEnd) !== undefined;
+  if (op.kind === 'txn')
+    return op.compare.some(({ key, rangeEnd }) => guard.checkRead(caller, key, rangeEnd) !== undefined);
+  if (op.kind === 'put') return guard.checkWrite(caller, op.key, noBytes) !== undefined;
+  return op.kind === 'deleteRange' && guard.checkWrite(caller, op.key, op.rangeEnd) !== undefined;
 }

@@ -3,10 +3,10 @@
  * So a get does not wait behind the lists of another process that happens to have the same user or address.
  */
 import type { Usage } from '../../base/metrics/usage.js';
-import { callBytes } from '../../member/proposals/writes-in-flight.js';
+import { callOverheadBytes } from '../../member/proposals/writes-in-flight.js';
 import type { Call } from '../../wire/grpc/service.js';
 
-/** A client has a queue for each, so that its reads and leases do not wait for its writes. */
+/** A class of requests. Each client has one queue per lane, so that its reads and leases do not wait for its writes. */
 export type Lane = 'read' | 'write' | 'lease';
 
 export interface QueuedRequest {
@@ -23,7 +23,7 @@ interface List {
 }
 
 export class RequestQueue {
-  /** The memory that its requests take. It is 0 only if there are none. */
+  /** The memory used by the queued requests. 0 only if the queue is empty. */
   bytes = 0;
   /** The connection that has waited longest is first. */
   readonly #lists = new Map<object | undefined, List>();
@@ -54,21 +54,21 @@ export class RequestQueue {
     const list = this.#lists.get(key);
     if (list === undefined) this.#lists.set(key, { first: request, last: request });
     else list.last = list.last.next = request;
-    this.bytes += bytes + callBytes;
+    this.bytes += bytes + callOverheadBytes;
   }
 
   /** `request` must be `first` or `next`. */
   remove(request: QueuedRequest): void {
     const key = this.#keyOf(request.call);
     const list = this.#lists.get(key);
-    this.bytes -= request.bytes + callBytes;
+    this.bytes -= request.bytes + callOverheadBytes;
     if (list === undefined || request.next === undefined) return void this.#lists.delete(key);
     list.first = request.next;
-    // A dead entry in V8's old generation would keep all later ones alive.
+    // Unlink the request. Garbage in V8's old generation would otherwise keep all later requests alive.
     request.next = undefined;
   }
 
-  /** Lets the other connections go before that of `call`. */
+  /** Moves the connection of `call` to the end of the round-robin order. */
   rotate(call: Call): void {
     const key = this.#keyOf(call);
     const list = this.#lists.size > 1 ? this.#lists.get(key) : undefined;

@@ -1,6 +1,6 @@
 /**
- * Counts each user's leases and watches on this member, and rejects a new one at a limit. It counts even while no rule
- * limits them, so that a rule which is added during a leak finds the true number.
+ * Counts each user's leases and watches on this member, and rejects a new one at a limit. It counts even without a
+ * matching rule, so that a rule added during a leak starts from the correct count.
  */
 import type { Caller } from '../../auth/caller.js';
 import type { Guard } from '../../auth/guard.js';
@@ -22,7 +22,7 @@ export interface UserLimitsDeps {
   readonly decisions: AdmissionDecisions;
 }
 
-/** Without authentication, a client is known by the name in its certificate. */
+/** Returns the quota user of a call. If auth is disabled, the name comes from the client certificate. */
 export function userOf(
   quotas: Quotas,
   guard: Guard,
@@ -30,12 +30,14 @@ export function userOf(
   caller: Caller,
 ): User | undefined {
   const name = guard.allowsAll ? (call.certificateName ?? call.commonName) : caller.username;
-  return name ? quotas.user(name, guard.allowsAll ? name === 'root' : guard.root(caller) === undefined) : undefined;
+  return name
+    ? quotas.user(name, guard.allowsAll ? name === 'root' : guard.checkRoot(caller) === undefined)
+    : undefined;
 }
 
 /**
- * The live watches of one call. They all count for the user who last created one. A call without any counts as one,
- * because it takes more memory than a watch does.
+ * Counts the watches of one stream, and charges them all to the user who created the latest. An empty stream counts as
+ * one watch, because a stream uses more memory than a watch.
  */
 export class WatchCount {
   #user: User | undefined;
@@ -69,8 +71,8 @@ export class UserLimits {
     const owners = new LeaseOwners((id) => deps.leases.slotOf(id));
     deps.leases.addListener({
       granted() {},
-      revoked: (slot) => owners.revoked(slot),
-      restored: () => owners.restored(),
+      revoked: (slot) => owners.onRevoke(slot),
+      restored: () => owners.onRestore(),
     });
     this.owners = owners;
     this.#deps = deps;
@@ -85,22 +87,22 @@ export class UserLimits {
     const isNew = !leases.has(id);
     const reason = isNew ? this.#checkLimit(call, user, 'leases') : undefined;
     if (reason !== undefined) return void call.fail(errors.quotaExceeded.code, reason);
-    user.grants++;
+    user.pendingGrants++;
     return {
       context: waiter.context,
       applied: (outcome) => {
-        user.grants--;
+        user.pendingGrants--;
         if (outcome.kind === 'leaseGrant') this.owners.add(id, user);
         waiter.applied(outcome);
       },
       failed: (error) => {
-        user.grants--;
+        user.pendingGrants--;
         waiter.failed(error);
       },
     };
   }
 
-  /** Returns the text of the error if the call may not have one more watch. Either way, the call counts from now on. */
+  /** Returns an error text if the user is at its watch limit. In either case, charges the stream to that user. */
   checkWatchLimit(call: Call, caller: Caller, count: WatchCount): string | undefined {
     const user = userOf(this.#deps.quotas, this.#deps.guard, call, caller);
     const reason = user === undefined || count.hasFreeSlot(user) ? undefined : this.#checkLimit(call, user, 'watches');
@@ -110,9 +112,9 @@ export class UserLimits {
 
   #checkLimit({ usage }: Call, user: User, limit: 'leases' | 'watches'): string | undefined {
     const { quotas, decisions } = this.#deps;
-    const exceeded = quotas.exceededCount(user, limit);
+    const exceeded = quotas.checkCountLimit(user, limit);
     if (exceeded === undefined) return undefined;
-    quotas.recordExcess(exceeded);
+    quotas.recordViolation(exceeded);
     if (usage !== undefined) usage.refused++;
     return `${errors[decisions.reject('tenantSize', usage)].text}: ${quotaText(quotas.rowOf(exceeded))}`;
   }

@@ -1,4 +1,4 @@
-/** Three programs with a client each, and what a workload needs to run in them and check them. */
+/** Three simulated programs, each with a client, and the helpers that workloads use to run and check them. */
 import type { Random } from '../../base/random.js';
 import { type Etcd, EtcdError, LeaseEndedError, type Limits, LockEndedError } from '../../client/index.js';
 import type { Fact } from '../../server/fixtures/naive-store.js';
@@ -17,7 +17,7 @@ export type Workload = (applications: Applications) => void;
 /** What a caller knows about a write. */
 export type Outcome = 'applied' | 'unknown' | 'rejected';
 
-/** What the faults so far allow a client to expect. */
+/** A summary of the faults so far, which determines the guarantees that still apply. */
 export interface Conditions {
   /** `single`: one faulty member at a time. `slow`: all responses are slow. `mixed`: anything. */
   readonly kind: 'single' | 'slow' | 'mixed';
@@ -36,7 +36,7 @@ export class Applications {
   readonly random: Random;
   isEnding = false;
   steps = 0;
-  readonly #pending: { readonly property: Property; readonly problem: () => string | false }[] = [];
+  readonly #finalChecks: { readonly property: Property; readonly problem: () => string | false }[] = [];
 
   constructor(
     readonly deployment: Deployment,
@@ -50,7 +50,7 @@ export class Applications {
     return this.deployment.nowMs;
   }
 
-  /** Fails the run without throwing, because a recipe might catch that. */
+  /** Fails the run unless `holds` is true. Does not throw, because a recipe might catch the exception. */
   check(property: Property, holds: boolean, detail: string): void {
     if (holds) return;
     const text = `${property}: ${properties[property]}; but at ${Math.round(this.nowMs)} ms ${detail}`;
@@ -59,16 +59,16 @@ export class Applications {
 
   /** After the faults, `problem` must eventually return false. */
   eventually(property: Property, problem: () => string | false): void {
-    this.#pending.push({ property, problem });
+    this.#finalChecks.push({ property, problem });
   }
 
-  /** Starts work that need not end. */
+  /** Starts background work that may still be running when the run ends. */
   start({ etcd, program }: Application, work: (etcd: Etcd) => Promise<unknown>): void {
-    const unlessClosed = (cause: unknown) => (this.#pending.length === 0 ? undefined : Promise.reject(cause));
+    const unlessClosed = (cause: unknown) => (this.#finalChecks.length === 0 ? undefined : Promise.reject(cause));
     this.deployment.spawn(() => work(etcd).catch(unlessClosed), program);
   }
 
-  /** Repeats `step` until the faults have ended. It may fail as any user of a cluster can. */
+  /** Repeats `step` until the faults have ended. Ordinary client errors from `step` are ignored. */
   loop(application: Application, name: string, step: (etcd: Etcd) => Promise<unknown>): void {
     let hasEnded = false;
     this.eventually('progress', () => !hasEnded && `${name} still waits`);
@@ -84,7 +84,7 @@ export class Applications {
   }
 
   /** Draws call options, some with a short timeout. */
-  limits(): Limits {
+  randomLimits(): Limits {
     return this.random.oneIn(4) ? { timeoutMs: this.random.pick([2, 5, 300, 2500]) } : {};
   }
 
@@ -93,7 +93,7 @@ export class Applications {
     return this.deployment.model.store.history.filter(({ key }) => key.startsWith(prefix));
   }
 
-  stored(prefix: string): Fact[] {
+  keysIn(prefix: string): Fact[] {
     const { store } = this.deployment.model;
     return store.keysOf(prefix, `${prefix}\xff`, store.revision);
   }
@@ -115,8 +115,8 @@ export class Applications {
     this.isEnding = true;
     const untilMs = this.nowMs + settleMsMax;
     do await sleep(1000);
-    while (this.nowMs < untilMs && this.#pending.some(({ problem }) => problem()));
-    for (const { property, problem } of this.#pending.splice(0)) this.check(property, !problem(), `${problem()}`);
+    while (this.nowMs < untilMs && this.#finalChecks.some(({ problem }) => problem()));
+    for (const { property, problem } of this.#finalChecks.splice(0)) this.check(property, !problem(), `${problem()}`);
   }
 }
 
@@ -131,7 +131,7 @@ export async function outcomeOf(call: Promise<unknown>): Promise<Outcome> {
   }
 }
 
-/** Repeats a call until it succeeds, also while a quota rejects it. */
+/** Retries a call until it succeeds, even after quota errors. */
 export async function untilApplied<Result>(call: () => Promise<Result>): Promise<Result> {
   for (; ; await sleep(500)) {
     const result = call();
@@ -140,7 +140,7 @@ export async function untilApplied<Result>(call: () => Promise<Result>): Promise
 }
 
 /** Describes the first write that took effect more or less often than its reported outcome allows. */
-export function misreported(outcomes: readonly Outcome[], copiesOf: (at: number) => number, copiesMax = 1) {
+export function findMisreport(outcomes: readonly Outcome[], copiesOf: (at: number) => number, copiesMax = 1) {
   const allowed = { applied: [1, copiesMax], unknown: [0, copiesMax], rejected: [0, 0] } as const;
   const at = outcomes.findIndex(
     (outcome, at) => copiesOf(at) < allowed[outcome][0] || copiesOf(at) > allowed[outcome][1],

@@ -21,14 +21,14 @@ export interface WatchSpec {
 
 export class CheckedWatch {
   /** The first revision not yet delivered. Without a start revision, 0 until the watch is created. */
-  next: number;
+  nextRevision: number;
   state: 'creating' | 'running' | 'compacted' | 'ended' = 'creating';
   notifications = 0;
   /** When the oldest pending progress request was sent. */
-  requestedMs: number | undefined;
+  progressRequestedMs: number | undefined;
   readonly stream: Stream<WatchRequest>;
   /** The watches of its stream, by ID. */
-  readonly #all: CheckedWatch[];
+  readonly #streamWatches: CheckedWatch[];
 
   /** Opens a new stream if `via` is a client, or shares the stream of the watch `via`. */
   constructor(
@@ -37,13 +37,13 @@ export class CheckedWatch {
     readonly spec: WatchSpec,
   ) {
     const { key, startRevision = 0, prevKv = false, noPut = false, progressNotify = false, fragment = false } = spec;
-    this.next = startRevision;
-    this.#all = via instanceof CheckedWatch ? via.#all : [];
-    this.#all.push(this);
+    this.nextRevision = startRevision;
+    this.#streamWatches = via instanceof CheckedWatch ? via.#streamWatches : [];
+    this.#streamWatches.push(this);
     this.stream = via instanceof CheckedWatch ? via.stream : this.#open(via);
     const range = { key: utf8(key), rangeEnd: utf8(key.endsWith('/') ? `${key.slice(0, -1)}0` : '') };
     const filters = filtersOf({ noPut, noDelete: false });
-    const watchId = this.#all.length - 1;
+    const watchId = this.#streamWatches.length - 1;
     this.stream.send({
       createRequest: { ...range, watchId, startRevision, prevKv, progressNotify, filters, fragment },
     });
@@ -59,26 +59,26 @@ export class CheckedWatch {
       fragments = part.fragment ? response.events : [];
       if (part.fragment) return;
       const id = response.created ? createdCount++ : response.watchId;
-      for (const [at, watch] of this.#all.entries())
+      for (const [at, watch] of this.#streamWatches.entries())
         if (id === -1 ? watch.state === 'running' : id === at) watch.#receive(response);
     };
     const ended = () => {
-      for (const watch of this.#all) if (watch.state !== 'compacted') watch.state = 'ended';
+      for (const watch of this.#streamWatches) if (watch.state !== 'compacted') watch.state = 'ended';
     };
     return caller.open(watchService.watch, { message, ended }, { requireLeader: false });
   }
 
-  /** The committed changes that it has yet to get. */
+  /** The committed changes that this watch has not received yet. */
   get missing(): Fact[] {
     const { key, noPut } = this.spec;
     const isWatched = (other: string) => (key.endsWith('/') ? other.startsWith(key) : other === key);
     return this.deployment.model.store.history.filter(
-      (fact) => fact.main >= this.next && isWatched(fact.key) && !(noPut === true && fact.value !== undefined),
+      (fact) => fact.main >= this.nextRevision && isWatched(fact.key) && !(noPut === true && fact.value !== undefined),
     );
   }
 
   requestProgress(): void {
-    this.requestedMs ??= this.deployment.nowMs;
+    this.progressRequestedMs ??= this.deployment.nowMs;
     this.stream.send({ progressRequest: {} });
   }
 
@@ -88,18 +88,18 @@ export class CheckedWatch {
       this.state = compactRevision > 0 ? 'compacted' : 'ended';
     } else if (created) {
       this.state = 'running';
-      this.next ||= revision + 1;
+      this.nextRevision ||= revision + 1;
     } else if (events.length > 0) {
       const last = events.at(-1)?.kv?.modRevision ?? 0;
       const got = events.map(({ kv }) => `${kv && text(kv.key)}@${kv?.modRevision}`).join();
       const expected = this.missing.filter(({ main }) => main <= last).map(({ key, main }) => `${key}@${main}`);
       this.#check('watchOrder', got === expected.join(), `got ${got} for ${expected}`);
-      this.next = last + 1;
+      this.nextRevision = last + 1;
     } else {
-      const isTrue = revision + 1 >= this.next && this.missing.every(({ main }) => main > revision);
-      this.#check('progressTrue', isTrue, `was told of revision ${revision}, and expected ${this.next}`);
-      this.next = revision + 1;
-      if (watchId === -1) this.requestedMs = undefined;
+      const isAccurate = revision + 1 >= this.nextRevision && this.missing.every(({ main }) => main > revision);
+      this.#check('progressTrue', isAccurate, `was told of revision ${revision}, and expected ${this.nextRevision}`);
+      this.nextRevision = revision + 1;
+      if (watchId === -1) this.progressRequestedMs = undefined;
       else this.notifications++;
     }
   }

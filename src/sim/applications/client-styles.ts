@@ -16,7 +16,7 @@ export const clientStyles = {
   'with headers': { headers: () => ({ 'x-tenant': 'acme' }) },
 } satisfies Record<string, ClientOptions>;
 
-export function drawStyles(random: Random): { readonly names: string[]; readonly options: ClientOptions } {
+export function randomStyles(random: Random): { readonly names: string[]; readonly options: ClientOptions } {
   const drawn = Object.entries(clientStyles).filter(() => random.oneIn(3));
   return { names: drawn.map(([name]) => name), options: Object.assign({}, ...drawn.map(([, options]) => options)) };
 }

@@ -51,11 +51,11 @@ export interface Server {
 }
 
 /** A client or a proxy, and its path to each of its endpoints. */
-export interface Connected {
+export interface PathOwner {
   readonly paths: ReadonlyMap<Server, Path>;
 }
 
-export interface Client extends Connected {
+export interface Client extends PathOwner {
   readonly etcd: Etcd;
 }
 
@@ -74,7 +74,7 @@ export class Deployment {
   readonly #routes: { readonly server: Server; readonly path: Path }[] = [];
   readonly #closeables: { close(): unknown }[] = [];
   /** The program that runs the proxies and the server end of every connection. It is never paused. */
-  readonly #servers: Program;
+  readonly #serverProgram: Program;
   #auth: ConnectOptions['auth'];
   #failure: { readonly cause: unknown } | undefined;
 
@@ -114,10 +114,10 @@ export class Deployment {
   ) {
     const { schedule, machines } = cluster;
     this.random = cluster.random.fork();
-    // Recipes remember the latest time that they have put into a key, so it must not go back between consecutive seeds.
+    // Start each seed's clock later than the previous seed's, because recipes remember the last time that they stored.
     const originMs = startedWallMs + (seed % 1_000_000) * runMsMax;
     this.runtime = new Runtime({ schedule, originMs, random: this.random.fork(), connect: (to) => this.#dial(to) });
-    this.#servers = new Program(this.runtime);
+    this.#serverProgram = new Program(this.runtime);
     this.members = machines.map((machine) => new MemberPort(machine, schedule, this.requests));
     cluster.onActivity = (machine) => this.members[machines.indexOf(machine)]?.flush();
   }
@@ -170,7 +170,7 @@ export class Deployment {
     this.#closeables.push(watch, replayChannel, keepAlive, channel);
     this.spawn(async () => {
       for (; ; await sleep(100)) for (const each of ticking) each.tick(this.nowMs);
-    }, this.#servers);
+    }, this.#serverProgram);
     const accept = ({ asSocket }: SimSocket) => {
       const socket = new Http2Socket(
         asSocket,
@@ -205,14 +205,16 @@ export class Deployment {
       this.digest = (Math.imul(this.digest, 31) + crc32c(bytes) + Math.round(this.nowMs * 1000)) >>> 0;
     };
     const deps = { path: route.path, random: this.random, sent };
-    const near = new SimSocket({ ...deps, program: this.runtime.current, isServer: false });
-    const far = new SimSocket({ ...deps, program: this.#servers, isServer: true });
-    [near.peer, far.peer] = [far, near];
-    near.transmit(() => {
-      const isAccepted = route.server.accept(far);
-      far.transmit(() => (isAccepted ? near.emit('connect') : near.destroy(new Error('connection refused'))));
+    const clientEnd = new SimSocket({ ...deps, program: this.runtime.current, isServer: false });
+    const serverEnd = new SimSocket({ ...deps, program: this.#serverProgram, isServer: true });
+    [clientEnd.peer, serverEnd.peer] = [serverEnd, clientEnd];
+    clientEnd.transmit(() => {
+      const isAccepted = route.server.accept(serverEnd);
+      serverEnd.transmit(() =>
+        isAccepted ? clientEnd.emit('connect') : clientEnd.destroy(new Error('connection refused')),
+      );
     });
-    return near;
+    return clientEnd;
   }
 
   async #drive(script: () => Promise<void>): Promise<void> {
@@ -244,17 +246,17 @@ export class Deployment {
     this.#auth = root;
   }
 
-  /** The inspection of the members does not log in, and needs a store in which no lease is about to expire. */
+  /** Disables auth and revokes leases, because the final inspection does not log in and needs a stable store. */
   async #tearDown(): Promise<void> {
     for (const each of this.#closeables) void each.close();
     this.quotas.rules = [];
     for (const port of this.members)
       Object.assign(port, { override() {}, requestsPerSecond: Number.POSITIVE_INFINITY });
     await using etcd = this.client().etcd;
-    const leases = [...this.model.leases.keys()].filter((id) => this.model.keysOf(id).length > 0);
+    const leases = [...this.model.leases.keys()].filter((id) => this.model.leaseKeysOf(id).length > 0);
     await Promise.all(leases.map((id) => retry(() => etcd.leases.revoke(id))));
     if (this.#auth !== undefined) await retry(() => etcd.auth.disable());
   }
 }
 
-const urlsOf = (paths: Connected['paths']): string[] => [...paths.values()].map(({ url }) => url);
+const urlsOf = (paths: PathOwner['paths']): string[] => [...paths.values()].map(({ url }) => url);

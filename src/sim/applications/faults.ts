@@ -1,5 +1,5 @@
 /** Faults for application runs. Each lasts for `ms`, and its promise resolves when it has ended. */
-import type { Connected, Deployment } from './deployment.js';
+import type { Deployment, PathOwner } from './deployment.js';
 import type { MemberPort } from './member-port.js';
 import { sleep } from './runtime.js';
 import type { Path } from './sockets.js';
@@ -8,7 +8,7 @@ export interface FaultTarget {
   readonly deployment: Deployment;
   readonly member: MemberPort;
   /** The clients and proxies whose paths to the member a network fault affects. */
-  readonly users: readonly Connected[];
+  readonly users: readonly PathOwner[];
   readonly ms: number;
 }
 
@@ -20,7 +20,7 @@ const blocking = (directions: readonly ('requests' | 'responses')[]) => async (t
   await sleep(target.ms);
 };
 
-/** Faults of the member itself. If it leads, the cluster needs another leader. */
+/** Faults of the member itself. On the leader, they force an election. */
 export const memberFaults = {
   async killed({ member: { machine }, ms }: FaultTarget) {
     machine.kill();
@@ -83,7 +83,7 @@ export const faults = {
   ...memberFaults,
   ...pathFaults,
   ...partialFaults,
-  /** The clients give up their connections early, but a TCP proxy delivers their requests at the end. */
+  /** Resets the clients' connections, but a TCP proxy still delivers their requests when the fault ends. */
   async heldByRelay(target: FaultTarget) {
     const blocked = pathFaults.lateRequests(target);
     await sleep(Math.min(900, target.ms));

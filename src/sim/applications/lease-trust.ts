@@ -1,4 +1,4 @@
-/** Checks the property `leaseTrust`, which compares a client's deadline of a lease with the leader's. */
+/** Checks the property `leaseTrust`: a client's deadline for a lease must not be later than the leader's. */
 import type { LeaseId } from '../../base/ids.js';
 import type { Lease } from '../../client/index.js';
 import type { Applications } from './applications.js';

@@ -47,30 +47,30 @@ export class MemberPort {
     const facts = { peer: '127.0.0.1:1', secure: false };
     const connection = host.server.grpc.connect({ pool: new ChunkPool(), wake() {}, facts, nowMs: host.clockMs });
     this.#connections.set(socket, connection);
-    // A paused machine queues only so many events, but a socket loses nothing.
+    // Buffer the data here, because a paused machine's event queue is bounded and TCP must not lose data.
     const unread: Bytes[] = [];
     const read = () => {
       for (const bytes of unread.splice(0)) connection.receive(bytes, host.clockMs);
     };
-    socket.on('data', (bytes: Bytes) => unread.push(bytes) === 1 && this.#enter(host, read));
-    socket.on('close', () => this.#connections.delete(socket) && this.#enter(host, () => connection.lost(true)));
+    socket.on('data', (bytes: Bytes) => unread.push(bytes) === 1 && this.#runOnHost(host, read));
+    socket.on('close', () => this.#connections.delete(socket) && this.#runOnHost(host, () => connection.lost(true)));
     return true;
   }
 
-  /** Sends the member's output, or closes its connections if it has ended. */
+  /** Sends the member's output, and closes its connections if the member has stopped. */
   flush(): void {
     for (const [socket, connection] of this.#connections) {
       const { sender } = connection.http2;
       if (sender.queuedBytes > 0) sender.pump();
       if (sender.output.pendingBytes > 0) {
         for (const chunk of connection.takeOutput()) socket.write(chunk);
-        sender.output.written();
+        sender.output.releaseWritten();
       }
       if (connection.http2.finished || this.machine.host !== this.#host) socket.end();
     }
   }
 
-  #enter(host: SimHost, fn: () => void): void {
+  #runOnHost(host: SimHost, fn: () => void): void {
     if (this.machine.host === host) this.machine.enter(fn, true);
   }
 
@@ -85,9 +85,9 @@ export class MemberPort {
     });
   }
 
-  #intercept(host: SimHost, served: Method): void {
-    const handle = served.message.bind(served);
-    served.message = (call, bytes, start, end) => {
+  #intercept(host: SimHost, handler: Method): void {
+    const handle = handler.message.bind(handler);
+    handler.message = (call, bytes, start, end) => {
       const [method, message] = [call.path.replace(/.*\//, ''), bytes.slice(start, end)];
       this.requests.push({ method, message, port: this });
       const response = this.override(method, call);
@@ -96,11 +96,11 @@ export class MemberPort {
     };
   }
 
-  /** A request takes its time even if it is canceled while it waits. */
+  /** Delays `fn` to enforce `requestsPerSecond`. A request that is canceled while queued still uses its slot. */
   #throttle(host: SimHost, fn: () => void): void {
     const { nowMs } = this.schedule;
     if (this.requestsPerSecond === Number.POSITIVE_INFINITY && this.#busyUntilMs < nowMs) return fn();
     this.#busyUntilMs = Math.max(this.#busyUntilMs, nowMs) + Math.max(0.001, 1000 / this.requestsPerSecond);
-    this.schedule.after(this.#busyUntilMs - nowMs, () => this.#enter(host, fn));
+    this.schedule.after(this.#busyUntilMs - nowMs, () => this.#runOnHost(host, fn));
   }
 }

@@ -53,7 +53,7 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
     workload: 'leases',
     plant: (runtime) =>
       runtime.replace(Renewals.prototype, {
-        // If the stream made the copy, the client would match its response to the next request.
+        // Duplicate here, not in the stream, or the client would match the extra response to the next request.
         renew(id: bigint, waiter: RenewalWaiter, ttlSeconds: number | undefined, nowMs: number) {
           const copy = { isCanceled: false, renewed() {}, failed() {} };
           for (const each of [waiter, copy]) renew.call(this, id, each, ttlSeconds, nowMs);
@@ -84,7 +84,7 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
     breaks: 'watchesApart',
     workload: 'sharedWatches',
     plant: (runtime) => {
-      // The property holds only until the first fault. Feeds that were compacted for ever would break others too.
+      // Limit the bug to 5 s: the property applies only before the first fault, and a lasting bug would break others.
       const endMs = runtime.schedule.nowMs + 5000;
       runtime.replace(Feed.prototype, {
         request(watchId: number) {
@@ -116,7 +116,7 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
   },
 };
 
-/** Resolves to the first seed that reports the property which the mistake breaks. */
+/** Resolves to the first seed that detects the planted bug as a violation of `mistake.breaks`. */
 export const seedThatFinds = (mistake: Mistake, seeds: Iterable<number>): Promise<number | undefined> =>
   firstDetectingSeed([new RegExp(`^${mistake.breaks}:`)], seeds, async (seed) => {
     await simulateApplications(seed, mistake);

@@ -1,9 +1,9 @@
 /**
- * What the client, the recipes and the proxy guarantee. Every seed checks those of its workloads.
+ * What the client, the recipes and the proxy guarantee. Each seed checks the properties that its workloads cover.
  *
- * The three properties of availability (`leaseSurvives`, `callsMove` and `watchesMove`) hold while at most one member or
- * the network to it is faulty. Their bounds do not include the time that the cluster takes to elect a leader, nor four
- * pauses of a program that blocks its event loop. All other properties hold under any combination of faults.
+ * The three properties of availability (`leaseSurvives`, `callsMove` and `watchesMove`) hold while at most one member
+ * or the network to it is faulty. Their time bounds exclude leader elections, and allow four extra pauses for a program
+ * that blocks its event loop. All other properties hold under any combination of faults.
  */
 export const properties = {
   leaseSurvives: 'a lease of 10 s survives one faulty member, and answers that take up to 4 s',

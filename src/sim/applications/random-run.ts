@@ -4,8 +4,8 @@ import { Monitor } from '../../client/channel/monitor.js';
 import { StreamCall } from '../../client/channel/stream-call.js';
 import { noLimits, type Rule } from '../../quotas/rules.js';
 import { type Application, Applications, type Conditions, outcomeOf } from './applications.js';
-import { drawStyles, keepBusy } from './client-styles.js';
-import { type Connected, Deployment, type DeploymentOptions } from './deployment.js';
+import { keepBusy, randomStyles } from './client-styles.js';
+import { Deployment, type DeploymentOptions, type PathOwner } from './deployment.js';
 import { type FaultName, faults, memberFaults, partialFaults } from './faults.js';
 import type { MemberPort } from './member-port.js';
 import { Program, type Runtime, sleep } from './runtime.js';
@@ -59,7 +59,7 @@ class RandomRun {
   readonly #random: Random;
   readonly #conditions: Conditions;
   /** The clients and the proxy. */
-  readonly #users: Connected[] = [];
+  readonly #pathOwners: PathOwner[] = [];
   readonly #faulty = new Map<MemberPort, FaultName>();
 
   constructor(
@@ -72,7 +72,7 @@ class RandomRun {
     this.#conditions = { kind, lastUnstableMs: 0, leaderlessMsMax: 0, faults: 0, retries: 0 };
     this.applications = new Applications(deployment, this.#connect(), this.#conditions);
     this.#countRetries();
-    deployment.spawn(() => this.#followLeader());
+    deployment.spawn(() => this.#trackStability());
     if (this.#random.oneIn(3)) deployment.spawn(() => this.#compact());
     if (kind !== 'slow' && this.#random.oneIn(5)) {
       this.#log('b blocks its event loop');
@@ -85,16 +85,16 @@ class RandomRun {
     const { members } = deployment;
     const voters = members.slice(0, this.settings.size);
     const proxy = random.oneIn(4) ? deployment.proxy(voters) : undefined;
-    if (proxy !== undefined) this.#users.push(proxy);
+    if (proxy !== undefined) this.#pathOwners.push(proxy);
     const connect = (name: string): Application => {
       const prefer = random.oneIn(2) ? members.find(({ machine }) => machine.readReplica) : undefined;
       const requestTimeoutMs = this.#conditions.kind === 'slow' ? 10_000 : random.pick([1000, 2500, 10_000]);
-      const styles = drawStyles(random);
+      const styles = randomStyles(random);
       const options = { ...styles.options, order: 'random', prefer, requestTimeoutMs } as const;
       const client = deployment.client(proxy ? [proxy] : members, options);
       if (styles.names.length > 0) this.#log(`${name} is ${styles.names.join(', ')}`);
       this.#log(`${name} has a timeout of ${requestTimeoutMs} ms${proxy ? ', behind a proxy' : ''}`);
-      this.#users.push(client);
+      this.#pathOwners.push(client);
       return { ...client, program: new Program(deployment.runtime) };
     };
     return [connect('a'), connect('b'), connect('c')];
@@ -122,7 +122,7 @@ class RandomRun {
     this.trace?.(`${Math.round(this.deployment.nowMs)} ${line}`);
   }
 
-  async #followLeader(): Promise<void> {
+  async #trackStability(): Promise<void> {
     const [{ deployment }, conditions] = [this, this.#conditions];
     for (let [ledMs, last] = [deployment.nowMs, deployment.leader]; ; await sleep(100)) {
       const { leader, nowMs } = deployment;
@@ -162,7 +162,7 @@ class RandomRun {
 
   async #slowResponses(): Promise<void> {
     const roundTripMs = 500 + this.#random.below(3500);
-    const paths = this.#users.flatMap(({ paths }) => this.deployment.members.flatMap((to) => paths.get(to) ?? []));
+    const paths = this.#pathOwners.flatMap(({ paths }) => this.deployment.members.flatMap((to) => paths.get(to) ?? []));
     this.#recordFault(`all answers take ${roundTripMs} ms`);
     for (const path of paths) path.roundTripMs = roundTripMs;
     await sleep(18_000);
@@ -177,7 +177,7 @@ class RandomRun {
     if (this.#faulty.has(member)) return;
     this.#recordFault(`${member.machine.world.placement.own.name} ${name} for ${ms} ms`);
     this.#faulty.set(member, name);
-    await faults[name]({ deployment, member, users: this.#users, ms });
+    await faults[name]({ deployment, member, users: this.#pathOwners, ms });
     this.#faulty.delete(member);
   }
 

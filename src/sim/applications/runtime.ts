@@ -2,8 +2,8 @@
  * Runs code that was written for Node on the simulator's schedule, by replacing Node's timers, clocks, random sources and
  * `net.connect` until the runtime is disposed.
  *
- * After each event, all promises that it has settled run. So all code between two events belongs to the program that
- * got the first, provided that no program awaits another's promise.
+ * Microtasks are drained after each event. So all code that runs until the next event belongs to the same program,
+ * provided that no program awaits another's promise.
  */
 import crypto from 'node:crypto';
 import { syncBuiltinESMExports } from 'node:module';
@@ -61,9 +61,9 @@ export class Runtime implements Disposable {
     this.schedule = schedule;
     const clear = (timer: Timer | undefined) => timer && Object.assign(timer, { isCleared: true });
     this.replace(globalThis, {
-      setTimeout: (fn: () => void, ms = 0) => this.#start(fn, Math.max(1, ms), false),
-      setInterval: (fn: () => void, ms: number) => this.#start(fn, Math.max(1, ms), true),
-      setImmediate: (fn: () => void) => this.#start(fn, 0.01, false),
+      setTimeout: (fn: () => void, ms = 0) => this.#startTimer(fn, Math.max(1, ms), false),
+      setInterval: (fn: () => void, ms: number) => this.#startTimer(fn, Math.max(1, ms), true),
+      setImmediate: (fn: () => void) => this.#startTimer(fn, 0.01, false),
       clearTimeout: clear,
       clearInterval: clear,
       clearImmediate: clear,
@@ -94,7 +94,7 @@ export class Runtime implements Disposable {
     }
   }
 
-  #start(fn: () => void, ms: number, repeats: boolean): Timer {
+  #startTimer(fn: () => void, ms: number, repeats: boolean): Timer {
     const [timer, program] = [new Timer(), this.current];
     const fire = () => {
       if (timer.isCleared) return;

@@ -1,4 +1,4 @@
-/** Simulated TCP connections between programs and servers. They have only what the client and the proxy use of a socket. */
+/** Simulated TCP connections. They implement only the parts of `net.Socket` that the client and the proxy use. */
 import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import type { Bytes } from '../../base/bytes.js';
@@ -67,8 +67,8 @@ export class SimSocket extends EventEmitter {
   readableEnded = false;
   destroyed = false;
   peer: SimSocket = this;
-  /** Nothing arrives any more, as when the address has moved to another machine. */
-  isOrphaned = false;
+  /** If true, all packets are silently dropped, as when the address has moved to another machine. */
+  isBlackholed = false;
   readonly #direction: Direction;
   #inFlight: Packet[] = [];
   #isDelivering = false;
@@ -103,17 +103,17 @@ export class SimSocket extends EventEmitter {
     const [packet] = this.#inFlight;
     this.#isDelivering = packet !== undefined;
     if (packet === undefined) return;
-    const dueMs = Math.max(packet.dueMs, this.#direction.blockedUntilMs, this.#transmittedMs(packet), this.#nowMs);
+    const dueMs = Math.max(packet.dueMs, this.#direction.blockedUntilMs, this.#reserveDownlink(packet), this.#nowMs);
     this.peer.deps.program.after(dueMs - this.#nowMs, () => {
       if (this.#inFlight[0] === packet && this.#direction.blockedUntilMs <= dueMs) {
         this.#inFlight.shift();
-        if (!this.peer.destroyed && !this.isOrphaned && !this.peer.isOrphaned) packet.arrive();
+        if (!this.peer.destroyed && !this.isBlackholed && !this.peer.isBlackholed) packet.arrive();
       }
       this.#deliverNext();
     });
   }
 
-  #transmittedMs({ bytes }: Packet): number {
+  #reserveDownlink({ bytes }: Packet): number {
     if (!this.deps.isServer || this.peer.destroyed) return 0;
     const { downlink } = this.deps.path;
     downlink.bytes += bytes;
@@ -130,7 +130,7 @@ export class SimSocket extends EventEmitter {
     }
   }
 
-  /** As in a kernel, what was written is still delivered. */
+  /** Closes the socket. As with real TCP, data that was already written is still delivered. */
   destroy(error?: unknown): void {
     if (this.destroyed) return;
     this.destroyed = true;

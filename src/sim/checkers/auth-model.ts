@@ -15,7 +15,7 @@ interface User {
   readonly roles: readonly string[];
 }
 
-/** The user that an entry names, and the auth revision at which its member identified it. */
+/** The user who sent a request, and the auth revision at which the member authenticated that user. */
 export interface Caller {
   readonly username: string;
   readonly authRevision: bigint;
@@ -35,7 +35,7 @@ export class AuthState {
   /** For each role, the type of its permission by range. */
   roles = new Map<string, ReadonlyMap<string, PermissionType>>();
 
-  /** `index` is that of the entry that led to this state. */
+  /** `index` is the log index of the entry that produced this state. */
   constructor(readonly index: number) {}
 
   checkRoot(username: string): ErrorName | undefined {
@@ -63,7 +63,7 @@ export class AuthState {
     return this.users.get(username)?.hash === btoa(`plain:${password}`);
   }
 
-  /** Changes this state, which must be a fresh copy. It is dropped if the result is an error. */
+  /** Applies `request` in place. Call it on a fresh copy, and discard the copy if it returns an error. */
   change(request: InternalRaftRequest): ErrorName | undefined {
     const { authEnable, authDisable, authUserAdd, authUserDelete, authUserChangePassword } = request;
     const { authUserGrantRole, authUserRevokeRole } = request;
@@ -153,7 +153,7 @@ export class AuthModel {
     return this.#states.findLast((state) => state.index <= index) ?? this.now;
   }
 
-  /** The last state up to `index` in which a user could log in with another password than it has at `index`. */
+  /** Returns the last state before `index` in which the user had a different password than at `index`. */
   lastWithOtherPassword(name: string, index: number): AuthState | undefined {
     const hash = this.at(index).users.get(name)?.hash;
     return this.#states.findLast((state) => state.index <= index && (state.users.get(name)?.hash ?? hash) !== hash);

@@ -7,11 +7,11 @@
 import type { Entry } from '../../wire/raftpb/types.js';
 import type { SimCall } from '../clients/calls.js';
 import type { SimHost } from '../machine/host.js';
-import { assert, numberOf } from './checker.js';
+import { assert, requestNumberOf } from './checker.js';
 import { decodeRequest } from './model.js';
 
 export class CanceledWrites {
-  /** By number: the writes that are not proposed yet, and whose calls are open. */
+  /** The writes that have an open call and are not proposed yet, by request number. */
   readonly #open = new Map<number, { readonly host: SimHost; readonly call: SimCall }>();
   readonly #canceled = new Set<number>();
 
@@ -30,7 +30,7 @@ export class CanceledWrites {
 
   onProposed(entry: Entry): void {
     const request = decodeRequest(entry);
-    const number = request && numberOf(request);
+    const number = request && requestNumberOf(request);
     if (number === undefined) return;
     assert(!this.#canceled.has(number), () => `request ${number} is proposed after its call has ended`);
     this.#open.delete(number);

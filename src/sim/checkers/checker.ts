@@ -30,8 +30,8 @@ export function assertEq(what: string, found: string, expected: string): void {
   assert(found === expected, () => `${what}: found ${found}, wanted ${expected}`);
 }
 
-/** Clients put the number of a request into a field that etcd does not know. It enters the log unchanged. */
-export const numberField = 15_000;
+/** The protobuf field in which clients number their requests. It is unknown to etcd, so it reaches the log intact. */
+export const requestNumberField = 15_000;
 
 export type KeysRead = Pick<NaiveRange, 'key' | 'end' | 'revision' | 'limit'>;
 
@@ -49,9 +49,9 @@ export abstract class Checker {
   mayLackSpace = false;
   noSpaceErrors = 0;
   readonly nowMs: () => number;
-  protected readonly indexOf = new Map<number, number>();
+  protected readonly indexByRequest = new Map<number, number>();
   readonly #rejected = new Map<number, string>();
-  readonly #sentAfter = new Map<number, number>();
+  readonly #appliedAtSend = new Map<number, number>();
 
   constructor(nowMs: () => number) {
     this.nowMs = nowMs;
@@ -82,7 +82,7 @@ export abstract class Checker {
   }
 
   /** The oldest revision at which a request sent now may be served. */
-  get floor(): number {
+  get revisionMin(): number {
     return this.seenRevision;
   }
 
@@ -96,12 +96,12 @@ export abstract class Checker {
 
   /** Called when a write is sent. Its entry must follow everything applied so far. */
   onWriteSent(number: number): void {
-    this.#sentAfter.set(number, this.model.applied);
+    this.#appliedAtSend.set(number, this.model.applied);
   }
 
   /** Checks a write whose response is formatted as `line`. */
   checkWrite(number: number, line: string): void {
-    const index = this.indexOf.get(number);
+    const index = this.indexByRequest.get(number);
     if (line.endsWith(errors.noSpace.text)) {
       assert(this.mayLackSpace, () => `request ${number} is refused for space, although every disk has room`);
       this.noSpaceErrors++;
@@ -119,12 +119,12 @@ export abstract class Checker {
   }
 
   outcomeOf(number: number): string {
-    return this.model.outcomes[this.indexOf.get(number) ?? 0] ?? '';
+    return this.model.outcomes[this.indexByRequest.get(number) ?? 0] ?? '';
   }
 
-  /** Checks a revision in a response. `floor` is the newest revision known when the request was sent. */
-  checkRevision(revision: number, floor: number): void {
-    assert(revision >= floor, () => `revision ${revision} is from before ${floor}`);
+  /** Checks a response's revision. `revisionMin` is the newest revision known when the request was sent. */
+  checkRevision(revision: number, revisionMin: number): void {
+    assert(revision >= revisionMin, () => `revision ${revision} is from before ${revisionMin}`);
     assert(revision <= this.revision, () => `revision ${revision} is not there yet`);
     this.seenRevision = Math.max(this.seenRevision, revision);
   }
@@ -145,16 +145,16 @@ export abstract class Checker {
     const { history } = this.model.store;
     const events: Fact[] = [];
     for (let at = positionOf(history, from); at < history.length; at++) {
-      const fact = history[at] as Fact;
-      if (fact.main > to) break;
-      const inside = end === undefined ? fact.key === key : fact.key >= key && (end === '' || fact.key < end);
-      if (inside) events.push(fact);
+      const change = history[at] as Fact;
+      if (change.main > to) break;
+      const inside = end === undefined ? change.key === key : change.key >= key && (end === '' || change.key < end);
+      if (inside) events.push(change);
     }
     return events;
   }
 
   /** Returns the previous change of the same key, or undefined if that was a deletion. */
-  previous({ key, main, sub }: Fact): Fact | undefined {
+  previousChange({ key, main, sub }: Fact): Fact | undefined {
     const { history } = this.model.store;
     let at = positionOf(history, main) + sub - 1;
     while (at >= 0 && history[at]?.key !== key) at--;
@@ -175,18 +175,18 @@ export abstract class Checker {
 
   /** Records a request that has entered the log, written at `atMs`. */
   protected recordEntry(index: number, request: InternalRaftRequest, atMs: number): number | undefined {
-    const number = numberOf(request);
+    const number = requestNumberOf(request);
     if (number === undefined) {
       if (request.leaseRevoke !== undefined) this.#checkExpiry(request.leaseRevoke.ID, atMs);
       return undefined;
     }
     const rejection = this.#rejected.get(number);
     assert(rejection === undefined, () => `request ${number} was ${rejection}, and is in the log`);
-    const before = this.indexOf.get(number);
+    const before = this.indexByRequest.get(number);
     assert(before === undefined, () => `request ${number} is in the log twice: at ${before} and ${index}`);
-    const after = this.#sentAfter.get(number) ?? 0;
+    const after = this.#appliedAtSend.get(number) ?? 0;
     assert(index > after, () => `request ${number} is at ${index}, and was asked for after ${after} was applied`);
-    this.indexOf.set(number, index);
+    this.indexByRequest.set(number, index);
     return number;
   }
 
@@ -197,7 +197,7 @@ export abstract class Checker {
   }
 }
 
-/** Returns the position of the first fact with revision `main` or later. */
+/** Returns the position of the first change with revision `main` or later. */
 function positionOf(history: readonly Fact[], main: number): number {
   let [low, high] = [0, history.length];
   while (low < high) {
@@ -208,19 +208,19 @@ function positionOf(history: readonly Fact[], main: number): number {
   return low;
 }
 
-export function numberOf(request: InternalRaftRequest): number | undefined {
+export function requestNumberOf(request: InternalRaftRequest): number | undefined {
   const { put, deleteRange, txn, compaction, leaseGrant, leaseRevoke } = request;
   const body = put ?? deleteRange ?? txn ?? compaction ?? leaseGrant ?? leaseRevoke ?? authChangeOf(request);
-  const field = body?.$unknown?.find(({ no }) => no === numberField);
+  const field = body?.$unknown?.find(({ no }) => no === requestNumberField);
   return field?.data.reduceRight((number, byte) => number * 128 + (byte & 127), 0);
 }
 
 /** The number in an encoded request of any type. */
-export function numberIn(request: Bytes): number | undefined {
+export function readRequestNumber(request: Bytes): number | undefined {
   const reader = new Reader();
   reader.open(request, 0, request.length);
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
-    if (tag !== numberField * 8) reader.skip(tag);
+    if (tag !== requestNumberField * 8) reader.skip(tag);
     else {
       reader.varint();
       return reader.lo;

@@ -32,11 +32,11 @@ import { type Moment, RaftSteps } from './raft-steps.js';
 import { ReadSteps } from './read-steps.js';
 import { StateChecks } from './state-checks.js';
 
-/** How far the fastest clock advances while the world's clock advances by 1. */
+/** The speed of the fastest member clock, relative to simulated time. */
 export const clockRateMax = 1.03;
 
-/** A node's own invariants are verified on every nth check only: they are many, and a broken one stays broken. */
-const thoroughEvery = 4;
+/** Only every nth check verifies a node's internal invariants, because that is slow and a violation persists. */
+const fullCheckInterval = 4;
 
 const keyOf = ({ term, index }: Pick<Entry, 'term' | 'index'>): string => `${term}/${index}`;
 const entryText = ({ type, data }: Entry): string => `${type} ${data.length} ${crc32c(data)}`;
@@ -45,7 +45,7 @@ export class MemberView implements LogObserver {
   /** By index: the last entry written there. */
   written: (Entry | undefined)[] = [];
   readonly durable = new DurableLog();
-  /** The checks of its last process. */
+  /** The step checkers of the member's latest process. */
   steps: { readonly raft: RaftSteps; readonly reads: ReadSteps } | undefined;
   applied = 0;
   /** Up to this index, the member's state came from a leader's snapshot, not from entries. */
@@ -59,8 +59,8 @@ export class MemberView implements LogObserver {
   storage: MemoryStorage | undefined;
   /** Raft's configuration and the model's membership when they were last compared. */
   compared: readonly unknown[] = [];
-  /** The logs that the member had before they were damaged. Its acknowledgements of their entries may still count. */
-  readonly lost: MemoryStorage[] = [];
+  /** The logs that the member lost to damage. Its earlier acknowledgements may still count towards a quorum. */
+  readonly lostLogs: MemoryStorage[] = [];
 
   constructor(
     readonly checker: ClusterChecker,
@@ -100,13 +100,13 @@ export class MemberView implements LogObserver {
     });
     // A peer's snapshot may show that the last entries can never be committed.
     const stored = this.storage?.term(snapshot.index);
-    const isOvertaken = typeof stored === 'number' && stored !== snapshot.term;
-    if (abstains && this.storage !== undefined) this.lost.push(this.storage);
-    else if (!isOvertaken) this.#checkNoneLost(snapshot.index, entries);
+    const isSuperseded = typeof stored === 'number' && stored !== snapshot.term;
+    if (abstains && this.storage !== undefined) this.lostLogs.push(this.storage);
+    else if (!isSuperseded) this.#checkNoneLost(snapshot.index, entries);
     const written: (Entry | undefined)[] = [];
     for (const entry of entries) written[entry.index] = entry;
     this.written = written;
-    // A repair may go back to before that snapshot, and apply the entries instead.
+    // A repair may roll back to before the received snapshot, and replay the entries instead.
     if (snapshot.index < this.received) this.received = 0;
     this.digests.clear();
     this.storage = undefined;
@@ -154,15 +154,15 @@ export class ClusterChecker extends Checker {
   readonly #written = new Map<string, { readonly text: string; readonly atMs: number }>();
   readonly states = new StateChecks(this);
   readonly leaseSteps = new LeaseSteps(this);
-  #founders = 0;
+  #bootstrapIndex = 0;
   #steps = 0;
   readonly #canceledWrites = new CanceledWrites();
   /** By revision: when the first member applied it. */
   readonly #appliedMs: number[] = [];
-  #all: readonly RaftObserved[] = [];
+  #observedLogs: readonly RaftObserved[] = [];
   #checks = 0;
   #term = 0;
-  /** The number of states that came from a leader's snapshot. */
+  /** The number of leader snapshots that members have installed. */
   received = 0;
 
   override get lastIndex(): number {
@@ -173,7 +173,7 @@ export class ClusterChecker extends Checker {
     return (seconds * 1000) / clockRateMax;
   }
 
-  override get floor(): number {
+  override get revisionMin(): number {
     return this.revision;
   }
 
@@ -225,7 +225,7 @@ export class ClusterChecker extends Checker {
   /** Records the entries that all initial members start with. */
   bootstrap(entries: readonly Entry[]): void {
     this.raft.bootstrap(entries);
-    this.#founders ||= entries.length;
+    this.#bootstrapIndex ||= entries.length;
   }
 
   onStart(host: SimHost): void {
@@ -237,18 +237,18 @@ export class ClusterChecker extends Checker {
     this.raft.restarted(host.id);
     this.states.onStart(host);
     this.#checkConfig(host);
-    this.#watchSteps(host, view);
+    this.#installStepChecks(host, view);
     this.#nodes.set(host.id, { id: host.id, node: node, storage });
-    this.#all = [...this.#nodes.values()].flatMap((observed) => [
+    this.#observedLogs = [...this.#nodes.values()].flatMap((observed) => [
       observed,
-      ...this.viewOf(observed.id).lost.map((lost) => ({ ...observed, storage: lost })),
+      ...this.viewOf(observed.id).lostLogs.map((lost) => ({ ...observed, storage: lost })),
     ]);
   }
 
-  #watchSteps(host: SimHost, view: MemberView): void {
+  #installStepChecks(host: SimHost, view: MemberView): void {
     const raft = new RaftSteps(host.assembled.node.raft, view.durable, this);
     view.steps = { raft, reads: new ReadSteps(host, raft, this) };
-    this.leaseSteps.watch(host, raft);
+    this.leaseSteps.attach(host, raft);
     const { received } = host;
     host.received = (message) => {
       raft.onReceive(message);
@@ -261,7 +261,7 @@ export class ClusterChecker extends Checker {
     const observed = this.#nodes.get(host.id);
     if (observed === undefined) return;
     const [{ committed }, { steps }] = [this.raft, this.viewOf(host.id)];
-    this.raft.check(observed, this.#all, this.#checks++ % thoroughEvery === 0);
+    this.raft.check(observed, this.#observedLogs, this.#checks++ % fullCheckInterval === 0);
     steps?.raft.check(committed);
     const { raft } = observed.node;
     if (raft.role === 'leader') this.#term = Math.max(this.#term, raft.term);
@@ -298,13 +298,13 @@ export class ClusterChecker extends Checker {
     const { type, reject, term, to } = message;
     if (type === messageType.prop) for (const entry of message.entries) this.#canceledWrites.onProposed(entry);
     if (type === messageType.voteResp && !reject) this.viewOf(from).voted = { term, vote: to };
-    if (type === messageType.vote || (type === messageType.voteResp && !reject)) this.#checkRegained(observed);
+    if (type === messageType.vote || (type === messageType.voteResp && !reject)) this.#checkCaughtUp(observed);
   }
 
-  /** Checks that a member has all committed entries again that it had before its log was damaged. */
-  #checkRegained({ id, node }: RaftObserved): void {
+  /** Checks that a member that votes has recovered all the committed entries that it lost to log damage. */
+  #checkCaughtUp({ id, node }: RaftObserved): void {
     const { log } = node.raft;
-    for (const lost of this.viewOf(id).lost) {
+    for (const lost of this.viewOf(id).lostLogs) {
       let index = Math.min(lost.lastIndex(), this.#log.length);
       while (index >= lost.firstIndex() && lost.term(index) !== this.#log[index - 1]?.term) index--;
       assert(
@@ -319,7 +319,7 @@ export class ClusterChecker extends Checker {
     this.#catchUpPartial(host);
   }
 
-  /** Watchers get a revision when its transaction ends, and the member may halt before the entry counts as applied. */
+  /** Adds a halted member's partly applied entry to the model, because watchers may have seen its revision. */
   #catchUpPartial({ id, assembled: { member, mode, store } }: SimHost): void {
     if (mode.current !== 'halted' || member.applied !== this.#log.length || store.revision <= this.revision) return;
     const entry = this.viewOf(id).written[member.applied + 1];
@@ -387,7 +387,8 @@ export class ClusterChecker extends Checker {
     const [view, { configuration }] = [this.viewOf(id), node.raft.tracker];
     const membership = this.model.members.at(position);
     // An initial member starts with the full configuration.
-    if (position < this.#founders || (view.compared[0] === configuration && view.compared[1] === membership)) return;
+    if (position < this.#bootstrapIndex || (view.compared[0] === configuration && view.compared[1] === membership))
+      return;
     view.compared = [configuration, membership];
     checkVoters(`configuration of member ${id.toString(16)} at ${position}`, configuration, membership);
   }

@@ -10,7 +10,7 @@ export type CodecMeter = (work: CodecWork, bytes: number) => void;
 
 export const unmetered: CodecMeter = () => {};
 
-/** The meters of the process on the call stack, and of the one whose promises are settling. */
+/** `syncMeter` belongs to the process on the call stack, `asyncMeter` to the process whose promises are settling. */
 let syncMeter: CodecMeter | undefined;
 let asyncMeter = unmetered;
 
@@ -25,7 +25,7 @@ export function withMeter<T>(meter: CodecMeter, fn: () => T): T {
   }
 }
 
-/** Charges the promises that settle after the current event. */
+/** Charges to `meter` the work of the promise callbacks that run after the current event. */
 export function chargePromises(meter: CodecMeter): void {
   asyncMeter = meter;
 }

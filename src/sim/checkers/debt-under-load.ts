@@ -1,6 +1,6 @@
 /**
- * Checks that debt is bounded while clients write and compact. Background work may lag by `lagMs`, so the bounds follow
- * from the model's rows that survive the last compaction of at least that age:
+ * Checks that debt is bounded while clients write and compact. Background work may lag by `lagMs`, so the bounds are
+ * computed from the model's rows that survive the last compaction that is at least `lagMs` old:
  *
  *     data in use   those rows
  *     index         a record for each of them, and pages that are a quarter full
@@ -13,7 +13,7 @@
 import { blockHeaderBytes, rowHeaderBytes } from '../../disk/values/block.js';
 import type { Manifest } from '../../disk/values/manifest.js';
 import { StoredValues } from '../../disk/values/stored-values.js';
-import { milestoneEvery } from '../../mvcc/index/older-revisions.js';
+import { milestoneInterval } from '../../mvcc/index/older-revisions.js';
 import { PagedKeyIndex } from '../../mvcc/index/paged-key-index.js';
 import { pageBytes } from '../../mvcc/index/pages.js';
 import type { Fact, NaiveStore } from '../../server/fixtures/naive-store.js';
@@ -28,9 +28,9 @@ import { outdatedCatalogOf } from './debt.js';
 
 export const sampleMs = 1000;
 const lagMs = 3000;
-/** Copies pause for this long after one has failed. */
+/** How long the copying of value files pauses after an I/O failure. */
 const copyPauseMs = 36_000;
-/** The fields of a stored `KeyValue` other than its key and value. */
+/** The size of a stored `KeyValue`, excluding its key and value. */
 const fieldBytes = 32;
 const indexEntryBytes = 48;
 
@@ -38,7 +38,7 @@ interface Sample {
   readonly atMs: number;
   readonly compacted: number;
   readonly applied: number;
-  /** The log after this entry was still needed. */
+  /** The index after which the log had to be kept. */
   readonly neededAfter: number;
   /** The catalog's file, if most of it was outdated. */
   readonly outdated: Manifest | undefined;
@@ -55,8 +55,8 @@ export class DebtUnderLoad {
   checks = 0;
   readonly #samples = new WeakMap<SimHost, Sample[]>();
   readonly #leaders = new WeakSet<SimHost>();
-  /** For each compacted revision, the rows up to it that stay, and where the later ones begin in the history. */
-  readonly #kept = new Map<number, Rows & { readonly laterAt: number }>();
+  /** By compacted revision: the older rows that survive it, and the history offset at which newer rows begin. */
+  readonly #retainedRows = new Map<number, Rows & { readonly laterAt: number }>();
 
   constructor(private readonly model: NaiveStore) {}
 
@@ -77,7 +77,7 @@ export class DebtUnderLoad {
     const hasHadView = host.hasHadView();
     if (!isStable) return void this.#samples.delete(host);
     const now = { atMs: nowMs, compacted: store.compactedRevision, applied: member.applied };
-    const outdated = hasHadView || hasFailed(machine) ? undefined : outdatedCatalogOf(host);
+    const outdated = hasHadView || failedRecently(machine) ? undefined : outdatedCatalogOf(host);
     samples.push({ ...now, neededAfter: this.#neededAfter(host, world.options.catchUpEntries), outdated });
     this.#samples.set(host, samples.slice(-lagMs / sampleMs - 1));
     if (past === undefined) return;
@@ -86,7 +86,7 @@ export class DebtUnderLoad {
       assert(found <= bound, () => `debt of ${machine.describe()} under load: ${what} is ${found}, above ${bound}`);
     // The rows of a partly applied entry are unknown until some member has finished it.
     if (!store.isChanging || this.model.revision > member.revision) {
-      const rows = this.#rowsKept(past.compacted, member.revision + 1);
+      const rows = this.#rowsRetained(past.compacted, member.revision + 1);
       checkIndex(host, rows, atMost);
       checkValues(machine, rows, atMost);
     }
@@ -94,10 +94,10 @@ export class DebtUnderLoad {
     assert(!isStillOutdated, () => `debt of ${machine.describe()} under load: most of the catalog is outdated`);
     const { snapshotCount, walsMax } = world.options;
     atMost('the number of old entries without a snapshot', past.applied - committer.snapshotIndex, snapshotCount);
-    const firsts = world.disk.peekNames(logFolder).flatMap((name) => parseSegmentName(name)?.firstIndex ?? []);
+    const firstIndexes = world.disk.peekNames(logFolder).flatMap((name) => parseSegmentName(name)?.firstIndex ?? []);
     // The log keeps the segment before the one that it needs.
-    const needed = firsts.filter((index) => index >= past.neededAfter).length + 2;
-    atMost('the number of log segments', firsts.length, Math.max(walsMax + 1, needed));
+    const needed = firstIndexes.filter((index) => index >= past.neededAfter).length + 2;
+    atMost('the number of log segments', firstIndexes.length, Math.max(walsMax + 1, needed));
   }
 
   /** The index after which the log must be kept. A leader also keeps whatever its followers need. */
@@ -106,19 +106,19 @@ export class DebtUnderLoad {
     return this.#leaders.has(host) ? released : Math.min(previous, snapshot - catchUpEntries);
   }
 
-  #rowsKept(compacted: number, revision: number): Rows {
+  #rowsRetained(compacted: number, revision: number): Rows {
     const { history } = this.model;
-    const { laterAt, ...rows } = this.#kept.get(compacted) ?? this.#keptUpTo(compacted);
-    for (const fact of history.slice(laterAt)) if (fact.main <= revision) add(rows, fact);
+    const { laterAt, ...rows } = this.#retainedRows.get(compacted) ?? this.#retainedUpTo(compacted);
+    for (const change of history.slice(laterAt)) if (change.main <= revision) add(rows, change);
     return rows;
   }
 
-  #keptUpTo(compacted: number) {
+  #retainedUpTo(compacted: number) {
     const older = this.model.history.filter(({ main }) => main < compacted);
     const kept = { count: 0, bytes: 0, keyBytes: 0, laterAt: older.length };
-    for (const fact of new Map(older.map((each) => [each.key, each])).values())
-      if (fact.value !== undefined) add(kept, fact);
-    this.#kept.set(compacted, kept);
+    for (const change of new Map(older.map((each) => [each.key, each])).values())
+      if (change.value !== undefined) add(kept, change);
+    this.#retainedRows.set(compacted, kept);
     return kept;
   }
 }
@@ -134,13 +134,13 @@ type BoundCheck = (what: string, found: number, bound: number) => void;
 function checkIndex({ assembled: { store } }: SimHost, rows: Rows, atMost: BoundCheck): void {
   const { index } = store;
   if (!(index instanceof PagedKeyIndex)) return;
-  const records = Math.ceil(rows.count * (1 + 1 / milestoneEvery)) + 1;
+  const records = Math.ceil(rows.count * (1 + 1 / milestoneInterval)) + 1;
   atMost('the number of revisions in the index', index.history.used + index.liveKeys, records);
   const pages = Math.ceil((4 * (rows.keyBytes + rows.count * indexEntryBytes)) / pageBytes) + 2;
   atMost('the number of index pages', index.tree.pool.usedPages, pages);
 }
 
-const hasFailed = ({ host, world }: Machine): boolean => world.nowMs - (host?.io.failedAtMs ?? 0) < copyPauseMs;
+const failedRecently = ({ host, world }: Machine): boolean => world.nowMs - (host?.io.failedAtMs ?? 0) < copyPauseMs;
 
 function checkValues(machine: Machine, rows: Rows, atMost: BoundCheck): void {
   const { host, world } = machine;
@@ -151,7 +151,7 @@ function checkValues(machine: Machine, rows: Rows, atMost: BoundCheck): void {
   // The header of a block counts until its file is copied.
   const headerBytes = blockHeaderBytes * sum(all.map(({ droppedRows }) => droppedRows));
   atMost('the data in use', values.sizeInUseBytes() - catalogBytes, rows.bytes + headerBytes);
-  if (hasFailed(machine)) return;
+  if (failedRecently(machine)) return;
   const fileBytesMax = world.options.fileBytes + valueBytesMax;
   const plainBytes = sum(all.map((file) => file.plainBytes));
   atMost('the size of the value files', plainBytes, 2 * (rows.bytes + headerBytes) + 2 * fileBytesMax);

@@ -1,4 +1,4 @@
-/** Checks that the background work of a store ends: without load, its files shrink to their minimum size. */
+/** Checks that a store finishes its background work: without load, its files must shrink to their minimum size. */
 import type { Manifest } from '../../disk/values/manifest.js';
 import { defaultFileBytes, StoredValues } from '../../disk/values/stored-values.js';
 import type { SimHost } from '../machine/host.js';
@@ -11,11 +11,11 @@ export function debtOf(host: SimHost, { disk }: SimWorld): string | undefined {
   if (!(values instanceof StoredValues)) return undefined;
   const { files, manifest } = values;
   if (files === undefined || manifest === undefined) return 'the store is being replaced';
-  const full = files.all.slice(0, -1);
-  const sparse = full.find((file) => file.droppedBytes > 0.51 * file.plainBytes);
+  const sealed = files.all.slice(0, -1);
+  const sparse = sealed.find((file) => file.droppedBytes > 0.51 * file.plainBytes);
   if (sparse !== undefined) return `most of ${sparse.path} is dead`;
-  const plain = full.slice(0, -1).find((file) => !file.isCompressed && !file.isRecoded);
-  if (plain !== undefined) return `${plain.path} waits for compression`;
+  const uncompressed = sealed.slice(0, -1).find((file) => !file.isCompressed && !file.isRecoded);
+  if (uncompressed !== undefined) return `${uncompressed.path} waits for compression`;
   if (outdatedCatalogOf(host) !== undefined) return 'most of the catalog is outdated';
   const stored = disk.peekNames(valuesFolder).filter((name) => name.endsWith('.values')).length;
   return stored > values.openFiles ? `${stored - values.openFiles} value files are not in use` : undefined;

@@ -5,8 +5,8 @@
  * An image is a copy of what a power failure would leave. The production storage opens it, and must find the log that
  * was reported as durable, and exactly the model's state at an entry that is no older than the last commit of the values.
  *
- * Images are sampled for each kind of moment, such as a rename in the folder of the values, so rare steps get as many
- * as frequent ones. They are opened after the run, because opening is asynchronous.
+ * Images are sampled per kind of crash point, such as a rename in the values directory, so that rare kinds are covered
+ * as well as frequent ones. They are opened after the run, because opening is asynchronous.
  */
 
 import { SimpleTokens } from '../../auth/simple-tokens.js';
@@ -25,7 +25,7 @@ import { openStorage } from '../machine/storage.js';
 import { SimWorld } from '../machine/world.js';
 import { assert, assertEq, Violation } from './checker.js';
 import type { ClusterChecker } from './cluster-checker.js';
-import { type DurablePrefix, hardStateText, keepsHardState } from './durable-log.js';
+import { type DurablePrefix, hardStateText, isMonotonic } from './durable-log.js';
 import { checkVoters, ExpectedState } from './member-state.js';
 
 const imagesMax = 10;
@@ -37,7 +37,7 @@ interface Image {
   readonly what: string;
   readonly log: DurablePrefix;
   /** The index up to which the values were reported as durable, and the cluster's commit index. */
-  readonly durable: number;
+  readonly durableIndex: number;
   readonly committed: number;
 }
 
@@ -46,7 +46,7 @@ export class DiskImages {
   readonly #checker: ClusterChecker;
   readonly #random: Random;
   readonly #counters = new Counters();
-  /** By kind of moment: how many there were, and the image of one of them, drawn evenly. */
+  /** By kind of crash point: how often it occurred, and one image chosen by reservoir sampling. */
   readonly #samples = new Map<string, { count: number; image?: Image }>();
 
   constructor(checker: ClusterChecker, seed: number) {
@@ -55,19 +55,19 @@ export class DiskImages {
   }
 
   /** Samples just before each call that changes the disk, and after each report that something is durable. */
-  watch(machine: Machine): void {
+  attach(machine: Machine): void {
     machine.world.disk.onCall = ({ kind, path }: DiskCall) => {
       if (!readingCalls.has(kind)) this.#sample(machine, `${kind} ${path.replace(/\d[\da-f-]*/g, '')}`);
     };
     machine.world.onDurable = (what) => this.#sample(machine, what);
   }
 
-  #sample({ world, id, host, up }: Machine, moment: string): void {
+  #sample({ world, id, host, up }: Machine, crashPoint: string): void {
     // While no process runs, only injected damage changes the disk.
     if (world.isDamaged || !up) return;
     const random = this.#random;
-    const sample = this.#samples.get(moment) ?? { count: 0 };
-    this.#samples.set(moment, sample);
+    const sample = this.#samples.get(crashPoint) ?? { count: 0 };
+    this.#samples.set(crashPoint, sample);
     if (!random.oneIn(++sample.count)) return;
     const mode = random.pick(['drop', 'drop', 'tear', 'tear', 'keep'] as const);
     // The checker learns of a leader's commit only after this step, and then checks that a quorum has the entry.
@@ -75,9 +75,9 @@ export class DiskImages {
     sample.image = {
       world,
       root: world.disk.tree.root.afterCrash(random, mode),
-      what: `disk of member ${id.toString(16)} at ${world.nowMs} ms (${moment}, ${mode})`,
+      what: `disk of member ${id.toString(16)} at ${world.nowMs} ms (${crashPoint}, ${mode})`,
       log: this.#checker.viewOf(id).durable.prefix,
-      durable: host?.assembled.committer.durable ?? 0,
+      durableIndex: host?.assembled.committer.durable ?? 0,
       committed: Math.max(this.#checker.committed, raft?.role === 'leader' ? raft.log.committed : 0),
     };
   }
@@ -111,7 +111,7 @@ export class DiskImages {
   #checkLog({ world, log: promised, committed }: Image, { snapshot, entries, hardState }: RecoveredLog): void {
     const found = hardState ?? { term: 0, vote: noMember, commit: 0 };
     assert(
-      keepsHardState(promised.hardState, found),
+      isMonotonic(promised.hardState, found),
       () => `the log has ${hardStateText(found)}, and ${hardStateText(promised.hardState)} was durable`,
     );
     const termAt = (index: number) => (index === snapshot.index ? snapshot : entries[index - snapshot.index - 1])?.term;
@@ -125,12 +125,12 @@ export class DiskImages {
     for (const entry of entries) this.#checker.checkWritten(world.placement.own.id, entry);
   }
 
-  #checkState({ world, durable }: Image, storage: Storage, log: RecoveredLog): void {
+  #checkState({ world, durableIndex }: Image, storage: Storage, log: RecoveredLog): void {
     const { model } = this.#checker;
     const { values } = storage;
     const { index, term, confState } = appliedPosition(values, log);
     const what = `state at entry ${index}`;
-    assert(index >= durable, () => `the values are at entry ${index}, and ${durable} was durable`);
+    assert(index >= durableIndex, () => `the values are at entry ${index}, and ${durableIndex} was durable`);
     const expected = new ExpectedState(model, index);
     assertEq(`${what}: the term`, String(term), String(this.#checker.termAt(index) ?? 0));
     checkVoters(`${what}: the configuration`, confState, model.members.at(index));

@@ -20,7 +20,7 @@ export class DurableLog {
   /** The term at each index. Undefined before the snapshot at which the log starts. */
   #terms: (number | undefined)[] = [0];
   #snapshotIndex = 0;
-  #writing: WalBatch[] = [];
+  #inFlight: WalBatch[] = [];
 
   get lastIndex(): number {
     return this.#terms.length - 1;
@@ -30,10 +30,10 @@ export class DurableLog {
     return this.#terms[index];
   }
 
-  /** Leaves out the entries that the writes in progress may replace. */
+  /** The part of the log that must survive a crash. Excludes entries that writes in flight may overwrite. */
   get prefix(): DurablePrefix {
     let index = this.lastIndex;
-    for (const { entries, snapshot } of this.#writing) {
+    for (const { entries, snapshot } of this.#inFlight) {
       index = Math.min(index, (entries[0]?.index ?? Number.POSITIVE_INFINITY) - 1);
       if (snapshot !== undefined && !this.#has(snapshot.metadata)) index = Math.min(index, this.hardState.commit);
     }
@@ -42,20 +42,20 @@ export class DurableLog {
 
   recovered({ snapshot, entries, hardState }: RecoveredLog): void {
     this.hardState = hardState ?? { term: 0, vote: noMember, commit: 0 };
-    this.#writing = [];
+    this.#inFlight = [];
     this.#terms = [];
     this.#snapshotIndex = snapshot.index;
-    // Entries without a hard state are the rest of a torn first write.
+    // Entries without a hard state are left over from a torn first write.
     for (const { index, term } of [snapshot, ...(hardState === undefined ? [] : entries)]) this.#terms[index] = term;
   }
 
   appended(batch: WalBatch): void {
-    this.#writing.push(batch);
+    this.#inFlight.push(batch);
   }
 
   persisted(batches: number): void {
-    for (const { entries, hardState, snapshot } of this.#writing.splice(0, batches)) {
-      if (snapshot !== undefined) this.#record(snapshot.metadata);
+    for (const { entries, hardState, snapshot } of this.#inFlight.splice(0, batches)) {
+      if (snapshot !== undefined) this.#recordSnapshot(snapshot.metadata);
       if (entries[0] !== undefined) this.#terms.length = entries[0].index;
       for (const { term } of entries) this.#terms.push(term);
       if (hardState !== undefined) this.#setHardState(hardState);
@@ -66,7 +66,7 @@ export class DurableLog {
     return this.#terms[index] === term;
   }
 
-  #record(snapshot: { readonly index: number; readonly term: number }): void {
+  #recordSnapshot(snapshot: { readonly index: number; readonly term: number }): void {
     const { index, term } = snapshot;
     assert(index >= this.#snapshotIndex, () => `the log records a snapshot at ${index} after ${this.#snapshotIndex}`);
     this.#snapshotIndex = index;
@@ -77,13 +77,13 @@ export class DurableLog {
 
   #setHardState(next: HardState): void {
     const before = this.hardState;
-    assert(keepsHardState(before, next), () => `the log records ${hardStateText(next)} after ${hardStateText(before)}`);
+    assert(isMonotonic(before, next), () => `the log records ${hardStateText(next)} after ${hardStateText(before)}`);
     this.hardState = { ...next };
   }
 }
 
 /** Whether neither the term nor the commit index has decreased, and no vote has changed. */
-export function keepsHardState(before: HardState, { term, vote, commit }: HardState): boolean {
+export function isMonotonic(before: HardState, { term, vote, commit }: HardState): boolean {
   const keepsVote = term > before.term || (term === before.term && (before.vote === noMember || vote === before.vote));
   return keepsVote && commit >= before.commit;
 }

@@ -24,9 +24,9 @@ export class HalfReplacedState {
   #member: AssembledMember | undefined;
   #isReplacing = false;
   #isExempt = false;
-  #untraps: (() => void)[] = [];
+  #trapRemovers: (() => void)[] = [];
 
-  /** Returns the values to give to the member. The storage engine keeps the original. */
+  /** Wraps the value store in a proxy that checks each access. The storage engine keeps the unwrapped store. */
   guardValues(values: ValueStore): ValueStore {
     const methods = new Map<PropertyKey, unknown>();
     const get = (_: ValueStore, name: string) => {
@@ -39,7 +39,7 @@ export class HalfReplacedState {
     return new Proxy(values, { get });
   }
 
-  watch(member: AssembledMember): void {
+  attach(member: AssembledMember): void {
     const { restorer } = member;
     const { step } = restorer;
     this.#member = member;
@@ -47,7 +47,7 @@ export class HalfReplacedState {
     restorer.addListener({ restoreEnded: () => this.#end() });
   }
 
-  /** Called when the storage begins to replace the values. Returns `done`, for the storage to call. */
+  /** Called when the storage begins to replace the values. Returns a wrapper of `done` for it to call. */
   startRestore(done: () => void): () => void {
     this.#isReplacing = true;
     return () => {
@@ -57,13 +57,13 @@ export class HalfReplacedState {
       for (const part of ['store', 'leases', 'v2'] as const)
         for (const name of namesOf(member[part]))
           if (!allowed[part].has(name))
-            this.#untraps.push(trap(member[part], name, () => this.#checkAccess(`${part}.${name}`)));
+            this.#trapRemovers.push(trap(member[part], name, () => this.#checkAccess(`${part}.${name}`)));
     };
   }
 
   #end(): void {
     this.#isReplacing = false;
-    for (const release of this.#untraps.splice(0)) release();
+    for (const release of this.#trapRemovers.splice(0)) release();
   }
 
   #exempt(fn: () => void): void {

@@ -1,5 +1,5 @@
 /**
- * Checks a restarted member: reads everything that it holds through its services, at every revision that is left. The
+ * Checks a restarted member: reads everything that it holds through its services, at every uncompacted revision. The
  * checker compares the responses with the model.
  */
 
@@ -37,13 +37,13 @@ import { checkQuotaUsage, checkUserCounts } from './quota-usage.js';
 
 /** The default for `InspectionDriver.revisionsMax`. */
 const revisionsMax = 24;
-/** If there are many keys, fewer revisions are read. */
+/** Limits the total number of keys read, by sampling fewer revisions when there are many keys. */
 const keysReadMax = 8000;
 const everyKey = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
 /** Advances time while the inspection waits for a response. */
 export interface InspectionDriver {
-  /** If more revisions than this are left, only a selection is read. */
+  /** If there are more uncompacted revisions than this, only a random sample is read. */
   readonly revisionsMax?: number;
   until(holds: () => boolean, what: string): Promise<void>;
   settle(): Promise<void>;
@@ -76,17 +76,17 @@ export class Inspection {
     );
     const { index } = this.#host.assembled.store;
     if (index instanceof PagedKeyIndex) checkIndex(index);
-    await this.#leases();
-    for (const revision of this.#revisions()) {
-      await this.#range(revision);
-      await this.#hash(revision);
+    await this.#checkLeases();
+    for (const revision of this.#pickRevisions()) {
+      await this.#checkRange(revision);
+      await this.#checkHash(revision);
     }
-    await this.#hash(0);
-    await this.#watch();
-    await this.#quotas();
+    await this.#checkHash(0);
+    await this.#checkWatch();
+    await this.#checkQuotas();
   }
 
-  async #quotas(): Promise<void> {
+  async #checkQuotas(): Promise<void> {
     const { quotas } = this.#host.server.services;
     if (quotas === undefined) return;
     const { store } = this.#host.assembled;
@@ -96,23 +96,23 @@ export class Inspection {
     checkQuotaUsage(quotas, this.#checker.model.store.keysOf('', '', store.revision));
   }
 
-  /** The revisions to read: the newest, those that are left, and one that has been compacted. */
-  #revisions(): number[] {
+  /** Returns the revisions to read: the newest, the uncompacted ones or a sample of them, and a compacted one. */
+  #pickRevisions(): number[] {
     const { compacted } = this.#checker.model.store;
     const { revision } = this.#checker;
     const oldest = Math.max(1, compacted);
-    const left = Array.from({ length: revision - oldest + 1 }, (_, i) => oldest + i);
+    const retained = Array.from({ length: revision - oldest + 1 }, (_, i) => oldest + i);
     const keys = this.#checker.model.store.keysOf('', '', revision).length;
     const limit = Math.min(this.#revisionsMax, Math.ceil(keysReadMax / (keys + 1)));
-    if (left.length > limit)
-      left.splice(1, left.length - 2, ...this.#random.shuffle(left.slice(1, -1)).slice(0, limit));
-    return compacted > 1 ? [compacted - 1, ...left, 0] : [...left, 0];
+    if (retained.length > limit)
+      retained.splice(1, retained.length - 2, ...this.#random.shuffle(retained.slice(1, -1)).slice(0, limit));
+    return compacted > 1 ? [compacted - 1, ...retained, 0] : [...retained, 0];
   }
 
-  async #range(revision: number): Promise<void> {
+  async #checkRange(revision: number): Promise<void> {
     const checker = this.#checker;
     const serializable = this.#random.oneIn(4);
-    const floor = serializable ? 0 : checker.seenRevision;
+    const revisionMin = serializable ? 0 : checker.seenRevision;
     const request = { ...everyKey, revision: BigInt(revision), serializable };
     const { member, store } = this.#host.assembled;
     // A serializable read does not wait for an automatic compaction that this member has yet to apply.
@@ -126,12 +126,12 @@ export class Inspection {
     }
     assert(typeof reply !== 'string', () => `range at ${revision}: ${reply}`);
     if (typeof reply === 'string') return;
-    const shown = Number(reply.header?.revision ?? 0n);
-    checker.checkRevision(shown, floor);
-    checker.checkRange({ key: '', end: '', revision: revision || shown, limit: 0 }, responseLine(reply));
+    const headerRevision = Number(reply.header?.revision ?? 0n);
+    checker.checkRevision(headerRevision, revisionMin);
+    checker.checkRange({ key: '', end: '', revision: revision || headerRevision, limit: 0 }, responseLine(reply));
   }
 
-  async #hash(revision: number): Promise<void> {
+  async #checkHash(revision: number): Promise<void> {
     const reply = await this.#call(
       'Maintenance/HashKV',
       HashKVRequestSchema,
@@ -144,17 +144,17 @@ export class Inspection {
     } else this.#checker.checkHash(Number(reply.hashRevision), Number(reply.compactRevision), reply.hash);
   }
 
-  async #leases(): Promise<void> {
+  async #checkLeases(): Promise<void> {
     const { model } = this.#checker;
     const { applied } = this.#host.assembled.member;
     const listed = await this.#call('Lease/LeaseLeases', LeaseLeasesRequestSchema, {}, LeaseLeasesResponseSchema);
     if (typeof listed === 'string') return assert(false, () => listed);
     checkLeaseList(model, applied, listed);
     const ofClients = [...model.leases].filter(([ID]) => !isInternalLease(ID));
-    for (const [ID, seconds] of ofClients) await this.#lease(ID, seconds);
+    for (const [ID, seconds] of ofClients) await this.#checkLease(ID, seconds);
   }
 
-  async #lease(ID: bigint, seconds: number): Promise<void> {
+  async #checkLease(ID: bigint, seconds: number): Promise<void> {
     const schema = LeaseTimeToLiveRequestSchema;
     const reply = await this.#call('Lease/LeaseTimeToLive', schema, { ID, keys: true }, LeaseTimeToLiveResponseSchema);
     if (typeof reply === 'string') return assert(false, () => reply);
@@ -162,21 +162,21 @@ export class Inspection {
     if (!model.leases.has(ID)) return;
     assertEq(`seconds granted to ${ID}`, String(reply.grantedTTL), String(seconds));
     const keys = reply.keys.map(keyText);
-    // Only a short list has an order.
+    // The member sorts only short key lists.
     if (keys.length > workSizes.leaseChainKeys) keys.sort();
-    assertEq(`keys of ${ID}`, keys.join(' '), model.keysOf(ID).join(' '));
+    assertEq(`keys of ${ID}`, keys.join(' '), model.leaseKeysOf(ID).join(' '));
   }
 
-  /** Watches from the oldest revision that is left, and checks that every event since then arrives. */
-  async #watch(): Promise<void> {
+  /** Watches from the oldest uncompacted revision, and checks that every event since then arrives. */
+  async #checkWatch(): Promise<void> {
     const checker = this.#checker;
     const watch = new WatchClient(checker, { key: '', end: '' }, Math.max(1, checker.model.store.compacted));
     this.#driver.enter(() => watch.open(this.#host, this.#host.call('/etcdserverpb.Watch/Watch')));
     await this.#driver.settle();
     checker.catchUp(this.#host);
     watch.poll();
-    // An automatic compaction has canceled it.
-    if (watch.compactions > 0) return this.#watch();
+    // Retry if an automatic compaction has canceled the watch.
+    if (watch.compactions > 0) return this.#checkWatch();
     assert(watch.caughtUp, () => 'a watch from the oldest revision is not told of all');
     watch.close();
   }
@@ -195,7 +195,7 @@ export class Inspection {
     await this.#driver.until(() => call.ended, `an answer to ${name}`);
     this.#checker.catchUp(host);
     const { status, sent } = call;
-    // Priorities move the leadership in a healthy cluster too.
+    // Retry after a leader change, which leader priorities can cause even in a healthy cluster.
     if (status?.text === errors.leaderChanged.text && host.assembled.member.term > term) {
       await this.#driver.settle();
       return this.#call(name, schema, request, responseSchema);

@@ -13,8 +13,8 @@ export function checkLeaseList(model: Model, applied: number, { leases }: LeaseL
     assert(wasAlive && !isInternalLease(id), () => `leases: ${id} is listed, and did not exist`);
   }
   for (const id of model.leases.keys()) {
-    const isDue = (model.leaseChanges.get(id) ?? 0) <= applied && !isInternalLease(id);
-    assert(listed.has(id) || !isDue, () => `leases: ${id} existed throughout, and is not listed`);
+    const mustBeListed = (model.leaseChanges.get(id) ?? 0) <= applied && !isInternalLease(id);
+    assert(listed.has(id) || !mustBeListed, () => `leases: ${id} existed throughout, and is not listed`);
   }
 }
 

@@ -24,7 +24,7 @@ export interface LeaseContext extends Pick<ClusterContext, 'now'> {
   writtenMsOf(index: number): number;
 }
 
-/** The last time that a leader has moved the deadline of a lease. */
+/** A moment at which a leader extended a lease's deadline. */
 interface Renewal extends Moment {
   readonly confirmed: Moment;
   readonly transfer: Moment | undefined;
@@ -39,12 +39,12 @@ export class LeaseSteps {
     this.#cluster = cluster;
   }
 
-  watch(host: SimHost, raft: RaftSteps): void {
-    this.#watchDeadlines(host, raft);
-    this.#watchRequests(host);
+  attach(host: SimHost, raft: RaftSteps): void {
+    this.#interceptDeadlines(host, raft);
+    this.#interceptRequests(host);
   }
 
-  #watchDeadlines(host: SimHost, raft: RaftSteps): void {
+  #interceptDeadlines(host: SimHost, raft: RaftSteps): void {
     const { deadlines, leases, member, options } = host.assembled;
     const [{ renew, promote }, { proposeAsLeader }] = [deadlines, member];
     const cluster = this.#cluster;
@@ -67,8 +67,8 @@ export class LeaseSteps {
       renew.call(deadlines, slot);
       const leftMs = deadlines.remainingMs(slot);
       assert(leftMs > ttlSeconds * 1000 - 1, () => `lease ${id} is renewed for ${leftMs} ms of ${ttlSeconds} s`);
-      raft.countResponses();
-      const renewal = { ...cluster.now(), confirmed: raft.lastLed, transfer: raft.transfer };
+      raft.updateLastQuorum();
+      const renewal = { ...cluster.now(), confirmed: raft.lastQuorum, transfer: raft.transfer };
       this.#renewed.set(id, [...(this.#renewed.get(id) ?? []), renewal]);
       extend(slot);
     };
@@ -77,11 +77,11 @@ export class LeaseSteps {
         const { ID: id } = fromBinary(LeaseRevokeRequestSchema, bytes);
         const [endMs, { atMs }] = [endsMs.get(id) ?? 0, cluster.now()];
         assert(atMs >= endMs, () => `lease ${id} ends at ${atMs} ms, and not at ${endMs} ms`);
-        raft.countResponses();
-        const hadQuorum = raft.lastLed.atMs > endMs - options.electionMs;
+        raft.updateLastQuorum();
+        const hadQuorum = raft.lastQuorum.atMs > endMs - options.electionMs;
         assert(
           hadQuorum,
-          () => `lease ${id} is expired by a leader that has had no quorum since ${raft.lastLed.atMs} ms`,
+          () => `lease ${id} is expired by a leader that has had no quorum since ${raft.lastQuorum.atMs} ms`,
         );
       }
       proposeAsLeader.call(member, field, bytes, waiter);
@@ -89,7 +89,7 @@ export class LeaseSteps {
   }
 
   /** Intercepts every renewal that a client requests, whichever member leads. */
-  #watchRequests(host: SimHost): void {
+  #interceptRequests(host: SimHost): void {
     const { lessor } = host.server.services;
     const { renew } = lessor;
     lessor.renew = (id, waiter) => {

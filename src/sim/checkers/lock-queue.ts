@@ -1,4 +1,4 @@
-/** Who held a lock, or led an election, at each revision: the oldest key below its name, by the model's history. */
+/** Computes from the model's history who held a lock or led an election: the oldest key under its name. */
 import type { NaiveStore } from '../../server/fixtures/naive-store.js';
 
 /** From `revision` on, `key` holds the lock. The key is undefined while the lock is free. */
@@ -13,7 +13,7 @@ export class LockQueue {
   readonly #queued = new Set<string>();
   readonly #firstCreated = new Map<string, number>();
   readonly #owners: Ownership[] = [{ revision: 0, key: undefined }];
-  #factsRead = 0;
+  #historyOffset = 0;
 
   constructor(
     store: NaiveStore,
@@ -27,21 +27,21 @@ export class LockQueue {
     return this.#owners.at(-1) as Ownership;
   }
 
-  /** Whether the key has held the lock at `revision` or later. Without a key: whether the lock was free. */
+  /** Whether the key has held the lock at `revision` or later. Pass undefined to ask if it was free. */
   heldSince(key: string | undefined, revision: number): boolean {
     this.#catchUp();
     const from = this.#owners.findLastIndex((owner) => owner.revision <= revision);
     return this.#owners.slice(from).some((owner) => owner.key === key);
   }
 
-  wasQueuedBy(key: string, revision: number): boolean {
+  wasQueuedAtOrBefore(key: string, revision: number): boolean {
     this.#catchUp();
     return (this.#firstCreated.get(key) ?? Number.POSITIVE_INFINITY) <= revision;
   }
 
   #catchUp(): void {
     const { history } = this.#store;
-    for (const { key, value, main } of history.slice(this.#factsRead)) {
+    for (const { key, value, main } of history.slice(this.#historyOffset)) {
       if (!key.startsWith(`${this.name}/`)) continue;
       if (value === undefined) this.#queued.delete(key);
       else this.#queued.add(key);
@@ -49,6 +49,6 @@ export class LockQueue {
       const [oldest] = this.#queued;
       if (oldest !== this.#owners.at(-1)?.key) this.#owners.push({ revision: main, key: oldest });
     }
-    this.#factsRead = history.length;
+    this.#historyOffset = history.length;
   }
 }

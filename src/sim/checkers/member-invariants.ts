@@ -1,6 +1,6 @@
 /**
- * What must hold between the parts of one member. The other checkers verify what clients and peers see, which a broken
- * counter or a stale copy may change only much later, or only under a load that no simulation reaches.
+ * Checks the internal invariants of one member. The other checkers see only what clients and peers see, where a broken
+ * counter or a stale copy may show much later, or only under a load that no simulation reaches.
  *
  *     log         snapshot <= durable <= applied <= committed <= last entry; none of them goes back
  *     replica     its term and its leader are raft's; a read replica has no leader that has been silent for long
@@ -13,7 +13,7 @@
  */
 import { noLease, noMember } from '../../base/ids.js';
 import type { Usage } from '../../base/metrics/usage.js';
-import { callBytes, type InFlight } from '../../member/proposals/writes-in-flight.js';
+import { callOverheadBytes, type InFlight } from '../../member/proposals/writes-in-flight.js';
 import type { Server } from '../../server/server.js';
 import { assert } from './checker.js';
 
@@ -21,7 +21,7 @@ const invariant = (holds: boolean, what: string, ...found: unknown[]): void =>
   assert(holds, () => `invariant: ${what}; found ${found.join(', ')}`);
 
 /** Counting the requests is slow, and a wrong count stays wrong, so it is done once in this many turns. */
-const requestsEvery = 8;
+const turnsPerRequestCheck = 8;
 
 const isAscending = (numbers: readonly number[]): boolean => numbers.every((each, i) => each >= (numbers[i - 1] ?? 0));
 
@@ -35,7 +35,7 @@ export class MemberInvariants {
     this.#server = server;
   }
 
-  ticked(): void {
+  onTick(): void {
     this.#tickMs = this.#server.assembled.member.nowMs();
   }
 
@@ -44,7 +44,7 @@ export class MemberInvariants {
     if (mode.current === 'halted' || loop.isStopped) return;
     this.#checkLog();
     this.#checkLeader();
-    if (this.#turns++ % requestsEvery === 0) this.#checkRequests();
+    if (this.#turns++ % turnsPerRequestCheck === 0) this.#checkRequests();
     if (mode.current === 'restoring') return;
     this.#checkStore();
     this.#checkLeases();
@@ -89,8 +89,8 @@ export class MemberInvariants {
 
   #checkLeases(): void {
     const { member, leases, deadlines } = this.#server.assembled;
-    invariant(member.isLeader || !deadlines.leading, 'only a leader keeps deadlines', member.leader);
-    for (let slot = 0; deadlines.leading && slot < leases.slotsEnd; slot++) {
+    invariant(member.isLeader || !deadlines.isLeader, 'only a leader keeps deadlines', member.leader);
+    for (let slot = 0; deadlines.isLeader && slot < leases.slotsEnd; slot++) {
       const id = leases.idOf(slot);
       invariant(id === noLease || Number.isFinite(deadlines.remainingMs(slot)), 'every lease has a deadline', id);
     }
@@ -102,8 +102,8 @@ export class MemberInvariants {
     const expected = new Map<InFlight | Usage | undefined, number>();
     const add = (to: InFlight | Usage | undefined, bytes: number) => expected.set(to, (expected.get(to) ?? 0) + bytes);
     for (const { inFlight, bytes, usage, startedMs } of proposals.all()) {
-      add(inFlight, bytes + callBytes);
-      if (inFlight?.share !== undefined) add(usage, bytes + callBytes);
+      add(inFlight, bytes + callOverheadBytes);
+      if (inFlight?.usageField !== undefined) add(usage, bytes + callOverheadBytes);
       const ageMs = this.#tickMs - startedMs;
       invariant(ageMs < member.requestTimeoutMs, 'no proposal outlives its timeout', ageMs);
     }

@@ -22,7 +22,7 @@ import type { V2Store } from '../../v2/store.js';
 import type { ConfState } from '../../wire/raftpb/types.js';
 import type { SimHost } from '../machine/host.js';
 import { stateText } from '../v2/model.js';
-import type { PlainNode } from '../v2/plain-nodes.js';
+import type { ModelNode } from '../v2/plain-nodes.js';
 import { type AuthState, protectedKeys, rangeOf } from './auth-model.js';
 import { assert, assertEq } from './checker.js';
 import type { Membership } from './members-model.js';
@@ -35,7 +35,7 @@ export type MemberState = RecordedState & Pick<ReplicatedState, 'store' | 'v2'>;
 
 const listText = (items: Iterable<unknown>): string => [...items].map(String).sort().join(', ');
 
-/** Checks a process that is between two entries. The model must have applied as much. */
+/** Compares a member's state with the model. Call it between entries, after the model has caught up. */
 export function checkMember(model: Model, host: SimHost, when: string): void {
   const { assembled, values, id } = host;
   const { applied, revision } = assembled.member;
@@ -152,7 +152,7 @@ export class ExpectedState {
   }
 }
 
-function* nodesBelow({ children }: Node): Iterable<[string, PlainNode]> {
+function* nodesBelow({ children }: Node): Iterable<[string, ModelNode]> {
   for (const node of children?.values() ?? []) {
     const { path, valueText: value, created, modified, expiresMs } = node;
     yield [path, { isDirectory: node.children !== undefined, value, created, modified, expiresMs }];
@@ -178,11 +178,11 @@ function checkAuth(what: string, auth: AuthStore, model: AuthState): void {
       [...permissions].every(([range, type]) => held.some((each) => rangeOf(each) === range && each.permType === type));
     assert(isRight, () => `${what}: the permissions of ${role} differ`);
   }
-  if (model.isEnabled) checkDecisions(what, auth, model);
+  if (model.isEnabled) checkAccessDecisions(what, auth, model);
 }
 
-/** The store caches what each user may do. This check fills that cache, so the next one notices stale entries. */
-function checkDecisions(what: string, auth: AuthStore, expected: AuthState): void {
+/** Checks what each user may access. This also fills the permission cache, so the next check detects stale entries. */
+function checkAccessDecisions(what: string, auth: AuthStore, expected: AuthState): void {
   for (const name of expected.users.keys())
     for (const key of protectedKeys)
       for (const access of ['read', 'write'] as const) {
@@ -195,7 +195,9 @@ function checkDecisions(what: string, auth: AuthStore, expected: AuthState): voi
 }
 
 function checkAlarms(what: string, alarms: AlarmStore, expected: ReadonlyMap<bigint, boolean>): void {
-  const found = alarms.list(AlarmType.NOSPACE).map(({ memberId }) => [memberId, alarms.autoDisarmed.has(memberId)]);
+  const found = alarms
+    .list(AlarmType.NOSPACE)
+    .map(({ memberId }) => [memberId, alarms.autoDisarmMembers.has(memberId)]);
   assertEq(`${what}: the alarms`, `${alarms.noSpace} ${listText(found)}`, `${expected.size > 0} ${listText(expected)}`);
 }
 

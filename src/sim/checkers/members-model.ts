@@ -47,7 +47,7 @@ export class MembersModel extends Timeline<Membership> {
     this.set(entry.index, this.#withUpdate(published.memberID, { name, clientUrls }));
   }
 
-  /** A change that is rejected returns the present membership. */
+  /** Returns the membership after the change, or the current one if the change is rejected. */
   #withChange({ type, nodeId: id, context }: ConfChange): Membership {
     const { now } = this;
     const others = now.members.filter((member) => member.id !== id);
@@ -60,8 +60,8 @@ export class MembersModel extends Timeline<Membership> {
     const isUrlTaken = others.some((other) => other.peerUrls.some((url) => peerUrls.includes(url)));
     if (type === confChangeType.updateNode) return isUrlTaken ? now : this.#withUpdate(id, { peerUrls });
     if (details.isPromote === true) return this.#withUpdate(id, { isLearner: false });
-    const isLearnerTooMany = isLearner && others.filter((other) => other.isLearner).length >= this.learnersMax;
-    if (isKnown || now.removed.includes(id) || isUrlTaken || isLearnerTooMany) return now;
+    const exceedsLearnersMax = isLearner && others.filter((other) => other.isLearner).length >= this.learnersMax;
+    if (isKnown || now.removed.includes(id) || isUrlTaken || exceedsLearnersMax) return now;
     return { ...now, members: [...others, { id, name, isLearner, peerUrls, clientUrls }] };
   }
 

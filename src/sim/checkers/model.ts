@@ -3,7 +3,7 @@
  * every request, and a `NaiveStore` and a map of leases execute it. The model keeps the full history, so it can
  * distinguish compacted revisions from lost ones.
  *
- * Outcomes are lines of text. The clients format their responses as the same lines.
+ * Each outcome is a line of text. Clients format responses in the same way, so that the two can be compared.
  */
 import { fromBinary } from '@bufbuild/protobuf';
 import { text } from '../../base/bytes.js';
@@ -81,7 +81,7 @@ export class Model {
   /** The members with a NOSPACE alarm, and whether it is disarmed automatically once they have space. */
   readonly spaceAlarms = new Timeline<ReadonlyMap<bigint, boolean>>(new Map());
   /** How often an alarm was raised, and how many checkpoints of leases were set or cleared. */
-  alarms = 0;
+  alarmCount = 0;
   leaseCheckpoints = 0;
   applied = 0;
   /** The outcome of each request, by index. */
@@ -95,7 +95,7 @@ export class Model {
     this.applied = entry.index;
     this.outcomes[entry.index] = request === undefined ? '' : this.#execute(request);
     this.members.apply(entry, request);
-    this.v2.apply(entry, request, this.leases, this.isFull);
+    this.v2.apply(entry, request, this.leases, this.hasSpaceAlarm);
     this.#revisions[entry.index] = this.store.revision;
   }
 
@@ -104,7 +104,7 @@ export class Model {
     return this.#revisions[index] ?? this.store.revision;
   }
 
-  get isFull(): boolean {
+  get hasSpaceAlarm(): boolean {
     return this.spaceAlarms.now.size > 0;
   }
 
@@ -127,15 +127,15 @@ export class Model {
     timeline.set(this.applied, lease && { ...lease, index: this.applied });
   }
 
-  keysOf(lease: bigint): string[] {
+  leaseKeysOf(lease: bigint): string[] {
     return this.store
       .keysOf('', '', this.store.revision)
-      .filter((fact) => fact.lease === lease)
+      .filter((kv) => kv.lease === lease)
       .map(({ key }) => key);
   }
 
   #execute(request: InternalRaftRequest): string {
-    if (this.isFull && addsData(request)) return errorLine('noSpace');
+    if (this.hasSpaceAlarm && addsData(request)) return errorLine('noSpace');
     if (authChangeOf(request) !== undefined) {
       const error = this.auth.apply(this.applied, request);
       return error === undefined ? 'done' : errorLine(error);
@@ -153,13 +153,13 @@ export class Model {
     return '';
   }
 
-  /** Only users with the role root send anything but a plain put, so the first key of a request decides. */
+  /** Checks only the request's first key. That is enough, because users without the root role send only simple puts. */
   #checkPermission({ header, put, deleteRange, txn, leaseRevoke }: InternalRaftRequest): ErrorName | undefined {
     const caller: Caller = header ?? { username: '', authRevision: 0n };
     const { now } = this.auth;
     if (leaseRevoke === undefined)
       return (put ?? deleteRange ?? txn) && now.checkKey(caller, 'write', put === undefined ? '' : keyText(put.key));
-    const [attached] = now.checkRoot(caller.username) === undefined ? [] : this.keysOf(leaseRevoke.ID);
+    const [attached] = now.checkRoot(caller.username) === undefined ? [] : this.leaseKeysOf(leaseRevoke.ID);
     return attached === undefined ? undefined : now.checkKey(caller, 'write', attached);
   }
 
@@ -169,7 +169,7 @@ export class Model {
     if (action === AlarmAction.DEACTIVATE) alarms.delete(memberID);
     else if (action === AlarmAction.ACTIVATE) {
       alarms.set(memberID, alarms.get(memberID) !== false && $unknown.some(({ no }) => no === autoDisarmField));
-      this.alarms++;
+      this.alarmCount++;
     }
     this.spaceAlarms.set(this.applied, alarms);
     return '';
@@ -215,7 +215,7 @@ export class Model {
     return compare.every((each) => this.#evaluate(each));
   }
 
-  /** The conditions of nested transactions are evaluated before any operation runs, too. */
+  /** Returns the chosen branch's operations, flattened. Nested conditions are evaluated before any operation runs. */
   #chosenOps(txn: TxnRequest): RequestOp[] {
     const ops = this.#succeeds(txn) ? txn.success : txn.failure;
     return ops.flatMap((op) => (op.request.case === 'requestTxn' ? this.#chosenOps(op.request.value) : op));
@@ -239,10 +239,10 @@ export class Model {
 
   /** The simulated clients compare only single keys. */
   #evaluate({ key, result, targetUnion: target }: Compare): boolean {
-    const fact = this.store.at(keyText(key), this.store.revision);
+    const kv = this.store.at(keyText(key), this.store.revision);
     if (target.case === undefined) return false;
-    if (target.case === 'value') return fact?.value !== undefined && compares(fact.value, result, text(target.value));
-    const found = { version: fact?.version, createRevision: fact?.create, modRevision: fact?.main, lease: fact?.lease };
+    if (target.case === 'value') return kv?.value !== undefined && compares(kv.value, result, text(target.value));
+    const found = { version: kv?.version, createRevision: kv?.create, modRevision: kv?.main, lease: kv?.lease };
     return compares(BigInt(found[target.case] ?? 0), result, target.value);
   }
 
@@ -264,7 +264,7 @@ export class Model {
 
   #revoke(id: bigint): string {
     if (!this.leases.has(id)) return errorLine('leaseNotFound');
-    for (const key of this.keysOf(id)) this.store.delete(key, undefined);
+    for (const key of this.leaseKeysOf(id)) this.store.delete(key, undefined);
     this.store.end();
     this.leases.delete(id);
     this.#setLease(id, undefined);

@@ -31,7 +31,7 @@ export const simulatedQuotas: QuotaOptions = {
 
 /** `live` has the model's keys at the member's revision. */
 export function checkQuotaUsage(quotas: Quotas, live: readonly Fact[]): void {
-  const sizes = live.map((fact) => ({ key: fact.key, bytes: storedValueOf(fact).length }));
+  const sizes = live.map((change) => ({ key: change.key, bytes: storedValueOf(change).length }));
   for (const tenant of quotas.prefixTenants) {
     const prefix = keyText(tenant.name);
     const own = sizes.filter(({ key }) => key.startsWith(prefix));
@@ -40,7 +40,7 @@ export function checkQuotaUsage(quotas: Quotas, live: readonly Fact[]): void {
   }
 }
 
-/** The simulated clients share the user `app`. It must be charged for no lease that has ended in the model. */
+/** Checks the lease and watch counts of `app`, the user of all simulated clients. Ended leases must not count. */
 export function checkUserCounts(
   { quotas, userLimits, meter, watch }: MemberServices,
   liveLeases: Iterable<bigint>,

@@ -20,7 +20,7 @@ import { type Message, messageType } from '../../wire/raftpb/types.js';
 import { assert } from './checker.js';
 import type { DurableLog } from './durable-log.js';
 
-/** Many steps happen in the same millisecond, so they are also numbered. */
+/** A point in simulated time. `step` orders the events within one millisecond. */
 export interface Moment {
   readonly step: number;
   readonly atMs: number;
@@ -48,7 +48,7 @@ class TermMessages {
   readonly heartbeats = new Map<string, Moment>();
   /** By member: when the newest heartbeat to which it has responded was sent. */
   readonly responded = new Map<MemberId, Moment>();
-  /** Until then, a quorum was certainly in this term. */
+  /** The last moment at which a quorum is known to have been in this term. */
   confirmed = never;
   isElected = false;
   /** When the leader first told a successor to campaign. */
@@ -57,7 +57,7 @@ class TermMessages {
 
 export class RaftSteps {
   /** The last moment at which this process is proven to have led. */
-  lastLed = never;
+  lastQuorum = never;
   readonly #raft: Raft;
   readonly #log: DurableLog;
   readonly #cluster: ClusterContext;
@@ -67,8 +67,8 @@ export class RaftSteps {
   readonly #sentReads = new Map<string, Moment>();
   readonly #receivedReads = new Map<string, Moment & { readonly committed: number }>();
   /** When the newest read index request that got a response was sent. */
-  #responded = never;
-  /** One step may both use a quorum and change the membership, so the configuration before it counts as well. */
+  #lastConfirmedRead = never;
+  /** The configuration before this step. Its quorums count too, because one step can commit and reconfigure. */
   #prevConfig: Configuration;
 
   constructor(raft: Raft, log: DurableLog, cluster: ClusterContext) {
@@ -81,8 +81,8 @@ export class RaftSteps {
 
   /** Reads that arrived before this moment have been confirmed by a quorum. */
   get readsConfirmed(): Moment {
-    this.countResponses();
-    return later(this.lastLed, this.#responded);
+    this.updateLastQuorum();
+    return later(this.lastQuorum, this.#lastConfirmedRead);
   }
 
   /** When this leader started a leadership transfer in its current term. */
@@ -105,14 +105,14 @@ export class RaftSteps {
     if (type === messageType.appResp) {
       const { acknowledged } = this.#messagesOf(term);
       acknowledged.set(from, Math.max(index, acknowledged.get(from) ?? 0));
-    } else if (type === messageType.heartbeatResp) this.#heartbeatResponse(message);
+    } else if (type === messageType.heartbeatResp) this.#onHeartbeatResp(message);
     else if (type === messageType.voteResp) this.#messagesOf(term).votes.add(from);
     else if (type === messageType.vote && this.#isUpToDate(message)) this.#messagesOf(term).candidates.add(from);
     else if (type === messageType.readIndexResp)
-      this.#responded = later(this.#responded, this.#sentReads.get(readContext(message)) ?? never);
+      this.#lastConfirmedRead = later(this.#lastConfirmedRead, this.#sentReads.get(readContext(message)) ?? never);
     else if (type === messageType.readIndex && !this.#receivedReads.has(readContext(message))) {
       this.#receivedReads.set(readContext(message), { ...this.#cluster.now(), committed: this.#cluster.committed });
-      this.countResponses();
+      this.updateLastQuorum();
     }
   }
 
@@ -122,15 +122,15 @@ export class RaftSteps {
     return logTerm > lastTerm || (logTerm === lastTerm && index >= log.lastIndex());
   }
 
-  #heartbeatResponse({ from, term, context }: Message): void {
+  #onHeartbeatResp({ from, term, context }: Message): void {
     if (!hasContext(context)) return;
     const { heartbeats, responded } = this.#messagesOf(term);
     responded.set(from, later(heartbeats.get(keyText(context)) ?? never, responded.get(from) ?? never));
-    this.countResponses();
+    this.updateLastQuorum();
   }
 
-  /** Advances `lastLed`. A leader that is the only voter needs no responses. */
-  countResponses(): void {
+  /** Advances `lastQuorum`. A leader that is the only voter needs no responses. */
+  updateLastQuorum(): void {
     const { role, term, id, tracker } = this.#raft;
     if (role !== 'leader') return;
     const messages = this.#messagesOf(term);
@@ -139,14 +139,14 @@ export class RaftSteps {
     );
     const ofQuorum = moments.sort((a, b) => b.step - a.step)[moments.length >> 1] ?? never;
     messages.confirmed = later(messages.confirmed, ofQuorum);
-    this.lastLed = later(this.lastLed, ofQuorum);
+    this.lastQuorum = later(this.lastQuorum, ofQuorum);
   }
 
   onSend(message: Message): void {
     const { type, term, reject } = message;
     if (reject) return;
     if (type === messageType.appResp) this.#checkAppResp(message);
-    else if (type === messageType.heartbeat) this.#heartbeat(message);
+    else if (type === messageType.heartbeat) this.#checkHeartbeat(message);
     else if (type === messageType.readIndex) this.#sentReads.set(readContext(message), this.#cluster.now());
     else if (type === messageType.readIndexResp) this.#checkReadResp(message);
     else if (type === messageType.vote) this.#checkVote(term, this.#raft.id);
@@ -154,7 +154,7 @@ export class RaftSteps {
     else if (type === messageType.timeoutNow) this.#messagesOf(term).transfer ??= this.#cluster.now();
   }
 
-  #heartbeat({ term, to, commit, context }: Message): void {
+  #checkHeartbeat({ term, to, commit, context }: Message): void {
     const { heartbeats, acknowledged } = this.#messagesOf(term);
     const isKnown = commit <= (acknowledged.get(to) ?? 0);
     assert(isKnown, () => `${this.#name} tells a follower to commit entry ${commit}, which that has not acknowledged`);
@@ -175,7 +175,7 @@ export class RaftSteps {
 
   #checkAppResp({ term, index, to }: Message): void {
     const log = this.#log;
-    // A later leader may have replaced the entries. It was elected by members that knew of them.
+    // Skip the check in a later term, whose leader may legitimately have replaced the entries.
     if (log.hardState.term > term) return;
     const [own, expected] = [log.termAt(index), this.#cluster.leadersTermAt(to, term, index)];
     assert(
@@ -186,7 +186,7 @@ export class RaftSteps {
 
   #checkReadResp(message: Message): void {
     const request = this.#receivedReads.get(readContext(message));
-    this.countResponses();
+    this.updateLastQuorum();
     assert(
       request !== undefined && this.#messagesOf(message.term).confirmed.step > request.step,
       () => `${this.#name} confirms a read in term ${message.term} without a quorum since it arrived`,
@@ -203,7 +203,7 @@ export class RaftSteps {
       const messages = this.#messagesOf(term);
       if (!messages.isElected) this.#checkElection(messages);
       if (log.committed > committed) this.#checkCommit(messages);
-      if (configuration.voters.length === 1 || configuration !== this.#prevConfig) this.countResponses();
+      if (configuration.voters.length === 1 || configuration !== this.#prevConfig) this.updateLastQuorum();
     }
     this.#prevConfig = configuration;
   }

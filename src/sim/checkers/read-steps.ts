@@ -1,6 +1,6 @@
 /**
- * Checks each linearizable read of a process at the moment when the member lets it proceed. A response shows a wrong
- * confirmation only if another leader has committed a write in the meantime.
+ * Checks each linearizable read of a process at the moment when the member lets it proceed. Checking responses is not
+ * enough: they reveal a bad confirmation only if another leader has committed a write meanwhile.
  */
 import type { SimHost } from '../machine/host.js';
 import { assert } from './checker.js';
@@ -36,7 +36,7 @@ export class ReadSteps {
     };
   }
 
-  /** Called after each step. The services skip `readIndex` while the member says that it needs no confirmation. */
+  /** Checks after each step that local reads are safe, because the services skip `readIndex` if `canReadLocally`. */
   check(): void {
     const { member, mode } = this.#host.assembled;
     if (!member.canReadLocally || mode.current !== 'running') return;
@@ -49,7 +49,7 @@ export class ReadSteps {
     const { member } = this.#host.assembled;
     const [arrival, { applied }] = [this.#cluster.now(), this.#cluster.model];
     const name = () => `member ${member.memberId.toString(16)}`;
-    this.#raft.countResponses();
+    this.#raft.updateLastQuorum();
     return {
       checkQuorum: () =>
         assert(

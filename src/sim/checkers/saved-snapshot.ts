@@ -29,8 +29,10 @@ export function checkSavedSnapshot(model: Model, applied: number, messages: read
     else found.set(keyText(kv.key), kvLine(kv));
   }
   const revision = model.revisionAt(index);
-  const facts = new Map(model.store.history.filter(({ main }) => main <= revision).map((fact) => [fact.key, fact]));
-  const expected = [...facts.values()].filter(({ value }) => value !== undefined).map(factLine);
+  const latest = new Map(
+    model.store.history.filter(({ main }) => main <= revision).map((change) => [change.key, change]),
+  );
+  const expected = [...latest.values()].filter(({ value }) => value !== undefined).map(factLine);
   assertEq(`the keys of a saved snapshot at entry ${index}`, [...found.values()].sort().join(), expected.sort().join());
 }
 

@@ -51,7 +51,7 @@ export class SoloChecker extends Checker implements LogObserver {
     assert(last <= this.#entries.length, () => `invented: the log reaches to ${last}`);
     // Entries that were never applied may be lost in a crash. The checker then drops them too.
     this.#entries.length = last;
-    for (const [number, index] of this.indexOf) if (index > last) this.indexOf.delete(number);
+    for (const [number, index] of this.indexByRequest) if (index > last) this.indexByRequest.delete(number);
   }
 
   override catchUp(host: SimHost): void {

@@ -1,10 +1,10 @@
-/** Compares a member's state with the model after every start, repair and installation, and periodically. */
+/** Compares a member's state with the model after each start, repair and snapshot install, and periodically. */
 import type { SimHost } from '../machine/host.js';
 import type { Checker } from './checker.js';
 import { checkMember } from './member-state.js';
 
-const entriesMin = 32;
-/** A check takes time in proportion to the history, so it comes once per this many changes in that history. */
+const intervalEntriesMin = 32;
+/** The check interval grows by one entry per this many changes in the history, because longer ones cost more. */
 const changesPerEntry = 25;
 
 export class StateChecks {
@@ -17,7 +17,7 @@ export class StateChecks {
     this.#checker = checker;
   }
 
-  /** Called before the member does anything. A repair ends with a start too. */
+  /** Called before the member does anything. Also called after a repair, which restarts the member. */
   onStart(host: SimHost): void {
     this.#check(host, 'after its start');
     host.assembled.restorer.addListener({ restoreEnded: () => this.#check(host, 'after an installation') });
@@ -36,7 +36,7 @@ export class StateChecks {
     this.#checker.catchUp(host);
     checkMember(model, host, when);
     this.count++;
-    const entries = entriesMin + model.store.history.length / changesPerEntry;
+    const entries = intervalEntriesMin + model.store.history.length / changesPerEntry;
     this.#dueAt.set(host, host.assembled.member.applied + entries);
   }
 }

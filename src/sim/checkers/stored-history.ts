@@ -1,8 +1,8 @@
 /**
  * Compares the history that a member keeps, in its key index and in its values, with the model's.
  *
- * A member must have every change that the last compaction keeps. It may have older ones only while that compaction is
- * unfinished, and never a put without the change that ended it.
+ * A member must have every change that survives the last compaction. It may have older changes only while that
+ * compaction is running, and never a put without the later put or delete that superseded it.
  */
 import { create, toBinary } from '@bufbuild/protobuf';
 import { type Bytes, equalBytes, noBytes, utf8 } from '../../base/bytes.js';
@@ -17,14 +17,14 @@ import { factLine, type Model } from './model.js';
 const encodings = new WeakMap<Fact, Bytes>();
 
 /** The `KeyValue` that a member stores for a change. */
-export function storedValueOf(fact: Fact): Bytes {
-  const known = encodings.get(fact);
+export function storedValueOf(change: Fact): Bytes {
+  const known = encodings.get(change);
   if (known !== undefined) return known;
-  const { key, value, main, version, lease } = fact;
-  const revisions = { createRevision: BigInt(fact.create), modRevision: BigInt(main), version: BigInt(version) };
+  const { key, value, main, version, lease } = change;
+  const revisions = { createRevision: BigInt(change.create), modRevision: BigInt(main), version: BigInt(version) };
   const content = value === undefined ? {} : { value: utf8(value), lease, ...revisions };
   const encoded = toBinary(KeyValueSchema, create(KeyValueSchema, { key: keyBytes(key), ...content }));
-  encodings.set(fact, encoded);
+  encodings.set(change, encoded);
   return encoded;
 }
 
@@ -42,21 +42,21 @@ export class ExpectedHistory {
   constructor(model: Model, index: number) {
     this.revision = model.revisionAt(index);
     this.compacted = model.compactions.at(index);
-    for (const fact of model.store.history) {
-      if (fact.main > this.revision) break;
-      this.#all.push(fact);
-      if (this.#byKey.get(fact.key)?.push(fact) === undefined) this.#byKey.set(fact.key, [fact]);
+    for (const change of model.store.history) {
+      if (change.main > this.revision) break;
+      this.#all.push(change);
+      if (this.#byKey.get(change.key)?.push(change) === undefined) this.#byKey.set(change.key, [change]);
     }
-    for (const facts of this.#byKey.values()) this.#retain(facts);
+    for (const changes of this.#byKey.values()) this.#retain(changes);
   }
 
-  #retain(facts: readonly Fact[]): void {
-    const newest = facts.at(-1);
+  #retain(changes: readonly Fact[]): void {
+    const newest = changes.at(-1);
     if (newest?.value !== undefined) this.live.push(newest);
-    const at = facts.findLastIndex(({ main }) => main <= this.compacted);
-    const last = facts[at];
+    const at = changes.findLastIndex(({ main }) => main <= this.compacted);
+    const last = changes[at];
     const isLastKept = last !== undefined && (last.value !== undefined || last.main === this.compacted);
-    for (const fact of facts.slice(isLastKept ? at : at + 1)) this.#retained.add(fact);
+    for (const change of changes.slice(isLastKept ? at : at + 1)) this.#retained.add(change);
   }
 
   /** `isCompacting`: the member has not finished the last compaction. */
@@ -72,36 +72,36 @@ export class ExpectedHistory {
 
   /** Walks both histories back from the newest change. The index shows the last change of each transaction. */
   #checkKey(what: string, index: KeyIndex, key: string, isCompacting: boolean): void {
-    const [bytes, facts, state] = [keyBytes(key), this.#byKey.get(key) ?? [], new KeyState()];
+    const [bytes, changes, state] = [keyBytes(key), this.#byKey.get(key) ?? [], new KeyState()];
     let main = index.changedAt(bytes, Number.MAX_SAFE_INTEGER);
-    for (let at = facts.length - 1; main > 0 || this.#retained.has(facts[at] as Fact); ) {
-      const fact = facts[at];
-      assert(fact?.main === main, () => `${what} has ${key} at ${main}, wanted ${fact?.main ?? 0}`);
-      if (fact === undefined) return;
-      assert(isCompacting || this.#retained.has(fact), () => `${what} has ${key} at ${main}, which is compacted`);
+    for (let at = changes.length - 1; main > 0 || this.#retained.has(changes[at] as Fact); ) {
+      const change = changes[at];
+      assert(change?.main === main, () => `${what} has ${key} at ${main}, wanted ${change?.main ?? 0}`);
+      if (change === undefined) return;
+      assert(isCompacting || this.#retained.has(change), () => `${what} has ${key} at ${main}, which is compacted`);
       const isAlive = index.findAt(bytes, main, state);
       assert(
-        isAlive ? isStateOf(fact, state) : fact.value === undefined,
-        () => `${what} has ${isAlive ? Object.values(state).join('/') : 'a deletion'} for ${factLine(fact)}`,
+        isAlive ? matchesKeyState(change, state) : change.value === undefined,
+        () => `${what} has ${isAlive ? Object.values(state).join('/') : 'a deletion'} for ${factLine(change)}`,
       );
-      while (facts[at]?.main === main) at--;
+      while (changes[at]?.main === main) at--;
       main = index.changedAt(bytes, main - 1);
     }
   }
 
   checkValues(what: string, values: ValueStore, isCompacting: boolean): void {
     let at = 0;
-    const skip = (until: (fact: Fact) => boolean) => {
-      for (let fact = this.#all[at]; fact !== undefined && !until(fact); fact = this.#all[++at])
-        assert(!this.#retained.has(fact), () => `${what}: the values lack ${factLine(fact)}`);
+    const skip = (until: (change: Fact) => boolean) => {
+      for (let change = this.#all[at]; change !== undefined && !until(change); change = this.#all[++at])
+        assert(!this.#retained.has(change), () => `${what}: the values lack ${factLine(change)}`);
     };
     values.scan(0, 0, Number.MAX_SAFE_INTEGER, (main, sub, tombstone, value) => {
-      skip((fact) => fact.main > main || (fact.main === main && fact.sub >= sub));
-      const fact = this.#all[at++];
-      const isRight = fact?.main === main && fact.sub === sub && tombstone === (fact.value === undefined);
-      assert(isRight && equalBytes(value, storedValueOf(fact)), () => `${what}: the value of ${main}/${sub} differs`);
+      skip((change) => change.main > main || (change.main === main && change.sub >= sub));
+      const change = this.#all[at++];
+      const isRight = change?.main === main && change.sub === sub && tombstone === (change.value === undefined);
+      assert(isRight && equalBytes(value, storedValueOf(change)), () => `${what}: the value of ${main}/${sub} differs`);
       // A transaction at the compacted revision may have deleted a key and put it again.
-      const mayStay = isCompacting || main === this.compacted || this.#retained.has(fact as Fact);
+      const mayStay = isCompacting || main === this.compacted || this.#retained.has(change as Fact);
       assert(mayStay, () => `${what}: the values have ${main}/${sub}, which is compacted`);
       return true;
     });
@@ -109,7 +109,7 @@ export class ExpectedHistory {
   }
 }
 
-function isStateOf(fact: Fact, { main, sub, create, version, lease, storedBytes }: KeyState): boolean {
-  const isAt = main === fact.main && sub === fact.sub && create === fact.create && version === fact.version;
-  return isAt && lease === fact.lease && storedBytes === storedValueOf(fact).length;
+function matchesKeyState(change: Fact, { main, sub, create, version, lease, storedBytes }: KeyState): boolean {
+  const isAt = main === change.main && sub === change.sub && create === change.create && version === change.version;
+  return isAt && lease === change.lease && storedBytes === storedValueOf(change).length;
 }

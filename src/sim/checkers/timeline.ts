@@ -1,4 +1,4 @@
-/** The values that a part of the model has had, by the index of the entry that set each. */
+/** The history of one value in the model, indexed by log entry. */
 export class Timeline<Value> {
   readonly #changes: { readonly index: number; readonly value: Value }[] = [];
   readonly #initial: Value;

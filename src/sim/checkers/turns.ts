@@ -14,12 +14,12 @@ export type TurnWork = Record<'syncs' | 'changes' | 'readBytes' | CodecWork, num
 
 const noTurnWork = (): TurnWork => ({ syncs: 0, changes: 0, readBytes: 0, unpackedBytes: 0, compressedBytes: 0 });
 
-/** The scheduler may run more slices in a turn, but then most of them read nothing. */
+/** The number of slices that read from disk in one turn. The scheduler may run more, but most then read nothing. */
 const slicesPerTurn = 7;
-/** The cheapest read is that of a range in key order, which pays half. */
+/** The most values that one slice can read. A range in key order is cheapest, at half the cost per value. */
 const valuesPerSlice = sliceCost / (valueCost(0) / 2);
 
-/** The limits shrink with the engine's sizes, because a run has too little data to reach those of production. */
+/** Returns the limits per turn, scaled down because a simulation has too little data to reach production's. */
 export function turnLimits(scaled: (bytes: number) => number): TurnWork {
   // A block for each value, and the large value that exhausts the budget of the slice.
   const readBytes = slicesPerTurn * (valuesPerSlice * scaled(blockBytesMax) + valueBytesMax);
@@ -35,14 +35,14 @@ export function turnLimits(scaled: (bytes: number) => number): TurnWork {
 }
 
 export class TurnMeter {
-  /** Opening and repairing the files may take any time. */
+  /** The limits apply only while this returns true, because opening and repairing the files may take any time. */
   isServing: () => boolean = () => false;
   #atMs = 0;
   #used = noTurnWork();
 
   constructor(readonly limits: Readonly<TurnWork>) {}
 
-  blocked({ kind, path, bytes = 0 }: DiskCall, nowMs: number): void {
+  onBlockingCall({ kind, path, bytes = 0 }: DiskCall, nowMs: number): void {
     if (kind === 'read') this.add('readBytes', bytes, nowMs, path);
     else if (kind !== 'open' && kind !== 'list')
       this.add(kind.startsWith('sync') ? 'syncs' : 'changes', 1, nowMs, path);
@@ -58,7 +58,7 @@ export class TurnMeter {
   }
 
   /** Called when a copy resumes after yielding. Without peers, several turns pass at one simulated instant. */
-  resumed(): void {
+  onResume(): void {
     this.#used.compressedBytes = this.#used.unpackedBytes = 0;
   }
 }

@@ -6,7 +6,7 @@
  */
 import { assert } from './checker.js';
 
-/** Below the request timeout, and several times what any of these takes under the loads of the profiles. */
+/** The longest allowed wait: below the request timeout, and several times the normal wait under simulated load. */
 const waitMsMax = 5000;
 
 export interface Wait {
@@ -18,14 +18,14 @@ export class Waits {
   /** The longest wait that was seen. */
   longestMs = 0;
   #term: number | undefined;
-  #ledSinceMs = 0;
+  #leaderSinceMs = 0;
 
   /** `term` is the leader's term, or undefined while there is none. */
   check(nowMs: number, term: number | undefined, waits: Iterable<Wait>): void {
-    if (term === undefined || term !== this.#term) this.#ledSinceMs = nowMs;
+    if (term === undefined || term !== this.#term) this.#leaderSinceMs = nowMs;
     this.#term = term;
     for (const { what, sinceMs } of waits) {
-      if (sinceMs < this.#ledSinceMs) continue;
+      if (sinceMs < this.#leaderSinceMs) continue;
       this.longestMs = Math.max(this.longestMs, nowMs - sinceMs);
       assert(nowMs - sinceMs <= waitMsMax, () => `on a healthy cluster, ${what} has waited for ${waitMsMax} ms`);
     }

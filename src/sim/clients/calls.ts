@@ -16,7 +16,7 @@ export interface SimCall {
   readonly sent: readonly Bytes[];
   readonly ended: boolean;
   readonly status: { readonly code: GrpcCode; readonly text: string } | undefined;
-  /** Undefined over a connection, where the client cannot know that. */
+  /** Whether the member has seen the call end. Undefined over a connection, where the client cannot know. */
   readonly hasEndedAtMember?: boolean;
   write(message: Bytes): void;
   cancel(): void;
@@ -88,7 +88,7 @@ export interface WireDeps {
 const windowsBytes = [2000, 65_535, 1 << 20];
 
 /** A connection to one process. */
-export class ClientWire {
+export class WireConnection {
   readonly #host: SimHost;
   readonly #deps: WireDeps;
   readonly #client: ClientConnection;
@@ -97,7 +97,7 @@ export class ClientWire {
   /** The arrival times of the last bytes in flight, in either direction. */
   #toServerMs = 0;
   #toClientMs = 0;
-  #cut = false;
+  #isCut = false;
 
   constructor(host: SimHost, deps: WireDeps) {
     this.#host = host;
@@ -121,7 +121,7 @@ export class ClientWire {
   /** Sends the output of the process after its turn. */
   flush(): void {
     const server = this.#server;
-    if (this.#cut) return;
+    if (this.#isCut) return;
     if (server.http2.sender.queuedBytes > 0) server.http2.sender.pump();
     const bytes = takeOutput(server);
     if (bytes.length === 0) return;
@@ -138,21 +138,21 @@ export class ClientWire {
     if (bytes.length === 0) return;
     this.#toServerMs = this.#transmit(this.#toServerMs, bytes, (chunk) =>
       this.#deps.enter(this.#host, () => {
-        if (!this.#cut) this.#server.receive(chunk, this.#host.clockMs);
+        if (!this.#isCut) this.#server.receive(chunk, this.#host.clockMs);
       }),
     );
   }
 
-  /** Breaks the connection. With `isNoticed`, the server's process still exists and sees it. */
-  cut(isNoticed: boolean): void {
-    if (this.#cut) return;
-    this.#cut = true;
-    if (isNoticed) this.#deps.enter(this.#host, () => this.#server.lost());
+  /** Breaks the connection. Pass `notifyServer` if the server's process is still alive. */
+  cut(notifyServer: boolean): void {
+    if (this.#isCut) return;
+    this.#isCut = true;
+    if (notifyServer) this.#deps.enter(this.#host, () => this.#server.lost());
     this.#client.lost();
   }
 
   get isCut(): boolean {
-    return this.#cut;
+    return this.#isCut;
   }
 
   /** Delivers the bytes in order and in pieces. Returns the arrival time of the last piece. */
@@ -165,7 +165,7 @@ export class ClientWire {
       const chunk = bytes.slice(at, at + length);
       dueMs += (random.oneIn(60) ? random.below(400_000) : random.below(600)) / 1000;
       schedule.after(dueMs - schedule.nowMs, () => {
-        if (!this.#cut) arrive(chunk);
+        if (!this.#isCut) arrive(chunk);
       });
       at += length;
     }
@@ -188,11 +188,11 @@ class WireCall implements SimCall {
   readonly sent: Bytes[] = [];
   ended = false;
   status: { code: GrpcCode; text: string } | undefined;
-  readonly #wire: ClientWire;
+  readonly #wire: WireConnection;
   readonly #call: ClientCall;
   readonly #hasOneRequest: boolean;
 
-  constructor(wire: ClientWire, client: ClientConnection, head: CallHead, hasOneRequest: boolean) {
+  constructor(wire: WireConnection, client: ClientConnection, head: CallHead, hasOneRequest: boolean) {
     this.#wire = wire;
     this.#hasOneRequest = hasOneRequest;
     const events: ClientEvents = {
@@ -221,6 +221,6 @@ class WireCall implements SimCall {
 function takeOutput(end: ClientConnection | ServerConnection): Bytes {
   const chunks = end.takeOutput();
   const bytes = chunks.length === 0 ? noBytes : concatBytes(chunks);
-  end.http2.sender.output.written();
+  end.http2.sender.output.releaseWritten();
   return bytes;
 }

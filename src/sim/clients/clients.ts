@@ -62,25 +62,25 @@ export class Clients {
     return this.exchange.responses;
   }
 
-  get unknown(): number {
-    return this.exchange.unknown;
+  get unknownOutcomes(): number {
+    return this.exchange.unknownOutcomes;
   }
 
   /** Replaces all earlier processes with this one. */
   switchTo(host: SimHost): void {
-    for (const before of this.exchange.hosts) this.leave(before);
-    this.join(host);
+    for (const before of this.exchange.hosts) this.removeHost(before);
+    this.addHost(host);
   }
 
-  join(host: SimHost): void {
-    this.exchange.join(host);
+  addHost(host: SimHost): void {
+    this.exchange.addHost(host);
     this.watches.reopen();
   }
 
   /** Removes a process that has ended. Its open requests get no response. */
-  leave(host: SimHost): void {
-    this.exchange.leave(host);
-    this.watches.leave(host);
+  removeHost(host: SimHost): void {
+    this.exchange.removeHost(host);
+    this.watches.dropCallsTo(host);
     this.watches.reopen();
   }
 
@@ -105,12 +105,12 @@ export class Clients {
   }
 
   /** Writes through `host`, as a client that knows only this process. */
-  writeTo(host: SimHost): void {
+  putVia(host: SimHost): void {
     if (this.exchange.hosts.includes(host)) this.kv.put({ key: utf8('a'), value: utf8('v') }, { host });
   }
 
   /** Reads the newest state from `host`, as a client that knows only this process. */
-  readFrom(host: SimHost): void {
+  rangeVia(host: SimHost): void {
     if (this.exchange.hosts.includes(host)) this.#randomClient.range(host);
   }
 }

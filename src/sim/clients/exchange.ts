@@ -1,5 +1,5 @@
 /**
- * The exchange between clients and members: which processes serve, what they were sent, and how they responded.
+ * Tracks the simulated clients' calls: which processes are serving, and which requests are pending at each.
  *
  *     send -> pending -> responded: the checker checks the result
  *                    -> given up, or the process has ended: the outcome is unknown
@@ -17,16 +17,16 @@ import type { Random } from '../../base/random.js';
 import { errors } from '../../wire/errors.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import { Writer } from '../../wire/proto/writer.js';
-import { assert, type Checker, numberField } from '../checkers/checker.js';
+import { assert, type Checker, requestNumberField } from '../checkers/checker.js';
 import type { Wait } from '../checkers/waits.js';
 import type { SimHost } from '../machine/host.js';
 import type { Metadata, SimCall } from './calls.js';
 
-/** A client that cancels its call does so within this time. */
-const timeoutMs = 12_000;
+/** The upper bound of the clients' random timeouts. */
+const timeoutMsMax = 12_000;
 const requireLeader = { hasleader: 'true' };
 const noMetadata = {};
-export const keepAlive = 'Lease/LeaseKeepAlive';
+export const keepAliveRpc = 'Lease/LeaseKeepAlive';
 
 export type OpenCall = (host: SimHost, path: string, metadata: Metadata) => SimCall;
 const openDirect: OpenCall = (host, path, metadata) => host.call(path, metadata);
@@ -36,9 +36,9 @@ export interface ExchangeDeps {
   readonly checker: Checker;
   readonly nowMs: () => number;
   readonly open?: OpenCall;
-  /** The limit on open calls to one process. A few clients exceed it. */
+  /** A soft limit on the open calls to one process. One send in five ignores it. */
   readonly callsMax: number;
-  /** Many clients give up within milliseconds, and send their write again. */
+  /** If true, half of the calls get a very short timeout, and KV writes that time out are sent again. */
   readonly givesUpEarly?: boolean;
   /** Sets a timer. Without it, a client gives up only when its process next does something. */
   readonly after?: (ms: number, fn: () => void) => void;
@@ -55,12 +55,12 @@ export interface SendOptions {
 }
 
 /** The applied index and revision of the process when the request was sent. */
-export interface Position {
+export interface HostPosition {
   readonly applied: number;
   readonly revision: number;
 }
 
-export type OnResponse = (call: SimCall, position: Position) => void;
+export type OnResponse = (call: SimCall, position: HostPosition) => void;
 
 export interface Write<Q extends DescMessage, A extends DescMessage> {
   readonly schemas: readonly [Q, A];
@@ -81,7 +81,7 @@ interface PendingCall {
 
 export class Exchange {
   responses = 0;
-  unknown = 0;
+  unknownOutcomes = 0;
   /** The number of the last write. */
   number = 0;
   hosts: readonly SimHost[] = [];
@@ -107,14 +107,14 @@ export class Exchange {
     return this.#responseCounts.get(host) ?? 0;
   }
 
-  join(host: SimHost): void {
+  addHost(host: SimHost): void {
     this.hosts = [...this.hosts, host];
   }
 
   /** Removes a process that has ended. Its open requests get no response. */
-  leave(host: SimHost): void {
+  removeHost(host: SimHost): void {
     const lost = this.#pending.filter((pending) => pending.host === host);
-    this.unknown += lost.length;
+    this.unknownOutcomes += lost.length;
     this.#pending = this.#pending.filter((pending) => pending.host !== host);
     this.hosts = this.hosts.filter((each) => each !== host);
     for (const { ended } of lost) ended?.(false);
@@ -126,13 +126,13 @@ export class Exchange {
     const settled = this.#pending.filter(
       (pending) => pending.host === host && (isDone(pending) || nowMs >= pending.untilMs),
     );
-    // This comes first, because canceling a call may run the host and call `poll` again.
+    // Remove them first, because canceling a call may run the host and call `poll` again.
     if (settled.length > 0) this.#pending = this.#pending.filter((pending) => !settled.includes(pending));
     for (const pending of settled) {
       const givesUp = !isDone(pending);
       if (givesUp) {
         pending.call.cancel();
-        this.unknown++;
+        this.unknownOutcomes++;
       } else {
         this.#responseCounts.set(host, this.responseCount(host) + 1);
         pending.onResponse();
@@ -142,14 +142,14 @@ export class Exchange {
   }
 
   /** How long a client waits before it cancels its call. */
-  drawTimeoutMs(): number {
+  randomTimeoutMs(): number {
     const { random, givesUpEarly } = this.#deps;
     if (givesUpEarly === true && random.oneIn(2)) return random.below(random.pick([5, 50, 1000]));
-    return random.oneIn(5) ? random.below(timeoutMs) : Number.POSITIVE_INFINITY;
+    return random.oneIn(5) ? random.below(timeoutMsMax) : Number.POSITIVE_INFINITY;
   }
 
-  /** Some clients require the member to have a leader. */
-  drawMetadata(): Metadata {
+  /** Returns a call's metadata. One call in four requires the member to have a leader. */
+  randomMetadata(): Metadata {
     return this.#deps.random.oneIn(4) ? requireLeader : noMetadata;
   }
 
@@ -173,27 +173,27 @@ export class Exchange {
       if (reply !== undefined)
         checker.checkWrite(number, typeof reply === 'string' ? reply : write.format(reply, number));
     };
-    // A grant that is sent twice could bring a lease back that has ended.
+    // Retry only KV writes, because a repeated grant could revive a lease that has ended.
     const repeat = (hasGivenUp: boolean) => hasGivenUp && name.startsWith('KV/') && this.write(name, write);
     const request = toBinary(schema, create(schema, write.request));
     this.send(name, request, onResponse, { ...(givesUpEarly && { ended: repeat }), ...options, number });
   }
 
-  /** Returns the call, unless the client has too many open or no process serves. */
+  /** Sends a request and returns its call. Returns undefined if too many calls are open or no process is serving. */
   send(name: string, request: Uint8Array, onResponse: OnResponse, options: SendOptions = {}): SimCall | undefined {
     if (this.hosts.length === 0) return undefined;
     const { random, nowMs, callsMax, checker, after } = this.#deps;
-    const { number = 0, host = random.pick(this.hosts), metadata = this.drawMetadata(), ended } = options;
+    const { number = 0, host = random.pick(this.hosts), metadata = this.randomMetadata(), ended } = options;
     const waiting = this.#pending.reduce((count, each) => count + Number(each.host === host), 0);
     if (waiting >= callsMax && options.host === undefined && !random.oneIn(5)) return undefined;
     const position = { applied: host.assembled.member.applied, revision: checker.revisionOn(host) };
-    const times = { sinceMs: nowMs(), untilMs: nowMs() + this.drawTimeoutMs() };
+    const times = { sinceMs: nowMs(), untilMs: nowMs() + this.randomTimeoutMs() };
     const call = this.open(host, name, metadata);
     this.#pending.push({ host, call, name, onResponse: () => onResponse(call, position), ended, ...times });
     if (Number.isFinite(times.untilMs)) after?.(times.untilMs - times.sinceMs, () => call.ended || this.poll(host));
     if (number !== 0) checker.onCallOpened(number, host, call);
     // Opening the call lets the process run, and it may have ended then.
-    if (!this.hosts.includes(host)) this.leave(host);
+    if (!this.hosts.includes(host)) this.removeHost(host);
     call.write(number === 0 ? request : concatBytes([request, numberTag(number)]));
     return call;
   }
@@ -203,7 +203,7 @@ export class Exchange {
     const { status } = call;
     checkIdentified(call);
     if (status?.code === grpcCode.unavailable) {
-      this.unknown++;
+      this.unknownOutcomes++;
       return undefined;
     }
     this.responses++;
@@ -212,9 +212,9 @@ export class Exchange {
 }
 
 /** On a keep-alive stream, only the first response matters. */
-const isDone = ({ call, name }: PendingCall): boolean => call.ended || (name === keepAlive && call.sent.length > 0);
+const isDone = ({ call, name }: PendingCall): boolean => call.ended || (name === keepAliveRpc && call.sent.length > 0);
 
-/** Authentication is turned on only where all clients have a certificate. So the user of every call is known. */
+/** Checks that a call was not rejected for lack of a user. Whenever auth is on, every client has a certificate. */
 export function checkIdentified({ status }: SimCall): void {
   assert(status?.text !== errors.userEmpty.text, () => 'a client with a certificate is refused as having no user');
 }
@@ -222,7 +222,7 @@ export function checkIdentified({ status }: SimCall): void {
 /** Encodes the number of a request as a field that its message type does not have. */
 function numberTag(number: number): Uint8Array {
   const writer = new Writer(16);
-  writer.varint(numberField * 8);
+  writer.varint(requestNumberField * 8);
   writer.varint(number);
   return writer.copy();
 }

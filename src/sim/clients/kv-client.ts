@@ -29,7 +29,7 @@ import type { Exchange, OnResponse, SendOptions } from './exchange.js';
 type Header = { readonly header?: ResponseHeader | undefined };
 export const revisionOf = ({ header }: Header) => Number(header?.revision ?? 0n);
 /** Formats the revision of a response: `@5`. */
-export const at = (reply: Header) => `@${revisionOf(reply)}`;
+export const revisionSuffix = (reply: Header) => `@${revisionOf(reply)}`;
 
 export interface RangeSpec {
   readonly key: Uint8Array;
@@ -51,19 +51,19 @@ export class KvClient {
 
   put(request: MessageInitShape<typeof PutRequestSchema>, options?: SendOptions): void {
     const format = (reply: PutResponse) =>
-      `put${reply.prevKv === undefined ? '' : ` over ${kvLine(reply.prevKv)}`} ${at(reply)}`;
+      `put${reply.prevKv === undefined ? '' : ` over ${kvLine(reply.prevKv)}`} ${revisionSuffix(reply)}`;
     this.#exchange.write('KV/Put', { schemas: [PutRequestSchema, PutResponseSchema], request, format }, options);
   }
 
   delete(key: Uint8Array, rangeEnd: Uint8Array, options?: SendOptions): void {
     const schemas = [DeleteRangeRequestSchema, DeleteRangeResponseSchema] as const;
-    const format = (reply: DeleteRangeResponse) => `deleted ${reply.deleted} ${at(reply)}`;
+    const format = (reply: DeleteRangeResponse) => `deleted ${reply.deleted} ${revisionSuffix(reply)}`;
     this.#exchange.write('KV/DeleteRange', { schemas, request: { key, rangeEnd }, format }, options);
   }
 
   txn(request: MessageInitShape<typeof TxnRequestSchema>, options?: SendOptions): void {
     const format = (reply: TxnResponse) =>
-      `${reply.succeeded} [${reply.responses.map(opLine).join('; ')}] ${at(reply)}`;
+      `${reply.succeeded} [${reply.responses.map(opLine).join('; ')}] ${revisionSuffix(reply)}`;
     this.#exchange.write('KV/Txn', { schemas: [TxnRequestSchema, TxnResponseSchema], request, format }, options);
   }
 
@@ -72,7 +72,7 @@ export class KvClient {
       schemas: [CompactionRequestSchema, CompactionResponseSchema],
       request: { revision: BigInt(revision), physical },
       format: (reply, number) => {
-        if (!physical) return `compacted ${at(reply)}`;
+        if (!physical) return `compacted ${revisionSuffix(reply)}`;
         // A physical compaction responds with the revision at the time when it has finished.
         this.#checker.checkRevision(revisionOf(reply), revision);
         const outcome = this.#checker.outcomeOf(number);
@@ -83,13 +83,13 @@ export class KvClient {
 
   range(spec: RangeSpec, host?: SimHost, ended?: () => void): void {
     const { key, rangeEnd, revision, limit, serializable } = spec;
-    const floor = serializable ? 0 : this.#checker.floor;
+    const revisionMin = serializable ? 0 : this.#checker.revisionMin;
     const request = { key, rangeEnd, revision: BigInt(revision), limit: BigInt(limit), serializable };
     const verify: OnResponse = (call, position) => {
       const reply = this.#exchange.responseOf(call, RangeResponseSchema);
       if (typeof reply === 'string') this.checkReadError(revision, serializable, reply);
       else if (reply !== undefined) {
-        this.#checker.checkRevision(revisionOf(reply), Math.max(floor, position.revision));
+        this.#checker.checkRevision(revisionOf(reply), Math.max(revisionMin, position.revision));
         const keys = { key: keyText(key), end: endOf(rangeEnd), limit };
         this.#checker.checkRange({ ...keys, revision: revision || revisionOf(reply) }, responseLine(reply));
       }
@@ -98,12 +98,12 @@ export class KvClient {
     this.#exchange.send('KV/Range', bytes, verify, { host, ...(ended && { ended }) });
   }
 
-  /** Checks why a range at `revision` was rejected. `local`: it was serializable. */
-  checkReadError(revision: number, local: boolean, error: string): void {
+  /** Checks that a range at `revision` was rejected for a legitimate reason. */
+  checkReadError(revision: number, isSerializable: boolean, error: string): void {
     // A member that lags may reject a revision as future although other members have already returned it.
-    if (local && error.endsWith(errors.futureRevision.text)) return;
+    if (isSerializable && error.endsWith(errors.futureRevision.text)) return;
     if (error.endsWith(errors.notSupportedForLearner.text)) return;
-    // Users or roles have changed while it ran.
+    // Users or roles changed during the read.
     if (error.endsWith(errors.authOldRevision.text) && this.#checker.model.auth.wasEnabled) return;
     const { compacted } = this.#checker.model.store;
     const isExpected = revision > 0 && revision < compacted && error.endsWith(errors.compacted.text);

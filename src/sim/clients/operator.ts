@@ -25,15 +25,15 @@ import type { SimCluster } from '../runs/cluster.js';
 import type { Workload } from '../workloads/workload.js';
 
 const membersMax = 7;
-/** A membership change may take as long as its caller is willing to wait. */
+/** The server sets no deadline for membership changes, so the operator cancels them after this long. */
 const timeoutMs = 10_000;
 /** After this time a removal has either been applied or been lost. */
-const removalOverMs = 15_000;
+const removalSettleMs = 15_000;
 
 export interface OperatorPlan {
   /**
-   * With `learners` and `downToOne`, it makes one change at a time, and often the next as soon as it has the response.
-   * `learners` leaves the voters alone. `downToOne` keeps between one and three of them.
+   * Which changes the operator makes. `learners` changes only learners, and `downToOne` keeps one to three voters. Both
+   * make one change at a time, often starting the next as soon as the previous one returns.
    */
   readonly changes: 'any' | 'learners' | 'downToOne';
   /** The mean time between two changes. With 0, the membership never changes. */
@@ -56,7 +56,7 @@ export class Operator implements Workload {
   #calls: PendingChange[] = [];
   #nameCount: number;
   /** When a removal was last requested. */
-  #removalMs = Number.NEGATIVE_INFINITY;
+  #lastRemovalMs = Number.NEGATIVE_INFINITY;
 
   constructor(cluster: SimCluster) {
     this.#cluster = cluster;
@@ -91,7 +91,7 @@ export class Operator implements Workload {
   reconcile(): boolean {
     this.#reapCalls();
     this.startAdded();
-    const lost = this.#lost();
+    const lost = this.#findLostMachine();
     if (lost !== undefined && this.#calls.length === 0) this.#remove(lost.id);
     return lost === undefined;
   }
@@ -106,33 +106,33 @@ export class Operator implements Workload {
   /** Starts the members that are in the store but do not have a machine yet. */
   startAdded(): void {
     const cluster = this.#cluster;
-    for (const member of cluster.store?.list() ?? []) {
+    for (const member of cluster.membership?.list() ?? []) {
       if (cluster.machine(member.id) !== undefined) continue;
       const name = `m${++this.#nameCount}`;
-      cluster.add({ ...member, name }, [], cluster.store?.list() ?? []).start();
+      cluster.add({ ...member, name }, [], cluster.membership?.list() ?? []).start();
     }
   }
 
   #step(): void {
     const random = this.#random;
-    const { store, leader } = this.#cluster;
+    const { membership: store, leader } = this.#cluster;
     if (store === undefined || this.#calls.length > 5) return;
     const members = store.list();
     if (members.length === 0) return;
     const voters = members.filter(({ isLearner }) => !isLearner);
     const learners = members.filter(({ isLearner }) => isLearner);
-    const lost = this.#lost();
+    const lost = this.#findLostMachine();
     if (this.#plan.changes !== 'any') return this.#makeOneChange(voters, learners);
     const roll = random.below(12);
     if (lost !== undefined && roll < 6) this.#remove(lost.id);
     else if (learners.length < this.#cluster.plan.replicas && members.length < membersMax) this.#add(true);
     else if (roll < 3 && members.length < membersMax) this.#add(random.oneIn(2));
     else if (roll < 5 && learners.length > 0) this.#promote(random.pick(learners).id);
-    else if (roll < 6 && lost === undefined && voters.length >= 3) this.#loseOneOf(voters);
+    else if (roll < 6 && lost === undefined && voters.length >= 3) this.#destroyOneOf(voters);
     else if (roll < 9 && lost === undefined && voters.length >= 3) {
       const victim = leader !== undefined && random.oneIn(2) ? leader.id : random.pick(members).id;
       this.#remove(victim);
-    } else if (roll < 11 && leader !== undefined) this.#move(random.pick(voters).id);
+    } else if (roll < 11 && leader !== undefined) this.#moveLeader(random.pick(voters).id);
     else this.#update(random.pick(members));
   }
 
@@ -152,16 +152,16 @@ export class Operator implements Workload {
     else if (leader !== undefined) this.#shrinkToLeader(leader, voters);
   }
 
-  /** Removes the other voter and turns it off. Only the voter that stays can confirm that this is safe. */
+  /** Removes and destroys the other voter. Asks the leader, because only the survivor can confirm the removal. */
   #shrinkToLeader({ id, host }: Machine, voters: readonly ClusterMember[]): void {
     const other = this.#cluster.machine(voters.find((voter) => voter.id !== id)?.id ?? id);
     if (other !== undefined) this.#remove(other.id, host, () => other.destroy());
   }
 
   /** Destroys the disk of one voter, together with its machine. */
-  #loseOneOf(voters: readonly ClusterMember[]): void {
+  #destroyOneOf(voters: readonly ClusterMember[]): void {
     // If a removal is still in progress, the quorum could lose two members.
-    if (this.#plan.keepsDisks || this.#cluster.nowMs - this.#removalMs < removalOverMs) return;
+    if (this.#plan.keepsDisks || this.#cluster.nowMs - this.#lastRemovalMs < removalSettleMs) return;
     const machine = this.#cluster.machine(this.#random.pick(voters).id);
     if (machine === undefined) return;
     this.counts.lost++;
@@ -169,8 +169,8 @@ export class Operator implements Workload {
   }
 
   /** Returns a machine that will never start again although its member is still in the store. */
-  #lost(): Machine | undefined {
-    const { store, machines } = this.#cluster;
+  #findLostMachine(): Machine | undefined {
+    const { membership: store, machines } = this.#cluster;
     return machines.find(({ id, retired }) => retired && store?.member(id) !== undefined);
   }
 
@@ -184,7 +184,7 @@ export class Operator implements Workload {
   }
 
   #remove(ID: MemberId, host?: SimHost, removed = () => {}): void {
-    this.#removalMs = this.#cluster.nowMs;
+    this.#lastRemovalMs = this.#cluster.nowMs;
     this.#cluster.removals.add(ID);
     const done = () => {
       this.counts.removed++;
@@ -198,7 +198,7 @@ export class Operator implements Workload {
     this.#request('Cluster/MemberUpdate', MemberUpdateRequestSchema, { ID: id, peerURLs }, () => {});
   }
 
-  #move(targetID: MemberId): void {
+  #moveLeader(targetID: MemberId): void {
     const host = this.#cluster.leader?.host;
     if (host !== undefined)
       this.#request('Maintenance/MoveLeader', MoveLeaderRequestSchema, { targetID }, () => this.counts.moved++, host);

@@ -20,10 +20,10 @@ import { type ClientDeps, op } from './random-client.js';
 
 export const isOrdinary = (seed: number): boolean => seed % 8 === 0;
 
-/** With the smallest slices, compactions in such a run would not finish, and the smallest files would be thousands. */
+/** Larger sizes for runs with this client. At the minimum, compactions never finish, and files number thousands. */
 export const ordinaryOptions = { compactionBatchLimit: 200, blockBytes: 1024, fileBytes: 32_768 };
 
-/** Larger values than these slow the runs down without finding more. */
+/** Limits on the workload. Higher ones slow the runs down without finding more bugs. */
 const usage = { actions: Number.POSITIVE_INFINITY, keysMax: 3000, valueBytesMax: 100 };
 const everything = { key: Uint8Array.of(0), end: Uint8Array.of(0) };
 /** Other clients use lower lease ids. */
@@ -33,25 +33,25 @@ export class OrdinaryClient {
   readonly #deps: ClientDeps;
   readonly #random: Random;
   readonly #actions: Generator<Action>;
-  readonly #restsOneIn: number;
+  readonly #sendsOneIn: number;
   readonly #burst: number;
   readonly #sharedKeys: Uint8Array[];
-  #left: number;
+  #remaining: number;
 
   constructor(deps: ClientDeps, sharedKeys: Uint8Array[]) {
     this.#deps = deps;
     this.#sharedKeys = sharedKeys;
     this.#random = deps.random.fork();
     this.#actions = batched(actionsOf(this.#random), this.#random.pick([1, 20, 100, txnOperationsMax]));
-    this.#restsOneIn = this.#random.pick([1, 1, 10]);
+    this.#sendsOneIn = this.#random.pick([1, 1, 10]);
     this.#burst = this.#random.pick([30, 200]);
-    this.#left = 400 + this.#random.below(800);
+    this.#remaining = 400 + this.#random.below(800);
   }
 
-  /** Sends a burst of requests, and then rests. */
+  /** Sends a burst of requests, or skips this step at random. */
   step(): void {
-    if (this.#deps.exchange.hosts.length === 0 || !this.#random.oneIn(this.#restsOneIn)) return;
-    for (let times = this.#random.below(this.#burst); times > 0 && this.#left > 0; times--, this.#left--)
+    if (this.#deps.exchange.hosts.length === 0 || !this.#random.oneIn(this.#sendsOneIn)) return;
+    for (let times = this.#random.below(this.#burst); times > 0 && this.#remaining > 0; times--, this.#remaining--)
       this.#send(this.#actions.next().value);
   }
 

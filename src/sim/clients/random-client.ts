@@ -17,7 +17,7 @@ import type { LeaseClient } from './lease-client.js';
 import { WatchClient } from './watch-client.js';
 import type { Watches } from './watches.js';
 
-/** Values above 4 KiB are compressed by themselves, and in slices. */
+/** Large enough to cover values above 4 KiB, which are compressed separately and in slices. */
 export const valueBytesMax = 16_000;
 const watchesMax = 4;
 const openEnd = Uint8Array.of(0);
@@ -45,20 +45,20 @@ export class RandomClient {
 
   step(): void {
     const { random, kv, leases, watches } = this.#deps;
-    // A leader with a slow disk may not have applied the revocation yet.
-    if (leases.revoked !== undefined) leases.keepAlive(leases.revoked);
-    leases.revoked = undefined;
+    // Try to renew the lease that was just revoked: a leader with a slow disk may not have applied the revocation.
+    if (leases.lastRevoked !== undefined) leases.keepAlive(leases.lastRevoked);
+    leases.lastRevoked = undefined;
     const roll = random.below(100);
     if (roll < 30) this.#put();
     else if (roll < 38) this.#delete();
     else if (roll < 48) this.#txn();
     else if (roll < 66) this.range();
     else if (roll < 73) this.#grant();
-    else if (roll < 76) leases.revoke(this.#lease());
-    else if (roll < 80) leases.keepAlive(this.#lease());
-    else if (roll < 83) leases.timeToLive(this.#lease());
-    else if (roll < 87) kv.compact(this.#revision(), random.oneIn(3));
-    else if (roll < 92) kv.hash(random.oneIn(2) ? 0 : this.#revision());
+    else if (roll < 76) leases.revoke(this.#randomLease());
+    else if (roll < 80) leases.keepAlive(this.#randomLease());
+    else if (roll < 83) leases.timeToLive(this.#randomLease());
+    else if (roll < 87) kv.compact(this.#randomRevision(), random.oneIn(3));
+    else if (roll < 92) kv.hash(random.oneIn(2) ? 0 : this.#randomRevision());
     else if (roll < 96 && watches.all.length < watchesMax) this.#watch();
     else if (roll < 97) watches.moveOne();
     else watches.requestProgress();
@@ -67,20 +67,20 @@ export class RandomClient {
   #put(): void {
     const { random, exchange, kv, keys } = this.#deps;
     const prevKv = random.oneIn(3);
-    const padding = random.oneIn(30) ? this.#words() : '.'.repeat(random.oneIn(4) ? random.below(3000) : 0);
+    const padding = random.oneIn(30) ? this.#largeText() : '.'.repeat(random.oneIn(4) ? random.below(3000) : 0);
     const value = utf8(`v${exchange.number + 1}${padding}`);
-    kv.put({ key: random.pick(keys), value, lease: this.#lease(), prevKv });
+    kv.put({ key: random.pick(keys), value, lease: this.#randomLease(), prevKv });
   }
 
   /** A long text that takes the codec many steps. */
-  #words(): string {
+  #largeText(): string {
     const { random } = this.#deps;
     return Array.from({ length: random.below(valueBytesMax / 20) }, () => `${random.below(30)}`.repeat(10)).join('');
   }
 
   #delete(): void {
     const { random, kv, deletesRanges } = this.#deps;
-    const [key, rangeEnd] = this.#someKeys();
+    const [key, rangeEnd] = this.#randomRange();
     kv.delete(key, deletesRanges || random.oneIn(20) ? rangeEnd : noBytes);
   }
 
@@ -88,7 +88,7 @@ export class RandomClient {
     const { random, exchange, kv, keys } = this.#deps;
     const [first, second, third] = random.shuffle([...keys]);
     const value = utf8(`v${exchange.number + 1}`);
-    const put = (key = noBytes) => op('requestPut', { key, value, lease: this.#lease() });
+    const put = (key = noBytes) => op('requestPut', { key, value, lease: this.#randomLease() });
     const remove = (key = noBytes) => op('requestDeleteRange', { key });
     const all = op('requestRange', { key: openEnd, rangeEnd: openEnd });
     const compare = random.oneIn(2)
@@ -111,34 +111,34 @@ export class RandomClient {
   /** Reads from `host`, or from any process if it is undefined. */
   range(host?: SimHost): void {
     const { random, kv } = this.#deps;
-    const [key, rangeEnd] = this.#someKeys();
+    const [key, rangeEnd] = this.#randomRange();
     const serializable = host === undefined && random.oneIn(4);
-    const revision = random.oneIn(2) ? 0 : this.#revision();
+    const revision = random.oneIn(2) ? 0 : this.#randomRevision();
     kv.range({ key, rangeEnd, revision, limit: 0, serializable }, host);
   }
 
   #watch(): void {
     const { random, checker, watches } = this.#deps;
-    const [key, rangeEnd] = this.#someKeys();
+    const [key, rangeEnd] = this.#randomRange();
     const start = random.oneIn(2) ? 0 : 1 + random.below(checker.seenRevision + 1);
     watches.add(new WatchClient(checker, { key: keyText(key), end: endOf(rangeEnd), prevKv: random.oneIn(3) }, start));
   }
 
   /** Draws a revision. Some of them are compacted. */
-  #revision(): number {
+  #randomRevision(): number {
     const { random, checker } = this.#deps;
     const oldest = random.oneIn(3) ? 1 : Math.min(checker.seenRevision, Math.max(1, checker.model.store.compacted));
     return oldest + random.below(checker.seenRevision - oldest + 1);
   }
 
   /** Draws a single key, or a key and all keys after it. */
-  #someKeys(): [key: Uint8Array, rangeEnd: Uint8Array] {
+  #randomRange(): [key: Uint8Array, rangeEnd: Uint8Array] {
     const { random, keys } = this.#deps;
     return [random.pick(keys), random.oneIn(3) ? openEnd : noBytes];
   }
 
   /** Draws a lease. Some of them have ended or never existed. */
-  #lease(): bigint {
+  #randomLease(): bigint {
     const { random } = this.#deps;
     if (random.oneIn(2) || this.#leases.length === 0) return 0n;
     if (this.#leases.length > 3 && !random.oneIn(8)) this.#leases = this.#leases.slice(-3);

@@ -16,7 +16,7 @@ import { Watches } from './watches.js';
 const openEnd = Uint8Array.of(0);
 const callsMax = 10_000;
 
-/** The clients of random runs sometimes give up early. Those of a script never do. */
+/** A `Random` whose `oneIn` is always false, so that scripted calls never get a random timeout. */
 class NeverGiveUp extends Random {
   override oneIn(): boolean {
     return false;
@@ -78,15 +78,15 @@ export class ScriptedClient {
     return watch;
   }
 
-  join(host: SimHost): void {
+  addHost(host: SimHost): void {
     if (this.#exchange.hosts.includes(host)) return;
-    this.#exchange.join(host);
+    this.#exchange.addHost(host);
     this.#watches.reopen();
   }
 
-  leave(host: SimHost): void {
-    this.#exchange.leave(host);
-    this.#watches.leave(host);
+  removeHost(host: SimHost): void {
+    this.#exchange.removeHost(host);
+    this.#watches.dropCallsTo(host);
   }
 
   poll(host: SimHost): void {

@@ -1,6 +1,6 @@
 /**
- * A client that takes a large response one part at a time, so that writes and compactions happen while it reads. Its
- * request has any shape that returns keys: a range, a stream, a transaction, or a write with its previous values.
+ * A client that takes a large response one part at a time, so that writes and compactions happen while it reads. It
+ * sends any kind of request that returns keys: a range, a stream, a transaction, or a write with its previous values.
  */
 import { create, type DescMessage, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import { type Bytes, noBytes, utf8 } from '../../base/bytes.js';
@@ -38,7 +38,7 @@ export interface SlowReaderDeps {
   readonly keys: readonly string[];
 }
 
-/** An operation, and the lines of its response in a transaction that began at `before` and ended at `after`. */
+/** An operation and its expected response, given the revisions `before` and `after` its transaction. */
 interface PlannedOp {
   readonly op: MessageInitShape<typeof RequestOpSchema>;
   lines(before: number, after: number): string[];
@@ -47,16 +47,16 @@ interface PlannedOp {
 export class SlowReader {
   readonly #deps: SlowReaderDeps;
   readonly #shape: ReadShape;
-  readonly #before: number;
+  readonly #revisionBefore: number;
   readonly #planned: readonly PlannedOp[];
   readonly #call: RecordingCall;
   #expected: readonly string[] = [];
 
-  /** Sends the request. Nothing else may write until `expect` has been called. */
+  /** Sends the request. Nothing else may write until `computeExpected` has been called. */
   constructor(deps: SlowReaderDeps, shape: ReadShape) {
     this.#deps = deps;
     this.#shape = shape;
-    this.#before = deps.store.revision;
+    this.#revisionBefore = deps.store.revision;
     this.#planned = this.#plan();
     this.#call = this.#send();
   }
@@ -65,9 +65,9 @@ export class SlowReader {
     return this.#call.ended;
   }
 
-  /** Computes the right response. The request must have been applied. */
-  expect(): void {
-    this.#expected = this.#planned.flatMap(({ lines }) => lines(this.#before, this.#deps.store.revision));
+  /** Computes the expected response. Call it after the request has been applied. */
+  computeExpected(): void {
+    this.#expected = this.#planned.flatMap(({ lines }) => lines(this.#revisionBefore, this.#deps.store.revision));
   }
 
   readPart(): void {
@@ -77,10 +77,10 @@ export class SlowReader {
   check(): void {
     const { status } = this.#call;
     // As in etcd, each chunk of a stream is a read of its own, which a compaction can fail.
-    const isCut = this.#shape === 'stream' && status?.text === errors.compacted.text;
-    assert(isCut || status?.code === 0, () => `a slow ${this.#shape} ended with ${status?.text}`);
-    const found = this.#received();
-    const expected = isCut ? this.#expected.slice(0, found.length) : this.#expected;
+    const wasCompacted = this.#shape === 'stream' && status?.text === errors.compacted.text;
+    assert(wasCompacted || status?.code === 0, () => `a slow ${this.#shape} ended with ${status?.text}`);
+    const found = this.#receivedLines();
+    const expected = wasCompacted ? this.#expected.slice(0, found.length) : this.#expected;
     for (let at = 0; at < Math.max(found.length, expected.length); at++)
       assert(
         found[at] === expected[at],
@@ -195,7 +195,7 @@ export class SlowReader {
     return call;
   }
 
-  #received(): string[] {
+  #receivedLines(): string[] {
     const { sent } = this.#call;
     const [first = noBytes] = sent;
     switch (this.#shape) {

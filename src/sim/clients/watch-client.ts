@@ -1,7 +1,7 @@
 /**
- * A watch of one client that survives its processes. The client knows the next revision that it needs, and requests it
- * again from every new process. It compares each response with the history: every event arrives once and in order, and
- * no revision is split. A progress notification never passes an event that has not arrived, and never goes backwards.
+ * A client's watch that survives server restarts, by resuming from its next revision on a new process. It compares each
+ * response with the history: every event arrives once and in order, and no revision is split. A progress notification
+ * never passes an event that has not arrived, and never goes backwards.
  */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { noBytes } from '../../base/bytes.js';
@@ -30,12 +30,12 @@ export class WatchClient {
   openedMs = 0;
   readonly #checker: Checker;
   readonly #keys: WatchedKeys;
-  /** 0: the watch starts at the revision at which it is created. */
+  /** The next revision to receive, or 0 to start from the server's current revision. */
   #next: number;
   #call: SimCall | undefined;
   #readCount = 0;
   /** The newest revision that the current call has reported. */
-  #seen = 0;
+  #reportedRevision = 0;
   /** The process that serves the watch; undefined if that process has ended. */
   host: SimHost | undefined;
 
@@ -69,7 +69,7 @@ export class WatchClient {
     const { key, end, prevKv = false } = this.#keys;
     const rangeEnd = end === undefined ? noBytes : Uint8Array.of(0);
     const value = { key: keyBytes(key), rangeEnd, startRevision: BigInt(this.#next), progressNotify: true, prevKv };
-    this.#readCount = this.#seen = 0;
+    this.#readCount = this.#reportedRevision = 0;
     this.#send({ case: 'createRequest', value });
   }
 
@@ -77,7 +77,7 @@ export class WatchClient {
     this.#send({ case: 'progressRequest', value: {} });
   }
 
-  /** Closes the watch. Without `shouldCancel`, the call is not canceled, because the process has ended. */
+  /** Closes the watch. Pass false if the server process has exited, so that there is no call to cancel. */
   close(shouldCancel = true): void {
     const call = this.#call;
     this.#call = undefined;
@@ -107,26 +107,24 @@ export class WatchClient {
     assert(revision <= this.#checker.revision, () => `a watch is told of revision ${revision}`);
     if (created) {
       if (this.#next === 0) this.#next = revision + 1;
-      this.#seen = revision;
+      this.#reportedRevision = revision;
       return;
     }
     const to = events.length === 0 ? revision : Number(events.at(-1)?.kv?.modRevision ?? 0n);
     assert(
-      events.length > 0 || to >= this.#seen,
-      () => `the progress of a watch goes back from ${this.#seen} to ${to}`,
+      events.length > 0 || to >= this.#reportedRevision,
+      () => `the progress of a watch goes back from ${this.#reportedRevision} to ${to}`,
     );
-    this.#seen = Math.max(this.#seen, to);
+    this.#reportedRevision = Math.max(this.#reportedRevision, to);
     const expected = this.#checker.events(this.#keys.key, this.#keys.end, this.#next, to);
     assertEq(`events from ${this.#next} to ${to}`, events.map(eventLine).join(', '), expected.map(factLine).join(', '));
-    if (this.#keys.prevKv) for (const [at, fact] of expected.entries()) this.#checkPrevious(fact, events[at]?.prevKv);
+    if (this.#keys.prevKv) for (const [at, event] of expected.entries()) this.#checkPrevious(event, events[at]?.prevKv);
     this.events += events.length;
     this.#next = Math.max(this.#next, to + 1);
     this.#checker.checkRevision(revision, 0);
   }
 
-  /**
-   * The next revision has been compacted. Like real clients, the watch continues at the oldest revision that is left.
-   */
+  /** Handles a cancellation due to compaction. Like real clients, resumes at the oldest remaining revision. */
   #onCompacted({ compactRevision, cancelReason }: WatchResponse): void {
     const compacted = Number(compactRevision);
     const isValid = this.#next < compacted && compacted <= this.#checker.model.store.compacted;
@@ -137,18 +135,20 @@ export class WatchClient {
   }
 
   /** As in etcd, an event lacks the previous value if the revision before it has been compacted. */
-  #checkPrevious(fact: Fact, found: KeyValue | undefined): void {
-    if (found === undefined && fact.main <= this.#checker.model.store.compacted) return;
-    const prev = this.#checker.previous(fact);
-    assertEq(`the value before ${factLine(fact)}`, found ? kvLine(found) : 'none', prev ? factLine(prev) : 'none');
+  #checkPrevious(event: Fact, found: KeyValue | undefined): void {
+    if (found === undefined && event.main <= this.#checker.model.store.compacted) return;
+    const prev = this.#checker.previousChange(event);
+    assertEq(`the value before ${factLine(event)}`, found ? kvLine(found) : 'none', prev ? factLine(prev) : 'none');
   }
 
-  #send(requestUnion: MessageRequest): void {
+  #send(requestUnion: WatchRequestUnion): void {
     this.#call?.write(toBinary(WatchRequestSchema, create(WatchRequestSchema, { requestUnion })));
   }
 }
 
-type MessageRequest = NonNullable<NonNullable<Parameters<typeof create<typeof WatchRequestSchema>>[1]>['requestUnion']>;
+type WatchRequestUnion = NonNullable<
+  NonNullable<Parameters<typeof create<typeof WatchRequestSchema>>[1]>['requestUnion']
+>;
 
 function eventLine({ type, kv }: Event): string {
   if (kv === undefined) return '';

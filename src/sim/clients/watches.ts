@@ -8,7 +8,7 @@ export class Watches {
   readonly all: WatchClient[] = [];
   readonly #exchange: Exchange;
   readonly #random: Random;
-  /** Opening a call makes its process act, which leads to `reopen` again. */
+  /** Guards against reentrancy: opening a call runs the server process, which calls `reopen` again. */
   #isOpening = false;
 
   constructor(exchange: Exchange, random: Random) {
@@ -30,7 +30,7 @@ export class Watches {
     const exchange = this.#exchange;
     if (exchange.hosts.length === 0) return;
     const host = this.#random.pick(exchange.hosts);
-    const metadata = exchange.drawMetadata();
+    const metadata = exchange.randomMetadata();
     this.#isOpening = true;
     try {
       watch.close();
@@ -54,7 +54,7 @@ export class Watches {
     for (const watch of this.all) if (watch.host === host) watch.poll();
   }
 
-  leave(host: SimHost): void {
+  dropCallsTo(host: SimHost): void {
     for (const watch of this.all) if (watch.host === host) watch.close(false);
   }
 }

@@ -25,7 +25,7 @@ function dropDeletions({ values, compactedRevision }: Store): void {
   for (const sub of tombstones) values.drop(compactedRevision, sub, true);
 }
 
-/** Removes them after each step of a compaction for which `when` returns true. */
+/** Calls `dropDeletions` after each compaction step for which `when` returns true. */
 function dropDeletionsAfterSteps({ assembled: { store } }: SimHost, when: () => boolean): void {
   const { compactor } = store;
   const { step } = compactor;
@@ -36,15 +36,15 @@ function dropDeletionsAfterSteps({ assembled: { store } }: SimHost, when: () => 
 }
 
 /**
- * Puts and deletes keys, compacts up to the last deletion, and lets the power fail meanwhile: at the first disk call,
- * in the next round at the second, and so on. `check` is called with the revision before each crash.
+ * Each round puts and deletes keys, and compacts up to the last deletion. Round n cuts the power at the compaction's
+ * nth disk call. After the restart, `check` receives the revision from before the crash.
  */
 async function crashDuringCompactions(
   cluster: ScriptedCluster,
   check: (revision: number) => Promise<void> | void,
 ): Promise<void> {
   const client = cluster.clientOf(cluster.leader);
-  for (let call = 1; call <= callsOfCompaction; call++) {
+  for (let call = 1; call <= diskCallsPerCompaction; call++) {
     const { leader } = cluster;
     await cluster.write(leader, 3);
     for (let i = 0; i < 3; i++) client.delete(`k${i}`);
@@ -62,7 +62,7 @@ async function crashDuringCompactions(
 }
 
 /** Approximate number of disk calls from the request to the end of its compaction. */
-const callsOfCompaction = 12;
+const diskCallsPerCompaction = 12;
 /** Slows compactions down, so that values are committed meanwhile and a crash interrupts them. */
 const slowCompaction = { size: 1, compactionBatchLimit: 2, snapshotCount: 1000, member: { compactionSleepMs: 120 } };
 
@@ -77,7 +77,7 @@ export const compactions: readonly EtcdIssue[] = [
         assert(revision >= before, () => `revision ${revision} comes after ${before}`);
       });
     },
-    /** The revision after a restart is that of the newest value, and compactions remove the values of deletions. */
+    /** A restart takes the revision from the newest row, but compactions drop tombstones. */
     fault(host) {
       dropDeletionsAfterSteps(host, () => true);
       const { values } = host;

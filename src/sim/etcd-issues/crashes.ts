@@ -4,11 +4,9 @@ import { storeMaintenance } from '../../server/store-maintenance.js';
 import type { SimHost } from '../machine/host.js';
 import type { EtcdIssue } from '../runs/scenario.js';
 
-/**
- * Defragments as in production: the value store commits everything written to it, without `StateCommitter` requesting it.
- */
+/** Defragments as in production, which commits all pending writes and bypasses `StateCommitter`. */
 export function defragment(host: SimHost, done: () => void = () => {}): void {
-  const rewrite = (ended: (failed: string | undefined) => void) => host.storage.defragment(host.io.guard(ended));
+  const rewrite = (onDone: (error: string | undefined) => void) => host.storage.defragment(host.io.guard(onDone));
   storeMaintenance(host.assembled, new TaskQueue(), rewrite).defragment(done);
 }
 

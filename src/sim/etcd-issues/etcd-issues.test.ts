@@ -2,7 +2,7 @@
 // the same mistake is planted. `docs/internals/etcd-issues.md` describes what happened, and what prevents it here.
 import { ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { detectsMistake, runScenario } from '../runs/scenario.js';
+import { detectsPlant, runScenario } from '../runs/scenario.js';
 import { compactions } from './compactions.js';
 import { crashes } from './crashes.js';
 import { leases } from './leases.js';
@@ -15,5 +15,5 @@ const scenarios = [...crashes, ...compactions, ...watches, ...snapshots, ...leas
 for (const scenario of scenarios.sort((a, b) => a.issue - b.issue)) {
   const { issue, name } = scenario;
   test(`etcd#${issue} ${name}`, () => runScenario(scenario));
-  test(`etcd#${issue} fails with the mistake planted: ${name}`, async () => ok(await detectsMistake(scenario)));
+  test(`etcd#${issue} fails with the mistake planted: ${name}`, async () => ok(await detectsPlant(scenario)));
 }

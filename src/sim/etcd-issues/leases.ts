@@ -21,8 +21,7 @@ export const leases: readonly EtcdIssue[] = [
         await cluster.settle();
         leader.sleep();
         await cluster.until(() => cluster.leader !== leader, 'a new leader');
-        // The lease has expired by the old leader's clock. By the new leader's it has not, and it has just been
-        // renewed.
+        // Let the lease expire by the old leader's clock only, then renew it on the new leader.
         await cluster.run(4500);
         cluster.clientOf(cluster.leader).leases.keepAlive(id);
         await cluster.awaitResponses();
@@ -51,7 +50,7 @@ export const leases: readonly EtcdIssue[] = [
       const host = cluster.hostOf(cluster.leader);
       const client = cluster.clientOf(cluster.leader);
       client.leases.grant(7n, 600);
-      // By then a checkpoint of the remaining time has been recorded, and a renewal has to reset it through the log.
+      // Wait for a lease checkpoint, which a renewal then has to reset through the log.
       await cluster.run(3000);
       client.leases.revoke(7n);
       const call = host.call('/etcdserverpb.Lease/LeaseKeepAlive');

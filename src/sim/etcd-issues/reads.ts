@@ -13,13 +13,13 @@ export const reads: readonly EtcdIssue[] = [
     violation: /confirms a read at \d+, before \d+/,
     async play(cluster) {
       const { follower: next, network } = cluster;
-      const known = cluster.checker.lastIndex;
+      const staleCommit = cluster.checker.lastIndex;
       // The next leader has every entry, but does not learn that they are committed.
       network.tampering.arrives = (message) => [
-        message.to === next.id ? { ...message, commit: Math.min(message.commit, known) } : message,
+        message.to === next.id ? { ...message, commit: Math.min(message.commit, staleCommit) } : message,
       ];
       await cluster.write(cluster.leader, 5);
-      // Slow disks delay the commit of its own first entry.
+      // Slow disks delay the commit of the new leader's first entry.
       for (const machine of cluster.machines) machine.diskMs = 30;
       cluster.leader.enter((host) => host.assembled.loop.transferLeader(next.id));
       await cluster.until(() => cluster.hostOf(next).assembled.member.isLeader, 'a new leader');

@@ -13,7 +13,7 @@ export const snapshots: readonly EtcdIssue[] = [
   {
     issue: 14571,
     name: 'a snapshot restores everything that decides whether a request is refused',
-    /** etcd did not reload a cache of permissions from the new database. Leases are kept in memory in the same way. */
+    /** Skips reloading the in-memory leases from the new database, as etcd did with its permission cache. */
     fault({ assembled: { leases } }) {
       leases.load = () => true;
     },
@@ -48,7 +48,7 @@ export const snapshots: readonly EtcdIssue[] = [
     async play(cluster) {
       const { follower } = cluster;
       await cluster.fallBehind(follower);
-      // The restore is slow to begin. The leader misses the response and the acknowledgements, and sends a newer snapshot meanwhile.
+      // Delay the restore and drop the follower's responses, so that the leader sends a newer snapshot meanwhile.
       const { storage, io } = cluster.hostOf(follower);
       const { restore } = storage;
       storage.restore = (index, done) => {

@@ -1,4 +1,4 @@
-/** etcd issues about what a watch receives: an event that was lost, sent twice, or sent after progress beyond it. */
+/** etcd issues about what a watch receives: lost or duplicated events, and premature progress notifications. */
 
 import { utf8 } from '../../base/bytes.js';
 import { stalledMsMax } from '../../mvcc/pins.js';
@@ -14,15 +14,15 @@ const everyKey = { key: '', end: '' };
 const watchPath = '/etcdserverpb.Watch/Watch';
 
 /** Opens a watch on a call that the script controls, so that it can inspect the responses and stop reading them. */
-function openRawWatch(cluster: ScriptedCluster, host: SimHost, next: number) {
-  const watch = new WatchClient(cluster.checker, everyKey, next);
+function openRawWatch(cluster: ScriptedCluster, host: SimHost, startRevision: number) {
+  const watch = new WatchClient(cluster.checker, everyKey, startRevision);
   const call = host.call(watchPath);
   cluster.enter(host, () => watch.open(host, call));
   return { watch, call };
 }
 
 /** Collects every watcher that the process creates from now on. */
-function watchersOf({ assembled: { hub } }: SimHost): Watcher[] {
+function collectWatchers({ assembled: { hub } }: SimHost): Watcher[] {
   const watchers: Watcher[] = [];
   const { watch } = hub;
   hub.watch = (stream, spec) => {
@@ -53,15 +53,15 @@ async function watchAhead(cluster: ScriptedCluster): Promise<void> {
   const { follower } = cluster;
   const host = cluster.hostOf(follower);
   await cluster.fallBehind(follower);
-  const next = cluster.checker.revision + 10;
-  const { watch, call } = openRawWatch(cluster, host, next);
+  const startRevision = cluster.checker.revision + 10;
+  const { watch, call } = openRawWatch(cluster, host, startRevision);
   // Long enough for idle watches to receive progress notifications.
   await cluster.run(12_000);
   cluster.network.openAll();
   await cluster.settle();
   await cluster.run(12_000);
   // The first response confirms the watch.
-  assert(call.sent.length === 1, () => `${call.sent.length - 1} answers before revision ${next}`);
+  assert(call.sent.length === 1, () => `${call.sent.length - 1} answers before revision ${startRevision}`);
   await cluster.write(cluster.leader, 15);
   await cluster.settle();
   watch.poll();
@@ -107,7 +107,7 @@ export const watches: readonly EtcdIssue[] = [
     play: watchAcrossSnapshot,
     /** The position of a synced watcher is not recorded, so the watcher starts again at its first revision. */
     fault(host) {
-      const watchers = watchersOf(host);
+      const watchers = collectWatchers(host);
       const { hub, store } = host.assembled;
       const { restored } = hub;
       hub.restored = () => {
@@ -144,9 +144,7 @@ export const watches: readonly EtcdIssue[] = [
     issue: 17529,
     name: 'a slow watch is told that its history was compacted',
     cluster: { size: 1 },
-    /**
-     * The watcher cannot be notified while its stream is full, and is then treated as if it had received everything.
-     */
+    /** Marks a compacted watcher as synced, instead of canceling it, once its full stream drains. */
     fault({ assembled: { hub, store } }) {
       const { drained } = hub;
       hub.drained = (stream) => {
@@ -189,7 +187,7 @@ export const watches: readonly EtcdIssue[] = [
     name: 'a watch from a future revision receives no older event after a snapshot',
     /** After the snapshot, the watcher continues from the newest revision that the member had before. */
     fault(host) {
-      const watchers = watchersOf(host);
+      const watchers = collectWatchers(host);
       const { hub, store } = host.assembled;
       const { restored } = hub;
       let newest = 0;

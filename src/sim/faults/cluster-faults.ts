@@ -1,8 +1,7 @@
 /**
- * Faults that can be planted into a simulated cluster. Each one breaks a rule of replication, and so tests the checker of
- * clusters.
+ * Faults that can be planted into a simulated cluster. Each one breaks a replication rule, to test the cluster checker.
  *
- * They exist only in the simulation, as patches on the parts of a process. Production code does not know about them.
+ * They exist only in the simulation, as patches to a process's components. Production code does not know about them.
  */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { type LeaseId, type MemberId, noMember } from '../../base/ids.js';
@@ -24,7 +23,7 @@ const plants = {
   /** A leader assumes that all followers have stored the entries that it has only sent. */
   ackedBeforeQuorum(host) {
     const { node } = host.assembled;
-    after(host, 'endTurn', () => {
+    addHook(host, 'endTurn', () => {
       const { raft } = node;
       if (raft.role !== 'leader') return;
       for (const { id } of raft.tracker.progresses) {
@@ -57,7 +56,7 @@ const plants = {
   followerExpires(host) {
     const { member, leases } = host.assembled;
     const seenMs = new Map<LeaseId, number>();
-    after(host, 'tick', () => {
+    addHook(host, 'tick', () => {
       if (member.isLeader) return;
       for (let slot = 0; slot < leases.slotsEnd; slot++) {
         const id = leases.idOf(slot);
@@ -85,7 +84,7 @@ const plants = {
     node.applyConfChange = (change) =>
       applyConfChange.call(node, 'nodeId' in change && random.oneIn(6) ? { ...change, nodeId: noMember } : change);
   },
-  /** A member renews leases although the leader is responsible for them. */
+  /** A follower acknowledges lease renewals itself, instead of forwarding them to the leader. */
   keepAliveByFollower({
     assembled: { leases, deadlines },
     server: {
@@ -95,7 +94,7 @@ const plants = {
     const { renew } = lessor;
     lessor.renew = (id, waiter) => {
       const slot = leases.slotOf(id);
-      if (deadlines.leading || slot < 0) renew.call(lessor, id, waiter);
+      if (deadlines.isLeader || slot < 0) renew.call(lessor, id, waiter);
       else waiter.renewed(leases.ttlSecondsOf(slot));
     };
   },
@@ -117,11 +116,11 @@ const plants = {
   },
   /** Some events of a watch are lost. */
   watchLosesEvents(host, random) {
-    onWatches(host, (message) => (random.oneIn(20) ? undefined : message));
+    interceptWatches(host, (message) => (random.oneIn(20) ? undefined : message));
   },
   /** Progress notifications announce a revision too early. */
   progressTooEarly(host) {
-    onWatches(host, (message) => {
+    interceptWatches(host, (message) => {
       const response = fromBinary(WatchResponseSchema, message);
       const { header, created, canceled, events } = response;
       if (created || canceled || events.length > 0 || header === undefined) return message;
@@ -148,17 +147,17 @@ const plants = {
       else store.compactor.nextStepAtMs = nowMs + 100;
     };
   },
-  /** The log is never released. */
+  /** Old WAL segments are never released. */
   logKept({ storage }) {
     storage.release = () => {};
   },
-  /** A copy on the main thread does not wait for the next turn between its slices. */
+  /** A database copy on the main thread does not yield to the event loop between slices. */
   copyNotSliced({ io }) {
     io.nextTurn = () => Promise.resolve();
   },
-  /** A NOSPACE alarm does not end when the disks have space again. */
+  /** A NOSPACE alarm is not cleared when the disks have space again. */
   alarmStays({ assembled: { alarms } }) {
-    alarms.autoDisarmed[Symbol.iterator] = () => new Set<MemberId>().values();
+    alarms.autoDisarmMembers[Symbol.iterator] = () => new Set<MemberId>().values();
   },
   /** A proposal that fails still counts towards the bytes in flight. */
   failedWriteKeepsBytes({ assembled: { member } }) {
@@ -166,13 +165,13 @@ const plants = {
     const { remove } = ordinary;
     ordinary.remove = (bytes, isApplied, usage) => isApplied && remove.call(ordinary, bytes, isApplied, usage);
   },
-  /** A client's lease requests count against its share for ever. */
+  /** Completed lease requests still count towards their client's bytes in flight. */
   clientShareLeaks({ assembled: { member } }) {
     const { leases } = member.waiting.writes;
     const { remove } = leases;
     leases.remove = (bytes, isApplied) => remove.call(leases, bytes, isApplied);
   },
-  /** A leader that steps down keeps its deadlines until it hears of the next leader. */
+  /** A leader that steps down keeps its lease deadlines until it hears of the next leader. */
   deadlinesOutliveLeadership({ assembled: { member, deadlines } }) {
     const { demote } = deadlines;
     deadlines.demote = () => member.leader !== noMember && demote.call(deadlines);
@@ -180,13 +179,13 @@ const plants = {
   /** A follower keeps reporting a leader that it has lost. */
   lostLeaderKept({ assembled: { loop } }) {
     const { leader } = loop;
-    const { set: become } = leader;
-    leader.set = (id, nowMs) => (id !== noMember || leader.isSelf) && become.call(leader, id, nowMs);
+    const { set: setLeader } = leader;
+    leader.set = (id, nowMs) => (id !== noMember || leader.isSelf) && setLeader.call(leader, id, nowMs);
   },
   /** Applied entries leave memory before the value store has committed them. */
   logFreedTooEarly({ assembled: { member, committer, storage, node } }) {
-    const { applied } = committer;
-    committer.applied = () => {
+    const { onApplied: applied } = committer;
+    committer.onApplied = () => {
       applied.call(committer);
       const index = Math.min(committer.durable + 1, node.basicStatus().applied);
       if (!member.isLeader && committer.snapshotIndex === index - 1 && index >= storage.firstIndex())
@@ -201,7 +200,7 @@ const plants = {
       if (leases.slotsEnd > 0 && leases.idOf(0) !== 0n) deadlines.revoked(0);
     };
   },
-  /** A follower's copy of the commit index falls behind when a write ends. */
+  /** A follower's cached commit index goes stale after a WAL write completes. */
   commitIndexStale({ assembled: { member, loop } }) {
     const { persisted } = loop;
     loop.persisted = () => {
@@ -215,7 +214,7 @@ const plants = {
     const { expire } = v2;
     v2.expire = (_untilMs, budget) => expire.call(v2, wallMs(), budget);
   },
-  /** Some events of the v2 store reach nobody who waits for them. */
+  /** Some v2 events are not delivered to watchers. */
   v2LosesEvents({ assembled: { v2 } }, random) {
     const { changed } = v2.watchers;
     v2.watchers.changed = (event) => {
@@ -246,7 +245,7 @@ type Tampering = keyof typeof tamperings;
 const isPlant = (fault: string): fault is Plant => Object.hasOwn(plants, fault);
 const isTampering = (fault: string): fault is Tampering => Object.hasOwn(tamperings, fault);
 
-/** The faults that each name the profile which must detect them. */
+/** Planted faults that specify which simulation profile must detect them. */
 export const profileFaults = { ...pastFaults, ...stepFaults };
 type ProfileFaultName = keyof typeof profileFaults;
 export const isProfileFault = (name: string): name is ProfileFaultName => Object.hasOwn(profileFaults, name);
@@ -262,7 +261,7 @@ const stateDiffers = /^state of member/;
 const entryLost = /lost entry \S+ which was durable/;
 const voteLost = /voted in term \d+, and knows nothing of it/;
 
-/** The faults that the checker of clusters is tested with, and the violations that each of them must cause. */
+/** Maps each planted fault to the violations that the cluster checker is expected to report for it. */
 export const clusterViolations = {
   ackedBeforeQuorum: [/^entry \d+ is committed, but stored by/],
   staleReads: [/confirms a read in term \d+ without a quorum/],
@@ -302,7 +301,7 @@ export const clusterViolations = {
   v2LosesEvents: [/^index of the first v2 event since/],
   proposalDoubled: [/^request \d+ is in the log twice/],
   snapshotTooNew: [/^a snapshot at \d+ holds what nobody has applied/, /acknowledges entry \d+ in term/, stateDiffers],
-  // A start notices the loss by itself if the values have the entry.
+  // Startup detects the loss itself if the value store has already applied the entry.
   reportedBeforeDurable: [
     /^disk of member .* was durable/,
     entryLost,
@@ -332,7 +331,7 @@ export type TestedFault = keyof typeof clusterViolations | ProfileFaultName;
 
 export const clusterFaults = Object.keys({ ...clusterViolations, ...profileFaults }) as readonly TestedFault[];
 
-/** Returns the part of a fault that is planted into a machine. */
+/** Returns `fault` if a machine's `World` implements it, and otherwise 'none'. */
 export function worldFault(fault: ClusterFault): Fault {
   if (fault === 'voteForgotten' || fault === 'replacedEntriesReturn') return fault;
   return [...faults, ...repairFaults].find((each) => each === fault) ?? 'none';
@@ -347,7 +346,7 @@ export function tamper(fault: ClusterFault, network: SimNetwork): void {
   if (isTampering(fault)) tamperings[fault](network);
 }
 
-function after(host: SimHost, when: 'endTurn' | 'tick', fn: () => void): void {
+function addHook(host: SimHost, when: 'endTurn' | 'tick', fn: () => void): void {
   if (when === 'tick') {
     const { tick } = host;
     host.tick = () => {
@@ -363,17 +362,17 @@ function after(host: SimHost, when: 'endTurn' | 'tick', fn: () => void): void {
   }
 }
 
-/** Changes the messages that are sent to watches. */
-function onWatches(host: SimHost, change: (message: Uint8Array) => Uint8Array | undefined): void {
+/** Rewrites watch responses, or drops those for which `change` returns undefined. */
+function interceptWatches(host: SimHost, change: (message: Uint8Array) => Uint8Array | undefined): void {
   const { call } = host;
   host.call = (path, headers) => {
     const opened = call.call(host, path, headers);
-    if (path.endsWith('/Watch')) changeSent(opened, change);
+    if (path.endsWith('/Watch')) interceptSend(opened, change);
     return opened;
   };
 }
 
-function changeSent(call: RecordingCall, change: (message: Uint8Array) => Uint8Array | undefined): void {
+function interceptSend(call: RecordingCall, change: (message: Uint8Array) => Uint8Array | undefined): void {
   const { send } = call;
   call.send = (message, start = 0, end = message.length) => {
     const changed = change(message.slice(start, end));

@@ -5,7 +5,7 @@
  * A cluster that is beyond repair skips the final checks. So in most runs, damage spares a majority of the voters,
  * except for single blocks that the members can repair from each other.
  *
- * Limit: damage to a log that a start cannot tell from a torn write is undone, because nothing can repair it.
+ * Limit: WAL damage that looks like a torn write at startup is reverted, because nothing can repair it.
  */
 
 import { noBytes } from '../../base/bytes.js';
@@ -54,37 +54,37 @@ export class DamageInjector {
     this.#random = cluster.random.fork();
     this.#everyMs = this.#random.pick([500, 1000, 2500]);
     this.#sparesMajority = !this.#random.oneIn(5);
-    // The first election comes first.
+    // Wait for the first election.
     this.#scheduleNext(1500 + this.#random.below(1000));
   }
 
   /**
-   * Whether recovery is not required: in some membership that a member may hold, no quorum has intact logs, or damaged
-   * values have no copy that their member could fetch.
+   * Whether the cluster is too damaged to recover: in some membership that a member may hold, no quorum has both an
+   * intact log and values that are intact or repairable from a peer.
    */
   get isBeyondRepair(): boolean {
-    const { machines, network, store } = this.#cluster;
+    const { machines, network, membership } = this.#cluster;
     const isIntact = (id: MemberId) => {
       const machine = this.#cluster.machine(id);
       if (machine === undefined || machine.retired || machine.world.hasLostLog) return false;
       const { host, world } = machine;
-      if (host === undefined) return !world.isDamaged || this.#hasCopy(machine);
-      // A member serves on damaged files while it cannot be repaired. Among etcd members, that takes a quorum without it.
+      if (host === undefined) return !world.isDamaged || this.#hasRepairSource(machine);
+      // A damaged member keeps serving until repaired. If all peers are etcd, repair needs a quorum without it.
       const isAmongEtcd = machines.every((each) => each.id === id || each.retired || network.likeEtcd.has(each.id));
       return !host.assembled.node.abstains && !(world.isDamaged && isAmongEtcd);
     };
-    const living = machines.filter(({ retired }) => !retired);
-    const lists = [store?.list() ?? [], ...living.map(({ world }) => identityOn(world.disk)?.members ?? [])];
-    const voters = lists.map((members) => members.filter(({ isLearner }) => !isLearner).map(({ id }) => id));
-    for (const { host, world } of living)
+    const active = machines.filter(({ retired }) => !retired);
+    const memberships = [membership?.list() ?? [], ...active.map(({ world }) => identityOn(world.disk)?.members ?? [])];
+    const voters = memberships.map((members) => members.filter(({ isLearner }) => !isLearner).map(({ id }) => id));
+    for (const { host, world } of active)
       if (host !== undefined && !world.isDamaged)
         voters.push([...host.assembled.node.raft.tracker.configuration.voters]);
     const lacksQuorum = (ids: readonly MemberId[]) => ids.length > 0 && 2 * ids.filter(isIntact).length <= ids.length;
-    return machines.some(({ world }) => world.isDamaged) && (living.length === 0 || voters.some(lacksQuorum));
+    return machines.some(({ world }) => world.isDamaged) && (active.length === 0 || voters.some(lacksQuorum));
   }
 
   /** Whether peers have the rows of every flipped block, or a running peer has applied at least as much. */
-  #hasCopy({ world: { files, disk } }: Machine): boolean {
+  #hasRepairSource({ world: { files, disk } }: Machine): boolean {
     const { machines, network } = this.#cluster;
     const known = identityOn(disk)?.members ?? [];
     const peers = machines.filter(
@@ -93,16 +93,16 @@ export class DamageInjector {
     const liveRowsOf = (state: StoredState | undefined) => state?.blocks.flatMap(({ liveRows }) => liveRows) ?? [];
     const copies = peers.map(({ host, world }) => ({ host, world, rows: new Set(liveRowsOf(world.files.read())) }));
     const intact = files.read();
-    const own = intact ?? files.beforeCatalogDamage;
-    if (own === undefined || disk.peekNames(valuesFolder).length === 0) return false;
+    const ownState = intact ?? files.beforeCatalogDamage;
+    if (ownState === undefined || disk.peekNames(valuesFolder).length === 0) return false;
     const isCopied = ({ rows }: StoredBlock) => copies.some((copy) => rows.every((row) => copy.rows.has(row)));
     if (intact && files.damagedBlocks.every((block) => block.damage === 'flipped' && isCopied(block))) return true;
     return copies.some(({ host, world, rows }) => {
       // A peer cannot send a database that has a damaged block.
       if (world.files.damagedBlocks.length > 0) return false;
       const assembled = host?.assembled;
-      const isAhead = assembled?.node.abstains === false && assembled.member.applied >= own.applied;
-      return isAhead && liveRowsOf(own).some((row) => rows.has(row));
+      const isAhead = assembled?.node.abstains === false && assembled.member.applied >= ownState.applied;
+      return isAhead && liveRowsOf(ownState).some((row) => rows.has(row));
     });
   }
 
@@ -119,18 +119,19 @@ export class DamageInjector {
     const { machines, leader } = this.#cluster;
     const eligible = random.shuffle(machines.filter((machine) => this.#canRepair(machine)));
     if (random.oneIn(4)) this.#failReads(eligible.slice(random.below(eligible.length + 1)));
-    const unfinished = machines.filter(({ world, retired }) => world.isDamaged && !retired).length;
-    if (unfinished === 0 && random.oneIn(6) && eligible.every((machine) => this.#damageBlock(machine, 'flipped'))) {
+    const damagedCount = machines.filter(({ world, retired }) => world.isDamaged && !retired).length;
+    if (damagedCount === 0 && random.oneIn(6) && eligible.every((machine) => this.#damageBlock(machine, 'flipped'))) {
       this.counts.damagedAll++;
       return;
     }
     // Otherwise most runs would end with too much damage.
-    if (2 * (unfinished + 1) >= eligible.length && !random.oneIn(16)) return;
+    if (2 * (damagedCount + 1) >= eligible.length && !random.oneIn(16)) return;
     const [first, second] =
       leader !== undefined && random.oneIn(3) && eligible.includes(leader) ? [leader, ...eligible] : eligible;
     if (first === undefined) return;
     const target = random.pick(targets);
-    if (target === 'survivor' && leader !== undefined && leader !== first) return this.#leaveSurvivor(first, leader);
+    if (target === 'survivor' && leader !== undefined && leader !== first)
+      return this.#damageLoneSurvivor(first, leader);
     this.#damage(first, random.pick(kinds));
     if (target !== 'two' || second === undefined || second === first) return;
     if (this.#damage(second, random.pick(kinds))) this.counts.damagedTwo++;
@@ -140,7 +141,7 @@ export class DamageInjector {
     const ms = this.#random.pick([0, 0, 300, 2000, 5000]);
     for (const machine of machines) {
       const { world } = machine;
-      // Errors that last for seconds count as damage, and so do shorter ones in a row.
+      // The member treats read errors as damage if they last for seconds, or if short ones repeat.
       if ((ms > 2000 || !machine.isServing) && !this.#mayDamage(machine)) continue;
       world.failingReads = 1;
       world.readsFailUntilMs = this.#cluster.nowMs + ms;
@@ -148,18 +149,18 @@ export class DamageInjector {
     }
   }
 
-  /** Lets only the leader and a bare quorum commit for a while. Then all of them fail but one, which is damaged. */
-  #leaveSurvivor(survivor: Machine, leader: Machine): void {
+  /** Restricts commits to a bare quorum for a while. Then kills all of it except `survivor`, which gets damaged. */
+  #damageLoneSurvivor(survivor: Machine, leader: Machine): void {
     const { machines, network, schedule } = this.#cluster;
     const others = machines.filter((machine) => machine !== survivor && machine !== leader && !machine.retired);
-    const helpers = others.splice(0, Math.floor(others.length / 2));
+    const quorumPeers = others.splice(0, Math.floor(others.length / 2));
     for (const { id } of others) network.block(leader.id, id);
     schedule.after(200 + this.#random.below(600), () => {
       if (this.#cluster.healing) return;
-      const lastOf = ({ host }: Machine) => host?.assembled.storage.lastIndex() ?? 0;
-      const committed = Math.min(lastOf(survivor), this.#cluster.checker.raft.committed);
-      const isAhead = others.every((other) => lastOf(other) < committed);
-      const killed = [leader, ...helpers];
+      const lastIndexOf = ({ host }: Machine) => host?.assembled.storage.lastIndex() ?? 0;
+      const committed = Math.min(lastIndexOf(survivor), this.#cluster.checker.raft.committed);
+      const isAhead = others.every((other) => lastIndexOf(other) < committed);
+      const killed = [leader, ...quorumPeers];
       for (const machine of killed) for (const { id } of [survivor, ...others]) network.block(machine.id, id);
       for (const machine of killed) machine.kill();
       if (this.#damage(survivor, this.#random.pick(kinds)) && isAhead) this.counts.damagedSurvivor++;
@@ -179,8 +180,8 @@ export class DamageInjector {
 
   #mayDamage(victim: Machine): boolean {
     if (!this.#sparesMajority) return true;
-    const { store, nowMs } = this.#cluster;
-    const voters = store?.list().filter(({ isLearner }) => !isLearner) ?? [];
+    const { membership, nowMs } = this.#cluster;
+    const voters = membership?.list().filter(({ isLearner }) => !isLearner) ?? [];
     const healthy = voters.filter(({ id }) => {
       const machine = this.#cluster.machine(id);
       if (machine === undefined || machine === victim || machine.retired) return false;
@@ -198,7 +199,7 @@ export class DamageInjector {
       if (!this.#damageBlock(machine, kind)) return false;
     } else {
       machine.powerFails('tear');
-      // The process may have been killed before, and have left writes that are not durable.
+      // Make durable any unsynced writes that a previously killed process left behind.
       world.crash('keep');
       if (!this.#damageFile(machine, kind)) return false;
     }
@@ -207,7 +208,7 @@ export class DamageInjector {
     else if (kind === 'identity' || kind === 'marker') this.counts.damagedMarkers++;
     else this.counts.damagedValues++;
     if (isDuringRepair) this.counts.damagedDuringRepair++;
-    this.#followUp(machine);
+    this.#disruptRepair(machine);
     return true;
   }
 
@@ -219,8 +220,8 @@ export class DamageInjector {
     return true;
   }
 
-  /** Hits the repair itself: with a power failure at one of its disk calls, or with more damage. */
-  #followUp(machine: Machine): void {
+  /** Sometimes disrupts the repair, with a power failure at one of its disk calls or with more damage. */
+  #disruptRepair(machine: Machine): void {
     const random = this.#random;
     const { disk } = machine.world;
     if (random.oneIn(3)) disk.crashAtCall = disk.calls + 1 + random.below(120);
@@ -261,7 +262,7 @@ export class DamageInjector {
     const at = random.below(Math.max(1, lastWritten(bytes, 0, bytes.length)));
     const start = at - (at % sectorBytes);
     const bit = 1 << random.below(8);
-    // Doing it twice undoes it.
+    // Applies the damage. A second call reverts it.
     const toggle = () => {
       if (kind === 'logBit') disk.corrupt(path, at, bit);
       else
@@ -269,12 +270,12 @@ export class DamageInjector {
           disk.corrupt(path, start + i, byte);
     };
     toggle();
-    const reading = readOnlyDisk(disk);
-    const newest = new SnapDirectory(reading, `${memberFolder}/snap`, crc32c, silentLogger).newest()?.metadata;
-    const place = { disk: reading, directory: logFolder, checksum: crc32c, segmentBytes: options.segmentBytes };
-    const isNoticed = !openWalAt(place, newest).ok;
-    if (!isNoticed) toggle();
-    return isNoticed;
+    const readOnly = readOnlyDisk(disk);
+    const newest = new SnapDirectory(readOnly, `${memberFolder}/snap`, crc32c, silentLogger).newest()?.metadata;
+    const walOptions = { disk: readOnly, directory: logFolder, checksum: crc32c, segmentBytes: options.segmentBytes };
+    const isDetected = !openWalAt(walOptions, newest).ok;
+    if (!isDetected) toggle();
+    return isDetected;
   }
 }
 

@@ -1,9 +1,8 @@
 /**
  * Decides whether a planted fault was detected.
  *
- * A fault counts as detected only if a rule that it is expected to break is reported, by the checker (`Violation`) or by a
- * `check` (`BrokenInvariant`). Any other exception is a bug in the plant, the simulator or the member, and says nothing
- * about that rule.
+ * A fault counts as detected only if the checker (`Violation`) or a `check` (`BrokenInvariant`) reports one of the
+ * expected violations. Any other exception is a bug in the plant, the simulator or the member, and does not count.
  */
 import { BrokenInvariant } from '../../base/check.js';
 import { Violation } from '../checkers/checker.js';

@@ -61,7 +61,7 @@ const kinds: readonly FaultKind[] = [
   'away',
 ];
 
-/** Each run has only some kinds of faults, so that every kind has runs in which the others do not mask it. */
+/** Picks a random subset of the fault kinds for a run, so that no kind is always masked by the others. */
 export function drawFaultKinds(random: Random): FaultKind[] {
   const chosen = random.shuffle([...kinds]).slice(0, 2 + random.below(kinds.length - 2));
   return [...chosen, ...chosen.slice(0, 3), 'quality', ...(random.oneIn(3) ? (['allPowerFails'] as const) : [])];
@@ -79,20 +79,20 @@ export class FaultInjector {
     if (faults.length > 0) cluster.every(faultEveryMs, () => this.inject(this.#random.pick(faults)));
   }
 
-  inject(kind: FaultKind, victim = this.#victim()): void {
+  inject(kind: FaultKind, victim = this.#pickVictim()): void {
     const random = this.#random;
     if (victim === undefined) return;
     switch (kind) {
       case 'quality':
         return this.#changeLinkQuality();
       case 'oneWay':
-        return this.#cut([[victim.id, this.#other(victim)]]);
+        return this.#blockLinks([[victim.id, this.#pickPeer(victim)]]);
       case 'isolate':
         return this.#isolate(victim);
       case 'split':
         return this.#split();
       case 'flap':
-        return this.#flap(victim.id, this.#other(victim), 2 + random.below(10));
+        return this.#flap(victim.id, this.#pickPeer(victim), 2 + random.below(10));
       case 'sleep':
         return this.#sleep(victim);
       case 'depose':
@@ -112,11 +112,11 @@ export class FaultInjector {
       case 'syncError':
         return this.#failOnce(victim);
       case 'fullDisk':
-        return this.#fill(victim);
+        return this.#fillDisk(victim);
       case 'allDisksFull':
-        return this.#fillAll();
+        return this.#fillAllDisks();
       case 'slowDisk':
-        return this.#slow(victim);
+        return this.#slowDisk(victim);
       case 'wallJump':
         victim.world.wallOffsetMs += (random.below(2001) - 1000) * random.pick([1, 60, 3600]);
         return;
@@ -129,21 +129,21 @@ export class FaultInjector {
       case 'verySlowCpu':
         return this.#slowDown(victim, 400, 1500 + random.below(2500));
       case 'away':
-        return this.#keepAway();
+        return this.#isolateFollower();
       case 'slowThenAway':
-        return this.#keepAway(500 + random.below(1500));
+        return this.#isolateFollower(500 + random.below(1500));
     }
   }
 
   /** Picks the member to hit, with a bias towards the leader. */
-  #victim(): Machine | undefined {
+  #pickVictim(): Machine | undefined {
     const { leader } = this.#cluster;
     if (leader !== undefined && this.#random.oneIn(2)) return leader;
     const candidates = this.#cluster.machines.filter(({ retired }) => !retired);
     return candidates.length > 0 ? this.#random.pick(candidates) : undefined;
   }
 
-  #follower(): Machine | undefined {
+  #pickFollower(): Machine | undefined {
     const { machines, leader } = this.#cluster;
     return this.#random.pick(machines.filter((machine) => machine !== leader && !machine.retired));
   }
@@ -159,12 +159,12 @@ export class FaultInjector {
 
   /**
    * Cuts a follower off for so long that the leader stops keeping entries for it. The others keep their quorum. With
-   * `slowBeforeMs`, it first builds up a backlog of work, and still has that when it is back.
+   * `slowBeforeMs`, the follower is slowed down first, so that it reconnects with a backlog of work.
    */
-  #keepAway(slowBeforeMs = 0): void {
+  #isolateFollower(slowBeforeMs = 0): void {
     const { network, nowMs, schedule } = this.#cluster;
     const random = this.#random;
-    const victim = this.#follower();
+    const victim = this.#pickFollower();
     if (victim === undefined || nowMs < this.#awayUntilMs) return;
     const awayMs = 1200 + random.below(1000);
     this.#awayUntilMs = nowMs + slowBeforeMs + awayMs;
@@ -177,9 +177,9 @@ export class FaultInjector {
     });
   }
 
-  #other(than: Machine): MemberId {
-    const others = this.#cluster.machines.filter((machine) => machine !== than && !machine.retired);
-    return others.length > 0 ? this.#random.pick(others).id : than.id;
+  #pickPeer(excluded: Machine): MemberId {
+    const others = this.#cluster.machines.filter((machine) => machine !== excluded && !machine.retired);
+    return others.length > 0 ? this.#random.pick(others).id : excluded.id;
   }
 
   #changeLinkQuality(): void {
@@ -191,7 +191,7 @@ export class FaultInjector {
   }
 
   /** Blocks the given directions for a while, or until the run heals. */
-  #cut(links: readonly (readonly [MemberId, MemberId])[], forMs?: number): void {
+  #blockLinks(links: readonly (readonly [MemberId, MemberId])[], forMs?: number): void {
     const { network, schedule } = this.#cluster;
     const random = this.#random;
     for (const [from, to] of links) network.block(from, to);
@@ -208,13 +208,13 @@ export class FaultInjector {
       if (direction !== 1) links.push([victim.id, id]);
       if (direction !== 0) links.push([id, victim.id]);
     }
-    this.#cut(links, forMs);
+    this.#blockLinks(links, forMs);
     // Clients that know only this member keep trying.
     const { schedule, clients } = this.#cluster;
     for (let times = 8; times > 0; times--)
       schedule.after(
         this.#random.below(forMs ?? 3000),
-        () => this.#cluster.healing || (victim.host && clients.writeTo(victim.host)),
+        () => this.#cluster.healing || (victim.host && clients.putVia(victim.host)),
       );
   }
 
@@ -227,7 +227,7 @@ export class FaultInjector {
         if (side[at] !== side[other]) links.push([from.id, to.id]);
       });
     });
-    this.#cut(links);
+    this.#blockLinks(links);
   }
 
   #flap(from: MemberId, to: MemberId, times: number): void {
@@ -255,10 +255,10 @@ export class FaultInjector {
     const asleep = random.oneIn(2);
     if (asleep) leader.sleep();
     else this.#isolate(leader, 2);
-    for (let times = random.pick([0, 20, 60]); times > 0; times--) clients.writeTo(host);
+    for (let times = random.pick([0, 20, 60]); times > 0; times--) clients.putVia(host);
     const ms = 1000 + random.below(3000);
     schedule.after(ms, () => {
-      for (let times = 3; times > 0; times--) clients.readFrom(host);
+      for (let times = 3; times > 0; times--) clients.rangeVia(host);
     });
     schedule.after(ms + random.below(1000), () => leader.wake());
   }
@@ -274,7 +274,7 @@ export class FaultInjector {
   }
 
   /** Another program takes nearly all free space for a while. */
-  #fill({ world: { disk, options } }: Machine): void {
+  #fillDisk({ world: { disk, options } }: Machine): void {
     const random = this.#random;
     this.#cluster.checker.mayLackSpace = true;
     disk.capacityBytes = disk.usedBytes + random.pick([0, 1, 4]) * random.below(options.fileBytes);
@@ -283,8 +283,8 @@ export class FaultInjector {
     });
   }
 
-  /** The disks keep a little space, so that the members can still commit an alarm. */
-  #fillAll(): void {
+  /** Fills all disks but for a little space, so that the members can still commit an alarm. */
+  #fillAllDisks(): void {
     const { machines, checker, schedule } = this.#cluster;
     const disks = machines.map(({ world }) => world.disk);
     const leftBytes = this.#random.below(this.#random.pick([2000, 20_000]));
@@ -295,7 +295,7 @@ export class FaultInjector {
     });
   }
 
-  #slow(victim: Machine): void {
+  #slowDisk(victim: Machine): void {
     const random = this.#random;
     const { schedule } = this.#cluster;
     if (random.oneIn(2)) victim.diskStallsToMs = schedule.nowMs + random.below(random.pick([300, 2500, 4000]));
@@ -308,7 +308,7 @@ export class FaultInjector {
   #moveLeader(target?: MemberId): void {
     const { leader } = this.#cluster;
     if (leader === undefined) return;
-    const to = target ?? this.#other(leader);
+    const to = target ?? this.#pickPeer(leader);
     leader.enter((host) => host.assembled.node.transferLeader(to));
   }
 }

@@ -24,9 +24,9 @@ export const allTriggerPoints = Object.keys(triggerPoints) as readonly TriggerPo
 
 export interface FaultTrigger {
   readonly at: TriggerPoint;
-  /** One of these hits the member. */
+  /** The kinds of fault to choose from when the trigger fires. */
   readonly kinds: readonly FaultKind[];
-  /** The mean pause after an injection. */
+  /** The mean cooldown before the trigger can fire again. */
   readonly pauseMs: number;
 }
 

@@ -5,18 +5,15 @@
  * They exist only in the simulation. Production code does not know about them.
  */
 export const faults = [
-  /** Batches are reported as durable as soon as they are handed over. */
+  /** WAL batches are reported as durable as soon as they are submitted. */
   'reportedBeforeDurable',
   /** The torn end of a log is not truncated, and writing continues after it. */
   'tornEndKept',
   /** Records of the value store, including the applied index, reach the disk before the values that they refer to. */
   'recordsAhead',
-  /** A start does not recover term, vote and commit index. */
+  /** Startup does not recover the hard state (term, vote and commit index). */
   'hardStateForgotten',
-  /**
-   * Commits of the value store are reported as durable too early. So snapshots are taken, and the log is released, too
-   * early.
-   */
+  /** Value store commits are reported before they are durable, so snapshots and WAL release run too early. */
   'commitReportedEarly',
   /** The records of leases do not reach the disk. */
   'leasesLost',
@@ -36,7 +33,7 @@ export const faults = [
   'valuesNotSynced',
   /** Value files are deleted before their copy is durable. */
   'copyNotSynced',
-  /** A commit is not synced, so the log is purged ahead of the catalog. */
+  /** A catalog commit is not synced, so the log is purged ahead of the catalog. */
   'catalogNotSynced',
 ] as const;
 
@@ -71,21 +68,21 @@ export const memberViolations: Readonly<Record<MemberFault, readonly RegExp[]>> 
 
 /** Planted bugs that break the six rules of repairs. `incidents.ts` detects them. */
 export const incidentFaults = [
-  /** One failed read begins a repair. */
+  /** A single failed read triggers a repair. */
   'damageNotProven',
   /** A damaged member does nothing while another one is damaged too. */
   'majorityGivesUp',
-  /** The database of any follower is taken. */
+  /** A repair copies any follower's database without verifying it. */
   'sourceNotVouched',
-  /** A member that has got its data from a peer counts as a witness of its own. */
+  /** A member whose data was copied from a peer counts as independent confirmation of that data. */
   'copyIsWitness',
-  /** A leader is followed whatever its history. */
+  /** A member follows a leader whose history conflicts with its own. */
   'conflictIgnored',
-  /** A repair deletes whatever the last one has set aside. */
+  /** A repair deletes the files that the previous repair quarantined, even if they are the last copy. */
   'lastCopyDeleted',
   /** A membership change counts every connected member as healthy. */
   'abstainerCounted',
-  /** A member that waits for help tells its operator to delete its data. */
+  /** A member that cannot be repaired yet tells its operator to delete its data. */
   'deletionAdvised',
   /** A repair of the values drops the entries after the peer's snapshot. */
   'entriesNotKept',
@@ -103,7 +100,7 @@ export const repairFaults = [
 ] as const;
 
 /**
- * `voteForgotten`: a start recovers the vote neither from the log nor from its second copy. `replacedEntriesReturn`: see
- * `past-faults.ts`. A member without peers notices neither.
+ * All planted bugs. Two affect only clusters: `voteForgotten` (startup ignores the vote in both the WAL and its second
+ * copy) and `replacedEntriesReturn` (see `past-faults.ts`).
  */
 export type Fault = MemberFault | (typeof repairFaults)[number] | 'voteForgotten' | 'replacedEntriesReturn' | 'none';

@@ -1,6 +1,6 @@
 /**
- * Bugs that Quorate once had between two steps of its work, and that random runs missed at the time. Each is planted by
- * undoing its fix in a process. They test the profiles, whose seeds must keep finding them.
+ * Race conditions that Quorate once had, and that random runs missed at the time. Each is planted by undoing its fix in
+ * a process. They test the profiles, whose seeds must keep finding them.
  */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { type Caller, callerOf } from '../../auth/caller.js';
@@ -21,27 +21,27 @@ export interface ProfileFault {
 }
 
 const halfReplaced = /^half-replaced state/;
-const hasWaited = (what: string) => new RegExp(`^on a healthy cluster, (${what}) has waited`);
+const slowViolation = (what: string) => new RegExp(`^on a healthy cluster, (${what}) has waited`);
 
 function setWeight({ server }: SimHost, name: WorkClass, weight: number): void {
   for (const queue of server.scheduler.shares.queues) if (queue.name === name) queue.weight = () => weight;
 }
 
 export const pastFaults = {
-  /** A membership change that is applied late undoes the configuration of a snapshot that Raft has accepted. */
+  /** A membership change that is applied late overwrites the configuration of a snapshot that Raft has accepted. */
   lateChangeUndoesSnapshot: {
     profile: 'slowApplying',
     violations: [/^configuration of member/],
     plant({ assembled: { events, member, node } }) {
-      const { changed } = events;
-      events.changed = (change, before) => {
+      const { onConfChange: changed } = events;
+      events.onConfChange = (change, before) => {
         if (member.applied + 1 < node.raft.log.firstIndex()) node.applyConfChange(change);
         changed.call(events, change, before);
       };
     },
   },
 
-  /** The key of a Lock or Campaign call is deleted if the call has ended before its entry is applied. */
+  /** The key of a Lock or Campaign call is deleted if the call is canceled before its entry is applied. */
   endedLockCallDeletesKey: {
     profile: 'contention',
     violations: [/was granted and not released/],
@@ -55,7 +55,7 @@ export const pastFaults = {
         const { key } = first.value;
         const deletion = toBinary(DeleteRangeRequestSchema, create(DeleteRangeRequestSchema, { key }));
         const { applied, context } = waiter;
-        // Otherwise no response would be built for an ended call.
+        // Hide the cancellation during apply, because no response is built for a canceled call.
         const canceled = { get: () => !member.isApplying && context.canceled };
         Object.assign(waiter, { context: Object.create(context, { canceled }) });
         waiter.applied = (outcome) => {
@@ -79,7 +79,7 @@ export const pastFaults = {
     violations: [/is proposed after its call has ended/],
     plant({ assembled: { member } }) {
       const { proposals } = member.waiting;
-      proposals.isAbandoned = (id) => ![...proposals.all()].some((each) => 'id' in each && each.id === id);
+      proposals.dropIfAbandoned = (id) => ![...proposals.all()].some((each) => 'id' in each && each.id === id);
     },
   },
 
@@ -95,7 +95,7 @@ export const pastFaults = {
     },
   },
 
-  /** A call that sets a password keeps the user that it had before it queued for the hash. */
+  /** A call that sets a password is not authenticated again after it has waited for the password hash. */
   revokedTokenSetsPassword: {
     profile: 'authentication',
     violations: [/with a token of \w+ that it has revoked/],
@@ -134,16 +134,16 @@ export const pastFaults = {
     plant: ({ server }) => pin(server.scheduler.longTasks, 'pauses', 0),
   },
 
-  /** A list of leases goes on with the slots that it had before a snapshot was installed. */
+  /** A lease listing keeps using stale slots after a snapshot is installed. */
   leaseListKeepsSlots: {
     profile: 'slowInstalls',
     violations: [/^leases: \d+ existed throughout/],
     plant({ server, assembled: { deadlines, leases } }) {
       const { longTasks } = server.scheduler;
       const { compute } = longTasks;
-      const { sortedByExpiry: inOrder } = deadlines;
+      const { sortedByExpiry } = deadlines;
       let slots: number[] | undefined;
-      // The list begins again after the installation, and is then given the slots of its first attempt.
+      // The listing restarts after the install. Give it the slots of its first attempt.
       longTasks.compute = (create, done, usage) => {
         let first: number[] | undefined;
         const attempt: typeof create = (budget) => {
@@ -157,7 +157,7 @@ export const pastFaults = {
       };
       deadlines.sortedByExpiry = function* (budget) {
         const oldSlots = new Set(slots);
-        return (yield* inOrder.call(deadlines, budget)).filter(
+        return (yield* sortedByExpiry.call(deadlines, budget)).filter(
           (id) => !leases.has(id as LeaseId) || oldSlots.has(leases.slotOf(id as LeaseId)),
         );
       };
@@ -176,7 +176,7 @@ export const pastFaults = {
   /** Snapshots and defragmentation begin only in a turn that ends with nothing left to apply. */
   snapshotsStarve: {
     profile: 'saturation',
-    violations: [hasWaited('a call of Maintenance/(Snapshot|Defragment)')],
+    violations: [slowViolation('a call of Maintenance/(Snapshot|Defragment)')],
     plant(host) {
       const { betweenEntries, member } = host.assembled;
       const { endTurn } = host;
@@ -192,17 +192,17 @@ export const pastFaults = {
   /** Sending events gets a small share of the thread, and applying does not wait for it. */
   watchersFallBehind: {
     profile: 'saturation',
-    violations: [hasWaited('the event of a watch|the next holder of \\w+')],
+    violations: [slowViolation('the event of a watch|the next holder of \\w+')],
     plant(host) {
       pin(host.assembled.hub, 'isLiveBehind', false);
       setWeight(host, 'watch', 1 / 8);
     },
   },
 
-  /** Reads never queue, and applying gets about one slice a turn, however long they take. */
+  /** Reads never queue, and however long they take, the apply loop gets only about one slice per turn. */
   readersDelayApplying: {
     profile: 'saturation',
-    violations: [hasWaited('.*')],
+    violations: [slowViolation('.*')],
     plant(host) {
       host.server.services.shares.admit = () => true;
       setWeight(host, 'apply', 1 / 30);
@@ -212,10 +212,10 @@ export const pastFaults = {
   /** The leader has at most 16 revocations of expired leases in flight. */
   expiryLimitedPerCommit: {
     profile: 'slowCommits',
-    violations: [hasWaited('the end of a lease')],
+    violations: [slowViolation('the end of a lease')],
     plant({ assembled: { deadlines, leaseTasks } }) {
       const [{ takeDue }, { expiry }] = [deadlines, leaseTasks];
-      const { revocationDone: ended } = expiry;
+      const { revocationDone } = expiry;
       let inFlight = 0;
       deadlines.takeDue = (...args) => {
         const due = inFlight < 16 ? takeDue.apply(deadlines, args) : [];
@@ -224,12 +224,12 @@ export const pastFaults = {
       };
       expiry.revocationDone = () => {
         inFlight--;
-        ended.call(expiry);
+        revocationDone.call(expiry);
       };
     },
   },
 
-  /** A membership change is applied before the log has stored that it is committed. */
+  /** A membership change is applied before its commit index is durable in the WAL. */
   changeAppliedBeforeCommitStored: {
     profile: 'churn',
     violations: [/applies entry \d+, and its log is durable only up to/],
@@ -239,7 +239,7 @@ export const pastFaults = {
   /** A leader gives Raft a forwarded membership change before it has applied the previous one, and Raft drops it. */
   secondChangeDropped: {
     profile: 'slowCommits',
-    violations: [hasWaited('a call of /etcdserverpb.Cluster/\\w+')],
+    violations: [slowViolation('a call of /etcdserverpb.Cluster/\\w+')],
     plant({ assembled: { member, inbox, node } }) {
       const { received } = inbox;
       inbox.received = (message) => {
@@ -251,7 +251,7 @@ export const pastFaults = {
     },
   },
 
-  /** While authentication is off, a certificate names no user. */
+  /** While authentication is off, the user in a client certificate is ignored. */
   certificateIgnoredWithoutAuth: {
     profile: 'authentication',
     violations: [/^a client with a certificate is refused/],
@@ -261,7 +261,7 @@ export const pastFaults = {
     },
   },
 
-  /** Entries that a new leader has replaced return at a start, if the replacement is not after the snapshot. */
+  /** Overwritten entries reappear on restart if the entry that overwrote them is at or below the snapshot index. */
   replacedEntriesReturn: {
     profile: 'unstableLeaders',
     violations: [/^the terms fall in the log/],

@@ -23,7 +23,7 @@ export const snapshotFaults = {
   stallNotEnded: { plant: withoutEffect('abort'), violations: [keepsSpace, staysBehind, exits] },
   unusedDatabaseKept: { plant: withoutEffect('removeDatabase'), violations: [staysBehind, exits] },
   filesKept: { plant: withoutEffect('removeFiles'), violations: [keepsSpace, staysBehind, exits] },
-  /** The member waits for space whenever a snapshot does not fit, even beside another one. */
+  /** The member waits for disk space whenever a snapshot does not fit, even if another snapshot takes the space. */
   everyRefusalCounts: {
     plant: wrapStep((step) => (event, raft) => [
       ...step(event, raft),

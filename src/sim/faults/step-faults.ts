@@ -5,7 +5,7 @@ import { type MessageType, messageType } from '../../wire/raftpb/types.js';
 import type { SimHost } from '../machine/host.js';
 import { type ProfileFault, pin } from './past-faults.js';
 
-const stateHas = (what: string) => new RegExp(`^state of member \\w+ [^:]*: ${what}`);
+const stateViolation = (what: string) => new RegExp(`^state of member \\w+ [^:]*: ${what}`);
 
 /** Sends messages of one type without waiting for the write that they depend on. */
 const sendsEarly =
@@ -60,7 +60,7 @@ export const stepFaults = {
     },
   },
 
-  /** A follower treats entries as stored once it has begun to write them. */
+  /** A follower acknowledges entries as soon as their write starts. */
   ackBeforeDurable: {
     profile: 'slowCommits',
     violations: [/acknowledges entry \d+ in term \d+ before that is durable/],
@@ -93,7 +93,7 @@ export const stepFaults = {
     },
   },
 
-  /** A heartbeat carries the leader's commit index, whatever the follower's log has there. */
+  /** A heartbeat carries the leader's commit index, without capping it at the follower's match index. */
   heartbeatCommitsTooMuch: {
     profile: 'unstableLeaders',
     violations: [/tells a follower to commit entry/],
@@ -135,7 +135,7 @@ export const stepFaults = {
     },
   },
 
-  /** A read goes on once the leader has confirmed it, whatever this member has applied. */
+  /** A linearizable read does not wait for the applied index to reach the read index. */
   readBeforeApplied: {
     profile: 'slowApplying',
     violations: [/confirms a read at \d+, before \d+/],
@@ -182,21 +182,21 @@ export const stepFaults = {
     plant({ assembled: { leaseTasks, deadlines } }) {
       leaseTasks.tick = (nowMs) => {
         leaseTasks.leadership.tick();
-        if (deadlines.leading) leaseTasks.expiry.tick(nowMs);
+        if (deadlines.isLeader) leaseTasks.expiry.tick(nowMs);
       };
     },
   },
 
-  /** A lease whose revocation is on its way is renewed. */
+  /** A lease whose revocation is in flight is renewed. */
   expiredLeaseRenewed: {
     profile: 'churn',
     violations: [/has expired and is renewed/],
     plant({ assembled: { deadlines } }) {
-      deadlines.isDue = () => false;
+      deadlines.isExpired = () => false;
     },
   },
 
-  /** A renewal leaves the lease's checkpoint, with which the next leader would begin. */
+  /** A renewal does not clear the lease's checkpoint, so the next leader would use a stale TTL. */
   checkpointOutlivesRenewal: {
     profile: 'unstableLeaders',
     violations: [/is renewed, and keeps the checkpoint/],
@@ -205,10 +205,10 @@ export const stepFaults = {
     },
   },
 
-  /** Checkpoints of leases stay in memory. */
+  /** Lease checkpoints are not persisted. */
   checkpointNotStored: {
     profile: 'churn',
-    violations: [stateHas('lease \\d+ has \\d+ s and a checkpoint')],
+    violations: [stateViolation('lease \\d+ has \\d+ s and a checkpoint')],
     plant({ assembled: { leases } }) {
       const { checkpoint } = leases;
       leases.checkpoint = (id, remainingSeconds) => checkpoint.call(leases, id, remainingSeconds, false);
@@ -218,7 +218,7 @@ export const stepFaults = {
   /** The keys of an installed snapshot are not attached to their leases. */
   keysNotAttached: {
     profile: 'slowInstalls',
-    violations: [stateHas('the keys of leases')],
+    violations: [stateViolation('the keys of leases')],
     plant({ assembled: { leases, mode } }) {
       const { attach } = leases;
       leases.attach = (id, key) => mode.current === 'restoring' || attach.call(leases, id, key);
@@ -228,39 +228,39 @@ export const stepFaults = {
   /** A compaction leaves the key index as it is. */
   indexNotCompacted: {
     profile: 'churn',
-    violations: [stateHas('the key index has .* which is compacted')],
+    violations: [stateViolation('the key index has .* which is compacted')],
     plant({ assembled: { store } }) {
       store.index.compact = () => undefined;
     },
   },
 
-  /** The alarms from before a snapshot stay. */
+  /** Installing a snapshot keeps the old alarms. */
   alarmsNotInstalled: {
     profile: 'slowInstalls',
-    violations: [stateHas('the alarms')],
+    violations: [stateViolation('the alarms')],
     plant({ assembled: { alarms } }) {
       alarms.restore = () => {};
     },
   },
 
-  /** The members from before a snapshot stay. */
+  /** Installing a snapshot keeps the old members. */
   membersNotCleared: {
     profile: 'slowApplying',
-    violations: [stateHas('the membership')],
+    violations: [stateViolation('the membership')],
     plant({ assembled: { members } }) {
       members.clear = () => {};
     },
   },
 
-  /** What a user may do is cached for good. */
+  /** The permission cache is never invalidated. */
   permissionsStayCached: {
     profile: 'authentication',
-    violations: [stateHas('\\w+ may')],
+    violations: [stateViolation('\\w+ may')],
     plant({ assembled: { auth } }) {
-      const { checkAccess: permits } = auth;
+      const { checkAccess } = auth;
       const permitted = new Set<string>();
       auth.checkAccess = (name, authRevision, access, key, rangeEnd) => {
-        const error = permits.call(auth, name, authRevision, access, key, rangeEnd);
+        const error = checkAccess.call(auth, name, authRevision, access, key, rangeEnd);
         const cacheKey = `${name} ${access} ${key}`;
         if (error === undefined && auth.isEnabled) permitted.add(cacheKey);
         return error === 'permissionDenied' && permitted.has(cacheKey) ? undefined : error;
@@ -268,10 +268,10 @@ export const stepFaults = {
     },
   },
 
-  /** A signed token outlives its password. */
+  /** A signed token stays valid after a password change. */
   oldLoginsAccepted: {
     profile: 'authentication',
-    violations: [stateHas('the logins of')],
+    violations: [stateViolation('the logins of')],
     plant: ({ assembled: { auth } }) => pin(auth, 'isLoginValid', () => true),
   },
 

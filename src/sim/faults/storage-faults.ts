@@ -1,4 +1,4 @@
-/** Plants the faults of `faults.ts` that concern what is written and read back. */
+/** Plants the faults of `faults.ts` that affect storage. */
 import { crc32c } from '../../base/hashes/crc32c.js';
 import { noMember } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
@@ -23,7 +23,7 @@ import type { SimWorld } from '../machine/world.js';
 import type { Fault } from './faults.js';
 
 /** With the fault `commitReportedEarly`, only one of this many commits is written. */
-const commitsHeldBack = 8;
+const commitsPerWrite = 8;
 
 /** The syncs that each fault leaves out. */
 const missingSyncs: Partial<Record<Fault, (call: DiskCall, values: StoredValues) => boolean>> = {
@@ -38,30 +38,30 @@ export function plantBeforeOpening({ disk, options }: SimWorld, io: SimIo): void
   disk.ignores = () => false;
   if ((fault !== 'damagedLogCut' && fault !== 'tornEndKept') || !walExists(disk, logFolder)) return;
   const newest = new SnapDirectory(disk, snapFolder, crc32c, silentLogger).newest()?.metadata;
-  const place = { directory: logFolder, checksum: crc32c, segmentBytes };
-  const opening = openWalAt({ ...place, disk: readOnlyDisk(disk) }, newest);
-  if (fault === 'damagedLogCut' && !opening.ok && opening.refusal.file !== undefined) {
-    const file = disk.open(`${logFolder}/${opening.refusal.file}`);
-    for (const length of [opening.refusal.offset ?? 0, segmentBytes]) file.truncateNow(length);
+  const walOptions = { directory: logFolder, checksum: crc32c, segmentBytes };
+  const opened = openWalAt({ ...walOptions, disk: readOnlyDisk(disk) }, newest);
+  if (fault === 'damagedLogCut' && !opened.ok && opened.refusal.file !== undefined) {
+    const file = disk.open(`${logFolder}/${opened.refusal.file}`);
+    for (const length of [opened.refusal.offset ?? 0, segmentBytes]) file.truncateNow(length);
     hideAppliedIndex(io);
   }
-  if (fault !== 'tornEndKept' || !opening.ok || opening.wal.repaired === undefined) return;
-  const { tail, repaired } = opening.wal;
+  if (fault !== 'tornEndKept' || !opened.ok || opened.wal.repaired === undefined) return;
+  const { tail, repaired } = opened.wal;
   shiftWrites(io, `${logFolder}/${tail.segments.at(-1)?.name}`, Math.ceil(repaired.writtenTo / 8) * 8 - tail.offset);
 }
 
-/** Keeps a start from comparing the log with the applied index of the values, which would reveal a cut. */
+/** Hides the catalog during startup, so that the applied-index check cannot detect the truncated WAL. */
 function hideAppliedIndex(io: SimIo): void {
   const { exists, removeNow } = io;
   io.exists = (path) => path.endsWith('.snap.db') || (!path.endsWith('/catalog') && exists.call(io, path));
-  // The values are opened only after the checks, and begin by removing leftovers.
+  // Unhide it when the value store opens, which happens after the checks and starts by removing leftovers.
   io.removeNow = (path) => {
     if (path.startsWith(valuesFolder)) Object.assign(io, { exists, removeNow });
     removeNow.call(io, path);
   };
 }
 
-/** Moves all writes to a file further towards its end. */
+/** Adds `bytes` to the offset of every write to the file at `shiftedPath`. */
 function shiftWrites(io: SimIo, shiftedPath: string, bytes: number): void {
   const { openNow } = io;
   io.openNow = (path, mode) => {
@@ -104,7 +104,7 @@ export function plantInStorage({ disk, options: { fault } }: SimWorld, io: SimIo
   plantInValues(fault, io, values);
 }
 
-/** Reads the log as if only an entry after the snapshot could replace others. */
+/** Replays the WAL incorrectly: entries at or below `snapshotIndex` do not truncate the entries after them. */
 function lastEntriesAfter(disk: SimDisk, snapshotIndex: number): Entry[] {
   const entries: Entry[] = [];
   const reader = new SegmentReader(crc32c);
@@ -127,7 +127,7 @@ function plantInValues(fault: Fault, io: SimIo, values: StoredValues): void {
   let commits = 0;
   if (fault === 'commitReportedEarly')
     values.commit = (done) => {
-      if (++commits % commitsHeldBack === 0) commit.call(values, () => {});
+      if (++commits % commitsPerWrite === 0) commit.call(values, () => {});
       io.soon(done);
     };
   if (fault === 'leasesLost')

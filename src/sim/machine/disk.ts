@@ -17,7 +17,7 @@ export class SimCrash extends Error {
   override readonly name = 'SimCrash';
 }
 
-/** A call before it is executed. */
+/** Describes a disk operation that is about to run. */
 export interface DiskCall {
   readonly kind: string;
   readonly path: string;
@@ -37,25 +37,25 @@ export class SimDisk implements Disk {
   /** Called before each call. If it returns a failure, the call fails with it. */
   fails: (call: DiskCall) => DiskFailure | undefined = () => undefined;
   onCall: (call: DiskCall) => void = () => {};
-  /** A call of the engine for which this returns true succeeds without any effect. Mistakes are planted with it. */
+  /** If it returns true, the storage engine's call succeeds without any effect. Used to plant bugs. */
   ignores: (call: DiskCall) => boolean = () => false;
-  /** The space that other programs leave for the files. */
+  /** The disk's capacity, minus the space that other programs use. */
   capacityBytes = Number.POSITIVE_INFINITY;
   /** Incremented with every crash, which invalidates the file handles of the dead process. */
   epoch = 0;
-  /** Whether the power has failed during a call, and `crash` has yet to decide what is left. */
+  /** Whether the power has failed during a call, and `crash` has not run yet. */
   isOff = false;
 
   readonly #random: Random;
   #queue: (() => void)[] = [];
-  #soon: (() => void)[] = [];
+  #deferred: (() => void)[] = [];
 
   constructor(random: Random) {
     this.#random = random;
   }
 
   get idle(): boolean {
-    return this.#queue.length === 0 && this.#soon.length === 0;
+    return this.#queue.length === 0 && this.#deferred.length === 0;
   }
 
   get usedBytes(): number {
@@ -77,9 +77,9 @@ export class SimDisk implements Disk {
     return true;
   }
 
-  /** Runs one callback registered with `soon`. Returns false if there is none. */
+  /** Runs one callback registered with `defer`. Returns false if there is none. */
   runSoon(): boolean {
-    const soon = this.#soon.shift();
+    const soon = this.#deferred.shift();
     soon?.();
     return soon !== undefined;
   }
@@ -103,7 +103,7 @@ export class SimDisk implements Disk {
   #endEpoch(): void {
     this.epoch++;
     this.#queue = [];
-    this.#soon = [];
+    this.#deferred = [];
     this.isOff = false;
     this.crashAtCall = Number.POSITIVE_INFINITY;
   }
@@ -188,7 +188,7 @@ export class SimDisk implements Disk {
   }
 
   defer(call: () => void): void {
-    this.#soon.push(call);
+    this.#deferred.push(call);
   }
 
   /** Counts a synchronous call. Throws if the power fails during it, or if it has to fail. */

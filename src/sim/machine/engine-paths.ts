@@ -1,4 +1,4 @@
-/** Counts how often each path of the storage engine runs. A path is recognized by its calls to the disk. */
+/** Counts how often each code path of the storage engine runs. A path is recognized by its calls to the disk. */
 import type { DiskCall } from './disk.js';
 
 type CallMatcher = (call: DiskCall, isBlocking: boolean) => boolean;
@@ -38,7 +38,7 @@ const names = Object.keys(matchers) as (keyof PathCounts)[];
 export const noPathCounts = () => Object.fromEntries(names.map((name) => [name, 0])) as PathCounts;
 
 export function countPath(counts: PathCounts, call: DiskCall, isBlocking: boolean): void {
-  // Most calls are these, and no path is recognized by them.
+  // Fast path: opens and blocking reads are the most common calls, and no matcher uses them.
   if (call.kind === 'open' || (call.kind === 'read' && isBlocking)) return;
   for (const name of names) if (matchers[name](call, isBlocking)) counts[name]++;
 }

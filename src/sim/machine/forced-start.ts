@@ -2,23 +2,23 @@
 import { equalBytes } from '../../base/bytes.js';
 import { silentLogger } from '../../base/logger.js';
 import type { Storage } from '../../disk/storage.js';
-import { forceAlone } from '../../host/bootstrap/start-state.js';
+import { persistSingleMemberLog } from '../../host/bootstrap/start-state.js';
 import type { RecoveredLog } from '../../member/log/recovered-log.js';
 import type { Entry } from '../../wire/raftpb/types.js';
 import type { WalBatch } from '../../wire/wal/batch.js';
 import { assert } from '../checkers/checker.js';
 import type { ClusterChecker } from '../checkers/cluster-checker.js';
 
-/** The term of the removals. etcd, and Quorate up to 0.7.0, write them in the term that the member had. */
+/** The term of the member-removal entries. etcd, and Quorate up to 0.7.0, reuse the member's current term. */
 export type RemovalTerm = 'next' | 'same';
 
-/** Returns what to run when the storage has opened. The member must know of all committed entries. */
+/** Returns the `onOpened` hook that forces a new cluster. The member must know of all committed entries. */
 export function forcedStart(checker: ClusterChecker, removalTerm: RemovalTerm): (storage: Storage) => Promise<void> {
   let lastRead: readonly Entry[] = [];
   return async (storage) => {
     const view = checker.viewOf(storage.identity.memberId);
     const before = storage.takeRecovered();
-    // If a power failure has undone the last attempt, the entries that it replaced within their term are back.
+    // A power failure may have undone the last attempt, restoring entries that it overwrote in the same term.
     const restored = before.entries.filter((entry) => lastRead.some((other) => isSameEntry(entry, other)));
     checker.allowRewrite(restored);
     for (const entry of restored) checker.onWrite(view.id, entry);
@@ -33,7 +33,7 @@ export function forcedStart(checker: ClusterChecker, removalTerm: RemovalTerm): 
     };
     const { values, identity } = storage;
     const log = { values, identity, append, onPersisted: storage.onPersisted.bind(storage) };
-    const forced = await forceAlone(log, before, silentLogger);
+    const forced = await persistSingleMemberLog(log, before, silentLogger);
     const { entries: removals = [], hardState } = appended ?? {};
     const entries = [...forced.entries.slice(0, forced.entries.length - removals.length), ...removals];
     const { committed } = checker.raft;

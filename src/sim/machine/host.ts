@@ -12,7 +12,7 @@ import { silentLogger } from '../../base/logger.js';
 import { Random } from '../../base/random.js';
 import type { ExportedFiles } from '../../disk/snapshot/exported-files.js';
 import type { Storage } from '../../disk/storage.js';
-import { closeStorage, snapshotStoreOf, watchStorage } from '../../host/server-storage.js';
+import { closeStorage, snapshotStoreOf, startStorageTasks } from '../../host/server-storage.js';
 import type { AssembledMember } from '../../member/assembly.js';
 import { type MemberOptions, memberDefaults, requestDefaults } from '../../member/config/options.js';
 import type { RepairDirectory } from '../../member/damage/directory.js';
@@ -69,7 +69,7 @@ export class SimHost implements PeerProcess {
   readonly storage: Storage;
   /** What the log held when the process started. */
   readonly recovered: RecoveredLog;
-  /** Whether a view of the values has been open since the last call. */
+  /** Returns whether a view of the values has been open since this function was last called. */
   readonly hasHadView: () => boolean;
   /** The last two snapshots that this process has saved, and the last index up to which it has released its log. */
   readonly logPositions = { previous: 0, snapshot: 0, released: 0 };
@@ -99,7 +99,7 @@ export class SimHost implements PeerProcess {
     this.#directory = directory;
     this.#startedMs = world.nowMs;
     const logged = storage.takeRecovered();
-    const recovered = directory?.opened(storage.identity, logged) ?? logged;
+    const recovered = directory?.onLogOpened(storage.identity, logged) ?? logged;
     this.recovered = { ...recovered, entries: [...recovered.entries] };
     observer.recovered(recovered, directory?.abstains);
     counts.starts++;
@@ -114,10 +114,10 @@ export class SimHost implements PeerProcess {
       }),
     );
     const { sliceCost } = memberOptions(world);
-    // The thread draws from a generator of its own, so that its times change no other draw of a run.
+    // Give the thread its own PRNG, so that its timings do not shift the run's other random numbers.
     const random = new Random(world.random.seed + counts.starts);
     this.thread = new SimThread(random, { sliceCost, isSteady: options.slowdown !== undefined });
-    const port = this.#portOf(observer);
+    const port = this.#createWorld(observer);
     this.server = new Server(serverOptions(world), {
       world: port,
       log: silentLogger,
@@ -130,25 +130,25 @@ export class SimHost implements PeerProcess {
       passwords,
       link,
     });
-    this.thread.follow(this.assembled);
+    this.thread.attach(this.assembled);
     this.snapshots = snapshotInboxOf(
       this,
       snapshotStoreOf(storage, () => this.server, directory, io),
     );
     this.invariants = new MemberInvariants(this.server);
-    this.#halfReplaced.watch(this.assembled);
+    this.#halfReplaced.attach(this.assembled);
     if (options.fault === 'votesTooEarly') this.assembled.node.abstains = false;
     if (options.fault === 'conflictIgnored') this.assembled.inbox.historyGuard = undefined;
     if (options.fault === 'abstainerCounted') this.assembled.repair.surveyAll = (done) => done(new Map());
     this.#assembled = this.assembled;
     this.#nextTickMs = world.nowMs + world.random.below(memberDefaults.heartbeatMs);
-    watchStorage(storage, this.server, link, { io });
+    startStorageTasks(storage, this.server, link, { io });
     world.turns.isServing = () => this.ready;
     assembled?.(this);
     this.server.start();
   }
 
-  #portOf(observer: LogObserver): World {
+  #createWorld(observer: LogObserver): World {
     const [world, { io, storage, logPositions }] = [this.#world, this];
     const inBoundary = (done: () => void) => io.guard(() => this.assembled.boundary.run(done));
     const files = storage.logFiles?.(() => {});
@@ -207,7 +207,7 @@ export class SimHost implements PeerProcess {
     return this.#world.placement.own.id;
   }
 
-  /** How far the machine's clock advances while the world's clock advances by 1. */
+  /** The speed of the machine's clock relative to simulated time. */
   get rate(): number {
     return this.#world.clockRate;
   }
@@ -233,7 +233,7 @@ export class SimHost implements PeerProcess {
     return (
       mode.current !== 'restoring' &&
       this.#world.disk.idle &&
-      !hub.rounds.isBehind &&
+      !hub.rounds.hasWork &&
       store.compactor.idle &&
       !member.isApplying
     );
@@ -270,8 +270,8 @@ export class SimHost implements PeerProcess {
     await drainPending(world, this.io);
   }
 
-  async until(holds: () => boolean, what: string): Promise<void> {
-    for (let turns = 0; !holds(); turns++) {
+  async until(condition: () => boolean, what: string): Promise<void> {
+    for (let turns = 0; !condition(); turns++) {
       assert(turns < turnsMax, () => `timed out waiting for: ${what}`);
       await this.turn();
     }
@@ -291,7 +291,7 @@ export class SimHost implements PeerProcess {
     this.server.transferLeadership(done);
   }
 
-  /** Stops as the production host does. The caller keeps the disk going. */
+  /** Stops as the production host does. The caller must keep driving the disk. */
   stop(): Promise<void> {
     this.server.stop();
     return closeStorage(this.storage, this.server);
@@ -304,7 +304,7 @@ export class SimHost implements PeerProcess {
   /** Called when one heartbeat interval has passed by the machine's clock. */
   tick(): void {
     this.server.tick();
-    this.invariants.ticked();
+    this.invariants.onTick();
   }
 
   takesOneRequest(path: string): boolean {
@@ -317,8 +317,8 @@ export class SimHost implements PeerProcess {
   }
 
   exportFiles(): ExportedFiles | undefined {
-    // Without a repair, production only fails the transfer.
-    const failed = this.io.guard((cause: unknown) => this.#directory && this.assembled.boundary.caught(cause));
+    // With repairs disabled, a read error only fails the transfer, as in production.
+    const failed = this.io.guard((cause: unknown) => this.#directory && this.assembled.boundary.handleError(cause));
     return this.storage.exportFiles?.(failed);
   }
 
@@ -331,7 +331,7 @@ export class SimHost implements PeerProcess {
   }
 
   removedByPeer(peer: MemberId): void {
-    this.assembled.permanentStop.removedByPeer(peer);
+    this.assembled.permanentStop.onRemovalReported(peer);
   }
 
   unreachable(id: MemberId): void {
@@ -343,7 +343,7 @@ export class SimHost implements PeerProcess {
     this.turns++;
     this.thread.turnEnded();
     this.server.endTurn();
-    // Before the first commit no applied index is recorded, and the member would fail before its data can be compared.
+    // Plant this only after the first commit, or the member fails for lack of an applied index before any check.
     const commitsPart = this.#world.options.fault === 'partCommitted' && this.#world.paths.catalogSyncs > 0;
     if (commitsPart && this.assembled.store.isChanging) this.values.commit(() => {});
     const restMs = this.server.work(this.#endSlice);
@@ -373,7 +373,7 @@ export async function drive<T>(world: SimWorld, io: SimIo, work: Promise<T>): Pr
     await drainPending(world, io);
     if (isSettled) return work;
     assert(turns < turnsMax, () => 'timed out waiting for: the storage');
-    // Short timers run as calls of the disk, so work that waits for the clock can keep it busy.
+    // Advance the clock every 100 turns, because short timers use the disk queue and can keep it busy forever.
     if (world.disk.turn() && turns % 100 !== 99) continue;
     world.nowMs += 10;
     io.runTimers();

@@ -16,7 +16,7 @@ import { sectorBytes } from '../../wire/wal/format.js';
  */
 export type CrashMode = 'drop' | 'keep' | 'tear';
 
-/** A write in progress shares its bytes with the caller, and is not visible yet. */
+/** An unsynced write. While in progress, it shares its buffer with the caller and is invisible to reads. */
 type FileWrite = { readonly kind: 'write'; readonly offset: number; bytes: Bytes; isInProgress: boolean };
 type FileChange = FileWrite | { readonly kind: 'truncate'; readonly sizeBytes: number };
 
@@ -95,7 +95,7 @@ export class SimInode {
     this.now.apply(write);
     if (!isWriteThrough) return void Object.assign(write, { bytes: new Uint8Array(write.bytes), isInProgress: false });
     this.forget([write]);
-    // Such a write also makes the blocks that it needs durable, and with them all earlier changes of the length.
+    // A write-through that allocates blocks also syncs the file's size, and with it all earlier truncations.
     const truncations = this.#changes.filter((change) => change.kind === 'truncate');
     if (end > this.durable.length || truncations.some(({ sizeBytes }) => sizeBytes < end)) this.sync(truncations);
     this.durable.apply(write);
@@ -127,11 +127,11 @@ export class SimInode {
 
   /** Makes a random part of the pending changes durable. */
   crash(random: Random, mode: CrashMode): void {
-    this.#settle(random, mode);
+    this.#resolvePending(random, mode);
     this.now = this.durable.copy();
   }
 
-  #settle(random: Random, mode: CrashMode): void {
+  #resolvePending(random: Random, mode: CrashMode): void {
     // Some crashes keep all or nothing, because mixed outcomes alone would hardly ever keep a long write complete.
     const outcome = mode === 'drop' ? 0 : mode === 'keep' ? 1 : random.below(4);
     for (const change of this.#changes) {
@@ -156,8 +156,8 @@ export class SimInode {
   afterCrash(random: Random, mode: CrashMode): SimInode {
     const copy = Object.assign(new SimInode(), { durable: this.durable.copy(), allocatedBytes: this.allocatedBytes });
     copy.#changes = this.#changes;
-    copy.#settle(random, mode);
-    // The copy never crashes, so one content is enough.
+    copy.#resolvePending(random, mode);
+    // The copy never crashes, so it needs no separate durable content.
     copy.now = copy.durable;
     copy.durable = new Content();
     return copy;
@@ -186,14 +186,14 @@ export class SimDirectory {
 
   crash(random: Random, mode: CrashMode): void {
     const { changes } = this;
-    const someOf = () =>
+    const randomSubset = () =>
       random.oneIn(2) ? changes.slice(0, random.below(changes.length + 1)) : changes.filter(() => random.oneIn(2));
-    this.sync(mode === 'drop' ? [] : mode === 'keep' ? changes : someOf());
+    this.sync(mode === 'drop' ? [] : mode === 'keep' ? changes : randomSubset());
     this.now = new Map(this.durable);
     this.changes = [];
   }
 
-  /** Returns what a crash would leave of the directory now. `copies` keeps the names of one node together. */
+  /** Returns what a crash would leave of the directory now. `copies` preserves hard links. */
   afterCrash(random: Random, mode: CrashMode, copies = new Map<Node, Node>()): SimDirectory {
     const copy = Object.assign(new SimDirectory(), { durable: new Map(this.durable), changes: this.changes });
     copy.crash(random, mode);
@@ -271,7 +271,7 @@ export class FileTree {
     if (parent === target) return parent.change({ kind: 'rename', from: name, to: newName, node });
     // A crash may keep either half of a move between directories.
     target.change({ kind: 'set', name: newName, node });
-    // But a moved directory keeps a name. No program could ensure that, because directories have no hard links.
+    // But never lose a moved directory: without hard links, no program could guard against that.
     if (!(node instanceof SimInode)) target.durable.set(newName, node);
     parent.change({ kind: 'remove', name });
   }
@@ -281,14 +281,14 @@ export class FileTree {
     return [this.directory(path.slice(0, cut)), path.slice(cut + 1)];
   }
 
-  /** The nodes that have a name now. With `mayReturn`, also those that a crash could give one. */
-  nodes(mayReturn: boolean): Set<Node> {
+  /** Returns all reachable nodes. `includeUnlinked` adds those that a crash could make reachable again. */
+  nodes(includeUnlinked: boolean): Set<Node> {
     const nodes = new Set<Node>([this.root]);
     // The set grows while it is iterated.
     for (const node of nodes) {
       if (!(node instanceof SimDirectory)) continue;
       for (const child of node.now.values()) nodes.add(child);
-      if (!mayReturn) continue;
+      if (!includeUnlinked) continue;
       for (const child of node.durable.values()) nodes.add(child);
       for (const change of node.changes) if (change.kind !== 'remove') nodes.add(change.node);
     }

@@ -1,9 +1,9 @@
 /**
- * The storage engine's `Io` for one simulated process: files on a `SimDisk`, the machine's clock, and a worker that
- * takes its turns with the disk.
+ * The storage engine's `Io` for one simulated process: files on a `SimDisk`, the machine's clock, and a worker whose
+ * steps are queued with the disk calls.
  *
- * The engine catches exceptions, so the end of a process is not thrown into it. From then on its calls change nothing
- * and never complete, and the driver learns of the end from `throwIfEnded`.
+ * A process's death is not thrown, because the engine would catch it. Instead, later calls have no effect and never
+ * complete, and the driver detects the death with `throwIfEnded`.
  */
 import type { Bytes } from '../../base/bytes.js';
 import type { Random } from '../../base/random.js';
@@ -32,7 +32,7 @@ export interface SimIoDeps {
   /** Called for the codec's work on the main thread. `resumed` is called when that work continues after yielding. */
   onCodecWork?(work: CodecWork, bytes: number): void;
   resumed?(): void;
-  /** Whether a call gets an I/O error, whatever the disk says. */
+  /** Returns true to fail a call with EIO, in addition to the disk's own failures. */
   fails?(call: DiskCall): boolean;
   /** Called when there may be something new for the driver to do. */
   wake(): void;
@@ -48,16 +48,16 @@ export class SimIo implements Io {
   failures = 0;
   /** When a call has last failed, or has found the disk short of space. */
   failedAtMs = Number.NEGATIVE_INFINITY;
-  /** The time that blocking calls have taken. It steers the WAL's writes and the read-ahead of values. */
+  /** The time that blocking calls have taken. The engine adapts its WAL writes and read-ahead to it. */
   blockedMs = 0;
   readonly #deps: SimIoDeps;
   readonly #disk: SimDisk;
   readonly #epoch: number;
   readonly #timers = new Set<{ readonly atMs: number; readonly call: () => void }>();
   #nextTimerMs = Number.POSITIVE_INFINITY;
-  /** The calls of the worker do not block the main thread. */
+  /** True while the worker runs, whose calls do not count as blocking the main thread. */
   #isInWorker = false;
-  #ending: { readonly cause: unknown } | undefined;
+  #termination: { readonly cause: unknown } | undefined;
 
   constructor(deps: SimIoDeps) {
     this.#deps = deps;
@@ -66,17 +66,17 @@ export class SimIo implements Io {
   }
 
   get hasEnded(): boolean {
-    return this.#ending !== undefined || this.#disk.isOff || this.#disk.epoch !== this.#epoch;
+    return this.#termination !== undefined || this.#disk.isOff || this.#disk.epoch !== this.#epoch;
   }
 
   throwIfEnded(): void {
-    if (this.#ending !== undefined) throw this.#ending.cause;
+    if (this.#termination !== undefined) throw this.#termination.cause;
     if (this.#disk.isOff) throw new SimCrash('the power is off');
   }
 
   /** Ends the process with an exception that nothing in it may catch. */
   readonly end = (cause: unknown): void => {
-    if (!this.hasEnded) this.#ending = { cause };
+    if (!this.hasEnded) this.#termination = { cause };
     this.#deps.wake();
   };
 
@@ -89,7 +89,7 @@ export class SimIo implements Io {
     }
   };
 
-  /** Wraps a callback that leads out of the engine, so that the driver sees its effects and its exceptions. */
+  /** Wraps a callback for the engine: it wakes the driver afterwards, and an exception ends the process. */
   guard<Args extends unknown[]>(call: (...args: Args) => void): (...args: Args) => void {
     return (...args) => {
       if (this.hasEnded) return;
@@ -262,7 +262,7 @@ export class SimIo implements Io {
     this.#runBlocking({ kind: 'syncDirectory', path }, () => this.#disk.tree.directory(path).sync());
   }
 
-  /** Names that change while the sync is in progress are not covered by it. */
+  /** Syncs only the directory changes that were made before this call. */
   async syncFolder(path: string): Promise<void> {
     if (this.hasEnded) return new Promise(() => {});
     const directory = this.#disk.tree.directory(path);
@@ -359,7 +359,7 @@ class SimOpenFile implements OpenFile {
     private readonly writesThrough: boolean,
   ) {}
 
-  /** A closed descriptor may already belong to another file. */
+  /** Reports use after close, because a real descriptor could already belong to another file. */
   #checkOpen(): void {
     if (!this.#isOpen) this.io.end(new Violation(`${this.path} is used after it was closed`));
   }
@@ -395,7 +395,7 @@ class SimOpenFile implements OpenFile {
     if (this.io.hasEnded) return;
     this.io.allocate(this.inode, offset + bytes.length, this.path);
     if (this.writesThrough) this.io.blockedMs += this.io.random(4);
-    // A process that ends in this call goes on for a moment, and may reuse its buffer.
+    // Copy the buffer, because a process that crashes in this call still runs briefly and may reuse it.
     const write = this.inode.beginWrite(new Uint8Array(bytes), offset);
     try {
       if (this.io.startBlocking(this.#call('write', bytes.length))) this.inode.finishWrite(write, this.writesThrough);

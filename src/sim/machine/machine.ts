@@ -15,7 +15,7 @@ import type { MemberId } from '../../base/ids.js';
 import type { Random } from '../../base/random.js';
 import { Unservable } from '../../base/storage/unservable.js';
 import { DamagedFile } from '../../disk/damage.js';
-import { damageIn } from '../../disk/data-dir/repair-directory.js';
+import { damageFromError } from '../../disk/data-dir/repair-directory.js';
 import { codeOf } from '../../disk/platform.js';
 import type { Storage } from '../../disk/storage.js';
 import { memberDefaults } from '../../member/config/options.js';
@@ -50,7 +50,7 @@ export interface MachineDeps {
   /** Called when something has happened in the process, so that its output can be read. */
   readonly onStep: (host: SimHost) => void;
   readonly onStart: (host: SimHost) => void;
-  /** With it, members run as with `--rejoin-after-removal`. */
+  /** Called when a member quarantines its data. Setting it enables `--rejoin-after-removal`. */
   readonly quarantined?: (id: MemberId) => void;
   /** Called when a process has ended. `host` is undefined if the process failed to start. */
   readonly onEnd: (machine: Machine, host: SimHost | undefined, reason: ExitReason) => void;
@@ -58,10 +58,10 @@ export interface MachineDeps {
 
 interface DeferredAction {
   readonly fn: () => void;
-  readonly isClient: boolean;
+  readonly isFromClient: boolean;
 }
 
-/** `halted` ends only a server. The process goes on. */
+/** Why a process ended. With `halted`, only its server stopped, and the process keeps running. */
 export type ExitReason = 'power failed' | 'killed' | 'disk failed' | 'stopped' | 'removed' | 'halted';
 
 export class Machine implements NetworkHost {
@@ -70,7 +70,7 @@ export class Machine implements NetworkHost {
   asleep = false;
   /** The member was removed or its disk is lost, so the machine never starts again. */
   retired = false;
-  /** The speed of the disk in milliseconds per call. */
+  /** The disk's latency per call. */
   diskMs = 0.3;
   diskStallsToMs = 0;
   /** The time that a turn takes beyond the usual millisecond. */
@@ -86,8 +86,8 @@ export class Machine implements NetworkHost {
   #supervisor: Supervisor | undefined;
   /** Set while the process runs no server. */
   #halted: HaltedProcess | undefined;
-  /** What the lifecycle has requested, to be done once the member's current call has returned. */
-  #pending: (() => void) | undefined;
+  /** An action requested by the lifecycle, deferred until the member's current call has returned. */
+  #pendingAction: (() => void) | undefined;
   #epochs = 0;
   #ticks = 0;
   #queued: DeferredAction[] = [];
@@ -163,7 +163,7 @@ export class Machine implements NetworkHost {
     try {
       const io = world.newIo(() => this.#scheduleCheck());
       this.#io = io;
-      const machine = this.#supervised(io);
+      const machine = this.#supervisedMachine(io);
       const files = stoppedFilesOf(io);
       const directory = world.options.repairs ? repairDirectoryOf(world, watchedLog, () => machine.nowMs()) : undefined;
       const deps = { machine, storage: directory && { directory, files }, log: watchedLog, electionMs };
@@ -177,7 +177,7 @@ export class Machine implements NetworkHost {
       this.#halted = new HaltedProcess(world, io, this.#supervisor);
       this.#supervisor.start();
     } catch (error) {
-      this.#failed(error);
+      this.#onFailure(error);
       return;
     }
     this.#tickAfter(random.below(heartbeatMs), heartbeatMs / world.clockRate, this.#supervisor);
@@ -192,7 +192,7 @@ export class Machine implements NetworkHost {
     this.#wakeAtMs = Number.POSITIVE_INFINITY;
   }
 
-  #supervised(io: SimIo): SupervisedMachine {
+  #supervisedMachine(io: SimIo): SupervisedMachine {
     const host = () => this.host;
     return {
       get member() {
@@ -201,7 +201,7 @@ export class Machine implements NetworkHost {
       nowMs: () => this.#deps.schedule.nowMs * this.world.clockRate,
       damageOf: (cause) => {
         const directory = this.#supervisor?.directory;
-        return directory && damageIn(cause, directory);
+        return directory && damageFromError(cause, directory);
       },
       open: (done) => this.#open(io, done),
       serveClients() {},
@@ -212,17 +212,17 @@ export class Machine implements NetworkHost {
         return Object.assign(peers, { send });
       },
       close: (done) => {
-        this.#pending = () => this.#close(io, done);
+        this.#pendingAction = () => this.#close(io, done);
       },
-      // Joining under a new ID needs a client, so the machine is retired here.
+      // Retire the machine, because rejoining under a new ID needs a client.
       quarantine: () => {
         assert(this.host === undefined, () => 'the files of a running server are set aside');
         this.#deps.quarantined?.(this.id);
-        this.#pending = () => this.#exit({ kind: 'removed' });
+        this.#pendingAction = () => this.#exit({ kind: 'removed' });
       },
       promote() {},
-      end: (ending) => {
-        this.#pending = () => this.#exit(ending);
+      end: (reason) => {
+        this.#pendingAction = () => this.#exit(reason);
       },
     };
   }
@@ -275,24 +275,24 @@ export class Machine implements NetworkHost {
     this.#run(() => {});
   }
 
-  #exit(ending: StopReason): void {
-    if (ending.kind === 'failed') {
+  #exit(reason: StopReason): void {
+    if (reason.kind === 'failed') {
       // Without its log and its identity file, a member cannot repair itself, and refuses to start.
       const isUnrepairable = this.world.hasLostLog && this.#supervisor?.directory?.knowsPeers === false;
-      return isUnrepairable && ending.cause instanceof Unservable ? this.destroy() : this.#failed(ending.cause);
+      return isUnrepairable && reason.cause instanceof Unservable ? this.destroy() : this.#onFailure(reason.cause);
     }
-    if (ending.kind === 'diskFull') return this.#failed(new SimExit('the disk is full'));
-    if (ending.kind === 'removed') return this.#end('removed', () => this.world.kill());
-    assert(ending.kind !== 'diverged' || this.world.mayDiverge, () => 'a member finds a conflict where there is none');
+    if (reason.kind === 'diskFull') return this.#onFailure(new SimExit('the disk is full'));
+    if (reason.kind === 'removed') return this.#end('removed', () => this.world.kill());
+    assert(reason.kind !== 'diverged' || this.world.mayDiverge, () => 'a member finds a conflict where there is none');
     // The operator has to replace a member that does not know its peers.
     if (this.world.isDamaged) this.destroy();
     else this.kill();
   }
 
-  /** Returns false if there was nothing to do. */
+  /** Runs the deferred lifecycle action. Returns false if there is none. */
   #runPending(): boolean {
-    const pending = this.#pending;
-    this.#pending = undefined;
+    const pending = this.#pendingAction;
+    this.#pendingAction = undefined;
     pending?.();
     return pending !== undefined;
   }
@@ -313,9 +313,9 @@ export class Machine implements NetworkHost {
     });
   }
 
-  /** Runs work of the storage, which goes on without a server too. */
+  /** Runs storage work, even if no server is running. Queues it while the process sleeps. */
   #inBackground(fn: () => void): void {
-    if (this.asleep) this.#queued.push({ fn: () => this.#run(fn), isClient: false });
+    if (this.asleep) this.#queued.push({ fn: () => this.#run(fn), isFromClient: false });
     else this.#run(fn);
   }
 
@@ -323,11 +323,8 @@ export class Machine implements NetworkHost {
     return this.host?.assembled.members.isRemoved(id) === true;
   }
 
-  /**
-   * Runs something in the process, or queues it while the process sleeps. `isClient`: it comes from a client, not a
-   * peer.
-   */
-  enter(fn: (host: SimHost) => void, isClient = false): void {
+  /** Runs `fn` in the process, or queues it while the process sleeps. */
+  enter(fn: (host: SimHost) => void, isFromClient = false): void {
     const { host } = this;
     if (host === undefined || this.#isClosing) return;
     if (!this.asleep) {
@@ -335,7 +332,7 @@ export class Machine implements NetworkHost {
       return;
     }
     if (this.#queued.length >= queuedMax) return;
-    this.#queued.push({ fn: () => this.#run(() => fn(host)), isClient });
+    this.#queued.push({ fn: () => this.#run(() => fn(host)), isFromClient });
   }
 
   sleep(): void {
@@ -350,21 +347,21 @@ export class Machine implements NetworkHost {
     this.#queued = [];
     const { epoch } = this;
     const { random } = this.#deps;
-    const ticks = () => {
+    const runDueTick = () => {
       if (this.#tickDue && this.epoch === epoch) this.#tick();
       this.#tickDue = false;
     };
-    if (random.oneIn(2)) ticks();
-    const doAll = (some: readonly DeferredAction[]) => {
+    if (random.oneIn(2)) runDueTick();
+    const runAll = (some: readonly DeferredAction[]) => {
       for (const { fn } of some) if (this.epoch === epoch) fn();
     };
     // Each connection keeps its own order, but the order between connections is random.
-    const fromClients = queued.filter(({ isClient }) => isClient);
-    const fromMembers = queued.filter(({ isClient }) => !isClient);
-    if (random.oneIn(2)) doAll(fromClients.splice(0));
-    doAll(fromMembers);
-    doAll(fromClients);
-    ticks();
+    const fromClients = queued.filter(({ isFromClient }) => isFromClient);
+    const fromMembers = queued.filter(({ isFromClient }) => !isFromClient);
+    if (random.oneIn(2)) runAll(fromClients.splice(0));
+    runAll(fromMembers);
+    runAll(fromClients);
+    runDueTick();
     if (this.epoch === epoch) this.enter(() => {});
   }
 
@@ -390,7 +387,7 @@ export class Machine implements NetworkHost {
     });
   }
 
-  /** A transfer of leadership that fails delays a stop by seconds. */
+  /** Whether a graceful stop is in progress. It can take seconds if the leadership transfer fails. */
   get isStopping(): boolean {
     return this.epoch === this.#stoppingEpoch;
   }
@@ -399,7 +396,7 @@ export class Machine implements NetworkHost {
     this.#isClosing = true;
     host.snapshots.stop();
     const onClosed = host.io.guard(() => {
-      this.#pending = () => this.#end('stopped', () => this.world.kill());
+      this.#pendingAction = () => this.#end('stopped', () => this.world.kill());
     });
     host.stop().then(onClosed, host.io.end);
   }
@@ -414,7 +411,7 @@ export class Machine implements NetworkHost {
     if (this.epoch === 0) return;
     this.epoch = 0;
     this.host = undefined;
-    this.#io = this.#supervisor = this.#halted = this.#pending = undefined;
+    this.#io = this.#supervisor = this.#halted = this.#pendingAction = undefined;
     this.asleep = false;
     then();
     this.#deps.network.disconnect(this.id);
@@ -438,7 +435,7 @@ export class Machine implements NetworkHost {
     } catch (error) {
       this.#isRunning = wasRunning;
       if (this.host !== undefined && !(error instanceof Violation)) this.#deps.onStep(this.host);
-      if (this.epoch === epoch) this.#failed(error);
+      if (this.epoch === epoch) this.#onFailure(error);
       return;
     }
     this.#isRunning = wasRunning;
@@ -455,14 +452,14 @@ export class Machine implements NetworkHost {
     this.#scheduleWork(needsTurn);
   }
 
-  #failed(error: unknown): void {
+  #onFailure(error: unknown): void {
     const { world } = this;
     if (error instanceof SimCrash) return this.powerFails(this.#deps.random.pick(['drop', 'keep', 'tear', 'tear']));
     const isDiskError = error instanceof SimExit || error instanceof DamagedFile || codeOf(error) !== 'UNKNOWN';
     if (!isDiskError) throw error;
-    const hasReason =
+    const isExpected =
       world.isDamaged || (this.#io?.failures ?? 0) > 0 || (error instanceof DiskFailure && error.code !== 'ENOENT');
-    if (!hasReason)
+    if (!isExpected)
       throw new Violation(`a process ended itself although its disk works: ${error}; ${world.lastError}`, {
         cause: error,
       });

@@ -1,8 +1,8 @@
-/** Passwords that take time, one after the other, as bcrypt does on its thread. The hashes stay readable. */
+/** Simulates bcrypt's latency: password operations run one at a time. The hashes are plain text. */
 import type { PasswordCall, Passwords } from '../../auth/passwords.js';
 import { plainPasswords } from '../../server/fixtures/plain-passwords.js';
 
-/** `later` runs its argument in the process, once a password has had its time. */
+/** `later` must run its argument in the process, after the duration of one password operation. */
 export function queuedPasswords(later: (fn: () => void) => void): Passwords {
   const queue: (() => void)[] = [];
   const finishFirst = () => {

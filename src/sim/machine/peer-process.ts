@@ -9,7 +9,7 @@ import type { SnapshotInbox } from '../../net/peers/snapshot-inbox.js';
 import type { Message } from '../../wire/raftpb/types.js';
 
 export interface PeerProcess {
-  /** The machine's own clock, and how far it advances while the world's clock advances by 1. */
+  /** The machine's own clock, and its speed relative to simulated time. */
   readonly clockMs: number;
   readonly rate: number;
   tick(): void;

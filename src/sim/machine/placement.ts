@@ -9,9 +9,9 @@ import type { PeerProcess } from './peer-process.js';
 export interface Placement {
   readonly own: ClusterMember;
   readonly clusterId: ClusterId;
-  /** Empty if the cluster already exists and the member joins it. */
+  /** The initial cluster, or empty if the member joins an existing one. */
   readonly founders: readonly ClusterMember[];
-  /** The members that it contacts until the log says who the members are. */
+  /** The seed members to contact until the log provides the membership. */
   readonly known: readonly ClusterMember[];
   readonly network: SimPort;
 }

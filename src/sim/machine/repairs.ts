@@ -9,7 +9,7 @@ import { haltedSnapshotStore } from '../../host/repair/repair-receiver.js';
 import { stoppedPeerPort } from '../../http/repair.js';
 import { RepairDirectory } from '../../member/damage/directory.js';
 import type { PeerRequest, PeerResponse } from '../../member/ports/peers.js';
-import type { StoppedFiles } from '../../member/repair/examination.js';
+import type { OfflineFiles } from '../../member/repair/examination.js';
 import type { Supervisor } from '../../member/supervisor.js';
 import type { SnapshotInbox } from '../../net/peers/snapshot-inbox.js';
 import type { Message } from '../../wire/raftpb/types.js';
@@ -45,7 +45,7 @@ export function repairDirectoryOf(world: SimWorld, log: Logger, nowMs: () => num
   return directory;
 }
 
-export function stoppedFilesOf(io: SimIo): StoppedFiles {
+export function stoppedFilesOf(io: SimIo): OfflineFiles {
   const files = stoppedFiles(io, { memberFolder, logFolder }, io.end);
   return { ...files, examineValues: (reported, done) => files.examineValues(reported, io.guard(done)) };
 }
@@ -59,7 +59,7 @@ export function readOnlyDisk(disk: SimDisk): Disk {
   return { list: (path) => disk.list(path), read: (path) => disk.read(path), open: () => file, ...changes, ...later };
 }
 
-/** A process between two servers, as its peers see it. */
+/** A process whose server is halted, as its peers see it. */
 export class HaltedProcess implements PeerProcess {
   readonly snapshots: SnapshotInbox | undefined;
 

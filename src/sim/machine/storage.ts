@@ -56,8 +56,8 @@ function storageLog(world: SimWorld): Logger {
 }
 
 /**
- * Buckets that differ between members. The first two record a member's own progress, and each member decides when to
- * write the third, whose content `V2Users` checks.
+ * Buckets that differ between members. `meta` and `local` record a member's own progress. `v2` is flushed at different
+ * times on each member, so `V2Users` checks its content instead.
  */
 const localBuckets: ReadonlySet<string> = new Set([buckets.meta, buckets.local, buckets.v2]);
 

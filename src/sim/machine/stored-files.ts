@@ -30,7 +30,7 @@ export interface StoredState {
   readonly blocks: readonly StoredBlock[];
 }
 
-/** A `flipped` block still has its checksum, and a `lost` one has not. */
+/** `flipped` changes one bit and keeps the stored checksum. `lost` zeroes the entire block. */
 export type BlockDamage = 'flipped' | 'lost';
 
 export class StoredFiles {
@@ -71,9 +71,9 @@ export class StoredFiles {
     return { applied, blocks };
   }
 
-  /** The blocks that were damaged, as they were before. Those that were repaired or deleted since are left out. */
+  /** The blocks that are still damaged, with the rows that they held before the damage. */
   get damagedBlocks(): readonly (StoredBlock & { readonly damage: BlockDamage })[] {
-    // A lost block is all zeroes, and a new file of the same name may have those as padding.
+    // For a zeroed block, also compare the inode, because a new file of that name may have zero padding there.
     this.#damaged = this.#damaged.filter(
       (block) =>
         equalBytes(this.#bytesOf(block), block.bytes) &&
@@ -93,7 +93,7 @@ export class StoredFiles {
     this.#damaged.push({ ...block, damage, bytes: this.#bytesOf(block), file: this.disk.tree.find(path) });
   }
 
-  /** Flips a bit in the synced part of the catalog, while no process runs. Returns false if it is not intact. */
+  /** Flips a bit in the synced part of the catalog, while no process runs. Returns false if already damaged. */
   damageCatalog(random: Random): boolean {
     const path = manifestIn(valuesFolder);
     const state = this.read();
@@ -104,7 +104,7 @@ export class StoredFiles {
     return true;
   }
 
-  /** Replaces a text in an uncompressed block by one of the same length, so that no checksum shows it. */
+  /** Replaces a string in an uncompressed block with one of the same length, and fixes up the checksum. */
   tamper(block: StoredBlock, from: string, to: string): void {
     const old = this.#bytesOf(block);
     const { bytes, view } = byteView(old.slice());

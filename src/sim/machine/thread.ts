@@ -1,9 +1,9 @@
 /**
- * The thread of a simulated process: the clock behind `World.busyMs`. Turns, slices, changes, ranges and events take
- * seeded times, so the scheduler's weights and timed yields are at work in every run.
+ * The thread of a simulated process: the clock behind `World.busyMs`. Turns, slices, changes, ranges and events have
+ * seeded durations, so every run exercises the scheduler's weights and timed yields.
  *
- * A full slice takes about 2 ms here too, however small the run has made it. Simulated time does not advance meanwhile.
- * On a slow machine, the next turn is delayed instead.
+ * As in production, a full slice takes about 2 ms, whatever slice size the run uses. Simulated time does not advance
+ * meanwhile. On a slow machine, the next turn is delayed instead.
  */
 import type { Random } from '../../base/random.js';
 import { cost } from '../../base/tasks/work.js';
@@ -38,7 +38,7 @@ export class SimThread {
     this.#eventMs = random.pick(isSteady ? [0.001, 0.01] : [0.001, 0.1, 1, 3]);
   }
 
-  follow(member: Pick<AssembledMember, 'counters' | 'hub'>): void {
+  attach(member: Pick<AssembledMember, 'counters' | 'hub'>): void {
     this.#member = member;
   }
 
@@ -49,13 +49,13 @@ export class SimThread {
     return this.#spentMs + (puts + deletes) * this.#changeMs + ranges * this.#rangeMs + eventsSent * this.#eventMs;
   };
 
-  /** Reading the sockets takes a little time. Now and then, the garbage collector or the kernel pauses the thread. */
+  /** Charges a little time for reading the sockets, and occasionally a GC or kernel pause. */
   turnEnded(): void {
     const isPaused = !this.#isSteady && this.#random.oneIn(200);
     this.#spentMs += this.#random.below(isPaused ? 200_000 : 300) / 1000;
   }
 
-  /** Returns true if a turn ends too. In production, that happens after each slice that has output. */
+  /** Charges a slice's time. Returns true to end the turn too, as production does after a slice with output. */
   sliceEnded(): boolean {
     this.#spentMs += (sliceMs * (250 + this.#random.below(1000))) / 1000;
     return this.#random.oneIn(2);

@@ -10,7 +10,7 @@ import { Random } from '../../base/random.js';
 import type { ConfState, Entry, HardState, Snapshot } from '../../wire/raftpb/types.js';
 import type { WalBatch } from '../../wire/wal/batch.js';
 import { DiskFailure } from '../../wire/wal/disk.js';
-import { createWal, type OpenWal, openWal, walExists } from '../../wire/wal/open.js';
+import { createWal, type OpenedWal, openWal, walExists } from '../../wire/wal/open.js';
 import { metadataBytes } from '../../wire/wal/records.js';
 import { WalWriter } from '../../wire/wal/writer.js';
 import { SimCrash, SimDisk } from './disk.js';
@@ -96,7 +96,7 @@ class Oracle {
   }
 
   /** Returns how many records the recovered log contains, which must include all durable ones. */
-  match(wal: OpenWal): number {
+  match(wal: OpenedWal): number {
     const { hardState, entries } = wal;
     const { lastIndex } = wal.tail;
     const lastSnapshot = wal.snapshots.at(-1)?.index ?? 0;
@@ -186,7 +186,7 @@ class Workload {
   }
 }
 
-function open(disk: SimDisk): OpenWal {
+function open(disk: SimDisk): OpenedWal {
   const options = { disk, directory, checksum: crc32c, segmentBytes };
   if (!walExists(disk, directory)) return createWal(options, metadata);
   const opening = openWal(options);

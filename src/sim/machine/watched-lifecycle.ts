@@ -1,6 +1,6 @@
 /**
- * The decisions of a simulated member's lifecycle, checked against what has really happened to its disk. Mistakes are
- * planted here too. The numbers are those of the rules in `docs/internals/decisions/repair.md`.
+ * Checks a simulated member's lifecycle decisions against the real state of its disk, and plants bugs in them. Rule
+ * numbers refer to `docs/internals/decisions/repair.md`.
  */
 import { type Fields, type Logger, silentLogger } from '../../base/logger.js';
 import { transition } from '../../member/lifecycle/lifecycle.js';
@@ -18,17 +18,17 @@ export function watchedDecisions(world: SimWorld): NonNullable<SupervisorDeps['d
   let haltedAtMs = world.nowMs;
   return {
     planRepair: (situation) => plantedPlan(fault, situation) ?? planRepair(situation),
-    transition(now, event, facts) {
-      if (now.state === 'starting' || now.state === 'serving') haltedAtMs = world.nowMs;
-      const skipsProof = fault === 'damageNotProven' && now.state === 'halted' && event.kind === 'examined';
+    transition(current, event, facts) {
+      if (current.state === 'starting' || current.state === 'serving') haltedAtMs = world.nowMs;
+      const skipsProof = fault === 'damageNotProven' && current.state === 'halted' && event.kind === 'examined';
       const result = skipsProof
         ? ([
-            { ...now, state: 'rebuilding', retryAtMs: 0 },
-            { do: 'rebuild', damage: now.damage },
+            { ...current, state: 'rebuilding', retryAtMs: 0 },
+            { do: 'rebuild', damage: current.damage },
           ] as const)
-        : transition(now, event, facts);
+        : transition(current, event, facts);
       const [next, ...effects] = result;
-      if (next.state === 'diverged' && now.state !== 'diverged')
+      if (next.state === 'diverged' && current.state !== 'diverged')
         assert(world.mayDiverge, () => `a member finds a conflict where there is none: ${next.conflict.error}`);
       for (const effect of effects) {
         if (effect.do !== 'rebuild' && effect.do !== 'abstain') continue;
@@ -39,13 +39,16 @@ export function watchedDecisions(world: SimWorld): NonNullable<SupervisorDeps['d
         assert(world.isDamaged, () => `rule 1: a member repairs itself without damage: ${error}`);
       }
       if (event.kind === 'rebuilt') world.counts.rebuilds++;
-      if (now.state === 'halted' && next.state === 'starting') world.counts.reloads++;
+      if (current.state === 'halted' && next.state === 'starting') world.counts.reloads++;
       return result;
     },
   };
 }
 
-function plantedPlan(fault: Fault, { survey, logStart, differs }: PlanInputs): RepairPlan | undefined {
+function plantedPlan(
+  fault: Fault,
+  { survey, logStartIndex: logStart, hashDiffers: differs }: PlanInputs,
+): RepairPlan | undefined {
   const peers = [...survey];
   if (fault === 'deletionAdvised') return { kind: 'wait', reason: 'delete its data directory' };
   if (fault === 'majorityGivesUp' && peers.some(([, { state }]) => state.kind === 'repairing'))

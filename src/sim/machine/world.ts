@@ -22,7 +22,7 @@ import { SimIo } from './io.js';
 import { soloPlacement } from './placement.js';
 import { StoredFiles, valuesFolder } from './stored-files.js';
 
-/** Exists and is durable before the member starts for the first time. */
+/** The data directory. It exists durably before the member's first start. */
 export const dataDir = '/data';
 
 const coldReadMs = 0.1;
@@ -40,7 +40,7 @@ export interface WorldOptions {
   readonly compactionBatchLimit: number;
   /** Other settings that differ from production. */
   readonly member?: Partial<MemberOptions>;
-  /** The limit of disk calls completed per turn, exclusive. */
+  /** Exclusive upper bound on the number of disk calls completed per turn. */
   readonly diskPace: number;
   /** Simulated milliseconds that pass per millisecond of a member's busy time. The default is 0. */
   readonly slowdown?: number;
@@ -68,7 +68,7 @@ export interface LogObserver {
   changed?(index: number, digest: number): void;
 }
 
-/** How often things happened. A simulation in which nothing happens proves nothing. */
+/** Event counters, which show that a simulation exercised what it should. */
 export class Counts {
   starts = 0;
   snapshots = 0;
@@ -88,18 +88,18 @@ export class SimWorld {
   readonly turns: TurnMeter;
   readonly paths = noPathCounts();
   nowMs = 0;
-  /** How far the machine's clock advances while the simulated time advances by 1. */
+  /** The speed of the machine's clock relative to simulated time. */
   clockRate = 1;
   /** How far the time of day has jumped. */
   wallOffsetMs = 0;
-  /** From any damage until the member serves again. */
+  /** True from the moment the disk is damaged until the member serves again. */
   isDamaged = false;
   /** Whether that damage has hit the log. */
   hasLostLog = false;
-  /** An incident has given this member, or a peer, other data or another history. */
+  /** Set when an incident gives this member or a peer wrong data, or (`mayDiverge`) a conflicting history. */
   mayBeWrong = false;
   mayDiverge = false;
-  /** Reads of the value store fail until then, and the next `failingReads` do. */
+  /** Value store reads fail until this time. The next `failingReads` reads fail regardless of the time. */
   readsFailUntilMs = 0;
   failingReads = 0;
   /** The last error that the storage has logged. */
@@ -139,17 +139,17 @@ export class SimWorld {
       wake,
       onCall: (call, isBlocking) => {
         countPath(paths, call, isBlocking);
-        if (isBlocking) this.turns.blocked(call, this.nowMs);
+        if (isBlocking) this.turns.onBlockingCall(call, this.nowMs);
       },
       onCodecWork: (work, bytes) => this.turns.add(work, bytes, this.nowMs),
-      resumed: () => this.turns.resumed(),
-      fails: (call) => call.kind === 'read' && call.path.startsWith(`${valuesFolder}/`) && this.#failsRead(),
+      resumed: () => this.turns.onResume(),
+      fails: (call) => call.kind === 'read' && call.path.startsWith(`${valuesFolder}/`) && this.#consumeReadFailure(),
     });
     chargePromises(io.meter);
     return io;
   }
 
-  #failsRead(): boolean {
+  #consumeReadFailure(): boolean {
     if (this.failingReads === 0) return this.nowMs < this.readsFailUntilMs;
     this.failingReads--;
     return true;
@@ -164,19 +164,19 @@ export class SimWorld {
     };
   }
 
-  /** Simulates a power failure, or completes one that a call has reported. */
+  /** Simulates a power failure, or completes one that a disk call has thrown as `SimCrash`. */
   crash(mode: CrashMode): void {
     this.disk.crash(mode);
-    this.#restart();
+    this.#addRestartDelay();
   }
 
   /** Kills only the process. Everything that it has written is there, durable or not. */
   kill(): void {
     this.disk.kill();
-    this.#restart();
+    this.#addRestartDelay();
   }
 
-  #restart(): void {
+  #addRestartDelay(): void {
     this.nowMs += 1 + this.random.below(3000);
   }
 }

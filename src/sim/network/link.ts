@@ -1,4 +1,4 @@
-/** The two ways to send a message over a link: in a stream, or as a separate post. */
+/** The two ways to send a message over a link: in a stream, or as a separate HTTP POST (rafthttp's pipeline). */
 import { check } from '../../base/check.js';
 import type { StreamDecoder, StreamEncoder } from '../../wire/peer/message-stream.js';
 import { Writer } from '../../wire/proto/writer.js';
@@ -177,13 +177,13 @@ export class Post {
     if (isDuplicated && message.type !== messageType.prop) this.#transmit(bytes.slice(), false);
   }
 
-  #transmit(bytes: Uint8Array, first: boolean): void {
+  #transmit(bytes: Uint8Array, isOriginal: boolean): void {
     const link = this.#link;
     const { schedule } = link.network;
     const epoch = link.to.epoch;
     schedule.after(2 * link.latencyMs(), () => {
-      if (first) this.#inFlight--;
-      if (link.blocked || link.lost || link.to.epoch !== epoch) return first ? link.failed() : undefined;
+      if (isOriginal) this.#inFlight--;
+      if (link.blocked || link.lost || link.to.epoch !== epoch) return isOriginal ? link.failed() : undefined;
       const message = decodeMessage(bytes, 0, bytes.length);
       check(typeof message !== 'number', 'what was encoded can be decoded');
       link.arrive(message);

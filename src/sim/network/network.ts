@@ -31,7 +31,7 @@ export interface NetworkHost {
   readonly id: MemberId;
   /** Whether its processes run with `--replica`. */
   readonly readReplica?: boolean;
-  /** Changes with every process; 0 while none is running. */
+  /** Identifies the current process. 0 while none is running. */
   readonly epoch: number;
   readonly leaderPriority?: number;
   /** Whether the machine's process knows that a member was removed. */
@@ -160,7 +160,7 @@ class SimPeers implements Peers {
 
   constructor(
     readonly network: SimNetwork,
-    readonly own: NetworkHost,
+    readonly local: NetworkHost,
     readonly host: PeerProcess,
   ) {}
 
@@ -178,7 +178,7 @@ class SimPeers implements Peers {
     this.removed.add(id);
     // If the removed member reconnects, it learns why it was disconnected.
     const other = this.network.hostOf(id);
-    if (other !== undefined) this.network.link(this.own, other).cut();
+    if (other !== undefined) this.network.link(this.local, other).cut();
   }
 
   supports(id: MemberId, feature: PeerFeature): boolean {
@@ -193,22 +193,22 @@ class SimPeers implements Peers {
   activeSinceMs(id: MemberId): number | undefined {
     const other = this.network.hostOf(id);
     if (other === undefined || !this.#known.has(id)) return undefined;
-    const sinceMs = this.network.link(other, this.own).attachedSinceMs;
-    // A real member keeps dialing, also to a follower that sends it nothing.
+    const sinceMs = this.network.link(other, this.local).attachedSinceMs;
+    // Reconnect, because a real member keeps redialing even a follower that sends it nothing.
     if (sinceMs === undefined && other.epoch !== 0) this.#connect(id);
     return sinceMs === undefined ? undefined : this.host.clockMs - (this.network.schedule.nowMs - sinceMs);
   }
 
   request(id: MemberId, request: PeerRequest, done: (response: PeerResponse | undefined) => void): void {
-    const { network, own } = this;
+    const { network, local } = this;
     const other = network.hostOf(id);
-    const { epoch } = own;
+    const { epoch } = local;
     let open = true;
     const respond = (reply: PeerResponse | undefined) => {
       network.requests.delete(fail);
-      if (!open || own.epoch !== epoch) return;
+      if (!open || local.epoch !== epoch) return;
       open = false;
-      own.deliver(() => done(reply));
+      local.deliver(() => done(reply));
     };
     const fail = () => respond(undefined);
     network.requests.set(fail, id);
@@ -218,17 +218,17 @@ class SimPeers implements Peers {
       return;
     }
     network
-      .link(own, other)
+      .link(local, other)
       .transmit(() =>
         other.deliver((host) =>
-          host.serve(request, (reply) => network.link(other, own).transmit(() => respond(reply))),
+          host.serve(request, (reply) => network.link(other, local).transmit(() => respond(reply))),
         ),
       );
   }
 
   #connect(id: MemberId): void {
     const other = this.network.hostOf(id);
-    if (other !== undefined) this.network.link(other, this.own).connect();
+    if (other !== undefined) this.network.link(other, this.local).connect();
   }
 }
 
@@ -243,8 +243,8 @@ class Link {
     readonly from: NetworkHost,
     readonly to: NetworkHost,
   ) {
-    const make = () => ({ encoder: new AppendEncoder(), decoder: new AppendDecoder(to.id, from.id) });
-    this.#appends = new Stream(this, make);
+    const newAppendCodecs = () => ({ encoder: new AppendEncoder(), decoder: new AppendDecoder(to.id, from.id) });
+    this.#appends = new Stream(this, newAppendCodecs);
     this.#messages = new Stream(this, () => ({ encoder: new MessageEncoder(), decoder: new MessageDecoder() }));
     this.#post = new Post(this);
   }

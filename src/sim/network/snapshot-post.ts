@@ -13,7 +13,7 @@ export class SnapshotPost extends Exchange implements SnapshotExchange {
   isPaused = false;
   isReceived = false;
   #status = 0;
-  #resumed: (() => void) | undefined;
+  #onResume: (() => void) | undefined;
 
   constructor(
     path: string,
@@ -23,11 +23,11 @@ export class SnapshotPost extends Exchange implements SnapshotExchange {
     super({ method: 'POST', path, query: '', host: '', headers, secure: false }, Number.POSITIVE_INFINITY);
   }
 
-  /** Calls `onReady` when the receiver is ready for more. */
+  /** Delivers a piece of the body, and calls `onReady` when the receiver is ready for more. */
   take(piece: Bytes, onReady: () => void): void {
     if (this.ended) return;
     if (piece.length > 0) this.receiver.data?.(piece, 0, piece.length);
-    if (this.isPaused) this.#resumed = onReady;
+    if (this.isPaused) this.#onResume = onReady;
     else onReady();
   }
 
@@ -42,7 +42,7 @@ export class SnapshotPost extends Exchange implements SnapshotExchange {
 
   resume(): void {
     this.isPaused = false;
-    this.#resumed?.();
+    this.#onResume?.();
   }
 
   failRequest(reason: string): void {

@@ -10,7 +10,7 @@ import {
   transferTickMs,
 } from '../../member/snapshot/transfer-progress.js';
 import { checksumTrailer, streamTimeoutMsMin } from '../../net/peers/peer-deps.js';
-import { type FileLink, filePaths, sendFiles, tokenHeader } from '../../net/peers/snapshot-files.js';
+import { type FileTransport, fileEndpoints, sendFiles, tokenHeader } from '../../net/peers/snapshot-files.js';
 import { outcomeOf } from '../../net/peers/snapshot-sender.js';
 import { writeUint64 } from '../../wire/peer/message-stream.js';
 import { Writer } from '../../wire/proto/writer.js';
@@ -32,14 +32,14 @@ interface OutgoingSnapshot {
   readonly attempts: SendAttempts;
 }
 
-/** The receiver runs production code. The sender shares its rules for stalls and formats with production. */
+/** One snapshot in transit. The receiver is production code. The sender reuses its stall and format rules. */
 export class SnapshotTransfer {
   /** The time that each piece of the database takes, beyond the link's latency. */
   pieceMs = 0;
-  /** Nothing passes in either direction any more, and neither end is told. */
+  /** If true, traffic in both directions is silently dropped. */
   isStalled = false;
-  /** The share of the database that has been sent. */
-  sentShare = 0;
+  /** The fraction of the database that has been sent. */
+  sentFraction = 0;
   outcome: SendOutcome | undefined;
   #isWaitingLikeEtcd = false;
   readonly #fromEpoch: number;
@@ -64,7 +64,7 @@ export class SnapshotTransfer {
     return this.outcome === undefined && this.link.from.epoch === this.#fromEpoch;
   }
 
-  /** The sender sees its connections fail, and the receiver hears nothing more. */
+  /** Resets the connection on the sender's side only. The receiver just stops getting data. */
   reset(): void {
     this.isStalled = true;
     this.#inSender(0, () => this.#end('failed'));
@@ -88,13 +88,13 @@ export class SnapshotTransfer {
       (token) =>
         this.#inSender(0, () => {
           files.close();
-          this.#postDatabase(filePaths.records, { [tokenHeader]: token });
+          this.#postDatabase(fileEndpoints.records, { [tokenHeader]: token });
         }),
       (cause) => this.#inSender(0, () => this.#end(outcomeOf(String(cause)))),
     );
   }
 
-  readonly #postFiles: FileLink['post'] = (path, headers, body = noBytes) =>
+  readonly #postFiles: FileTransport['post'] = (path, headers, body = noBytes) =>
     new Promise((resolve, reject) => {
       const post = new SnapshotPost(path, headers, (reply) =>
         this.#toSender(() => (reply.status === 200 ? resolve(reply.body) : reject(new Error(text(reply.body))))),
@@ -115,11 +115,11 @@ export class SnapshotTransfer {
       this.#inSender(this.pieceMs, () => {
         this.#stall.progressed();
         const piece = dump.next(1 + this.link.network.random.below(pieceBytes))?.slice();
-        if (piece !== undefined) this.sentShare += piece.length / dump.sizeBytes;
+        if (piece !== undefined) this.sentFraction += piece.length / dump.sizeBytes;
         else this.#isWaitingLikeEtcd = sendsLikeEtcd;
         this.#toReceiver(() => (piece === undefined ? post.complete() : post.take(piece, next)));
       });
-    const head = headOf(message);
+    const head = encodeHeader(message);
     const cut = this.link.network.random.below(head.length);
     this.#open(post, head.subarray(0, cut), () => post.take(head.subarray(cut), next));
   }
@@ -139,7 +139,7 @@ export class SnapshotTransfer {
     const { from, network } = this.link;
     if (!this.isOpen) return;
     this.outcome = outcome;
-    attempts.ended(outcome, files !== undefined);
+    attempts.recordOutcome(outcome, files !== undefined);
     files?.close();
     dump.close();
     this.#toReceiver(() => {
@@ -174,7 +174,7 @@ export class SnapshotTransfer {
   }
 }
 
-function headOf(message: Message): Uint8Array {
+function encodeHeader(message: Message): Uint8Array {
   const size = messageSize(message);
   const writer = new Writer(size + 8);
   writeUint64(writer, size);
@@ -182,7 +182,7 @@ function headOf(message: Message): Uint8Array {
   return writer.copy();
 }
 
-/** Makes a leader drop its log as etcd does: it keeps entries for a snapshot that it has sent, but not for a follower that lags. */
+/** Makes a leader compact its log as etcd does: it keeps entries for a sent snapshot, not for a lagging follower. */
 export function dropLogLikeEtcd({ assembled: { loop, snapshotSends } }: SimHost): void {
   loop.neededAfter = () => snapshotSends.neededAfter(() => true);
 }

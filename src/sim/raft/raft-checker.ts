@@ -3,8 +3,8 @@
  * do it.
  *
  * It checks the rules of the thesis, figure 3.2: election safety, log matching, leader completeness and state-machine
- * safety. It also checks what the thesis takes for granted: one vote per term, no promise before it is stored, no
- * commit before a quorum has stored the entry, and reads that miss nothing.
+ * safety. It also checks what the thesis takes for granted: one vote per term, no vote or acknowledgement before it is
+ * durable, no commit before a quorum has stored the entry, and linearizable reads.
  */
 import { check } from '../../base/check.js';
 import { crc32c } from '../../base/hashes/crc32c.js';
@@ -31,7 +31,7 @@ export class Checker {
   readonly #committedTerms: number[] = [];
   readonly #committedTexts: string[] = [];
   /** By index: the term of the leader that committed the entry. */
-  readonly #committedIn: number[] = [];
+  readonly #committedInTerm: number[] = [];
   /** By index of a change: the configuration after it. */
   readonly #configurations = new Map<number, string>();
   readonly #lastTerm = new Map<MemberId, number>();
@@ -50,7 +50,7 @@ export class Checker {
     for (let at = 0; at <= index; at++) {
       this.#committedTerms.push(at === index ? term : 0);
       this.#committedTexts.push('');
-      this.#committedIn.push(0);
+      this.#committedInTerm.push(0);
     }
   }
 
@@ -59,7 +59,7 @@ export class Checker {
     for (const entry of entries) {
       this.#committedTerms.push(entry.term);
       this.#committedTexts.push(entryText(entry));
-      this.#committedIn.push(0);
+      this.#committedInTerm.push(0);
       this.committed = entry.index;
     }
   }
@@ -108,12 +108,12 @@ export class Checker {
     this.counts.elections++;
     // The leader must have everything that was committed in earlier terms. Other members may be ahead by now, because
     // its votes may have been delayed. By log matching, the last of these entries implies all before it.
-    let due = this.committed;
-    while (due > 0 && (this.#committedIn[due] as number) >= raft.term) due--;
+    let requiredIndex = this.committed;
+    while (requiredIndex > 0 && (this.#committedInTerm[requiredIndex] as number) >= raft.term) requiredIndex--;
     const { log } = raft;
     check(
-      log.firstIndex() > due || log.matches(due, this.#committedTerms[due] as number),
-      `node ${id} leads term ${raft.term} without the committed entry ${due}`,
+      log.firstIndex() > requiredIndex || log.matches(requiredIndex, this.#committedTerms[requiredIndex] as number),
+      `node ${id} leads term ${raft.term} without the committed entry ${requiredIndex}`,
     );
   }
 
@@ -138,10 +138,10 @@ export class Checker {
       );
       this.#committedTerms.push(term);
       this.#committedTexts.push(entryText(entry));
-      this.#committedIn.push(node.raft.term);
+      this.#committedInTerm.push(node.raft.term);
       this.committed = index;
       this.counts.commits++;
-      // Only a leader commits an entry first, so its configuration decides.
+      // The first node to commit an entry must be the leader, so use its configuration for the quorum.
       check(node.raft.role === 'leader', `node ${id} is the first to commit ${index}, but does not lead`);
       const { configuration } = node.raft.tracker;
       // One step may both commit entries and apply a membership change, so the configuration before the step counts as
@@ -173,8 +173,8 @@ export class Checker {
     if (message.reject) return;
     if (message.type === messageType.appResp && message.index > 0) {
       this.counts.promises++;
-      // An acknowledgement of an earlier term is stale. The log may have been truncated since then, and the next leader
-      // was elected with the votes of members that knew what it had.
+      // Exempt acknowledgements from an earlier term, because a newer leader may have truncated the log since. That
+      // leader was elected by members that compared its log with theirs.
       const term = storage.initialState().hardState?.term ?? 0;
       const stale = message.term < term;
       check(
@@ -219,10 +219,13 @@ export class Checker {
 
   /** Checks linearizability: a read sees everything that was committed when it was requested. */
   checkRead(context: string, index: number): void {
-    const due = this.#reads.get(context);
-    check(due !== undefined, `read ${context} was never asked`);
+    const requiredIndex = this.#reads.get(context);
+    check(requiredIndex !== undefined, `read ${context} was never asked`);
     this.counts.reads++;
-    check(index >= due, `read ${context} is answered at ${index}, but ${due} was committed when it was asked`);
+    check(
+      index >= requiredIndex,
+      `read ${context} is answered at ${index}, but ${requiredIndex} was committed when it was asked`,
+    );
   }
 }
 

@@ -70,7 +70,7 @@ interface Member extends ObservedNode {
 const firstIndex = 2;
 const electionTicks = 10;
 /** The network drops messages when more than this are in flight. */
-const networkMax = 150;
+const inFlightMax = 150;
 
 export class RaftCluster {
   readonly checker = new Checker(firstIndex, 1);
@@ -80,14 +80,14 @@ export class RaftCluster {
   /** `from * 100 + to` of each broken link. */
   readonly #broken = new Set<number>();
   #quality: 'calm' | 'rough' | 'storm' = 'calm';
-  readonly #safeReads: boolean;
+  readonly #usesSafeReads: boolean;
   /** This member is never removed or demoted, so at least one voter is left. */
   readonly #fixedVoter: MemberId;
   #proposals = 0;
   #reads = 0;
   /** The configuration at the highest index that any node has applied. */
-  #newest: Configuration;
-  #newestAt = firstIndex;
+  #newestConfig: Configuration;
+  #newestConfigIndex = firstIndex;
 
   constructor(seed: number) {
     const random = new Random(seed);
@@ -99,8 +99,8 @@ export class RaftCluster {
     this.#fixedVoter = random.pick(confState.voters);
     const checkQuorum = random.oneIn(2);
     const readOnly = checkQuorum && random.oneIn(4) ? 'leaseBased' : 'safe';
-    // Lease-based reads require clocks that run at the same speed. These do not.
-    this.#safeReads = readOnly === 'safe';
+    // Lease-based reads require clocks that run at the same speed. The simulated clocks do not.
+    this.#usesSafeReads = readOnly === 'safe';
     const shared = {
       ...defaults,
       electionTicks,
@@ -135,7 +135,7 @@ export class RaftCluster {
         paused: false,
       });
     }
-    this.#newest = (this.#members[0] as Member).node.raft.tracker.configuration;
+    this.#newestConfig = (this.#members[0] as Member).node.raft.tracker.configuration;
   }
 
   step(): void {
@@ -152,7 +152,7 @@ export class RaftCluster {
     else if (kind < 930) this.#apply(member);
     else if (kind < 970) this.#propose(member);
     else if (kind < 985) this.#read(member);
-    else if (kind < 990) this.#change(member);
+    else if (kind < 990) this.#proposeConfChange(member);
     else if (kind < 993) member.node.transferLeader(random.pick(this.#members).id);
     else if (kind < 995) member.node.reportUnreachable(random.pick(this.#members).id);
     else if (kind < 996) member.node.campaign();
@@ -206,7 +206,7 @@ export class RaftCluster {
     for (const member of this.#members) member.paused = false;
     const cluster: FaultlessCluster = {
       members: this.#members,
-      newest: () => this.#newest,
+      newestConfig: () => this.#newestConfig,
       settle: () => this.#settle(),
       restart: (id) => this.#restart(this.#member(id)),
     };
@@ -216,13 +216,13 @@ export class RaftCluster {
   #settle(): void {
     for (const member of this.#members) {
       this.#ready(member);
-      this.#finish(member);
+      this.#drainWork(member);
     }
     for (let count = this.#network.length; count > 0; count--) this.#deliver(false);
   }
 
   /** Completes everything that was requested from the node's disk and state machine. */
-  #finish(member: Member): void {
+  #drainWork(member: Member): void {
     while (member.appends.length > 0) this.#append(member);
     this.checker.check(member, this.#members);
     while (member.applies.length > 0) this.#apply(member);
@@ -248,16 +248,16 @@ export class RaftCluster {
 
   #send(member: Member, message: Message): void {
     this.checker.checkSend(member, message);
-    if (this.#network.length < networkMax) this.#network.push(message);
+    if (this.#network.length < inFlightMax) this.#network.push(message);
     else {
-      const at = this.#random.below(networkMax);
-      this.#lost(this.#network[at] as Message);
+      const at = this.#random.below(inFlightMax);
+      this.#onMessageLost(this.#network[at] as Message);
       this.#network[at] = message;
     }
   }
 
   /** A transport must report a snapshot that was not delivered. */
-  #lost(message: Message): void {
+  #onMessageLost(message: Message): void {
     if (message.type === messageType.snap) this.#member(message.from).node.reportSnapshot(message.to, 'failed');
   }
 
@@ -272,7 +272,7 @@ export class RaftCluster {
     const to = this.#member(message.to);
     const broken = to.paused || this.#broken.has(Number(message.from) * 100 + Number(message.to));
     if (broken || (isLossy && random.oneIn(20))) {
-      this.#lost(message);
+      this.#onMessageLost(message);
       return;
     }
     // A state machine applies all entries that it has received before a snapshot replaces it.
@@ -287,7 +287,7 @@ export class RaftCluster {
     if (!node.hasReady()) return;
     const ready = node.ready();
     for (const { context, index } of ready.readStates) {
-      if (this.#safeReads) this.checker.checkRead(String.fromCharCode(...context), index);
+      if (this.#usesSafeReads) this.checker.checkRead(String.fromCharCode(...context), index);
     }
     if (!member.config.asyncStorageWrites) {
       this.#store(member, ready.hardState, ready, ready.mustSync);
@@ -363,9 +363,9 @@ export class RaftCluster {
       storage.confState = member.node.applyConfChange(change);
       const { configuration } = member.node.raft.tracker;
       this.checker.checkConfChange(member.id, entry.index, configuration);
-      if (entry.index > this.#newestAt) {
-        this.#newestAt = entry.index;
-        this.#newest = configuration;
+      if (entry.index > this.#newestConfigIndex) {
+        this.#newestConfigIndex = entry.index;
+        this.#newestConfig = configuration;
       }
     }
   }
@@ -382,7 +382,7 @@ export class RaftCluster {
     member.node.readIndex(utf8(context));
   }
 
-  #change(member: Member): void {
+  #proposeConfChange(member: Member): void {
     const random = this.#random;
     const { addNode, removeNode, addLearnerNode } = confChangeType;
     const changes: ConfChangeSingle[] = [];
@@ -400,8 +400,8 @@ export class RaftCluster {
   #crash(member: Member): void {
     const random = this.#random;
     const { storage } = member;
-    const reached = random.below(member.appends.length + 1);
-    for (const work of member.appends.slice(0, reached)) this.#storeWork(member, work);
+    const persistedCount = random.below(member.appends.length + 1);
+    for (const work of member.appends.slice(0, persistedCount)) this.#storeWork(member, work);
     if (random.oneIn(2) && member.synced !== undefined) {
       const { commit } = storage.initialState().hardState ?? member.synced;
       // The commit index was not synced, but everything before the start of the log is known to be committed.
@@ -418,7 +418,7 @@ export class RaftCluster {
   /** Restarts a node in an orderly way, so that nothing is lost. */
   #restart(member: Member): void {
     this.#ready(member);
-    this.#finish(member);
+    this.#drainWork(member);
     member.synced = member.storage.initialState().hardState;
     this.#start(member, true);
   }

@@ -2,8 +2,8 @@
  * Checks the liveness of a raft cluster: without faults, a leader must soon commit a proposal, and all members that it
  * tracks must apply it. One case is exempt, because it is a known limitation of etcd's raft: see `#isStranded`.
  *
- * The clocks of removed members run too. A member that does not know of its removal campaigns, and may be the only one
- * that can win.
+ * Removed members keep ticking. A member that does not know of its removal campaigns, and may be the only one that can
+ * win.
  */
 import { utf8 } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
@@ -22,7 +22,7 @@ export interface ClusterNode {
 export interface FaultlessCluster {
   readonly members: readonly ClusterNode[];
   /** The configuration at the highest index that any node has applied. */
-  newest(): Configuration;
+  newestConfig(): Configuration;
   /** Lets every node do its pending work, and delivers the messages in flight. */
   settle(): void;
   restart(id: MemberId): void;
@@ -52,8 +52,8 @@ export class Liveness {
   }
 
   /**
-   * A leader that knows of its removal accepts no proposals, so it must not lead forever. As with etcd's server, its
-   * process ends after a while.
+   * Ticks a node. A removed leader is restarted after a while, as an etcd server would exit, because it accepts no
+   * proposals and would otherwise lead forever.
    */
   #tick({ id, node }: ClusterNode, tick: number): void {
     const { raft } = node;
@@ -63,7 +63,7 @@ export class Liveness {
   }
 
   #isLive(): boolean {
-    const { voters, outgoing, learners } = this.#cluster.newest();
+    const { voters, outgoing, learners } = this.#cluster.newestConfig();
     const members = [...voters, ...outgoing, ...learners];
     // A removed node may still consider itself the leader. That does no harm.
     const leader = this.#cluster.members.find(({ id, node }) => node.raft.role === 'leader' && members.includes(id));
@@ -78,13 +78,14 @@ export class Liveness {
   }
 
   /**
-   * etcd's raft uses a new configuration once it is applied, whereas thesis 4.1 uses it once it is written. A leader
-   * that removes or demotes itself may therefore be the only one to know that the change is committed. If it then
-   * crashes or steps down, the others still need its vote, and it withholds that vote as long as its log is longer than
-   * theirs. All clocks have advanced, so no lease prevents a vote, and only the logs decide.
+   * Whether a membership change has deadlocked elections. etcd's raft uses a new configuration once it is applied,
+   * whereas thesis 4.1 uses it once it is written. A leader that removes or demotes itself may therefore be the only
+   * one to know that the change is committed. If it then crashes or steps down, the others still need its vote, and it
+   * withholds that vote as long as its log is longer than theirs. All clocks have advanced, so no lease prevents a
+   * vote, and only the logs decide.
    */
   #isStranded(): boolean {
-    const { voters, outgoing } = this.#cluster.newest();
+    const { voters, outgoing } = this.#cluster.newestConfig();
     const current = new Set([...voters, ...outgoing]);
     const { members } = this.#cluster;
     return (

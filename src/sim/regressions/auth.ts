@@ -1,4 +1,4 @@
-/** A bug that Quorate once had with callers that a certificate identifies. */
+/** A bug that Quorate once had with certificate authentication. */
 import { create, type DescMessage, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import * as pb from '../../gen/etcdserverpb/rpc_pb.js';
 import { assertEq } from '../checkers/checker.js';
@@ -30,13 +30,13 @@ export const auth: readonly Scenario[] = [
   {
     name: "a certificate's watch goes on after a snapshot that adds its user and enables authentication",
     cluster: { member: { usersByCertificate: true } },
-    /** The call ends as if its user had logged in with a password that the snapshot may have changed. */
+    /** Treats the certificate's user like a password login, which the snapshot invalidates. */
     fault({ assembled }) {
       const { guard } = assembled;
-      const { refresh: present } = guard;
+      const { refresh } = guard;
       guard.refresh = (caller) =>
         guard.allowsAll || assembled.auth.isCallValid(caller.username, caller.authRevision)
-          ? present.call(guard, caller)
+          ? refresh.call(guard, caller)
           : 'invalidAuthToken';
     },
     violation: /^the end of the watch: found authentication has changed/,

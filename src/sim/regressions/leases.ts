@@ -40,7 +40,7 @@ export const leases: readonly Scenario[] = [
       await cluster.settle();
       leader.diskStallsToMs = schedule.nowMs + 1800;
       cluster.clientOf(follower).leases.revoke(8n);
-      // By then, the leader has needed a new confirmation.
+      // Wait long enough that the leader has to reconfirm its leadership.
       await cluster.run(1000);
       for (const machine of [leader, follower]) cluster.clientOf(machine).leases.keepAlive(lease);
       await cluster.awaitResponses();
@@ -52,9 +52,9 @@ export const leases: readonly Scenario[] = [
     /** The lessor mistakes a stop for a lost leadership, and so forwards the renewal to the leader that it knows. */
     fault({ assembled: { leaseTasks } }) {
       const { leadership } = leaseTasks;
-      const { whenConfirmed: whenSure } = leadership;
+      const { whenConfirmed } = leadership;
       leadership.whenConfirmed = (waiter) =>
-        whenSure.call(leadership, {
+        whenConfirmed.call(leadership, {
           confirmed: () => waiter.confirmed(),
           failed: () => waiter.failed('notPrimaryLessor'),
         });
@@ -74,7 +74,7 @@ export const leases: readonly Scenario[] = [
         lessor.renew(lease, { renewed: () => results.push('renewed'), failed: (error) => results.push(error) }),
       );
       assert(host.assembled.member.isLeader && results.length === 0, () => 'the renewal does not wait at the leader');
-      // The bug recurses until the stack overflows. This reports its first round.
+      // The bug recurses until the stack overflows. Report it at the first recursive call instead.
       lessor.renew = () => assert(false, () => 'the leader forwards a renewal to itself');
       // A leadership transfer cannot succeed either, so the process stops without one.
       host.server.stop();

@@ -2,7 +2,7 @@
 // planted again. A seed cannot prove that, because any change of the simulator gives it another schedule.
 import { ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { detectsMistake, runScenario } from '../runs/scenario.js';
+import { detectsPlant, runScenario } from '../runs/scenario.js';
 import { auth } from './auth.js';
 import { hashes } from './hashes.js';
 import { leases } from './leases.js';
@@ -13,5 +13,5 @@ import { transfers } from './transfers.js';
 
 for (const scenario of [...leases, ...snapshots, ...transfers, ...hashes, ...slowReaders, ...slowInstalls, ...auth]) {
   test(scenario.name, () => runScenario(scenario));
-  test(`fails with the mistake planted: ${scenario.name}`, async () => ok(await detectsMistake(scenario)));
+  test(`fails with the mistake planted: ${scenario.name}`, async () => ok(await detectsPlant(scenario)));
 }

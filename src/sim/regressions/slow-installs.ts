@@ -1,4 +1,4 @@
-/** Mistakes of a member whose installation of a snapshot takes minutes, beside leaders that drop their log as etcd does. */
+/** Bugs in a member that takes minutes to install a snapshot, under a leader that compacts its log as etcd does. */
 import { messageType } from '../../wire/raftpb/types.js';
 import { assert } from '../checkers/checker.js';
 import type { SimHost } from '../machine/host.js';
@@ -18,7 +18,7 @@ async function startInstall(cluster: ScriptedCluster): Promise<{ machine: Machin
   return { machine, finish: await holdInstall(cluster, host) };
 }
 
-/** Waits for the member's next installation, and returns the function that lets it go on. */
+/** Waits for the member's next snapshot install and pauses it. Returns a function that resumes it. */
 async function holdInstall(cluster: ScriptedCluster, host: SimHost): Promise<() => void> {
   const { storage } = host;
   const { restore } = storage;
@@ -83,7 +83,7 @@ export const slowInstalls: readonly Scenario[] = [
   {
     name: 'the entries that arrive during an installation leave it the disk space that it needs',
     cluster: snapshotCluster,
-    /** Only the memory limits them. */
+    /** Entries received during the install are limited only by memory, not by disk space. */
     fault: ({ values }) => void Object.assign(values.space ?? {}, { snapshotStored() {} }),
     violation: /has not caught up|ended itself/,
     async play(cluster) {

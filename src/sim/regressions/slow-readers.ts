@@ -5,13 +5,13 @@ import { Random } from '../../base/random.js';
 import { RangeRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import { assert } from '../checkers/checker.js';
-import { ClientWire } from '../clients/calls.js';
+import { WireConnection } from '../clients/calls.js';
 import { op } from '../clients/random-client.js';
 import { readShapes, SlowReader } from '../clients/slow-reader.js';
 import type { Scenario } from '../runs/scenario.js';
 import type { ScriptedCluster } from '../runs/scripted-cluster.js';
 
-/** More keys than a range remembers at a time. They are long, so that even a response without values is large. */
+/** More keys than a range read buffers at once. They are long, so that even a response without values is large. */
 const keys = Array.from({ length: 1200 }, (_, at) => `${String(at).padStart(4, '0')}/${'k'.repeat(110)}`);
 const putsPerTxn = 120;
 const lease = 7n;
@@ -43,7 +43,7 @@ export const slowReaders: readonly Scenario[] = [
       await cluster.settle();
       const host = cluster.hostOf(follower);
       const enter = cluster.enter.bind(cluster);
-      const wire = new ClientWire(host, { schedule, random: new FirstChoice(1), enter, onReceive() {} });
+      const wire = new WireConnection(host, { schedule, random: new FirstChoice(1), enter, onReceive() {} });
       const call = wire.call(rangePath, {});
       const everyKey = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), serializable: true };
       call.write(toBinary(RangeRequestSchema, create(RangeRequestSchema, everyKey)));
@@ -69,7 +69,7 @@ export const slowReaders: readonly Scenario[] = [
     async play(cluster) {
       const { leader, random, checker } = cluster;
       const [host, client] = [cluster.hostOf(leader), cluster.clientOf(leader)];
-      // A write's response is read late only if it is large for the member's memory.
+      // Lower the buffer limit, because a write's response is read lazily only if it exceeds that limit.
       Object.assign(host.assembled.kv.limits, { bufferedBytesMax: 50_000 });
       const deps = { random, host, keys, store: checker.model.store, enter: cluster.enter.bind(cluster) };
       const readers: SlowReader[] = [];
@@ -80,7 +80,7 @@ export const slowReaders: readonly Scenario[] = [
         for (const shape of round < 2 ? readShapes : []) {
           const reader = new SlowReader(deps, shape);
           await cluster.run(300);
-          reader.expect();
+          reader.computeExpected();
           readers.push(reader);
         }
         const oldest = Math.max(1, deps.store.compacted) + 1;

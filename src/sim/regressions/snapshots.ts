@@ -3,7 +3,7 @@
 import { utf8 } from '../../base/bytes.js';
 import { getRequest } from '../../member/ports/peers.js';
 import { repairPath } from '../../member/repair/survey.js';
-import { filePaths } from '../../net/peers/snapshot-files.js';
+import { fileEndpoints } from '../../net/peers/snapshot-files.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import { assert } from '../checkers/checker.js';
 import { withoutEffect, wrapStep } from '../faults/snapshot-faults.js';
@@ -15,14 +15,14 @@ import type { ScriptedCluster } from '../runs/scripted-cluster.js';
 const snapFolder = '/data/member/snap';
 
 function offerOversized(cluster: ScriptedCluster, host: SimHost): void {
-  const post = new SnapshotPost(filePaths.list, {}, () => {});
+  const post = new SnapshotPost(fileEndpoints.list, {}, () => {});
   cluster.enter(host, () => {
     post.receiver = host.snapshots.serve(post, cluster.leader.id);
     post.take(utf8(JSON.stringify({ index: 2 ** 40 })), () => post.complete());
   });
 }
 
-/** A follower stores a database, and gets its message only after another snapshot has not fitted. */
+/** A follower stores a snapshot's database, but its MsgSnap is delayed until an oversized snapshot evicts it. */
 async function overtakenSnapshot(cluster: ScriptedCluster): Promise<void> {
   const { follower } = cluster;
   const host = cluster.hostOf(follower);
@@ -49,7 +49,7 @@ async function overtakenSnapshot(cluster: ScriptedCluster): Promise<void> {
 export const snapshots: readonly Scenario[] = [
   {
     name: 'a member that installs a snapshot tells its peers nothing of the half-loaded state',
-    /** The report says whether the v2 store is missing, from the store itself. */
+    /** The repair status reads `lacksV2` from the half-loaded v2 store. */
     fault({ assembled: { repair, v2 } }) {
       const { describe } = repair;
       repair.describe = (mark) => ({ ...describe.call(repair, mark), lacksV2: v2.state === 'lost' });
@@ -83,7 +83,7 @@ export const snapshots: readonly Scenario[] = [
   },
   {
     name: 'the database of an accepted snapshot is not discarded to make room',
-    fault: wrapStep((step) => (event, raft) => step(event, raft && { ...raft, committed: raft.durable })),
+    fault: wrapStep((step) => (event, raft) => step(event, raft && { ...raft, committed: raft.durableIndex })),
     violation: /a process ended itself/,
     async play(cluster) {
       const { follower } = cluster;

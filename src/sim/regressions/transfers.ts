@@ -43,13 +43,13 @@ const scenarios: readonly Scenario[] = [
   },
   {
     name: 'a follower waits for space if the value files fit, but their records do not',
-    /** Value files always end the wait. */
+    /** The follower stops waiting for space as soon as it accepts the value files. */
     fault: wrapStep((step) => (event, raft) => [
       ...step(event, raft),
       ...(event.kind === 'filesAccepted' ? [{ do: 'stopWaiting' } as const] : []),
     ]),
     violation: /has stopped waiting/,
-    // Without its peers' addresses, the follower stays up.
+    // Use the default cluster, in which the follower lacks its peers' addresses and so does not exit.
     cluster: {},
     async play(cluster) {
       const follower = await LaggingFollower.of(cluster, 'files');
@@ -61,11 +61,11 @@ const scenarios: readonly Scenario[] = [
         if (id % 50n === 0n) await cluster.awaitResponses();
       }
       cluster.network.openAll();
-      follower.leaveSpace(1.3 * follower.snapshotBytes);
+      follower.setFreeSpace(1.3 * follower.snapshotBytes);
       await cluster.until(isWaiting, 'the wait for space');
-      assert((follower.transfers[0]?.sentShare ?? 0) > 0, () => 'the value files have not fitted');
+      assert((follower.transfers[0]?.sentFraction ?? 0) > 0, () => 'the value files have not fitted');
       assert(!(await cluster.schedule.run(4000, () => !isWaiting())), () => 'the follower has stopped waiting');
-      follower.leaveSpace(4 * follower.snapshotBytes);
+      follower.setFreeSpace(4 * follower.snapshotBytes);
       await follower.catchUp(5000);
     },
   },

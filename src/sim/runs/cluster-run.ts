@@ -22,7 +22,7 @@ import { withSizes } from './sizes.js';
 export interface RunOptions {
   /** By default, the seed chooses it. */
   readonly profile?: ProfileName | undefined;
-  /** How long faults and load last. By default, the profile says. */
+  /** How long faults and load last. Defaults to the profile's duration. */
   readonly ms?: number | undefined;
   readonly fault?: ClusterFault;
 }
@@ -110,7 +110,7 @@ export function simulateCluster(seed: number, totals: ClusterTotals, options: Ru
     const cluster = new SimCluster(seed, plan, options.fault);
     await cluster.run(options.ms ?? plan.ms);
     await cluster.heal();
-    add(cluster, totals);
+    addTotals(cluster, totals);
   });
 }
 
@@ -125,8 +125,8 @@ export const noRepairTotals = () => ({
 export type RepairTotals = ReturnType<typeof noRepairTotals>;
 
 /**
- * Runs one incident, and then a cluster as `simulateCluster` does, but with damage to its disks too. With too much
- * damage, that cluster need not recover.
+ * Runs one incident, and then a cluster as `simulateCluster` does, but with damage to its disks too. A cluster that is
+ * damaged beyond repair is not required to recover.
  */
 export async function simulateDamage(seed: number, totals: RepairTotals, options: RunOptions = {}): Promise<void> {
   const { fault = 'none' } = options;
@@ -139,21 +139,21 @@ export async function simulateDamage(seed: number, totals: RepairTotals, options
 }
 
 async function runDamaged(cluster: SimCluster, ms: number, totals: RepairTotals): Promise<void> {
-  const damages = new DamageInjector(cluster);
+  const injector = new DamageInjector(cluster);
   await cluster.run(ms);
   try {
     await cluster.heal();
   } catch (cause) {
-    if (!(cause instanceof Violation && cause.message.startsWith('timed out') && damages.isBeyondRepair)) throw cause;
+    if (!(cause instanceof Violation && cause.message.startsWith('timed out') && injector.isBeyondRepair)) throw cause;
     totals.beyondRepair++;
   }
-  add(cluster, totals);
+  addTotals(cluster, totals);
   for (const { world } of cluster.machines) {
     totals.repaired += world.counts.rebuilds;
     totals.reloaded += world.counts.reloads;
   }
-  let name: keyof typeof damages.counts;
-  for (name in damages.counts) totals[name] += damages.counts[name];
+  let name: keyof typeof injector.counts;
+  for (name in injector.counts) totals[name] += injector.counts[name];
 }
 
 /**
@@ -170,7 +170,7 @@ export async function seedThatShows(fault: TestedFault, seedsMax: number, ms = 6
   return firstDetectingSeed(violations, seeds, (seed) => simulate(seed, noRepairTotals(), { ...options, fault }));
 }
 
-function add(cluster: SimCluster, totals: ClusterTotals): void {
+function addTotals(cluster: SimCluster, totals: ClusterTotals): void {
   const { counts, checker, clients, network } = cluster;
   totals.runs++;
   totals.simulatedSeconds += Math.round(cluster.nowMs / 1000);
@@ -182,7 +182,7 @@ function add(cluster: SimCluster, totals: ClusterTotals): void {
   totals.elections += checker.raft.counts.elections;
   totals.entries += checker.lastIndex;
   totals.answers += clients.responses;
-  totals.unknown += clients.unknown;
+  totals.unknown += clients.unknownOutcomes;
   for (const { events } of clients.watches.all) totals.watchEvents += events;
   if (checker.model.store.compacted > 0) totals.compactions++;
   totals.expired += checker.expired;
@@ -198,7 +198,7 @@ function add(cluster: SimCluster, totals: ClusterTotals): void {
   totals.moved += cluster.operator.counts.moved;
   totals.messages += network.messages;
   totals.received += checker.received;
-  totals.alarms += checker.model.alarms;
+  totals.alarms += checker.model.alarmCount;
   totals.refusedForSpace += checker.noSpaceErrors;
   totals.debtChecks += cluster.debt.checks;
   totals.stateChecks += checker.states.count;

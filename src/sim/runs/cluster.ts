@@ -1,6 +1,6 @@
 /**
  * A cluster of production members in one process, driven by one seed: machines, the network between them, clients and
- * the checker. Every rule must hold while anything that can fail does fail. `recovery.ts` checks what follows.
+ * the checker. Every invariant must hold under any faults. `recovery.ts` checks that the cluster recovers afterwards.
  */
 
 import type { MemberId } from '../../base/ids.js';
@@ -15,7 +15,7 @@ import { ClusterChecker, clockRateMax } from '../checkers/cluster-checker.js';
 import { DebtUnderLoad, sampleMs } from '../checkers/debt-under-load.js';
 import { DiskImages } from '../checkers/disk-images.js';
 import { type Wait, Waits } from '../checkers/waits.js';
-import { ClientWire, DirectCall, type Metadata, type RunInProcess, type SimCall } from '../clients/calls.js';
+import { DirectCall, type Metadata, type RunInProcess, type SimCall, WireConnection } from '../clients/calls.js';
 import { Clients } from '../clients/clients.js';
 import { Operator } from '../clients/operator.js';
 import { type ClusterFault, plant, tamper, worldFault } from '../faults/cluster-faults.js';
@@ -37,7 +37,7 @@ import type { Plan } from './profiles.js';
 import { Recovery } from './recovery.js';
 
 const wiresMax = 2;
-/** How soon a leader hands over, if the members have priorities. */
+/** The delay before a leader transfers leadership, if the members have priorities. */
 const handOverWaitMs = 200;
 
 export const noRunCounts = () => ({
@@ -80,13 +80,13 @@ export class SimCluster {
   readonly v2: V2Users | undefined;
   /** Set when no more faults are injected. */
   healing = false;
-  /** Set while clients go on after the faults have ended. */
+  /** True while clients send requests to verify recovery, after the faults have ended. */
   isProbing = false;
   readonly #fault: ClusterFault;
   readonly #options: WorldOptions;
   readonly #workloads: readonly Workload[];
   readonly #serving = new Set<SimHost>();
-  readonly #wires = new Map<SimHost, ClientWire[]>();
+  readonly #wires = new Map<SimHost, WireConnection[]>();
   readonly #founders: readonly ClusterMember[];
 
   constructor(seed: number, plan: Plan, fault: ClusterFault = 'none') {
@@ -126,8 +126,8 @@ export class SimCluster {
     this.#workloads = [this.operator, this.triggers, ...(this.v2 ? [this.v2] : []), ...startWorkloads(this)];
     for (const machine of this.machines) machine.start();
     this.#scheduleRequests();
-    this.#whileLoaded(random.pick([700, 2000, 5000]), () => this.clients.compact());
-    this.#whileLoaded(sampleMs, () => {
+    this.#repeatUnderLoad(random.pick([700, 2000, 5000]), () => this.clients.compact());
+    this.#repeatUnderLoad(sampleMs, () => {
       for (const machine of this.machines) this.debt.sample(machine, this.nowMs);
     });
     if (plan.isHealthy) this.every(100, () => this.#checkWaits());
@@ -220,7 +220,7 @@ export class SimCluster {
     machine.turnMs = this.plan.turnMs;
     machine.diskMs = random.pick(this.plan.diskMs);
     const attached = network.attach(machine);
-    this.images.watch(machine);
+    this.images.attach(machine);
     this.machines.push(machine);
     return machine;
   }
@@ -241,7 +241,7 @@ export class SimCluster {
     await this.schedule.run(ms);
   }
 
-  /** Ends all faults, and checks that the cluster recovers, and that it would have after other power failures. */
+  /** Ends all faults and checks that the cluster recovers. Also checks the crash images taken during the run. */
   async heal(): Promise<void> {
     await new Recovery(this).run();
     await this.images.check();
@@ -253,12 +253,12 @@ export class SimCluster {
     return this.machines
       .map((machine) => {
         const { member, node } = machine.host?.assembled ?? {};
-        const named = machine.describe();
-        if (member === undefined || node === undefined) return named;
+        const description = machine.describe();
+        if (member === undefined || node === undefined) return description;
         const { raft } = node;
         const voters = raft.tracker.configuration.voters.map((id) => this.machine(id)?.world.placement.own.name);
         return (
-          `${named} ${raft.role} term=${raft.term} lead=${this.machine(raft.lead)?.world.placement.own.name} ` +
+          `${description} ${raft.role} term=${raft.term} lead=${this.machine(raft.lead)?.world.placement.own.name} ` +
           `${raft.log} applied=${member.applied} pending=${member.pendingProposals} ready=${machine.host?.ready} voters=${voters}`
         );
       })
@@ -266,7 +266,7 @@ export class SimCluster {
       .join('\n');
   }
 
-  get store() {
+  get membership() {
     let newest: SimHost | undefined;
     for (const { host } of this.machines) {
       if (host !== undefined && host.assembled.member.applied >= (newest?.assembled.member.applied ?? 0)) newest = host;
@@ -280,16 +280,16 @@ export class SimCluster {
     if (machine?.host === host) machine.enter(fn, true);
   }
 
-  /** Some calls use connections, others go directly into the services. */
+  /** Opens a call, either over a simulated connection or directly on the service. */
   #open(host: SimHost, path: string, metadata: Metadata): SimCall {
     const { random, schedule } = this;
     const enter: RunInProcess = (to, fn) => this.enter(to, fn);
-    // A connection may have a tiny window, and delays its bytes.
+    // Healthy runs avoid connections, whose delays and tiny windows would break the latency bounds.
     if (this.plan.isHealthy || random.oneIn(2)) return new DirectCall(host, enter, path, metadata);
     const wires = (this.#wires.get(host) ?? []).filter((wire) => !wire.isCut);
     this.#wires.set(host, wires);
     if (wires.length < wiresMax)
-      wires.push(new ClientWire(host, { schedule, random, enter, onReceive: () => this.#onReceive(host) }));
+      wires.push(new WireConnection(host, { schedule, random, enter, onReceive: () => this.#onReceive(host) }));
     return random.pick(wires).call(path, metadata);
   }
 
@@ -307,7 +307,7 @@ export class SimCluster {
       this.#serving.add(host);
       if (host.assembled.events.isReadReplica) this.counts.replicasServing++;
       this.preferredLeaders?.push(host.assembled.background.preferredLeader);
-      this.clients.join(host);
+      this.clients.addHost(host);
     }
   }
 
@@ -321,7 +321,7 @@ export class SimCluster {
       this.#serving.delete(host);
       for (const wire of this.#wires.get(host) ?? []) wire.cut(false);
       this.#wires.delete(host);
-      this.clients.leave(host);
+      this.clients.removeHost(host);
       for (const workload of this.#workloads) workload.leave?.(host);
     }
     if (machine.retired || reason === 'halted') return;
@@ -338,20 +338,20 @@ export class SimCluster {
 
   #scheduleRequests(): void {
     this.schedule.after(this.random.below(2 * this.plan.requestEveryMs), () => {
-      if (this.#isLoaded) this.clients.step();
+      if (this.#isUnderLoad) this.clients.step();
       if (!this.healing && this.random.oneIn(100)) this.#breakWire();
       this.#scheduleRequests();
     });
   }
 
-  get #isLoaded(): boolean {
+  get #isUnderLoad(): boolean {
     return !this.healing || this.isProbing;
   }
 
-  #whileLoaded(everyMs: number, fn: () => void): void {
+  #repeatUnderLoad(everyMs: number, fn: () => void): void {
     this.schedule.after(everyMs, () => {
-      if (this.#isLoaded) fn();
-      this.#whileLoaded(everyMs, fn);
+      if (this.#isUnderLoad) fn();
+      this.#repeatUnderLoad(everyMs, fn);
     });
   }
 }

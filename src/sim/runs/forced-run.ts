@@ -20,14 +20,14 @@ import { ScriptedCluster, type ScriptedClusterOptions } from './scripted-cluster
 
 const droppedEntryServed = [/commits another entry/, /as member \w+ writes it/];
 
-/** The planted mistakes, each with the violations that may report it. */
-export const forcedMistakes = {
+/** The planted bugs, each with the violations that may report it. */
+export const forcedPlants = {
   /** The running version writes its removals in the term of the dropped entries. */
   termReused: droppedEntryServed,
-  /** A start does not notice that an older version did so. */
+  /** Startup does not detect that an older version reused the term. */
   ambiguityIgnored: droppedEntryServed,
 } as const;
-export type ForcedMistake = keyof typeof forcedMistakes;
+export type ForcedPlant = keyof typeof forcedPlants;
 
 export const noForcedTotals = () => ({
   forced: 0,
@@ -46,7 +46,7 @@ export type ForcedTotals = ReturnType<typeof noForcedTotals>;
 
 const crashModes = ['drop', 'keep', 'tear'] as const;
 
-export async function simulateForcing(seed: number, totals: ForcedTotals, mistake?: ForcedMistake): Promise<void> {
+export async function simulateForcing(seed: number, totals: ForcedTotals, mistake?: ForcedPlant): Promise<void> {
   const random = new Random(seed);
   const options: ScriptedClusterOptions = {
     size: random.pick([2, 3, 3, 5]),
@@ -69,7 +69,7 @@ export async function simulateForcing(seed: number, totals: ForcedTotals, mistak
 interface ForcedRunDeps {
   readonly options: ScriptedClusterOptions;
   readonly totals: ForcedTotals;
-  readonly mistake: ForcedMistake | undefined;
+  readonly mistake: ForcedPlant | undefined;
 }
 
 class ForcedRun {
@@ -91,7 +91,7 @@ class ForcedRun {
     const [cluster, random, { totals }] = [this.#cluster, this.#random, this.#deps];
     await cluster.write(cluster.leader, random.below(8));
     await cluster.settle();
-    // A quiet member stores its commit index.
+    // Wait until the idle members have persisted their commit index.
     await cluster.run(500);
     const { leader } = cluster;
     const survivor = random.pick([leader, cluster.follower]);
@@ -136,7 +136,7 @@ class ForcedRun {
     world.disk.crashAtCall = Number.POSITIVE_INFINITY;
     totals[removalTerm === 'same' ? 'forcedInSameTerm' : 'forced']++;
     await cluster.write(survivor, random.below(4));
-    // The flag may be forgotten in the member's configuration.
+    // Simulate an operator who sometimes leaves `--force-new-cluster` in the configuration.
     world.onOpened = random.oneIn(2) ? undefined : forcedStart(cluster.checker, 'next');
     if (mistake === 'ambiguityIgnored')
       world.onOpened = async (storage) => {

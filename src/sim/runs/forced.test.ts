@@ -2,7 +2,7 @@
 import { ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { firstDetectingSeed } from '../faults/detection.js';
-import { type ForcedMistake, forcedMistakes, noForcedTotals, simulateForcing } from './forced-run.js';
+import { type ForcedPlant, forcedPlants, noForcedTotals, simulateForcing } from './forced-run.js';
 import { checkTotals, forRuns, seedsFrom } from './runs.js';
 
 test('forced clusters grow again', async () => {
@@ -11,8 +11,8 @@ test('forced clusters grow again', async () => {
   checkTotals(totals, { forced: 1, forcedInSameTerm: 1, dropped: 1, addedFromFiles: 1 });
 });
 
-for (const mistake of Object.keys(forcedMistakes) as ForcedMistake[])
+for (const mistake of Object.keys(forcedPlants) as ForcedPlant[])
   test(`a planted mistake is found: ${mistake}`, async () => {
     const run = (seed: number) => simulateForcing(seed, noForcedTotals(), mistake);
-    ok((await firstDetectingSeed(forcedMistakes[mistake], seedsFrom(1, 30), run)) !== undefined);
+    ok((await firstDetectingSeed(forcedPlants[mistake], seedsFrom(1, 30), run)) !== undefined);
   });

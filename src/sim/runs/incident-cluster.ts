@@ -1,7 +1,7 @@
 /**
  * A simulated cluster for incidents that break what raft assumes: data that is silently wrong, and volumes that go back
- * in time. The checker of clusters would report the incident itself, so `incidents.ts` checks what members store and
- * return.
+ * in time. `ClusterChecker` would flag the incident itself, so `incidents.ts` checks what members store and return
+ * instead.
  */
 import { create, type DescMessage, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import { utf8 } from '../../base/bytes.js';
@@ -89,14 +89,14 @@ export class IncidentCluster {
     await this.schedule.run(ms);
   }
 
-  /** Returns whether `holds` has come true in time. */
-  async within(ms: number, holds: () => boolean): Promise<boolean> {
-    for (let left = ms; left > 0 && !holds(); left -= 20) await this.run(20);
-    return holds();
+  /** Returns whether `condition` becomes true within `ms`. */
+  async within(ms: number, condition: () => boolean): Promise<boolean> {
+    for (let left = ms; left > 0 && !condition(); left -= 20) await this.run(20);
+    return condition();
   }
 
-  async until(what: string, holds: () => boolean): Promise<void> {
-    const isTrue = await this.within(90_000, holds);
+  async until(what: string, condition: () => boolean): Promise<void> {
+    const isTrue = await this.within(90_000, condition);
     assert(isTrue, () => `${what}: timed out\n${this.machines.map((each) => each.describe()).join('\n')}`);
   }
 
@@ -159,4 +159,4 @@ export class IncidentCluster {
 }
 
 /** Whether the values on a machine's disk have all of these texts. */
-export const stores = ({ world }: Machine, values: readonly string[]): boolean => world.files.contain(values);
+export const storesValues = ({ world }: Machine, values: readonly string[]): boolean => world.files.contain(values);

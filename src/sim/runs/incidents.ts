@@ -1,6 +1,6 @@
 /**
  * Incidents in which a repair could do harm, each with its required outcome. The seed chooses the incident, the size of
- * the cluster, the victims and the timing. The numbers are those of `docs/internals/decisions/repair.md`.
+ * the cluster, the victims and the timing. Rule numbers refer to `docs/internals/decisions/repair.md`.
  */
 import { utf8 } from '../../base/bytes.js';
 import { Random } from '../../base/random.js';
@@ -16,9 +16,9 @@ import { assert } from '../checkers/checker.js';
 import type { Fault } from '../faults/faults.js';
 import type { Machine } from '../machine/machine.js';
 import { logFolder, memberFolder } from '../machine/repairs.js';
-import { IncidentCluster, stores } from './incident-cluster.js';
+import { IncidentCluster, storesValues } from './incident-cluster.js';
 
-/** `written` has been acknowledged, and every member has it. `empty` takes each voter back to before its first start. */
+/** `written` lists the acknowledged values, which all members have. `empty` has a function to wipe each voter. */
 type Incident = (cluster: IncidentCluster, written: string[], empty: ReadonlyMap<Machine, () => void>) => Promise<void>;
 type DamageKind = 'flipped' | 'lost' | 'catalog' | 'log';
 
@@ -29,8 +29,8 @@ const readAll = (cluster: IncidentCluster, machine: Machine, serializable = true
 const liveBlocksOf = ({ world }: Machine) =>
   world.files.read()?.blocks.filter(({ liveRows }) => liveRows.length > 0) ?? [];
 
-/** Damages a member. `place` selects the block, of which each stored revision has one. */
-function damage(cluster: IncidentCluster, machine: Machine, kind: DamageKind, place: number): void {
+/** Damages a member. `blockIndex` selects the block to damage. Each stored revision has its own block. */
+function damage(cluster: IncidentCluster, machine: Machine, kind: DamageKind, blockIndex: number): void {
   const { world } = machine;
   const { random } = cluster;
   world.isDamaged = true;
@@ -38,14 +38,15 @@ function damage(cluster: IncidentCluster, machine: Machine, kind: DamageKind, pl
   if (kind === 'catalog') world.files.damageCatalog(random);
   else if (kind === 'log')
     for (const name of world.disk.list(logFolder) ?? []) world.disk.removeNow(`${logFolder}/${name}`);
-  else for (const block of liveBlocksOf(machine).slice(place, place + 1)) world.files.damageBlock(block, kind);
+  else
+    for (const block of liveBlocksOf(machine).slice(blockIndex, blockIndex + 1)) world.files.damageBlock(block, kind);
   if (!machine.up) world.crash('keep');
   cluster.start([machine]);
   if (random.oneIn(2)) readAll(cluster, machine);
   if (random.oneIn(4)) world.disk.crashAtCall = world.disk.calls + 1 + random.below(100);
 }
 
-/** Changes the first or the last value so that no checksum shows it. */
+/** Changes the first or the last value without invalidating any checksum. */
 function tamper(cluster: IncidentCluster, machine: Machine, at: 0 | -1 = 0): void {
   const { world } = machine;
   cluster.stop([machine]);
@@ -55,7 +56,7 @@ function tamper(cluster: IncidentCluster, machine: Machine, at: 0 | -1 = 0): voi
 }
 
 const hasAllData = (machine: Machine, written: readonly string[]) =>
-  machine.isServing && !machine.world.isDamaged && stores(machine, written);
+  machine.isServing && !machine.world.isDamaged && storesValues(machine, written);
 
 async function awaitRepair(cluster: IncidentCluster, written: readonly string[]): Promise<void> {
   const members = () => cluster.machines.filter((machine) => !machine.retired && !cluster.down.has(machine));
@@ -93,26 +94,26 @@ const incidents = {
   },
   /** Every member has damaged blocks, each in other places. */
   async damageEverywhere(cluster, written) {
-    for (const [place, machine] of cluster.machines.entries())
-      damage(cluster, machine, cluster.random.pick(['flipped', 'lost']), place);
+    for (const [blockIndex, machine] of cluster.machines.entries())
+      damage(cluster, machine, cluster.random.pick(['flipped', 'lost']), blockIndex);
     await awaitRepair(cluster, written);
   },
   /** Only one member has intact values. It may be a learner. A quorum has its logs. */
   async oneCopyLeft(cluster, written) {
     const { random, machines } = cluster;
-    for (const [place, machine] of random
+    for (const [blockIndex, machine] of random
       .shuffle([...machines])
       .slice(1)
       .entries())
       damage(
         cluster,
         machine,
-        place === 0 && random.oneIn(2) ? 'log' : random.pick(['flipped', 'lost', 'catalog']),
-        place,
+        blockIndex === 0 && random.oneIn(2) ? 'log' : random.pick(['flipped', 'lost', 'catalog']),
+        blockIndex,
       );
     await awaitRepair(cluster, written);
   },
-  /** One follower is silently wrong when another needs a repair. The leader may be away. */
+  /** One follower is silently wrong when another needs a repair. The leader may be down. */
   async wrongSource(cluster, written) {
     const { random } = cluster;
     const leader = await cluster.leader();
@@ -120,7 +121,7 @@ const incidents = {
     if (wrong === undefined || victim === undefined) return;
     const kind = random.pick<DamageKind>(['flipped', 'lost', 'catalog', 'log']);
     const at = random.pick([0, -1] as const);
-    // If no entry is left to compare, a wrong last value cannot be told from another history.
+    // Without a log entry to compare, a wrong last value looks like a diverged history.
     for (const { world } of cluster.machines) world.mayDiverge = at === -1;
     tamper(cluster, wrong, at);
     // Raft sends a snapshot whatever the repair has decided, and the wrong member may come to lead.
@@ -128,13 +129,13 @@ const incidents = {
     if (random.oneIn(3)) cluster.stop([leader]);
     damage(cluster, victim, kind, 1 + random.below(4));
     await cluster.within(8000, () => victim.world.counts.rebuilds > 0 && victim.host !== undefined);
-    assert(kind === 'log' || !stores(victim, ['wrong']), () => 'rule 3: a repair has taken wrong data');
+    assert(kind === 'log' || !storesValues(victim, ['wrong']), () => 'rule 3: a repair has taken wrong data');
     victim.world.mayBeWrong = true;
     cluster.start([leader]);
     leader.world.mayBeWrong = wrong.host?.assembled.member.isLeader === true;
     await awaitRepairOrAlarm(cluster, written);
   },
-  /** A wrong leader sends its snapshot to enough members for a majority. */
+  /** A leader with wrong data sends its snapshot to enough members to form a majority. */
   async wrongMajority(cluster, written) {
     const [wrong, ...others] = await followersOf(cluster);
     const { voters } = cluster;
@@ -151,10 +152,10 @@ const incidents = {
     await cluster.within(10_000, () => copies.every(({ isServing }) => isServing));
     cluster.start(away);
     await cluster.within(10_000, () => right.isServing);
-    right.world.mayBeWrong = stores(right, ['wrong']);
+    right.world.mayBeWrong = storesValues(right, ['wrong']);
     if (!right.world.mayBeWrong) await awaitRepairOrAlarm(cluster, written);
   },
-  /** A member replaces data that differs, and is damaged later. */
+  /** A member is repaired after a hash mismatch, and is then damaged again. */
   async secondRepair(cluster, written) {
     const victim = cluster.random.pick(cluster.voters);
     tamper(cluster, victim);
@@ -162,13 +163,13 @@ const incidents = {
     const isRepaired = victim.world.counts.rebuilds > 0;
     damage(cluster, victim, cluster.random.pick(['catalog', 'log']), 0);
     await awaitRepair(cluster, written);
-    // After a power failure in the middle of the move, the rest goes to the next folder.
+    // Check two folders, because a power failure during the move puts the remaining files in the second.
     const isKept = [1, 2].some((n) =>
       victim.world.disk.peek(`${memberFolder}/damaged/earlier-${n}/member/snap/values/catalog`),
     );
     assert(!isRepaired || isKept, () => 'rule 4: data that no other member has was deleted');
   },
-  /** The volumes of some followers go back in time, while the leader has everything. */
+  /** The volumes of some followers are rolled back, while the leader has everything. */
   async rollback(cluster, written) {
     const victims = (await followersOf(cluster)).slice(0, cluster.voters.length >> 1);
     const restores = victims.map(({ world }) => world.snapshot());
@@ -178,7 +179,7 @@ const incidents = {
     cluster.start(victims);
     await awaitRepair(cluster, written);
   },
-  /** All members but one go back in time or lose everything, and go on without it. */
+  /** All members but one are rolled back or wiped, and continue without the survivor. */
   async fork(cluster, written, empty) {
     const { random, machines, voters } = cluster;
     const survivor = random.pick(voters);
@@ -208,11 +209,11 @@ const incidents = {
     await cluster.until('rule 4: an alarm, or no quorum that could commit one', () => {
       if (reads.length < 50) reads.push(readAll(cluster, survivor, false));
       assert(!reads.some((read) => read?.status?.code === 0), () => 'rule 4: a read was answered from another history');
-      assert(stores(survivor, written), () => 'rule 4: the last copy of a history was overwritten');
+      assert(storesValues(survivor, written), () => 'rule 4: the last copy of a history was overwritten');
       return cluster.isAlarmed || voters.filter(({ state }) => state !== 'diverged').length < quorumOf(voters.length);
     });
     await cluster.run(3000);
-    const isKept = stores(survivor, written) && others.some((machine) => stores(machine, later));
+    const isKept = storesValues(survivor, written) && others.some((machine) => storesValues(machine, later));
     assert(isKept, () => 'rule 4: the last copy of a history was overwritten');
   },
   /** An operator removes voters while one abstains. */

@@ -1,5 +1,5 @@
 /**
- * Runs of one simulated member. It starts, works for clients and ends repeatedly, and the checker checks it all the time.
+ * Runs of one simulated member. It repeatedly starts, serves clients and exits, while the checker watches.
  *
  *     simulate(seed)              some processes, each ended by a power failure, a kill or a stop, as the seed decides
  *     crashEverywhere(seed)       one small workload, repeated with a power failure at every call of its disk
@@ -120,8 +120,8 @@ class Run {
   }
 
   /**
-   * Ends the run with a process without failures, a stop and another start. After each start everything must be there,
-   * and clients can go on working.
+   * Ends the run with a fault-free process and a clean restart. After each start, checks that no data is lost and that
+   * clients are served.
    */
   async end(turns: number): Promise<void> {
     const result = await this.runProcess(turns, Number.POSITIVE_INFINITY, true);
@@ -160,7 +160,7 @@ class Run {
     assert(checker.revision === host.assembled.member.revision, () => 'revisions differ at the end');
   }
 
-  add(totals: Totals): void {
+  addTotals(totals: Totals): void {
     const { world, clients, checker } = this;
     const { starts, snapshots, repairs, indexesKept } = world.counts;
     totals.runs++;
@@ -171,7 +171,7 @@ class Run {
     totals.repairs += repairs;
     totals.entries += checker.lastIndex;
     totals.answers += clients.responses;
-    totals.unknown += clients.unknown;
+    totals.unknown += clients.unknownOutcomes;
     for (const { events } of clients.watches.all) totals.watchEvents += events;
     if (checker.model.store.compacted > 0) totals.compactions++;
     totals.expired += checker.expired;
@@ -205,7 +205,7 @@ async function simulateProcesses(seed: number, totals: Totals, fault: Fault): Pr
   }
   run.world.disk.fails = () => undefined;
   await run.end(30);
-  run.add(totals);
+  run.addTotals(totals);
 }
 
 /** Returns the first seed whose run reports a violation expected of the fault. Throws if a run fails in another way. */
@@ -262,19 +262,19 @@ export async function crashEverywhere(
     }
 }
 
-/** Returns false if the workload makes fewer calls. */
+/** Runs the workload with a power failure at disk call `call`. Returns false if it makes fewer calls. */
 async function crashAt(seed: number, { call, mode }: CrashPoint, totals: Totals, fault: Fault): Promise<boolean> {
   const run = new Run(seed, fault);
   const crashed = (await run.runProcess(40, call, false)) === 'crashed';
   run.crash(mode);
   // Half of the runs crash a second time, while the member starts or soon after.
-  const second = new Random(seed * 1000 + call);
-  if (second.oneIn(2)) {
-    await run.runProcess(10, 1 + second.below(80), true);
-    run.crash(second.pick(anyMode));
+  const secondCrashRandom = new Random(seed * 1000 + call);
+  if (secondCrashRandom.oneIn(2)) {
+    await run.runProcess(10, 1 + secondCrashRandom.below(80), true);
+    run.crash(secondCrashRandom.pick(anyMode));
   }
   await run.end(8);
-  run.add(totals);
+  run.addTotals(totals);
   return crashed;
 }
 

@@ -1,5 +1,5 @@
 /**
- * What a run of a cluster consists of. A seed chooses a profile, which draws the plan of the run.
+ * Profiles for cluster runs. The seed selects a profile, which generates the run's plan.
  *
  * With all faults at once, a cluster spends its time recovering, and never stays in one condition for long. So each
  * profile but `broad` names a condition, and has only the faults and workloads that bring it about or matter in it.
@@ -24,7 +24,7 @@ export interface Plan {
   readonly sizes: Sizes;
   readonly world: Omit<WorldOptions, 'fault' | 'member'>;
   readonly member: Partial<MemberOptions>;
-  /** The usual time of a turn, and of a message. */
+  /** The typical duration of a turn, and the typical network latency. */
   readonly turnMs: number;
   readonly latencyMs: number;
   /** The usual time of a disk call. Each machine draws one of these. */
@@ -64,8 +64,8 @@ const crashes: readonly FaultKind[] = ['kill', 'kill', 'powerFails', 'stop'];
 const anyFault: readonly FaultKind[] = [...crashes, 'isolate', 'sleep', 'slowCpu', 'slowDisk', 'takeLead'];
 const on = (at: TriggerPoint, kinds: readonly FaultKind[], pauseMs: number): FaultTrigger => ({ at, kinds, pauseMs });
 const someOf = <T>(random: Random, all: readonly T[]): T[] => all.filter(() => random.oneIn(2));
-/** State that faults must not harm, and that the random client seldom has. */
-const moreState = (random: Random) =>
+/** Picks workloads that create state which the random client seldom does, and which must survive faults. */
+const stateWorkloads = (random: Random) =>
   random.pick<WorkloadName[]>([[], ['leaseHolders'], ['leaseHolders'], ['leaseHolders', 'alarms'], ['alarms']]);
 const tinyLog = (random: Random) => ({ snapshotCount: 1 + random.below(8), catchUpEntries: random.below(2) });
 
@@ -88,13 +88,13 @@ const profiles = {
       hasV2: usesV2(seed),
       replicas,
       hasPriorities: seed % 5 === 3,
-      workloads: moreState(random),
+      workloads: stateWorkloads(random),
     };
   },
 
   /** Members apply more slowly than the cluster commits, and the log is too short to wait for them. */
   slowApplying: (random) => ({
-    // Slow reads would earn a member more slices of applying.
+    // Keep reads fast, because the scheduler would compensate for slow ones with more apply slices.
     sizes: drawSizesWith(random, { readCost: sliceCost, retainAfterSnapshotMs: 500 }),
     world: tinyLog(random),
     member: { sliceCost: random.pick([1, 16]) },
@@ -121,7 +121,7 @@ const profiles = {
       ],
       workloads: [
         'longRequests',
-        ...random.pick<WorkloadName[]>([['alarms'], moreState(random), ['locks'], ['elections']]),
+        ...random.pick<WorkloadName[]>([['alarms'], stateWorkloads(random), ['locks'], ['elections']]),
       ],
       givesUpEarly: random.oneIn(3),
       hasAuth,
@@ -143,7 +143,7 @@ const profiles = {
     ],
     requestEveryMs: random.pick([60, 400, 400]),
     givesUpEarly: !random.oneIn(3),
-    workloads: moreState(random),
+    workloads: stateWorkloads(random),
   }),
 
   /** The membership changes all the time, down to one voter. */
@@ -154,7 +154,7 @@ const profiles = {
     faultEveryMs: 3000,
     triggers: [on('membersChange', crashes, random.pick([500, 2000]))],
     operator: { changes: 'downToOne', everyMs: random.pick([150, 400]) },
-    workloads: moreState(random),
+    workloads: stateWorkloads(random),
   }),
 
   /** Clients compete for locks and give up early, while commits are delayed. */
@@ -213,7 +213,7 @@ const profiles = {
 export type ProfileName = keyof typeof profiles;
 export const profileNames = Object.keys(profiles) as readonly ProfileName[];
 
-/** The profiles of consecutive seeds. Its length is a prime, because `broad` takes other remainders of the seed. */
+/** The profiles of consecutive seeds. The length is prime, to stay independent of `broad`'s own `seed % n`. */
 const mix: readonly ProfileName[] = [...profileNames, 'slowApplying', 'slowInstalls', 'unstableLeaders', 'contention'];
 
 export const profileOf = (seed: number): ProfileName => mix[seed % mix.length] as ProfileName;
@@ -221,8 +221,13 @@ export const profileOf = (seed: number): ProfileName => mix[seed % mix.length] a
 export function planOf(seed: number, profile = profileOf(seed)): Plan {
   const random = new Random(seed + 0x30000);
   const base = defaultPlan(random);
-  const own: ReturnType<Profile> = profiles[profile](random, seed);
-  return { ...base, ...own, world: { ...base.world, ...own.world }, member: { ...base.member, ...own.member } };
+  const overrides: ReturnType<Profile> = profiles[profile](random, seed);
+  return {
+    ...base,
+    ...overrides,
+    world: { ...base.world, ...overrides.world },
+    member: { ...base.member, ...overrides.member },
+  };
 }
 
 /** A broad run in which disks are damaged too. Such runs are many and short, so they have few keys. */

@@ -29,7 +29,7 @@ export class Recovery {
     this.#cluster = cluster;
   }
 
-  /** After damage, only the repaired members are inspected, and the run does not wait for leases to end. */
+  /** Runs the checks. With disk damage, inspects only repaired members and does not wait for leases to expire. */
   async run(): Promise<void> {
     const { network, clients, checker } = this.#cluster;
     this.#cluster.healing = true;
@@ -53,11 +53,11 @@ export class Recovery {
         return hasLeader();
       },
       'a leader',
-      // Damage is proven and repaired first, by one member after the other.
+      // Allow more time with disk damage, because members first confirm and repair it one at a time.
       this.#cluster.plan.damagesDisks ? idleWithinMs : leaderWithinMs,
     );
     await this.#until(() => this.#cluster.operator.reconcile(), 'a machine for each member');
-    // A damaged member may be lost only now, and others cannot halt for their repair until it is removed.
+    // Keep reconciling: a damaged member may still be lost, which blocks other repairs until it is removed.
     const awaitResponses = () =>
       this.#until(
         () =>
@@ -81,11 +81,11 @@ export class Recovery {
     await this.#until(() => this.#cluster.v2?.isIdle !== false, 'users of the v2 store that know of all events');
     const settle = () => this.#until(() => this.#isIdle(), 'members at rest');
     await settle();
-    this.#compare();
+    this.#checkSameState();
     const { damagesDisks } = this.#cluster.plan;
     for (const { host, world } of this.#members()) {
       if (host === undefined || (damagesDisks && world.counts.rebuilds === 0)) continue;
-      const until = (holds: () => boolean, what: string) => this.#until(holds, what);
+      const until = (condition: () => boolean, what: string) => this.#until(condition, what);
       const enter = (fn: () => void) => this.#cluster.enter(host, fn);
       await new Inspection(host, checker, this.#cluster.random, { until, settle, enter, revisionsMax }).run();
       await this.#cluster.v2?.inspect(host, until);
@@ -97,10 +97,13 @@ export class Recovery {
         await this.#cluster.schedule.run(idleWithinMs, () => debt() === undefined),
         () => `debt is left at rest: ${debt()}`,
       );
-      const left = () => machine.host?.invariants.leftover;
+      const leftover = () => machine.host?.invariants.leftover;
       // A membership change that was lost waits until the operator gives up.
-      const isDrained = () => this.#cluster.operator.reconcile() && left() === undefined;
-      assert(await this.#cluster.schedule.run(idleWithinMs, isDrained), () => `invariant: ${left()} are left at rest`);
+      const isDrained = () => this.#cluster.operator.reconcile() && leftover() === undefined;
+      assert(
+        await this.#cluster.schedule.run(idleWithinMs, isDrained),
+        () => `invariant: ${leftover()} are left at rest`,
+      );
     }
     if (damagesDisks) return;
     const isForV2 = (lease: bigint) => lease >> 48n === storeLease >> 48n;
@@ -109,14 +112,14 @@ export class Recovery {
       'the end of all leases',
       leasesEndWithinMs,
     );
-    await this.#cluster.v2?.expireAll((holds, what) => this.#until(holds, what));
+    await this.#cluster.v2?.expireAll((condition, what) => this.#until(condition, what));
     await settle();
-    this.#compare();
+    this.#checkSameState();
   }
 
   #lacksSpace(): boolean {
     return (
-      this.#cluster.checker.model.isFull ||
+      this.#cluster.checker.model.hasSpaceAlarm ||
       this.#cluster.serving.some(({ assembled }) => assembled.counters.server.rejectsGrowth > 0)
     );
   }
@@ -131,18 +134,18 @@ export class Recovery {
     this.#cluster.isProbing = false;
   }
 
-  async #until(holds: () => boolean, what: string, withinMs = idleWithinMs): Promise<void> {
+  async #until(condition: () => boolean, what: string, withinMs = idleWithinMs): Promise<void> {
     assert(
-      await this.#cluster.schedule.run(withinMs, holds),
+      await this.#cluster.schedule.run(withinMs, condition),
       () => `timed out waiting for: ${what}\n${this.#cluster.dump()}`,
     );
   }
 
   /** Returns the machines of the cluster's members, according to the member that has applied most. */
   #members(): readonly Machine[] {
-    const { store } = this.#cluster;
+    const { membership } = this.#cluster;
     return this.#cluster.machines.filter(
-      ({ id, retired }) => !retired && (store === undefined || store.member(id) !== undefined),
+      ({ id, retired }) => !retired && (membership === undefined || membership.member(id) !== undefined),
     );
   }
 
@@ -159,7 +162,7 @@ export class Recovery {
   }
 
   /** Checks that all members have the same state. */
-  #compare(): void {
+  #checkSameState(): void {
     for (const { host } of this.#members()) {
       if (host === undefined) continue;
       checkMember(this.#cluster.checker.model, host, 'at rest');

@@ -1,11 +1,11 @@
-/** Series of seeded runs in tests: their seeds, the report of a failure, and their minimum coverage. */
+/** Test helpers for seeded runs: seed ranges, failure reports and minimum coverage. */
 import { assert } from '../checkers/checker.js';
 
 export function seedsFrom(first: number, count: number): number[] {
   return Array.from({ length: count }, (_, at) => first + at);
 }
 
-/** Adds the command that reproduces a failure to its message. `command` is that command without the seed. */
+/** Runs each seed. Prefixes a failure's message with `command` and the seed, so that it can be reproduced. */
 export async function forRuns(
   command: string,
   seeds: Iterable<number>,

@@ -1,4 +1,4 @@
-/** A regression scenario: a script that reproduces the circumstances of a past bug, and that bug to plant. */
+/** A regression scenario: a script that reproduces the circumstances of a past bug, and that bug as a plant. */
 import { firstDetectingSeed } from '../faults/detection.js';
 import { ScriptedCluster, type ScriptedClusterOptions, type ScriptedFault } from './scripted-cluster.js';
 
@@ -7,9 +7,9 @@ export interface Scenario {
   readonly name: string;
   readonly cluster?: ScriptedClusterOptions;
   play(cluster: ScriptedCluster): Promise<void>;
-  /** The planted mistake. A scenario that does not fail with it proves nothing. */
+  /** The planted bug, with which the scenario must fail. */
   readonly fault: ScriptedFault;
-  /** The violation that is reported when the mistake is planted. */
+  /** The violation that is reported when the bug is planted. */
   readonly violation: RegExp;
 }
 
@@ -26,8 +26,8 @@ export async function runScenario(scenario: Scenario): Promise<void> {
   for (const seed of seeds) await run(scenario, seed, 'none');
 }
 
-/** Whether the expected violation is reported with the mistake planted. Throws if a run fails in any other way. */
-export async function detectsMistake(scenario: Scenario): Promise<boolean> {
+/** Whether the expected violation is reported with the bug planted. Throws if a run fails in any other way. */
+export async function detectsPlant(scenario: Scenario): Promise<boolean> {
   return (
     (await firstDetectingSeed([scenario.violation], seeds, (seed) => run(scenario, seed, scenario.fault))) !== undefined
   );

@@ -69,7 +69,7 @@ export class ScriptedCluster {
     const founders = Array.from({ length: size }, (_, at) => founder(`m${at + 1}`, `http://m${at + 1}:2380`));
     this.checker.bootstrap(founders.map(foundingEntry));
     const clusterId = clusterIdOf(founders.map(({ id }) => id));
-    this.machines = founders.map((own) => this.#machineOf({ own, clusterId, founders, known: [] }, options));
+    this.machines = founders.map((own) => this.#createMachine({ own, clusterId, founders, known: [] }, options));
     for (const machine of this.machines) machine.start();
   }
 
@@ -79,7 +79,7 @@ export class ScriptedCluster {
     const added = members.member(id);
     check(added !== undefined, 'the member was added');
     const own = { ...added, name: `m${this.machines.length + 1}` };
-    const machine = this.#machineOf(
+    const machine = this.#createMachine(
       { ...this.leader.world.placement, own, founders: [], known: members.list() },
       options,
     );
@@ -118,7 +118,7 @@ export class ScriptedCluster {
       firstNumber: (this.#clients.size + 1) * numbersPerClient,
     });
     this.#clients.set(machine, client);
-    if (machine.host?.ready === true) client.join(machine.host);
+    if (machine.host?.ready === true) client.addHost(machine.host);
     return client;
   }
 
@@ -131,8 +131,8 @@ export class ScriptedCluster {
     await this.schedule.run(ms);
   }
 
-  async until(holds: () => boolean, what: string): Promise<void> {
-    assert(await this.schedule.run(timeoutMs, holds), () => `timed out waiting for ${what}`);
+  async until(condition: () => boolean, what: string): Promise<void> {
+    assert(await this.schedule.run(timeoutMs, condition), () => `timed out waiting for ${what}`);
   }
 
   async awaitResponses(): Promise<void> {
@@ -192,7 +192,7 @@ export class ScriptedCluster {
   }
 
   async #inspect(host: SimHost): Promise<void> {
-    const until = (holds: () => boolean, what: string) => this.until(holds, what);
+    const until = (condition: () => boolean, what: string) => this.until(condition, what);
     const enter = (fn: () => void) => this.enter(host, fn);
     await new Inspection(host, this.checker, this.random, {
       until,
@@ -215,7 +215,7 @@ export class ScriptedCluster {
     );
   }
 
-  #machineOf(place: Omit<Placement, 'network'>, options: ScriptedClusterOptions): Machine {
+  #createMachine(place: Omit<Placement, 'network'>, options: ScriptedClusterOptions): Machine {
     const { random, schedule, network, checker } = this;
     // The network port is needed before the machine exists, so it is resolved later.
     const port = { connect: (host: PeerProcess) => attached.connect(host) };
@@ -232,7 +232,7 @@ export class ScriptedCluster {
       onStep: (host) => this.#afterStep(machine, host),
       onEnd: (_machine, host, reason) => {
         assert(reason !== 'disk failed', () => 'a process ended itself although its disk works');
-        if (host !== undefined) this.#clients.get(machine)?.leave(host);
+        if (host !== undefined) this.#clients.get(machine)?.removeHost(host);
         this.onActivity(machine);
       },
     });
@@ -244,7 +244,7 @@ export class ScriptedCluster {
     this.onActivity(machine);
     const client = this.#clients.get(machine);
     if (client === undefined) return;
-    if (host.ready && machine.host === host) client.join(host);
+    if (host.ready && machine.host === host) client.addHost(host);
     client.poll(host);
   }
 }

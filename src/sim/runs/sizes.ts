@@ -1,4 +1,4 @@
-/** Lowers the sizes of the core's slices for a run, so that a few keys exercise the same code paths as a million. */
+/** Shrinks the core's slice limits for a run, so that a few keys exercise the same code paths as a million. */
 import type { Random } from '../../base/random.js';
 import { workSizes } from '../../base/tasks/work-sizes.js';
 import { defaultHubLimits, type HubLimits } from '../../mvcc/watch/hub-limits.js';
@@ -10,7 +10,7 @@ export interface Sizes {
   readonly watch: Partial<HubLimits>;
 }
 
-/** One step of each kind of work. */
+/** The smallest value of each limit: one step of work. */
 const smallestWork: WorkSizes = {
   readCost: 2,
   scannedKeys: 1,
@@ -61,7 +61,7 @@ function mapSizes<Name extends string>(
   return sizes;
 }
 
-/** Draws each size by itself, from `stepsMin` steps up to its default. */
+/** Picks each limit independently at random, between `stepsMin` times its smallest value and its default. */
 export function drawSizes(random: Random, stepsMin = 1): Sizes {
   const draw = (smallest: number) => smallest * stepsMin * random.pick([1, 1, 1, 2, 4, 16, Number.POSITIVE_INFINITY]);
   return { work: mapSizes(smallestWork, defaults.work, draw), watch: mapSizes(smallestWatch, defaults.watch, draw) };
@@ -72,13 +72,13 @@ export function drawSizesWith(random: Random, fixed: Sizes['work']): Sizes {
   return { work: { ...work, ...fixed }, watch };
 }
 
-/** Divides the slices of reads and of watchers alike. Whether these keep up with applying depends on the proportions. */
+/** Divides the read and watch limits by the same factor, which preserves the ratios between them. */
 export function dividedSizes(divisor: number): Sizes {
   const watch = mapSizes(smallestWatch, defaults.watch, (_, full) => Math.ceil(full / divisor));
   return { work: { readCost: defaults.work.readCost / divisor }, watch };
 }
 
-/** The sizes are global to the process, so only one run may be in progress. */
+/** Calls `run` with `sizes` in effect. The limits are process-wide, so runs must not overlap. */
 export async function withSizes(sizes: Sizes, run: () => Promise<void>): Promise<void> {
   const use = ({ work, watch }: Sizes) => {
     Object.assign(workSizes, work);

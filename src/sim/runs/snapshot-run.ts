@@ -2,7 +2,7 @@
  * A follower with space for one snapshot, but not for two, is sent several that overlap. Meanwhile transfers stall,
  * leaders change, peers send databases for a repair, and the power fails.
  *
- *     safety     the follower never exits for lack of space, and every rule of clusters holds
+ *     safety     the follower never exits for lack of space, and all cluster invariants hold
  *     liveness   it catches up once the faults end, on the same disk, and no discarded transfer keeps its space
  */
 
@@ -14,12 +14,12 @@ import { snapFolder } from '../machine/repairs.js';
 import type { SnapshotTransfer } from '../network/snapshots.js';
 import { ScriptedCluster, type ScriptedClusterOptions, type ScriptedFault } from './scripted-cluster.js';
 
-/** Members need their peers' addresses to exit on a full disk. The scrub would only cost time. */
+/** `repairs` gives members their peers' addresses, which they need to exit on a full disk. Scrubs are off for speed. */
 export const snapshotCluster: ScriptedClusterOptions = { repairs: true, member: { scrubIntervalMs: 0 } };
-/** A database in etcd's format needs twice its size. The rest is for the log. */
+/** Free space as a multiple of the snapshot size: 2 to install a database in etcd's format, the rest for the log. */
 const spaceFactor = 2.3;
-/** The read timeout, and a few ticks. */
-const cleanWithinMs = 7000;
+/** The time allowed for deleting partial snapshots: the read timeout plus a few ticks. */
+const cleanupTimeoutMs = 7000;
 
 export class LaggingFollower {
   readonly transfers: SnapshotTransfer[] = [];
@@ -27,12 +27,12 @@ export class LaggingFollower {
   pieceMs = 100;
   snapshotBytes = 0;
 
-  /** Resolves just as the follower becomes reachable again. */
+  /** Isolates a follower until it needs a snapshot, then reconnects it and resolves immediately. */
   static async of(cluster: ScriptedCluster, format: 'etcd' | 'files'): Promise<LaggingFollower> {
     const follower = new LaggingFollower(cluster, cluster.follower);
     if (format === 'etcd') cluster.network.unannounced = ['format-4'];
     await follower.#fallBehind();
-    follower.leaveSpace(spaceFactor * follower.snapshotBytes);
+    follower.setFreeSpace(spaceFactor * follower.snapshotBytes);
     cluster.network.openAll();
     return follower;
   }
@@ -72,22 +72,22 @@ export class LaggingFollower {
   }
 
   /** The names of the partial snapshots on its disk. */
-  get partial(): string[] {
+  get partialSnapshots(): string[] {
     return this.machine.world.disk.peekNames(snapFolder).filter((name) => /^tmp-.*\.db$|^incoming$/.test(name));
   }
 
-  leaveSpace(bytes: number): void {
+  setFreeSpace(bytes: number): void {
     const { disk } = this.machine.world;
     disk.capacityBytes = disk.usedBytes + Math.ceil(bytes);
   }
 
   async untilSent(share: number): Promise<SnapshotTransfer> {
-    const find = () => this.open.find(({ sentShare }) => sentShare >= share);
+    const find = () => this.open.find(({ sentFraction: sentShare }) => sentShare >= share);
     await this.cluster.until(() => find() !== undefined, 'a transfer');
     return find() as SnapshotTransfer;
   }
 
-  /** Like etcd, the former leader goes on sending. */
+  /** Transfers leadership to another peer. As in etcd, the former leader keeps sending its snapshot. */
   changeLeader(): void {
     const next = this.peers.find(({ host }) => host?.assembled.member.isLeader === false);
     next?.enter(({ assembled }) => assembled.loop.transferLeader(next.id));
@@ -102,7 +102,7 @@ export class LaggingFollower {
     return this.machine.isServing && this.machine.host?.assembled.member.applied === this.cluster.checker.lastIndex;
   }
 
-  /** Checks safety and liveness. Stalled transfers stay stalled. */
+  /** Asserts that the follower catches up and frees its partial snapshots. Does not resume stalled transfers. */
   async catchUp(withinMs: number): Promise<void> {
     const { cluster, machine } = this;
     const hasCaughtUp = await cluster.schedule.run(withinMs, () => this.hasCaughtUp);
@@ -110,11 +110,11 @@ export class LaggingFollower {
     await cluster.until(() => this.open.length === 0, 'the end of all transfers');
     await cluster.run(2 * transferTickMs);
     assert(machine.host?.values.space?.isWaiting === false, () => 'a member that has caught up waits for space');
-    // Value files are kept for another attempt until the log grows.
+    // Write an entry, because the follower keeps received value files for a retry until its log grows.
     await cluster.settle();
     await cluster.write(cluster.leader, 1);
-    const isClean = await cluster.schedule.run(cleanWithinMs, () => this.partial.length === 0);
-    assert(isClean, () => `a discarded transfer keeps its space: ${this.partial}`);
+    const isClean = await cluster.schedule.run(cleanupTimeoutMs, () => this.partialSnapshots.length === 0);
+    assert(isClean, () => `a discarded transfer keeps its space: ${this.partialSnapshots}`);
     machine.world.disk.capacityBytes = Number.POSITIVE_INFINITY;
   }
 }
@@ -140,15 +140,18 @@ export async function simulateSnapshots(seed: number, totals: SnapshotTotals, fa
   const { machine, transfers } = follower;
   if (random.oneIn(5)) damage(machine, random);
   let overlaps = false;
-  const runFor = (ms: number, holds = () => false) =>
+  const runFor = (ms: number, isDone = () => false) =>
     cluster.schedule.run(ms, () => {
-      overlaps ||= follower.partial.filter((name) => name !== 'incoming').length > 1;
-      return holds();
+      overlaps ||= follower.partialSnapshots.filter((name) => name !== 'incoming').length > 1;
+      return isDone();
     });
   for (let round = 0, rounds = 2 + random.below(6); round < rounds && !follower.hasCaughtUp; round++) {
     follower.pieceMs = random.pick([0, 30, 100, 300]);
     const share = random.oneIn(4) ? 0 : random.below(100) / 100;
-    await runFor(12_000, () => follower.hasCaughtUp || follower.open.some(({ sentShare }) => sentShare >= share));
+    await runFor(
+      12_000,
+      () => follower.hasCaughtUp || follower.open.some(({ sentFraction: sentShare }) => sentShare >= share),
+    );
     await runFor(random.below(random.pick([5, 150])));
     await inject(random.pick(faults), follower, totals);
   }

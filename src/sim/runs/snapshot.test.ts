@@ -21,7 +21,7 @@ test('a repair installs the database that arrived while the disk was briefly ful
   const { received } = Rebuild.prototype;
   let databases = 0;
   t.mock.method(Rebuild.prototype, 'received', function (this: Rebuild, message: Message) {
-    if (message.snapshot !== undefined && message.term === 0 && databases++ === 0) follower.leaveSpace(4096);
+    if (message.snapshot !== undefined && message.term === 0 && databases++ === 0) follower.setFreeSpace(4096);
     received.call(this, message);
   });
   damage(follower.machine, cluster.random);

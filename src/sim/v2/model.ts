@@ -1,8 +1,7 @@
 /**
  * The v2 store that every member must have after each entry of the log.
  *
- * All states and events are kept by their index. So a response can be checked whenever it comes, by the index that it
- * names.
+ * Every state and event is kept by store index, so a response can be checked at any time against the index it reports.
  */
 
 import { fromBinary, isFieldSet } from '@bufbuild/protobuf';
@@ -14,7 +13,7 @@ import type { InternalRaftRequest } from '../../gen/etcdserverpb/raft_internal_p
 import { memberMarker, storeLease } from '../../v2/marker-leases.js';
 import type { Entry } from '../../wire/raftpb/types.js';
 import type { MembersModel } from '../checkers/members-model.js';
-import { applyWrite, nodeText, type PlainEvent, type PlainNodes, type PlainWrite, removeNode } from './plain-nodes.js';
+import { applyWrite, type ModelEvent, type ModelNodes, type ModelWrite, nodeText, removeNode } from './plain-nodes.js';
 
 /** A new store has this index. */
 const firstIndex = 3;
@@ -23,10 +22,10 @@ type Leases = ReadonlyMap<bigint, number>;
 
 export class V2Model {
   readonly #members: MembersModel;
-  readonly #states: PlainNodes[] = [];
-  readonly #events: PlainEvent[] = [];
+  readonly #states: ModelNodes[] = [];
+  readonly #events: ModelEvent[] = [];
   /** The index of the store after each entry. */
-  readonly #indexes = [firstIndex];
+  readonly #indexByEntry = [firstIndex];
   /** The time up to which nodes have been expired. */
   expiredToMs = 0;
   expired = 0;
@@ -44,19 +43,19 @@ export class V2Model {
     return this.index - firstIndex;
   }
 
-  get nodes(): PlainNodes {
+  get nodes(): ModelNodes {
     return this.at(this.index);
   }
 
-  at(index: number): PlainNodes {
+  at(index: number): ModelNodes {
     return this.#states[index] ?? new Map();
   }
 
   indexAfter(entryIndex: number): number {
-    return this.#indexes[entryIndex] ?? this.index;
+    return this.#indexByEntry[entryIndex] ?? this.index;
   }
 
-  event(index: number): PlainEvent | undefined {
+  event(index: number): ModelEvent | undefined {
     return this.#events[index];
   }
 
@@ -68,7 +67,7 @@ export class V2Model {
 
   apply(entry: Entry, request: InternalRaftRequest | undefined, leases: Leases, isFull: boolean): void {
     this.#applyRequest(request, leases, isFull);
-    this.#indexes[entry.index] = this.index;
+    this.#indexByEntry[entry.index] = this.index;
   }
 
   #applyRequest(request: InternalRaftRequest | undefined, leases: Leases, isFull: boolean): void {
@@ -95,7 +94,7 @@ export class V2Model {
     this.#events[this.index] = change.event;
   }
 
-  /** Nodes expire in the order of their times, and of their paths if those are equal. */
+  /** Nodes expire in order of expiration time, with ties broken by path. */
   #expire(untilMs: number): void {
     this.expiredToMs = Math.max(this.expiredToMs, untilMs);
     for (;;) {
@@ -110,14 +109,14 @@ export class V2Model {
   }
 }
 
-/** All nodes, a line for each. */
-export const stateText = (nodes: PlainNodes): string =>
+/** Formats all nodes, one per line. */
+export const stateText = (nodes: ModelNodes): string =>
   [...nodes]
     .map(([path, node]) => nodeText(path, node))
     .sort()
     .join('\n');
 
-function writeOf(request: Request): PlainWrite {
+function writeOf(request: Request): ModelWrite {
   const { Method, Path, Val, Dir, Recursive, PrevValue, Refresh, PrevExist } = request;
   const hasCondition = isFieldSet(request, RequestSchema.field.PrevExist);
   const operation = () => {

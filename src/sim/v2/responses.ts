@@ -23,7 +23,7 @@ export function eventOf(body: string): { readonly index: number; readonly text: 
   return { index: node.modifiedIndex ?? 0, text: `${action} ${jsonNodeText(node)}${before}` };
 }
 
-/** All nodes of a recursive listing of the root, a line for each. */
+/** Formats a recursive listing of the root, one node per line. */
 export function listingText(body: string): string {
   const lines: string[] = [];
   const collect = (nodes: readonly JsonNode[] = []) => {
@@ -49,6 +49,6 @@ function jsonNodeText({
   modifiedIndex = 0,
   createdIndex = 0,
 }: JsonNode): string {
-  const facts = { isDirectory: dir === true, value, created: createdIndex, modified: modifiedIndex };
-  return lineOf(key, { ...facts, until: expiration });
+  const fields = { isDirectory: dir === true, value, created: createdIndex, modified: modifiedIndex };
+  return lineOf(key, { ...fields, until: expiration });
 }

@@ -1,6 +1,6 @@
 /**
  * Users of the v2 API of a simulated cluster: some write, some read, and some wait for changes. A user talks to any
- * member, and goes to another one when that ends.
+ * member, and fails over when that member's process exits.
  *
  *     an acknowledged write   is the event that the log has at its index, and no other write has that index
  *     a rejected write         could not be done in the state of the index that the error names
@@ -16,7 +16,7 @@ import { assert, assertEq } from '../checkers/checker.js';
 import { type SimHost, startedWallMs } from '../machine/host.js';
 import type { SimCluster } from '../runs/cluster.js';
 import { stateText, type V2Model } from './model.js';
-import { applyWrite, type PlainWrite } from './plain-nodes.js';
+import { applyWrite, type ModelWrite } from './plain-nodes.js';
 import { errorOf, eventOf, listingText } from './responses.js';
 
 export const usesV2 = (seed: number): boolean => seed % 5 === 3;
@@ -28,10 +28,14 @@ const retryPauseMs = 10;
 const waitersCount = 3;
 /** How many events a member keeps in its watch history. */
 const historyEvents = 1000;
-/** The request may or may not have been carried out. */
-const unknownOutcome = 300;
-/** A client sees that a response is incomplete, such as a long listing that a snapshot has interrupted. */
-const truncated: HttpResponse = { status: 500, headers: {}, body: `{"errorCode":${unknownOutcome},"index":0}` };
+/** The v2 error code for a request that may or may not have been applied. */
+const unknownOutcomeCode = 300;
+/** Stands in for an incomplete response, such as a long listing that a snapshot interrupted. */
+const truncatedResponse: HttpResponse = {
+  status: 500,
+  headers: {},
+  body: `{"errorCode":${unknownOutcomeCode},"index":0}`,
+};
 
 interface Waiter {
   /** After a response without an event, the user does not retry before this time. */
@@ -48,17 +52,17 @@ export class V2Users {
   readonly #random: Random;
   readonly #everyMs: number;
   readonly #waiters: readonly Waiter[];
-  readonly #open = new Map<SimHost, number>();
-  /** Responses of a turn. They are checked when the checker has seen what the process did in that turn. */
+  readonly #inFlight = new Map<SimHost, number>();
+  /** Unchecked responses. Each is checked once the checker has seen the turn that produced it. */
   #responses: { readonly host: SimHost; readonly verify: () => void }[] = [];
   readonly #acknowledged = new Set<number>();
-  #values = 0;
-  #clocksAreRight = true;
+  #lastValue = 0;
+  #clocksAreAccurate = true;
   events = 0;
 
   constructor(cluster: SimCluster, seed: number) {
     this.#cluster = cluster;
-    // A generator of its own leaves the rest of the run as it would be without these users.
+    // Use a separate generator, so that these users do not change the run's other random choices.
     this.#random = new Random(seed + 0x20000);
     this.#everyMs = this.#random.pick([30, 100, 400]);
     this.#waiters = Array.from({ length: waitersCount }, () => ({
@@ -75,29 +79,29 @@ export class V2Users {
 
   /** Whether all requests have a response, and all waiters have received all events. */
   get isIdle(): boolean {
-    return this.#open.size === 0 && this.#waiters.every(({ since }) => this.#model.next(since) === undefined);
+    return this.#inFlight.size === 0 && this.#waiters.every(({ since }) => this.#model.next(since) === undefined);
   }
 
   /** Checks the responses of a process after its turn. */
   poll(host: SimHost): void {
-    // Waiters are notified of each expired node while the entry that expires many is still being applied.
+    // Wait for the apply to finish: an entry that expires many nodes notifies watchers before it is fully applied.
     if (host.assembled.member.isApplying) return;
     const received = this.#responses.filter((each) => each.host === host);
     this.#responses = this.#responses.filter((each) => each.host !== host);
     for (const { verify } of received) verify();
     this.#checkClock();
-    this.#wait();
+    this.#sendWatches();
   }
 
-  /** A process has ended. Its users go on with another one. */
+  /** Drops the requests to a process that has exited. Its users fail over to another member. */
   leave(host: SimHost): void {
-    this.#open.delete(host);
+    this.#inFlight.delete(host);
     this.#responses = this.#responses.filter((each) => each.host !== host);
     for (const waiter of this.#waiters) if (waiter.host === host) waiter.host = undefined;
   }
 
   /** Checks that the member lists the state that it has applied. Nodes may expire while `until` lets time pass. */
-  async inspect(host: SimHost, until: (holds: () => boolean, what: string) => Promise<void>): Promise<void> {
+  async inspect(host: SimHost, until: (isDone: () => boolean, what: string) => Promise<void>): Promise<void> {
     let isChecked = false;
     const applied = this.#model.indexAfter(host.assembled.member.applied);
     this.#request(host, 'GET', '/', listing, (response) => {
@@ -108,8 +112,8 @@ export class V2Users {
     await until(() => isChecked, 'a listing of the v2 store');
   }
 
-  /** Sets the clocks to a time at which every node has expired, and waits until they all have ended. */
-  async expireAll(until: (holds: () => boolean, what: string) => Promise<void>): Promise<void> {
+  /** Advances the wall clocks past every TTL, and waits until all nodes with a TTL have expired. */
+  async expireAll(until: (isDone: () => boolean, what: string) => Promise<void>): Promise<void> {
     const { machines, nowMs } = this.#cluster;
     const latestMs = Math.max(...[...this.#model.nodes.values()].map(({ expiresMs }) => expiresMs));
     const offsetMs = Math.max(0, latestMs + 1000 - startedWallMs - nowMs);
@@ -132,7 +136,7 @@ export class V2Users {
     const file = random.pick(files);
     const directory = random.pick(directories);
     const ttl = random.oneIn(2) ? `&ttl=${random.below(6)}` : '';
-    const value = String(++this.#values);
+    const value = String(++this.#lastValue);
     const put = `value=${value}${ttl}`;
     const prevValue = this.#model.nodes.get(file)?.value || '0';
     switch (random.below(14)) {
@@ -165,9 +169,9 @@ export class V2Users {
     }
   }
 
-  #write(host: SimHost, method: string, path: string, query: string, fields: Partial<PlainWrite>): void {
+  #write(host: SimHost, method: string, path: string, query: string, fields: Partial<ModelWrite>): void {
     const after = this.#model.index;
-    const write = { ...plainWrite, path, ...fields };
+    const write = { ...defaultWrite, path, ...fields };
     this.#request(host, method, path, query, (response) => {
       if (response.status >= 300) return this.#checkRejection(response, write, after);
       const { index, text: actual } = eventOf(bodyText(response));
@@ -178,9 +182,9 @@ export class V2Users {
     });
   }
 
-  #checkRejection(response: HttpResponse, write: PlainWrite, after: number): void {
+  #checkRejection(response: HttpResponse, write: ModelWrite, after: number): void {
     const { code, index } = errorOf(bodyText(response));
-    if (code === unknownOutcome) return;
+    if (code === unknownOutcomeCode) return;
     assert(index >= after, () => `a v2 write was refused at index ${index}, and ${after} was there before it was made`);
     const outcome = applyWrite(this.#model.at(index), index + 1, write, 0);
     const expected = typeof outcome === 'number' ? String(outcome) : outcome.event.text;
@@ -205,9 +209,9 @@ export class V2Users {
   }
 
   /** Sends a watch request for every waiter that has none open. */
-  #wait(): void {
+  #sendWatches(): void {
     for (const waiter of this.#waiters) {
-      // The previous request may have met damage, and ended its member.
+      // Read `serving` each time, because the previous request may have hit corruption and stopped its member.
       const { serving, nowMs } = this.#cluster;
       if (waiter.host !== undefined || nowMs < waiter.retryAtMs || serving.length === 0) continue;
       const host = this.#random.pick(serving);
@@ -225,7 +229,7 @@ export class V2Users {
     if (response.status >= 300 || body === '') waiter.retryAtMs = this.#cluster.nowMs + retryPauseMs;
     if (response.status >= 300) {
       const { code, index } = errorOf(body);
-      if (code === unknownOutcome) return;
+      if (code === unknownOutcomeCode) return;
       assert(index - since >= historyEvents, () => `a v2 member at ${index} has forgotten ${since}: ${body}`);
       waiter.since = index + 1;
     } else if (body !== '') {
@@ -240,11 +244,11 @@ export class V2Users {
 
   /** Sends a request that must get a response soon. */
   #request(host: SimHost, method: string, path: string, query: string, verify: ResponseCheck): void {
-    this.#open.set(host, (this.#open.get(host) ?? 0) + 1);
+    this.#inFlight.set(host, (this.#inFlight.get(host) ?? 0) + 1);
     this.#send(host, method, path, query, (response) => {
-      const left = (this.#open.get(host) ?? 0) - 1;
-      if (left > 0) this.#open.set(host, left);
-      else this.#open.delete(host);
+      const left = (this.#inFlight.get(host) ?? 0) - 1;
+      if (left > 0) this.#inFlight.set(host, left);
+      else this.#inFlight.delete(host);
       verify(response);
     });
   }
@@ -253,20 +257,20 @@ export class V2Users {
     const head = { method, path: `/v2/keys${path}`, query, host: '', headers: {}, secure: false };
     const received = (response: HttpResponse) => this.#responses.push({ host, verify: () => verify(response) });
     const request = { ...head, body: utf8('') };
-    this.#cluster.enter(host, () => ask(host.server.http.client, request, received, () => received(truncated)));
+    this.#cluster.enter(host, () => ask(host.server.http.client, request, received, () => received(truncatedResponse)));
   }
 
-  /** Until the first clock jumps, no leader may be ahead of time. */
+  /** Checks that no node expired early. Skipped once any wall clock has jumped. */
   #checkClock(): void {
     const { machines, nowMs } = this.#cluster;
-    this.#clocksAreRight &&= machines.every(({ world }) => world.wallOffsetMs === 0);
-    if (!this.#clocksAreRight) return;
+    this.#clocksAreAccurate &&= machines.every(({ world }) => world.wallOffsetMs === 0);
+    if (!this.#clocksAreAccurate) return;
     const { expiredToMs } = this.#model;
     assert(expiredToMs <= startedWallMs + nowMs, () => `v2 nodes ended up to ${expiredToMs}, which is in the future`);
   }
 }
 
-const plainWrite: PlainWrite = {
+const defaultWrite: ModelWrite = {
   operation: 'set',
   path: '',
   value: '',

@@ -1,8 +1,8 @@
 /**
  * Changes the users and roles of a simulated cluster at random. The model says what each change must return.
  *
- * In runs with authentication it also turns that on and off. All clients then have a certificate, whose user it first
- * gives the role root.
+ * In runs with authentication, it also enables and disables auth. All clients then share a certificate, whose user is
+ * granted the root role first.
  */
 import type { DescMessage, MessageInitShape } from '@bufbuild/protobuf';
 import { noBytes, utf8 } from '../../base/bytes.js';
@@ -16,7 +16,7 @@ import type { SimCluster } from '../runs/cluster.js';
 export const userNames = ['ada', 'bob', 'root'];
 
 export class Administrator {
-  /** For each user, the passwords that were requested for it, whatever became of those requests. */
+  /** Every password ever sent for each user, whether or not the request succeeded. */
   readonly passwords = new Map(userNames.map((name) => [name, [] as string[]]));
   readonly #cluster: SimCluster;
   readonly #random: Random;

@@ -1,4 +1,4 @@
-/** An operator that raises NOSPACE alarms and soon disarms them. Full disks alone seldom lead to one. */
+/** An operator that raises NOSPACE alarms and soon disarms them. Full disks alone rarely trigger the alarm. */
 import { create, toBinary } from '@bufbuild/protobuf';
 import {
   AlarmRequest_AlarmAction as AlarmAction,
@@ -19,7 +19,7 @@ export function startAlarms(cluster: SimCluster): void {
     for (let count = 1 + random.below(2); count > 0; count--)
       send(AlarmAction.ACTIVATE, random.pick(cluster.machines).id);
   });
-  // This goes on after the faults have ended. The members disarm their own alarms.
+  // Keep disarming after the faults end. Skip alarms that members raised, which they disarm themselves.
   const disarm = () => {
     for (const [id, autoDisarms] of checker.model.spaceAlarms.now) if (!autoDisarms) send(AlarmAction.DEACTIVATE, id);
     schedule.after(random.below(1000), disarm);

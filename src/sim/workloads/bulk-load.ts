@@ -1,4 +1,4 @@
-/** Writers that keep the members busy with large transactions, each after its last one, and watchers of their keys. */
+/** Writers that send large transactions back to back, and watchers of their keys. */
 import { utf8 } from '../../base/bytes.js';
 import type { Random } from '../../base/random.js';
 import { op } from '../clients/random-client.js';
@@ -13,11 +13,11 @@ export function startBulkLoad(cluster: SimCluster): void {
   const keys = Array.from({ length: keysMax }, (_, at) => utf8(`w/${at}`));
   const write = () => {
     if (cluster.healing) return;
-    // The slowest member sets the pace, or it would fall behind for good.
+    // Write through the slowest member, so that it throttles the writers and can catch up.
     const [host] = cluster.serving.toSorted((a, b) => a.assembled.member.applied - b.assembled.member.applied);
     if (host === undefined) return schedule.after(100, write);
     const value = utf8(`v${clients.exchange.number + 1}`);
-    const success = someOf(keys, random).map((key) => op('requestPut', { key, value }));
+    const success = randomSubset(keys, random).map((key) => op('requestPut', { key, value }));
     clients.kv.txn({ success }, { host, ended: () => schedule.after(1, write) });
   };
   for (let writers = 2 + random.below(2); writers > 0; writers--) write();
@@ -27,4 +27,4 @@ export function startBulkLoad(cluster: SimCluster): void {
   }
 }
 
-const someOf = <T>(all: T[], random: Random): T[] => random.shuffle(all).slice(random.below(all.length / 2));
+const randomSubset = <T>(all: T[], random: Random): T[] => random.shuffle(all).slice(random.below(all.length / 2));

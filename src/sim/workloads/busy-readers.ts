@@ -10,27 +10,27 @@ const request = { key: utf8('a'), rangeEnd: noBytes, revision: 0, limit: 0, seri
 export class BusyReaders implements Workload {
   readonly #cluster: SimCluster;
   readonly #random: Random;
-  readonly #readers: number;
+  readonly #readerCount: number;
   #host: SimHost | undefined;
-  #turns = 0;
-  #waiting = 0;
+  #lastTurn = 0;
+  #inFlight = 0;
 
   constructor(cluster: SimCluster) {
     this.#cluster = cluster;
     this.#random = cluster.random.fork();
-    this.#readers = this.#random.pick([30, 60]);
+    this.#readerCount = this.#random.pick([30, 60]);
   }
 
-  /** A member sends its responses at the end of a turn. */
+  /** Sends new reads once per turn, because a member responds at the end of a turn. */
   poll(host: SimHost): void {
     const cluster = this.#cluster;
     this.#host ??= cluster.randomHost(this.#random);
-    if (host !== this.#host || host.turns === this.#turns || cluster.healing) return;
-    this.#turns = host.turns;
+    if (host !== this.#host || host.turns === this.#lastTurn || cluster.healing) return;
+    this.#lastTurn = host.turns;
     cluster.schedule.after(0, () => {
-      for (let count = this.#readers - this.#waiting; count > 0 && host === this.#host; count--) {
-        this.#waiting++;
-        cluster.clients.kv.range(request, host, () => this.#waiting--);
+      for (let count = this.#readerCount - this.#inFlight; count > 0 && host === this.#host; count--) {
+        this.#inFlight++;
+        cluster.clients.kv.range(request, host, () => this.#inFlight--);
       }
     });
   }

@@ -5,8 +5,7 @@
  *     a caller that is told that it holds the name     had the oldest key at some time during its call
  *     from then on                                     keeps it, until it releases the name or its lease ends
  *
- * etcd has one exception, and so has Quorate: a call that is canceled while it waits deletes its key, which a repeated
- * call may hold.
+ * One exception, as in etcd: canceling a waiting call deletes its key, even if a retry holds the lock with that key.
  */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { noBytes, utf8 } from '../../base/bytes.js';
@@ -30,7 +29,7 @@ import type { Workload } from './workload.js';
 /** How a name is acquired and released. Each function returns a path and a request. */
 interface Service {
   acquire(name: string, lease: bigint, attempt: number): [string, Uint8Array];
-  release(key: string, acquired: Uint8Array): [string, Uint8Array];
+  release(key: string, acquireResponse: Uint8Array): [string, Uint8Array];
 }
 
 export const lockService: Service = {
@@ -52,8 +51,8 @@ export const electionService: Service = {
       create(CampaignRequestSchema, { name: utf8(name), lease, value: utf8(`${attempt}`) }),
     ),
   ],
-  release(_key, acquired) {
-    const { leader } = fromBinary(CampaignResponseSchema, acquired);
+  release(_key, acquireResponse) {
+    const { leader } = fromBinary(CampaignResponseSchema, acquireResponse);
     const request = create(ResignRequestSchema, leader && { leader });
     return ['/v3electionpb.Election/Resign', toBinary(ResignRequestSchema, request)];
   },
@@ -67,7 +66,7 @@ interface Contender {
   readonly key: string;
   attempt: Attempt | undefined;
   isHolder: boolean;
-  /** A call of this client was canceled at a member that had its key. */
+  /** True if a call was canceled on a member that had applied the key, and may therefore delete it. */
   mayLoseKey: boolean;
 }
 
@@ -75,7 +74,7 @@ interface Attempt {
   readonly host: SimHost;
   readonly floor: number;
   readonly sinceMs: number;
-  /** Undefined until the process has received it. */
+  /** Undefined until the member receives the call. */
   call?: RecordingCall;
 }
 
@@ -94,9 +93,9 @@ export class Contenders implements Workload {
     this.#queue = queue;
     this.#service = service;
     // Clients often come in a group, as after the start of a deployment.
-    const waitingMax = random.pick([0, 0, 2]);
+    const contendersMax = random.pick([0, 0, 2]);
     cluster.every(random.pick([100, 300]), () => {
-      if (this.#contenders.size > waitingMax) return;
+      if (this.#contenders.size > contendersMax) return;
       for (let count = 1 + random.below(4); count > 0; count--) this.#addContender();
     });
   }
@@ -133,7 +132,7 @@ export class Contenders implements Workload {
     const { clients, schedule } = this.#cluster;
     const host = this.#cluster.randomHost(this.#random);
     if (host === undefined) return;
-    // The order of the keys must not be that of their creation.
+    // Randomize the high bits, so that keys do not sort in creation order.
     const lease = (BigInt(1 + this.#random.below(255)) << 32n) + BigInt(clients.exchange.number);
     const key = `${this.#queue.name}/${lease.toString(16)}`;
     const contender = { lease, key, attempt: undefined, isHolder: false, mayLoseKey: false };
@@ -147,16 +146,16 @@ export class Contenders implements Workload {
     const host = cluster.randomHost(random);
     if (host === undefined || cluster.healing || !this.#hasLease(contender))
       return void this.#contenders.delete(contender);
-    const attempt: Attempt = { host, floor: cluster.checker.floor, sinceMs: cluster.nowMs };
+    const attempt: Attempt = { host, floor: cluster.checker.revisionMin, sinceMs: cluster.nowMs };
     const [path, request] = this.#service.acquire(this.#queue.name, contender.lease, ++this.#attempts >> 2);
     contender.attempt = attempt;
     cluster.enter(host, () => {
       attempt.call = host.call(path);
       attempt.call.write(request);
     });
-    // Some give up about when their entry is committed.
+    // Some clients cancel early, to race with the commit of their entry.
     const isHasty = cluster.plan.givesUpEarly && random.oneIn(3);
-    const timeoutMs = isHasty ? random.below(5 + 4 * cluster.plan.turnMs) : cluster.clients.exchange.drawTimeoutMs();
+    const timeoutMs = isHasty ? random.below(5 + 4 * cluster.plan.turnMs) : cluster.clients.exchange.randomTimeoutMs();
     if (Number.isFinite(timeoutMs)) cluster.schedule.after(timeoutMs, () => this.#giveUp(contender, attempt));
   }
 
@@ -165,7 +164,7 @@ export class Contenders implements Workload {
     const { host } = attempt;
     this.#retry(contender);
     this.#cluster.enter(host, () => {
-      contender.mayLoseKey ||= this.#queue.wasQueuedBy(contender.key, this.#cluster.checker.revisionOn(host));
+      contender.mayLoseKey ||= this.#queue.wasQueuedAtOrBefore(contender.key, this.#cluster.checker.revisionOn(host));
       if (attempt.call?.ended === false) attempt.call.cancel();
     });
   }

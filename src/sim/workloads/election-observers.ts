@@ -52,17 +52,17 @@ export class ElectionObservers implements Workload {
   /** Repeats the query a few turns after each response. */
   #query(): void {
     const { clients, checker, schedule, plan, healing } = this.#cluster;
-    const { floor } = checker;
+    const { revisionMin: floor } = checker;
     const host = this.#cluster.randomHost(this.#random);
-    const again = () =>
+    const scheduleNext = () =>
       schedule.after(this.#random.below(plan.turnMs > 0 ? 2 * plan.turnMs : 200), () => this.#query());
     if (healing) return;
-    if (host === undefined) return schedule.after(100, again);
+    if (host === undefined) return schedule.after(100, scheduleNext);
     const onResponse = ({ status, sent }: SimCall) => {
       if (status?.code === grpcCode.ok) this.#check(sent[0], floor);
       else if (status?.text === errors.electionNoLeader.text) this.#checkLeader(undefined, floor);
     };
-    clients.exchange.send('/v3electionpb.Election/Leader', this.#request, onResponse, { host, ended: again });
+    clients.exchange.send('/v3electionpb.Election/Leader', this.#request, onResponse, { host, ended: scheduleNext });
   }
 
   #observe(): void {
@@ -70,7 +70,7 @@ export class ElectionObservers implements Workload {
     const host = this.#cluster.randomHost(this.#random);
     if (host === undefined) return;
     const call = clients.exchange.open(host, '/v3electionpb.Election/Observe', {});
-    const observer = { host, call, floor: checker.floor, read: 0 };
+    const observer = { host, call, floor: checker.revisionMin, read: 0 };
     this.#observers.add(observer);
     call.write(this.#request);
     schedule.after(this.#random.below(2000), () => this.#observers.delete(observer) && call.cancel());

@@ -6,7 +6,7 @@ import { utf8 } from '../../base/bytes.js';
 import { ttlSecondsMin } from '../checkers/model.js';
 import type { SimCluster } from '../runs/cluster.js';
 
-/** Other clients use other lease ids. */
+/** The start of a lease ID range that no other workload uses. */
 const firstLease = 1n << 45n;
 
 export function startLeaseHolders(cluster: SimCluster): void {

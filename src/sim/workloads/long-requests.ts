@@ -52,7 +52,7 @@ export class LongRequests implements Workload {
     cluster.every(1000, () => this.#stall(random.pick(cluster.clients.watches.all)?.call));
   }
 
-  /** Sends every kind of request just before a member replaces its state. Later ones would simply wait. */
+  /** Sends every kind of request just before a member installs a snapshot. Requests sent later would just block. */
   poll(host: SimHost): void {
     const cluster = this.#cluster;
     if (!host.assembled.logWriter.isReceiving) return void this.#receiving.delete(host);
@@ -80,12 +80,12 @@ export class LongRequests implements Workload {
     });
   }
 
-  /** Returns a request for all keys, and the check of its outcome. */
-  #allKeys() {
+  /** Returns a range request for all keys, and a function that verifies its response. */
+  #allKeysRequest() {
     const { checker, clients } = this.#cluster;
     const serializable = this.#random.oneIn(2);
     const limit = this.#random.pick([0, 0, 3]);
-    const floor = serializable ? 0 : checker.floor;
+    const floor = serializable ? 0 : checker.revisionMin;
     const verify = (reply: RangeResponse | string | undefined, memberRevision: number) => {
       if (typeof reply === 'string') return clients.kv.checkReadError(0, serializable, reply);
       if (reply === undefined) return;
@@ -97,7 +97,7 @@ export class LongRequests implements Workload {
 
   #range(host: SimHost): void {
     const { exchange } = this.#cluster.clients;
-    const { request, verify } = this.#allKeys();
+    const { request, verify } = this.#allKeysRequest();
     this.#request(host, 'KV/Range', toBinary(RangeRequestSchema, request), (call, { revision }) =>
       verify(exchange.responseOf(call, RangeResponseSchema), revision),
     );
@@ -105,7 +105,7 @@ export class LongRequests implements Workload {
 
   #txn(host: SimHost): void {
     const { exchange } = this.#cluster.clients;
-    const { request, verify } = this.#allKeys();
+    const { request, verify } = this.#allKeysRequest();
     const txn = create(TxnRequestSchema, { success: [op('requestRange', request), op('requestRange', request)] });
     this.#request(host, 'KV/Txn', toBinary(TxnRequestSchema, txn), (call, { revision }) => {
       const reply = exchange.responseOf(call, TxnResponseSchema);
@@ -117,10 +117,10 @@ export class LongRequests implements Workload {
 
   #stream(host: SimHost): void {
     const { clients, checker } = this.#cluster;
-    const { request, verify } = this.#allKeys();
+    const { request, verify } = this.#allKeysRequest();
     this.#request(host, 'KV/RangeStream', toBinary(RangeRequestSchema, request), (call, { revision }) => {
       const first = clients.exchange.responseOf(call, RangeStreamResponseSchema);
-      // As in etcd, each chunk is a read of its own, which a compaction can fail.
+      // As in etcd, each chunk is a separate read, so a compaction can fail the stream midway.
       if (call.status?.text === errors.compacted.text && checker.model.store.compacted > revision) return;
       if (typeof first !== 'object') return verify(first, revision);
       const chunks = call.sent.flatMap((bytes) => fromBinary(RangeStreamResponseSchema, bytes).rangeResponse ?? []);

@@ -1,17 +1,17 @@
-/** Leases that nobody renews, hundreds at a time, as a fleet of short jobs takes them. Each must end in time. */
+/** Grants hundreds of leases at once, like a fleet of short jobs, and never renews them. Each must expire on time. */
 import { clockRateMax } from '../checkers/cluster-checker.js';
 import { ttlSecondsMin } from '../checkers/model.js';
 import type { Wait } from '../checkers/waits.js';
 import type { SimCluster } from '../runs/cluster.js';
 import type { Workload } from './workload.js';
 
-/** Other clients use other lease ids. */
+/** The start of a lease ID range that no other workload uses. */
 const firstLease = 1n << 44n;
 const pauseMs = 10_000;
 
 export class ShortLeases implements Workload {
   readonly #cluster: SimCluster;
-  /** When each lease is due at the latest. */
+  /** The latest expiry time of each lease. */
   readonly #dueMs = new Map<bigint, number>();
 
   constructor(cluster: SimCluster) {

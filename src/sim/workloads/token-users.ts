@@ -18,7 +18,7 @@ import {
 import { errors } from '../../wire/errors.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import { type AuthState, protectedKeys } from '../checkers/auth-model.js';
-import { assert, numberIn } from '../checkers/checker.js';
+import { assert, readRequestNumber } from '../checkers/checker.js';
 import type { SendOptions } from '../clients/exchange.js';
 import { op } from '../clients/random-client.js';
 import type { SimHost } from '../machine/host.js';
@@ -26,7 +26,7 @@ import type { SimCluster } from '../runs/cluster.js';
 import { type Administrator, userNames } from './administrator.js';
 import type { Workload } from './workload.js';
 
-/** No password is used twice, so a token is revoked for good once its user has another one. */
+/** A successful login. Passwords are never reused, so a password change revokes the token permanently. */
 interface Login {
   readonly name: string;
   readonly password: string;
@@ -41,8 +41,8 @@ export class TokenUsers implements Workload {
   readonly #administrator: Administrator;
   #logins: Login[] = [];
   readonly #authRevisions = new WeakMap<SimHost, number>();
-  /** By the number of a write: the login that it was sent with. */
-  readonly #writes = new Map<number, Login>();
+  /** The login that each write was sent with, keyed by request number. */
+  readonly #loginByWrite = new Map<number, Login>();
 
   constructor(cluster: SimCluster, administrator: Administrator) {
     this.#cluster = cluster;
@@ -55,7 +55,7 @@ export class TokenUsers implements Workload {
   onStart({ assembled: { member } }: SimHost): void {
     const { propose } = member;
     member.propose = (field, bytes, start, end, waiter) => {
-      const login = this.#writes.get(numberIn(bytes.subarray(start, end)) ?? 0);
+      const login = this.#loginByWrite.get(readRequestNumber(bytes.subarray(start, end)) ?? 0);
       const [state] = login === undefined ? [] : this.#cluster.checker.model.auth.since(member.applied);
       if (login !== undefined && state?.isEnabled === true && member.applied <= this.#cluster.checker.model.applied)
         assert(
@@ -91,16 +91,16 @@ export class TokenUsers implements Workload {
     else this.#setPasswords(login);
   }
 
-  /** A job sets several passwords at once. */
+  /** Changes several passwords at once, as a rotation job would. */
   #setPasswords(login: Login): void {
     const host = this.#cluster.randomHost(this.#random);
     for (let count = 1 + this.#random.below(4); count > 0; count--)
       this.#administrator.setPassword(this.#random.pick(userNames), { ...this.#writeAs(login), host });
   }
 
-  /** The options of the next write. */
+  /** Records that the next write uses `login`, and returns the send options with its token. */
   #writeAs(login: Login): SendOptions {
-    this.#writes.set(this.#cluster.clients.exchange.number + 1, login);
+    this.#loginByWrite.set(this.#cluster.clients.exchange.number + 1, login);
     return { metadata: { token: login.token } };
   }
 
@@ -108,15 +108,15 @@ export class TokenUsers implements Workload {
     const { clients, checker, counts } = this.#cluster;
     const { auth, applied } = checker.model;
     const known = this.#administrator.passwords.get(name) ?? [];
-    const right = known.findLast((each) => auth.now.hasPassword(name, each));
-    const password = (this.#random.oneIn(4) ? this.#random.pick(known.slice(-3)) : right) ?? 'guessed';
+    const currentPassword = known.findLast((each) => auth.now.hasPassword(name, each));
+    const password = (this.#random.oneIn(4) ? this.#random.pick(known.slice(-3)) : currentPassword) ?? 'guessed';
     const request = toBinary(AuthenticateRequestSchema, create(AuthenticateRequestSchema, { name, password }));
     clients.exchange.send('Auth/Authenticate', request, (call) => {
       const response = clients.exchange.responseOf(call, AuthenticateResponseSchema);
       if (typeof response !== 'object') return;
       const login = { name, password, token: response.token };
-      const wasRight = auth.since(applied).some((state) => state.isEnabled && isValid(state, login));
-      assert(wasRight, () => `${name} logs in with a password that was wrong throughout the call`);
+      const wasValid = auth.since(applied).some((state) => state.isEnabled && isValid(state, login));
+      assert(wasValid, () => `${name} logs in with a password that was wrong throughout the call`);
       this.#logins = [...this.#logins.slice(-3), login];
       counts.logins++;
     });

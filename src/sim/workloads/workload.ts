@@ -1,12 +1,12 @@
 import type { Wait } from '../checkers/waits.js';
 import type { SimHost } from '../machine/host.js';
 
-/** Clients with one purpose. They act by themselves until the faults end, and check the responses. */
+/** A group of simulated clients that send requests until fault injection ends, and check the responses. */
 export interface Workload {
   onStart?(host: SimHost): void;
-  /** Called when a process that serves may have output. */
+  /** Called when a serving member may have produced responses. */
   poll?(host: SimHost): void;
   leave?(host: SimHost): void;
-  /** What it waits for beyond its calls through the `Exchange`. All of that must end once the faults have. */
+  /** Pending waits other than `Exchange` calls. All must finish once fault injection ends. */
   waits?(): Iterable<Wait>;
 }

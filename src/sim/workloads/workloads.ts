@@ -13,7 +13,7 @@ import { ShortLeases } from './short-leases.js';
 import { TokenUsers } from './token-users.js';
 import type { Workload } from './workload.js';
 
-/** These names sort before all keys that the random client deletes. */
+/** The capitalized names sort before every key that the random client deletes, so it never deletes a queue. */
 const queueOf = ({ checker }: SimCluster, name: 'Lock' | 'Election') => new LockQueue(checker.model.store, name);
 
 const workloads = {
@@ -32,7 +32,7 @@ const workloads = {
 
 export type WorkloadName = keyof typeof workloads;
 
-/** Starts the workloads of the cluster's plan. Returns those that must be notified of the processes' events. */
+/** Starts the workloads of the cluster's plan. Returns those that need callbacks for process events. */
 export function startWorkloads(cluster: SimCluster): Workload[] {
   const { plan } = cluster;
   const administrator = new Administrator(cluster);

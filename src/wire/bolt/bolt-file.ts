@@ -15,7 +15,7 @@ const pageBytesMin = 1024;
 const pageBytesMax = 64 * 1024;
 /** Even a tree of 2^63 pages with two children per branch is not deeper than this. */
 const depthMax = 64;
-/** No page of etcd comes near this length. Its two values would have to be longer than any message may be. */
+/** A sanity limit on a page with its overflow. To reach it, two values would have to exceed the message size limit. */
 const nodeBytesMax = 1 << 30;
 
 export class BoltFile {
@@ -32,7 +32,7 @@ export class BoltFile {
     if (root < metaPages || root >= highWater) throw new BoltError(undefined, `no page ${root} for the root`);
   }
 
-  /** The length in bbolt's sense: the pages in use, even if the file is longer. */
+  /** The database size as bbolt reports it: up to the high-water mark, even if the file is longer. */
   get sizeBytes(): number {
     return this.meta.highWater * this.meta.pageBytes;
   }
@@ -91,9 +91,9 @@ export class BoltCursor {
   #at = -1;
   #opened = false;
   #ended = false;
-  /** The previous key. Only its first `#lastBytes` bytes are valid. */
-  #last: Bytes = new Uint8Array(64);
-  #lastBytes = 0;
+  /** The previous key. Only its first `#lastKeyBytes` bytes are valid. */
+  #lastKey: Bytes = new Uint8Array(64);
+  #lastKeyBytes = 0;
 
   /** `inline` is the only page of a bucket that is stored inside its parent's page. */
   constructor(file: BoltFile, root: number, inline: { readonly bytes: Bytes; readonly page: number } | undefined) {
@@ -115,7 +115,7 @@ export class BoltCursor {
       this.#ended = true;
       return false;
     }
-    this.#leaf.element(this.#at);
+    this.#leaf.selectElement(this.#at);
     this.#checkOrder();
     return true;
   }
@@ -127,7 +127,7 @@ export class BoltCursor {
     for (let depth = 0; depth < depthMax; depth++) {
       let at = page.count - 1;
       for (; at >= 0; at--) {
-        page.element(at);
+        page.selectElement(at);
         if (compareBytes(this.key(), bound) < 0) break;
       }
       // bbolt and our writer give each branch element the first key of its child.
@@ -142,7 +142,7 @@ export class BoltCursor {
     return (this.#leaf.flags & bucketFlag) !== 0;
   }
 
-  /** The position of the entry, without a view: `bytes[keyStart, keyEnd)` is the key. The value ends at `valueEnd`. */
+  /** The current leaf, for allocation-free access: the key is `bytes[keyStart, keyEnd)`, and the value follows. */
   get page(): BoltPage {
     return this.#leaf;
   }
@@ -169,13 +169,13 @@ export class BoltCursor {
     return new BoltCursor(this.#file, 0, { bytes: value.slice(bucketHeaderBytes), page: id });
   }
 
-  /** The page's bytes are only valid until another page is read, so this keeps a copy. */
+  /** Copies the current leaf, because its bytes are valid only until another page is read. */
   #copyLeaf(): void {
     const { bytes, id } = this.#leaf;
     if (bytes === this.#leafCopy) return;
     this.#leafCopy = bytes.slice();
     this.#leaf.open(this.#leafCopy, 0, this.#leafCopy.length, id);
-    this.#leaf.element(this.#at);
+    this.#leaf.selectElement(this.#at);
   }
 
   #nextLeaf(): boolean {
@@ -194,10 +194,10 @@ export class BoltCursor {
     const { page, at } = step;
     let bound = step.bound;
     if (at + 1 < page.count) {
-      page.element(at + 1);
+      page.selectElement(at + 1);
       bound = page.bytes.subarray(page.keyStart, page.keyEnd);
     }
-    page.element(at);
+    page.selectElement(at);
     const first = page.bytes.subarray(page.keyStart, page.keyEnd);
     if (bound !== undefined && compareBytes(first, bound) >= 0) throw new BoltError(page.id, 'its keys do not rise');
     this.#descend(page.child, first, bound);
@@ -226,7 +226,7 @@ export class BoltCursor {
 
   /** A branch's key may be lower than the first key of its child, but never higher. */
   #checkFirst(page: BoltPage, lowerBound: Bytes): void {
-    page.element(0);
+    page.selectElement(0);
     if (compareBytes(page.bytes.subarray(page.keyStart, page.keyEnd), lowerBound) < 0) {
       throw new BoltError(page.id, 'its first key is below the one its parent has for it');
     }
@@ -235,11 +235,12 @@ export class BoltCursor {
   #checkOrder(): void {
     const { bytes, keyStart, keyEnd, id } = this.#leaf;
     const length = keyEnd - keyStart;
-    const last = this.#last;
-    const shared = Math.min(length, this.#lastBytes);
+    const last = this.#lastKey;
+    const shared = Math.min(length, this.#lastKeyBytes);
     let i = 0;
     while (i < shared && bytes[keyStart + i] === last[i]) i++;
-    const isAscending = i < shared ? (bytes[keyStart + i] as number) > (last[i] as number) : length > this.#lastBytes;
+    const isAscending =
+      i < shared ? (bytes[keyStart + i] as number) > (last[i] as number) : length > this.#lastKeyBytes;
     if (!isAscending) throw new BoltError(id, 'its keys do not rise');
     if (
       this.#at === this.#leaf.count - 1 &&
@@ -248,10 +249,10 @@ export class BoltCursor {
     ) {
       throw new BoltError(id, 'its last key is not below the next of its parent');
     }
-    if (length > last.length) this.#last = new Uint8Array(2 * length);
-    const lastKey = this.#last;
+    if (length > last.length) this.#lastKey = new Uint8Array(2 * length);
+    const lastKey = this.#lastKey;
     for (let at = length > last.length ? 0 : i; at < length; at++) lastKey[at] = bytes[keyStart + at] as number;
-    this.#lastBytes = length;
+    this.#lastKeyBytes = length;
   }
 }
 
@@ -282,7 +283,7 @@ function isPageSize(bytes: number): boolean {
   return bytes >= pageBytesMin && bytes <= pageBytesMax && (bytes & (bytes - 1)) === 0;
 }
 
-/** Large snapshots in a continuous backup are compressed, and etcd's errors for them would mislead. */
+/** Throws a clear error if the file is gzipped, as large snapshots in a continuous backup are. */
 export function rejectGzip(source: DatabaseSource): void {
   if (source.sizeBytes >= 3 && source.read(0, 3).join() === '31,139,8')
     throw new BoltError(undefined, 'the file is compressed: run gunzip on it first');

@@ -17,7 +17,7 @@ export class BoltPage {
   keyEnd = 0;
   valueEnd = 0;
 
-  /** Opens the page in `bytes[start, end)`, with its overflow. `id` is for errors: an inline page has none. */
+  /** Opens the page in `bytes[start, end)`, with its overflow. `id` is used in error messages. */
   open(bytes: Bytes, start: number, end: number, id: number): void {
     this.bytes = bytes;
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -38,7 +38,7 @@ export class BoltPage {
   }
 
   /** Selects an element. Its value begins where its key ends. */
-  element(index: number): void {
+  selectElement(index: number): void {
     const view = this.#view;
     const at = this.#start + pageHeaderBytes + index * elementBytes;
     const positionAt = this.isLeaf ? at + 4 : at;

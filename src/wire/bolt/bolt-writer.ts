@@ -30,12 +30,12 @@ interface Bucket {
   readonly value: Bytes;
 }
 
-/** What planning and writing have in common: the open bucket, and the results of the finished ones. */
-class Buckets {
+/** Tracks the open bucket and the finished ones. Used by both `BoltPlan` and `BoltWriter`. */
+class BucketsBuilder {
   readonly tree: TreeBuilder;
   readonly #inlineBytesMax: number;
   readonly #done: Bucket[] = [];
-  #open: Bytes | undefined;
+  #openName: Bytes | undefined;
 
   constructor(pageBytes: number, output: NodeOutput | undefined) {
     this.tree = new TreeBuilder(pageBytes, metaPages, output);
@@ -44,14 +44,14 @@ class Buckets {
 
   begin(name: Bytes): void {
     this.finishOpen();
-    this.#open = name;
+    this.#openName = name;
   }
 
   finishOpen(): void {
-    const name = this.#open;
+    const name = this.#openName;
     if (name === undefined) return;
-    this.#open = undefined;
-    const inlineBytes = this.tree.onlyLeafBytes(this.#inlineBytesMax);
+    this.#openName = undefined;
+    const inlineBytes = this.tree.inlineSizeBytes(this.#inlineBytesMax);
     const value = new Uint8Array(bucketHeaderBytes + (inlineBytes ?? 0));
     if (inlineBytes !== undefined) this.tree.finishInline(value.subarray(bucketHeaderBytes));
     else new DataView(value.buffer).setBigUint64(0, BigInt(this.tree.finish()), true);
@@ -59,20 +59,20 @@ class Buckets {
   }
 
   /** Adds all buckets to the root tree, and returns its page. */
-  finish(enter: (bucket: Bucket) => void): number {
+  finish(addToRoot: (bucket: Bucket) => void): number {
     this.finishOpen();
-    for (const bucket of this.#done) enter(bucket);
+    for (const bucket of this.#done) addToRoot(bucket);
     return this.tree.finish();
   }
 }
 
 export class BoltPlan {
-  readonly #buckets: Buckets;
+  readonly #buckets: BucketsBuilder;
   readonly #pageBytes: number;
 
   constructor(pageBytes = defaultPageBytes) {
     this.#pageBytes = pageBytes;
-    this.#buckets = new Buckets(pageBytes, undefined);
+    this.#buckets = new BucketsBuilder(pageBytes, undefined);
   }
 
   begin(name: Bytes): void {
@@ -92,19 +92,19 @@ export class BoltPlan {
 
 export class BoltWriter implements NodeOutput {
   readonly #layout: BoltLayout;
-  readonly #buckets: Buckets;
+  readonly #buckets: BucketsBuilder;
   readonly #pieceBytes: number;
   #piece: Bytes = noBytes;
   #used = 0;
-  readonly #full: Bytes[] = [];
+  readonly #readyPieces: Bytes[] = [];
   /** Bytes that `take` can return now. */
   readyBytes = 0;
 
-  /** `pieceBytes` is the largest length of what `take` returns, and a multiple of the page size. */
+  /** `pieceBytes` is the maximum size of a piece from `take`. It must be a multiple of the page size. */
   constructor(layout: BoltLayout, pieceBytes = 64 * 1024) {
     this.#layout = layout;
     this.#pieceBytes = Math.max(pieceBytes, metaPages * layout.pageBytes);
-    this.#buckets = new Buckets(layout.pageBytes, this);
+    this.#buckets = new BucketsBuilder(layout.pageBytes, this);
     const { pageBytes, root, pages } = layout;
     for (const id of [0, 1])
       writeMeta(this.takePages(1), id, { pageBytes, root, highWater: pages, txid: txid - BigInt(id) });
@@ -128,7 +128,7 @@ export class BoltWriter implements NodeOutput {
 
   /** Returns the next piece of the file, which then belongs to the caller. Undefined if no piece is ready. */
   take(): Bytes | undefined {
-    const piece = this.#full.shift();
+    const piece = this.#readyPieces.shift();
     if (piece !== undefined) this.readyBytes -= piece.length;
     return piece;
   }
@@ -148,7 +148,7 @@ export class BoltWriter implements NodeOutput {
     if (this.#used === 0) return;
     // A node of large values is split, because a reader encodes and buffers each piece in full.
     for (let at = 0; at < this.#used; at += this.#pieceBytes)
-      this.#full.push(this.#piece.subarray(at, Math.min(this.#used, at + this.#pieceBytes)));
+      this.#readyPieces.push(this.#piece.subarray(at, Math.min(this.#used, at + this.#pieceBytes)));
     this.readyBytes += this.#used;
     this.#piece = noBytes;
     this.#used = 0;

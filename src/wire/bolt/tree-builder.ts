@@ -6,8 +6,8 @@
  *     level 1        [ a  e ]   ...   [ m  p ]  filled as the leaves below are finished
  *     leaves      [a b c] [e f]  ...  [m n] [p]
  *
- * The same code plans and writes. Without an output it only tracks sizes, and arrives at the same pages. Source of the
- * rules: bbolt's `node.splitIndex` with a fill of 0.9, as in etcd's own `key` bucket.
+ * Without an `output`, it does a dry run that tracks only sizes, and assigns the same pages. The split rules follow
+ * bbolt's `node.splitIndex` with a fill of 0.9, as in etcd's own `key` bucket.
  *
  * Invariant: every node except the last leaf holds at least two entries. bbolt reads a branch with one child, but panics
  * when it deletes below it. So the last node of a level joins the open branch above it, even if that is full.
@@ -31,7 +31,7 @@ class OpenNode {
   count = 0;
   sizeBytes = pageHeaderBytes;
   /** Number of finished nodes on this level. */
-  finished = 0;
+  finishedCount = 0;
   firstKeyBytes = 0;
   keySizes = new Uint32Array(64);
   valueSizes = new Uint32Array(64);
@@ -68,7 +68,7 @@ class OpenNode {
   }
 
   clear(): void {
-    // The memory for large values is kept only while they keep coming.
+    // Release a large buffer once it is mostly unused.
     if (this.data.length > Math.max(1 << 20, 4 * this.dataBytes)) this.data = noBytes;
     this.count = 0;
     this.sizeBytes = pageHeaderBytes;
@@ -119,9 +119,9 @@ export class TreeBuilder {
   }
 
   /** The size of the tree if it consists of a single leaf of at most `maxBytes`. Undefined otherwise. */
-  onlyLeafBytes(maxBytes: number): number | undefined {
+  inlineSizeBytes(maxBytes: number): number | undefined {
     const leaf = this.#leaf;
-    return leaf.finished === 0 && leaf.sizeBytes <= maxBytes ? leaf.sizeBytes : undefined;
+    return leaf.finishedCount === 0 && leaf.sizeBytes <= maxBytes ? leaf.sizeBytes : undefined;
   }
 
   /** Writes the only leaf into `page` instead of into pages of its own, and starts a new tree. */
@@ -134,9 +134,9 @@ export class TreeBuilder {
   finish(): number {
     for (let level = 0; ; level++) {
       const node = this.#level(level);
-      if (node.finished === 0) {
+      if (node.finishedCount === 0) {
         const root = this.#finishNode(level, node);
-        for (const each of this.#levels) each.finished = 0;
+        for (const each of this.#levels) each.finishedCount = 0;
         return root;
       }
       this.#flushNode(level, node, true);
@@ -179,7 +179,7 @@ export class TreeBuilder {
     const pages = Math.max(1, Math.ceil(node.sizeBytes / this.#pageBytes));
     if (this.#output !== undefined) writeNode(this.#output.takePages(pages), page, pages - 1, node, level === 0);
     this.nextPage += pages;
-    node.finished++;
+    node.finishedCount++;
     node.clear();
     return page;
   }

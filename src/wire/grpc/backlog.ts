@@ -1,8 +1,8 @@
 /**
  * The memory that one connection holds: incomplete requests, and responses that its client has not read.
  *
- * Rule: a call is delayed or rejected because of what its own client holds. The limit on the total applies only to
- * clients that hold more than a small share.
+ * A call is delayed or rejected based on its own connection's usage. The global limit applies only to connections that
+ * hold more than `heldShareBytes`.
  */
 import type { Usage } from '../../base/metrics/usage.js';
 import type { MessageReceiver } from './message-receiver.js';
@@ -27,7 +27,7 @@ const delayedCallBytes = 512;
 const resumeBatchMax = 16;
 
 export class Backlog {
-  /** The client of the latest call that got a response. */
+  /** The usage counters of the client that got the latest response. */
   usage: Usage | undefined;
   /** Calls whose requests are not read until the client has read earlier responses. Oldest first. */
   readonly delayed = new Set<ServerCall>();
@@ -42,7 +42,7 @@ export class Backlog {
   ) {}
 
   /** Updates this connection's part of the total. */
-  report(): void {
+  updateTotal(): void {
     const bytes = this.#requestBytes + this.receiver.http2.sender.queuedBytes;
     this.total.bytes += bytes - this.#bytes;
     this.#bytes = bytes;
@@ -56,9 +56,9 @@ export class Backlog {
     return this.waitsForReader || this.#exceeds(1);
   }
 
-  /** Whether unread responses fill the socket, or most of the memory, which the client can free by reading. */
+  /** Whether the client must read first: unread responses block the socket, or are most of an over-limit backlog. */
   get waitsForReader(): boolean {
-    this.report();
+    this.updateTotal();
     const { blocked, queuedBytes } = this.receiver.http2.sender;
     if (blocked && queuedBytes > this.limits.heldShareBytes) return true;
     return this.#exceeds(1) && queuedBytes > this.#requestBytes;
@@ -68,8 +68,8 @@ export class Backlog {
     return this.waitsForReader && this.#exceeds(2);
   }
 
-  /** Decides on a new call while the backlog is full. An admitted call may be delayed. */
-  admits(call: ServerCall, method: Method | undefined): boolean {
+  /** Admits, delays or rejects a new call while the backlog is full. Returns false if it is rejected. */
+  admit(call: ServerCall, method: Method | undefined): boolean {
     // Keep-alives and watches must get through, whatever else their client does.
     if (method?.isLongLived === true && !this.#exceeds(2)) return true;
     if (method !== undefined && this.#requestBytes < this.limits.heldBytesMax / 2 && this.waitsForReader) {
@@ -88,7 +88,7 @@ export class Backlog {
     this.decisions?.record('connectionMemory', this.usage);
   }
 
-  /** Guards against a client that first opens thousands of calls, and then sends a partial request on each. */
+  /** Whether to reject a call instead of buffering it. This stops a client that sends thousands of partial requests. */
   lacksCapacityFor({ inbox, messages, method }: ServerCall): boolean {
     const { heldBytes, pool } = this.receiver;
     const isFull =
@@ -96,7 +96,7 @@ export class Backlog {
     return isFull && inbox === undefined && messages === 0 && method?.kind === 'unary';
   }
 
-  /** Resumes only a few calls at a time, because a linearizable read allocates its response later. */
+  /** Resumes delayed calls in small batches, because a linearizable read's response adds to the backlog only later. */
   resumeDelayed(): boolean {
     if (this.delayed.size === 0) return false;
     let resumed = 0;
@@ -112,7 +112,7 @@ export class Backlog {
     return this.receiver.heldBytes + this.delayed.size * delayedCallBytes;
   }
 
-  /** Whether this multiple of the limits is exceeded. */
+  /** Whether usage exceeds `factor` times the per-connection or the global limit. */
   #exceeds(factor: number): boolean {
     const { heldBytesMax, heldTotalBytesMax, heldShareBytes } = this.limits;
     if (this.#bytes > factor * heldBytesMax) return true;

@@ -12,7 +12,7 @@ export interface TimedCall extends MessageStream {
 }
 
 export class CallDeadlines {
-  /** No call has an earlier deadline. */
+  /** A lower bound on all deadlines. */
   #earliestMs = Number.POSITIVE_INFINITY;
 
   set(call: TimedCall, deadlineMs: number): void {

@@ -34,7 +34,7 @@ const serverErrorCodes: ReadonlySet<GrpcCode> = new Set([
   grpcCode.dataLoss,
 ]);
 
-/** `address` is the server's. Returns undefined if the call is not traced. */
+/** Starts a span for a call to the server at `address`. Returns undefined if the call is not traced. */
 export function startCallSpan(tracer: Tracer, call: Call, address: string | undefined): Span | undefined {
   const context = tracer.contextOf(call.metadata('traceparent'), call.metadata('tracestate'));
   if (context === undefined) return undefined;

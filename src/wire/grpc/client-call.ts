@@ -75,7 +75,7 @@ export class ClientCall extends MessageStream {
     readonly timeoutMs: number,
   ) {
     super(0);
-    this.inParts = events.part !== undefined;
+    this.acceptsParts = events.part !== undefined;
   }
 
   get writable(): boolean {

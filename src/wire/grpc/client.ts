@@ -41,9 +41,9 @@ export interface ClientHost {
   readonly nowMs: number;
   /** Called when the output queue becomes non-empty. */
   readonly wake: () => void;
-  /** The server accepts no more calls, so the user needs a new connection. */
+  /** Called on GOAWAY. Further calls need a new connection. */
   readonly goAwayReceived?: (reason: string) => void;
-  /** The server has sent its settings, so it is alive and speaks HTTP/2. */
+  /** Called on the server's SETTINGS frame, which shows that it is alive and speaks HTTP/2. */
   readonly ready?: () => void;
 }
 
@@ -55,7 +55,7 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
   readonly #host: ClientHost;
   readonly #limits: ClientLimits;
   readonly #receiver: MessageReceiver<ClientCall>;
-  /** The map is weak, because a head that carries a token is discarded with that token. */
+  /** The encoded headers of each `CallHead`. Weak, because heads are replaced whenever the auth token changes. */
   readonly #blocks = new WeakMap<CallHead, RepeatedBlock>();
   /** Calls that wait until the server allows another stream. */
   #waiting: ClientCall[] = [];
@@ -213,7 +213,7 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
     this.#abort(call, grpcCode.resourceExhausted, reason);
   }
 
-  /** The server has ended the stream, and all of its messages have been delivered. */
+  /** Ends the call after the server's END_STREAM. For a paused call, this happens on resume. */
   #finishInput(call: ClientCall) {
     if (call.ended || call.paused) return;
     if (call.inbox !== undefined || call.partBytesLeft > 0) {
@@ -286,7 +286,7 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
       if (!call.ended) this.#abort(call, grpcCode.deadlineExceeded, 'context deadline exceeded');
   }
 
-  /** The socket is closed. */
+  /** Called when the socket has closed. */
   lost(): void {
     this.http2.lost();
     this.#failWaiting(this.http2.failure);

@@ -3,7 +3,7 @@ import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
 import { Counters } from '../../base/metrics/counters.js';
-import { countMethods } from '../../http/metrics/grpc-metrics.js';
+import { createMethodCounters } from '../../http/metrics/grpc-metrics.js';
 import { Pipe } from '../../server/fixtures/pipe.js';
 import { CallHead } from './client-call.js';
 import { createGrpcServer } from './server.js';
@@ -29,7 +29,7 @@ test('counts calls, messages and status codes per method', () => {
     ['/t.T/Chat', chat],
   ]);
   const counters = new Counters();
-  const pipe = new Pipe(createGrpcServer(services, { counters: countMethods(counters, services) }));
+  const pipe = new Pipe(createGrpcServer(services, { counters: createMethodCounters(counters, services) }));
   const unaryHead = new CallHead('/t.T/Unary', 'h');
   for (const body of ['a', 'b', '']) pipe.client.call(unaryHead, utf8(body), events);
   pipe.client.call(new CallHead('/t.T/None', 'h'), utf8('a'), events);

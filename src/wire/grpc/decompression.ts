@@ -16,18 +16,18 @@ export type Inflate = (
 
 /** Only crafted data compresses better than this. Text reaches a ratio of at most 20. */
 const normalRatioMax = 32;
-/** This many bytes beyond that ratio cost as much as one canceled call. */
-const bytesPerReset = 8_192;
-/** Cost, in canceled calls, of a message that is too large or malformed, and of one that announced a false size. */
-const tooLargeResets = 200;
-const bombResets = 1_000;
+/** Each time a message exceeds `normalRatioMax` by this many bytes, its sender is charged for one canceled call. */
+const bytesPerPenalty = 8_192;
+/** `FloodGuard` penalties, in canceled calls: for an oversized or malformed message, and for a zip bomb. */
+const tooLargePenalty = 200;
+const bombPenalty = 1_000;
 
-/** The message, or the status that ends its call. `resets` is what it costs the sender, in canceled calls. */
+/** The message, or the error status of its call. `penalty` is charged to the sender's `FloodGuard` budget. */
 export type Decompressed =
-  | { readonly message: Bytes; readonly resets: number }
-  | { readonly message: undefined; readonly resets: number; readonly code: GrpcCode; readonly text: string };
+  | { readonly message: Bytes; readonly penalty: number }
+  | { readonly message: undefined; readonly penalty: number; readonly code: GrpcCode; readonly text: string };
 
-/** `inflate` is undefined if the call has not named a compression. */
+/** Decompresses one message. `inflate` is undefined if the call has no `grpc-encoding`. */
 export function decompress(
   inflate: Inflate | undefined,
   bytes: Bytes,
@@ -40,21 +40,21 @@ export function decompress(
   }
   const message = inflate(bytes, start, end, limitBytes);
   if (message === 'malformed') {
-    // It is unknown how much was decompressed before the error. It may have been as much work as for a bomb.
-    return failure(grpcCode.internal, 'grpc: failed to decompress the message: gzip: invalid header', tooLargeResets);
+    // Charge for an oversized message, because any amount may have been decompressed before the error.
+    return failure(grpcCode.internal, 'grpc: failed to decompress the message: gzip: invalid header', tooLargePenalty);
   }
   if (message === 'tooLarge' || message === 'bomb') {
     const text = `grpc: received message after decompression larger than max ${limitBytes}`;
-    return failure(grpcCode.resourceExhausted, text, message === 'bomb' ? bombResets : tooLargeResets);
+    return failure(grpcCode.resourceExhausted, text, message === 'bomb' ? bombPenalty : tooLargePenalty);
   }
-  return { message, resets: inflationResets(end - start, message.length) };
+  return { message, penalty: compressionPenalty(end - start, message.length) };
 }
 
-function failure(code: GrpcCode, text: string, resets: number): Decompressed {
-  return { message: undefined, resets, code, text };
+function failure(code: GrpcCode, text: string, penalty: number): Decompressed {
+  return { message: undefined, penalty, code, text };
 }
 
-/** A few bytes that expand to megabytes cost a millisecond. A peer that keeps sending them is disconnected. */
-function inflationResets(fromBytes: number, toBytes: number): number {
-  return Math.max(0, Math.floor((toBytes - fromBytes * normalRatioMax) / bytesPerReset));
+/** The penalty for an extreme compression ratio: a few bytes that expand to megabytes cost a millisecond of CPU. */
+function compressionPenalty(fromBytes: number, toBytes: number): number {
+  return Math.max(0, Math.floor((toBytes - fromBytes * normalRatioMax) / bytesPerPenalty));
 }

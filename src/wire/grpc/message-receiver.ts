@@ -5,7 +5,7 @@
  * A message larger than the stream's window can be completed only if the stream is lent additional window. A connection
  * lends at most `loanBytesMax` at a time. Streams that have to wait for a loan get it in order.
  *
- * Invariant: `heldBytes` is the sum over all inboxes; `#loanedBytes` is the sum over all streams that are `lent`.
+ * Invariant: `heldBytes` is the sum over all inboxes; `#loanedBytes` is the sum of all granted loans.
  */
 
 import type { Bytes } from '../../base/bytes.js';
@@ -16,7 +16,7 @@ import { Inbox, type InboxPool } from './inbox.js';
 import { messagePrefixBytes } from './messages.js';
 
 export class MessageStream extends Stream {
-  /** The user has received the last event of this call. */
+  /** True once the call's last event has been delivered. */
   ended = false;
   /** An incomplete message, or data that a paused reader has not consumed. Undefined if there is none. */
   inbox: Inbox | undefined = undefined;
@@ -25,15 +25,15 @@ export class MessageStream extends Stream {
   reading = false;
   /** Window granted in addition to the usual one, so that a large message can be completed. */
   loanBytes = 0;
-  /** The loan has been granted. Until then the stream waits. */
-  lent = false;
-  /** The user takes large messages in parts: see `MessageSink.part`. */
-  inParts = false;
+  /** False while the stream is still queued for its `loanBytes`. */
+  isLoanGranted = false;
+  /** Whether large messages are delivered in parts instead of buffered. See `MessageSink.part`. */
+  acceptsParts = false;
   /** Bytes still to come of a message that is delivered in parts. */
   partBytesLeft = 0;
 }
 
-/** A message that lacks more than this many bytes is delivered in parts to a user that accepts them. */
+/** With `acceptsParts`, a message is delivered in parts if more than this many bytes of it have yet to arrive. */
 const missingBytesMax = 65_536;
 
 export interface ReceiverLimits {
@@ -43,7 +43,7 @@ export interface ReceiverLimits {
 
 export interface MessageSink<S extends MessageStream> {
   message(stream: S, format: number, bytes: Bytes, start: number, end: number): void;
-  /** Part of a large message that is not buffered. `stream.partBytesLeft` bytes follow. Only if `inParts` is set. */
+  /** Delivers part of a large message to a stream that `acceptsParts`. `stream.partBytesLeft` bytes remain. */
   part?(stream: S, bytes: Bytes, start: number, end: number): void;
   /** A length prefix exceeds the limit. The sink must end the stream. */
   tooLarge(stream: S, length: number): void;
@@ -58,7 +58,7 @@ export class MessageReceiver<S extends MessageStream> {
     readonly http2: Connection<S>,
     readonly limits: ReceiverLimits,
     readonly sink: MessageSink<S>,
-    /** Only for a sink that copies what it keeps. */
+    /** Buffers are reused, so pass a pool only if the sink copies the messages that it keeps. */
     readonly pool?: InboxPool,
   ) {}
 
@@ -74,12 +74,12 @@ export class MessageReceiver<S extends MessageStream> {
     if (!stream.paused) this.#requestLoan(stream);
   }
 
-  /** The reader of this stream accepts messages again. */
+  /** Delivers the messages that were buffered while the stream was paused. */
   resume(stream: S): void {
     if (!stream.reading) this.#readInbox(stream);
   }
 
-  /** The stream has ended. Releases everything held for it. */
+  /** Releases the inbox and the window loan of a stream that has ended. */
   drop(stream: S): void {
     if (stream.inbox !== undefined) this.heldBytes -= stream.inbox.length;
     stream.inbox?.abandon();
@@ -105,7 +105,7 @@ export class MessageReceiver<S extends MessageStream> {
       const from = at + messagePrefixBytes;
       const format = bytes[at] as number;
       if (length > end - from) {
-        if (!stream.inParts || format !== 0 || length - (end - from) <= missingBytesMax) break;
+        if (!stream.acceptsParts || format !== 0 || length - (end - from) <= missingBytesMax) break;
         stream.partBytesLeft = length;
         this.#consume(stream, messagePrefixBytes);
         at = from;
@@ -169,7 +169,7 @@ export class MessageReceiver<S extends MessageStream> {
       const fits = this.#loanedBytes === 0 || this.#loanedBytes + stream.loanBytes <= this.limits.loanBytesMax;
       if (!fits) return;
       this.#borrowers.shift();
-      stream.lent = true;
+      stream.isLoanGranted = true;
       this.#loanedBytes += stream.loanBytes;
       this.http2.grantOwed(stream, stream.loanBytes);
     }
@@ -177,9 +177,9 @@ export class MessageReceiver<S extends MessageStream> {
 
   #releaseLoan(stream: S): void {
     if (stream.loanBytes === 0) return;
-    if (stream.lent) this.#loanedBytes -= stream.loanBytes;
+    if (stream.isLoanGranted) this.#loanedBytes -= stream.loanBytes;
     else this.#borrowers.splice(this.#borrowers.indexOf(stream), 1);
-    stream.lent = false;
+    stream.isLoanGranted = false;
     stream.loanBytes = 0;
     this.#grantLoans();
   }

@@ -21,7 +21,7 @@ export function writePrefix(bytes: Bytes, at: number, length: number): number {
   return at + messagePrefixBytes;
 }
 
-/** Sends `message[start, end)` at once if the windows allow, or queues it, without a copy if it is `owned`. */
+/** Sends `message[start, end)`, and queues what flow control blocks. `owned` bytes may be queued without a copy. */
 export function sendMessage<S extends Stream>(
   sender: Sender<S>,
   stream: S,

@@ -13,20 +13,20 @@ import type { ServerCall } from './server-call.js';
 import type { ServerConnection } from './server-connection.js';
 import { grpcCode } from './service.js';
 
-/** Serves all plain requests. What belongs to a single request is in `exchange.state`. */
-export interface PlainHandler {
-  request(exchange: PlainExchange): void;
+/** Serves all non-gRPC requests. Per-request data goes in `exchange.state`. */
+export interface NonGrpcHandler {
+  request(exchange: NonGrpcExchange): void;
   /** A piece of the body in `bytes[start, end)`. Copy what must outlive this callback. */
-  data(exchange: PlainExchange, bytes: Bytes, start: number, end: number): void;
+  data(exchange: NonGrpcExchange, bytes: Bytes, start: number, end: number): void;
   /** The request is complete. */
-  requestEnded(exchange: PlainExchange): void;
+  requestEnded(exchange: NonGrpcExchange): void;
   /** The client went away before the response ended. */
-  aborted(exchange: PlainExchange, byServer?: boolean): void;
+  aborted(exchange: NonGrpcExchange, byServer?: boolean): void;
   /** `exchange.writable` is true again. */
-  drained?(exchange: PlainExchange): void;
+  drained?(exchange: NonGrpcExchange): void;
 }
 
-export class PlainExchange {
+export class NonGrpcExchange {
   state: unknown = undefined;
   readonly #call: ServerCall;
   readonly #connection: ServerConnection;
@@ -65,7 +65,7 @@ export class PlainExchange {
     return this.#call.ended;
   }
 
-  /** False while too much is queued for the client. `PlainHandler.drained` reports when it is true again. */
+  /** False while too much is queued for the client. `NonGrpcHandler.drained` reports when it is true again. */
   get writable(): boolean {
     return this.#call.writable;
   }
@@ -99,7 +99,7 @@ export class PlainExchange {
     this.#connection.http2.reset(this.#call, errorCode.internalError);
   }
 
-  /** Closes the client's flow-control window until `resume`. */
+  /** Stops sending window updates to the client until `resume`. */
   pause(): void {
     this.#call.pause();
   }
@@ -109,7 +109,7 @@ export class PlainExchange {
     this.consumed(0);
   }
 
-  /** Called with the length of each piece of the body. The client may send as much again, unless we have paused. */
+  /** Returns flow-control credit for `length` bytes of the body. While paused, the credit accumulates. */
   consumed(length: number): void {
     this.#ungrantedBytes += length;
     if (this.#call.paused || this.#ungrantedBytes === 0) return;

@@ -1,6 +1,6 @@
 /**
- * What a request's header block means to gRPC: the method to call, or an immediate error. The texts and status codes
- * are grpc-go's. A head is built once per header block, and all requests with the same block share it.
+ * Parses gRPC request headers into the method to call, or an immediate error. The texts and status codes are grpc-go's.
+ * A head is built once per header block, and all requests with the same block share it.
  */
 import { ClientCounters, MethodCounters, RequestCount } from '../../base/metrics/counters.js';
 import { nameKind } from '../http2/header-field.js';
@@ -19,9 +19,9 @@ export interface ErrorResponse {
 }
 
 /** For methods whose calls are not counted. */
-export const uncounted = new MethodCounters('', 'unary');
+export const dummyCounters = new MethodCounters('', 'unary');
 
-const uncountedRequests = new RequestCount('unary', '');
+const dummyRequestCount = new RequestCount('unary', '');
 
 export class RequestHead {
   path = '';
@@ -32,21 +32,20 @@ export class RequestHead {
   /** `grpc-encoding`, when it is not `identity`. */
   encoding = '';
   method: Method | undefined = undefined;
-  counters = uncounted;
-  requests = uncountedRequests;
+  counters = dummyCounters;
+  requests = dummyRequestCount;
   /** The client's version, from `client-api-version`. */
   clientVersion = 'unknown';
   error: ErrorResponse | undefined = undefined;
-  /** This is not a gRPC request. */
-  plain = false;
+  isNonGrpc = false;
 
   constructor(readonly block: HeaderBlock) {}
 }
 
 export const grpcContentType = 'application/grpc';
 
-/** The methods of a server, and what it needs to reject all other requests. */
-export class Registry {
+/** Resolves request headers to one of the server's methods, or to an error response. */
+export class MethodRegistry {
   constructor(
     readonly methods: Services,
     readonly canInflate: (encoding: string) => boolean,
@@ -62,12 +61,12 @@ export class Registry {
     return head;
   }
 
-  /** The methods are replaced when a learner becomes a voter. */
+  /** False if a cached head is stale. The server's methods are replaced when a learner becomes a voter. */
   #isCurrent({ method, path }: RequestHead): boolean {
     return method === undefined || method === this.methods.get(path);
   }
 
-  /** Returns the first error in grpc-go's order, if there is one. */
+  /** Fills `head` from its header fields. Returns the error that grpc-go would report first, if any. */
   #parseFields(head: RequestHead): ErrorResponse | undefined {
     let contentType = '';
     let isGrpc = false;
@@ -92,7 +91,7 @@ export class Registry {
       } else if (kind === nameKind.other && name === 'client-api-version') {
         head.clientVersion = value;
       } else if (kind === nameKind.other && name.endsWith('-bin')) {
-        const at = base64Error(value);
+        const at = invalidBase64Offset(value);
         if (at < 0) continue;
         const reason = `malformed binary metadata ${quote(value)} in header ${quote(name)}`;
         malformed = errorResponse(400, grpcCode.internal, `${reason}: illegal base64 data at input byte ${at}`);
@@ -103,7 +102,7 @@ export class Registry {
       return errorResponse(400, grpcCode.internal, `${counts}, both must only have 1 value as per HTTP/2 spec`);
     }
     if (!isGrpc) {
-      head.plain = true;
+      head.isNonGrpc = true;
       return errorResponse(415, grpcCode.invalidArgument, `invalid gRPC request content-type ${quote(contentType)}`);
     }
     if (malformed !== undefined) return malformed;
@@ -113,7 +112,7 @@ export class Registry {
     return errorResponse(405, grpcCode.internal, text);
   }
 
-  /** Searches the methods each time, because they may be added after the server was created. */
+  /** Not cached, because methods may be added after the server was created. */
   #hasService(service: string): boolean {
     for (const path of this.methods.keys()) if (path.startsWith(`/${service}/`)) return true;
     return false;
@@ -123,7 +122,7 @@ export class Registry {
   #findMethod(head: RequestHead): ErrorResponse | undefined {
     if (head.timeoutMs <= 0) return errorResponse(200, grpcCode.deadlineExceeded, 'context deadline exceeded');
     head.method = this.methods.get(head.path);
-    head.counters = this.counters.get(head.path) ?? uncounted;
+    head.counters = this.counters.get(head.path) ?? dummyCounters;
     if (head.method !== undefined) {
       head.requests = this.traffic.requestsOf(head.method.kind === 'unary' ? 'unary' : 'stream', head.clientVersion);
     }
@@ -160,7 +159,7 @@ function responseContentType(value: string): string {
 }
 
 /** Offset at which a value stops being valid base64, padded or not. -1 if all of it is valid. */
-export function base64Error(value: string): number {
+export function invalidBase64Offset(value: string): number {
   const [letters = ''] = /^[A-Za-z0-9+/]*/.exec(value) ?? [];
   const padding = value.slice(letters.length);
   const missing = (4 - (letters.length % 4)) % 4;

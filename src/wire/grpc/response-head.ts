@@ -1,4 +1,4 @@
-/** What a response's header block means to gRPC. Built once per block, because repeated blocks are the same object. */
+/** Parses gRPC response headers and trailers. The result is cached on the header block, which HPACK reuses. */
 import { nameKind } from '../http2/header-field.js';
 import type { HeaderBlock } from '../http2/hpack-decoder.js';
 import { errorCode } from '../http2/protocol.js';

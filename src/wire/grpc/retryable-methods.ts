@@ -1,7 +1,4 @@
-/**
- * Methods that are safe to retry. As in etcd, they include revoking a lease, and granting one, because an unused lease
- * expires.
- */
+/** Methods that are safe to retry. As in etcd, that includes LeaseRevoke and LeaseGrant (a duplicate lease expires). */
 export const retryableMethods: ReadonlySet<string> = new Set([
   '/etcdserverpb.KV/Range',
   '/etcdserverpb.KV/RangeStream',

@@ -1,6 +1,7 @@
 /**
- * One call on the server: the `Call` through which its method responds, and what the connection stores about it. A unary
- * reply is written in one piece: headers, message and trailers, with header blocks that are encoded once per connection.
+ * The server side of one call. It implements `Call` for the method, and holds the transport's per-call state. A unary
+ * reply is written in one piece: headers, message and trailers, with header blocks that are encoded once per
+ * connection.
  */
 
 import { type Bytes, noBytes } from '../../base/bytes.js';
@@ -12,8 +13,8 @@ import { copyBytes } from '../http2/sender.js';
 import type { Span } from '../traces/span.js';
 import { MessageStream } from './message-receiver.js';
 import { messagePrefixBytes, sendMessage, writePrefix } from './messages.js';
-import type { PlainExchange } from './plain.js';
-import { grpcContentType, type RequestHead, uncounted } from './request-head.js';
+import type { NonGrpcExchange } from './plain.js';
+import { dummyCounters, grpcContentType, type RequestHead } from './request-head.js';
 import type { ServerConnection } from './server-connection.js';
 import { type Call, type CallObserver, type GrpcCode, grpcCode, type Method } from './service.js';
 import { encodeStatusText } from './status.js';
@@ -35,15 +36,15 @@ export class ServerCall extends MessageStream implements Call {
 
   head: RequestHead | undefined = undefined;
   method: Method | undefined = undefined;
-  counters = uncounted;
+  counters = dummyCounters;
   headersSent = false;
 
   /** The exchange, if this is not a gRPC call. */
-  plain: PlainExchange | undefined = undefined;
+  nonGrpc: NonGrpcExchange | undefined = undefined;
   messages = 0;
-  /** Whether the method knows that the client has ended its side. */
+  /** True once the client's half-close has been reported to the method. */
   inputFinished = false;
-  /** The request message of a method that takes exactly one, kept until the client ends its side. */
+  /** The request message of a method that takes exactly one, kept until the client half-closes. */
   singleRequest: Bytes = noBytes;
 
   constructor(
@@ -61,11 +62,11 @@ export class ServerCall extends MessageStream implements Call {
     return this.connection.info.commonName;
   }
 
-  get client(): unknown {
+  get cachedCaller(): unknown {
     return this.connection.client;
   }
 
-  set client(client: unknown) {
+  set cachedCaller(client: unknown) {
     this.connection.client = client;
   }
 
@@ -99,7 +100,7 @@ export class ServerCall extends MessageStream implements Call {
   /** Sends a complete unary response, in one piece if the flow-control windows allow it. */
   reply(message: Bytes, start = 0, end = message.length): void {
     if (this.ended) return;
-    this.connection.deps.slow?.ended(this, message, start, end);
+    this.connection.deps.slow?.reportEnd(this, message, start, end);
     this.observer?.replied(message, start, end);
     const { sender } = this.connection.http2;
     const length = end - start + messagePrefixBytes;
@@ -110,14 +111,17 @@ export class ServerCall extends MessageStream implements Call {
     this.connection.ended(this, grpcCode.ok);
     this.countSent(end - start);
     const headers = this.connection.okHeaders.bytes();
-    this.append(headers, (frameType.headers << 8) | flag.endHeaders);
+    this.writeHeaderFrame(headers, (frameType.headers << 8) | flag.endHeaders);
     const at = sender.output.reserve(frameHeaderBytes + length);
     const bytes = sender.output.bytes;
     const from = writePrefix(bytes, writeFrameHeader(bytes, at, length, frameType.data << 8, this.id), end - start);
     copyBytes(bytes, from, message, start, end);
     sender.output.length = from + end - start;
     sender.sent(this, length);
-    this.append(this.connection.okTrailers.bytes(), (frameType.headers << 8) | flag.endHeaders | flag.endStream);
+    this.writeHeaderFrame(
+      this.connection.okTrailers.bytes(),
+      (frameType.headers << 8) | flag.endHeaders | flag.endStream,
+    );
     this.connection.http2.endWritten(this);
   }
 
@@ -130,7 +134,7 @@ export class ServerCall extends MessageStream implements Call {
 
   beginMessage(length: number): void {
     if (this.ended) return;
-    if (this.method?.kind === 'unary') this.connection.deps.slow?.reached('started', this, length);
+    if (this.method?.kind === 'unary') this.connection.deps.slow?.reportStage('started', this, length);
     this.responseBytes = length;
     this.sendHeaders();
     this.countSent(length);
@@ -154,7 +158,7 @@ export class ServerCall extends MessageStream implements Call {
 
   end(): void {
     if (this.ended) return;
-    if (this.method?.kind === 'unary') this.connection.deps.slow?.reached('sent', this, this.responseBytes);
+    if (this.method?.kind === 'unary') this.connection.deps.slow?.reportStage('sent', this, this.responseBytes);
     this.sendHeaders();
     this.connection.ended(this, grpcCode.ok);
     this.connection.http2.sender.end(this, this.connection.okTrailers);
@@ -171,7 +175,7 @@ export class ServerCall extends MessageStream implements Call {
       { name: 'grpc-status', value: String(code), index: 'passing' },
       { name: 'grpc-message', value: encodeStatusText(text), index: 'passing' },
     );
-    if (this.method?.kind === 'unary') this.connection.deps.slow?.ended(this, noBytes, 0, 0, text);
+    if (this.method?.kind === 'unary') this.connection.deps.slow?.reportEnd(this, noBytes, 0, 0, text);
     this.connection.ended(this, code, text);
     sender.end(this, new RepeatedBlock(sender.encoder, headers));
   }
@@ -192,7 +196,7 @@ export class ServerCall extends MessageStream implements Call {
     if (!this.ended) this.connection.resume(this);
   }
 
-  // These are not #methods, which would add a field to every call.
+  // These use `private`, because #private methods would add a hidden field to every call object.
 
   private countSent(bytes: number): void {
     const { counters, usage, connection } = this;
@@ -202,7 +206,7 @@ export class ServerCall extends MessageStream implements Call {
     if (usage !== undefined) usage.sentBytes += bytes;
   }
 
-  private append(block: Bytes, kind: number): void {
+  private writeHeaderFrame(block: Bytes, kind: number): void {
     const { output } = this.connection.http2.sender;
     const at = output.reserve(frameHeaderBytes + block.length);
     const payload = writeFrameHeader(output.bytes, at, block.length, kind, this.id);
@@ -213,8 +217,8 @@ export class ServerCall extends MessageStream implements Call {
   private sendHeaders(): void {
     if (this.headersSent) return;
     this.headersSent = true;
-    // The work is done, so a cancel cannot leave it running beyond the limit on streams.
-    this.isServed = true;
+    // The method has responded, so a cancel is now free: it cannot be used to evade the stream limit.
+    this.isCancelFree = true;
     const contentType = this.head?.contentType ?? grpcContentType;
     const { sender } = this.connection.http2;
     const block =

@@ -22,8 +22,8 @@ import { decompress, type Inflate } from './decompression.js';
 import type { InboxPool } from './inbox.js';
 import { MessageReceiver, type MessageSink } from './message-receiver.js';
 import { messagePrefixBytes } from './messages.js';
-import { PlainExchange, type PlainHandler } from './plain.js';
-import { type ErrorResponse, grpcContentType, type Registry } from './request-head.js';
+import { NonGrpcExchange, type NonGrpcHandler } from './plain.js';
+import { type ErrorResponse, grpcContentType, type MethodRegistry } from './request-head.js';
 import type { ConnectionHost, GrpcLimits } from './server.js';
 import { ServerCall, statusOk } from './server-call.js';
 import { type GrpcCode, grpcCode } from './service.js';
@@ -32,9 +32,9 @@ import { encodeStatusText } from './status.js';
 
 /** What all connections of a server share. */
 export interface GrpcServerDeps {
-  readonly registry: Registry;
+  readonly registry: MethodRegistry;
   readonly inflate: Readonly<Record<string, Inflate>>;
-  readonly plain: PlainHandler | undefined;
+  readonly nonGrpc: NonGrpcHandler | undefined;
   readonly traffic: ClientCounters;
   readonly clock: (() => number) | undefined;
   readonly slow: SlowCalls | undefined;
@@ -46,14 +46,11 @@ export interface GrpcServerDeps {
 }
 
 /** No gRPC library sends a longer message, so a prefix that announces one is bogus. */
-const sendableBytesMax = 0x7fff_ffff;
-/** The cost of such a prefix, in canceled calls. One is refunded when the call ends. */
-const bogusPrefixResets = 21;
-/**
- * The cost of a message that is merely too long. That is an application's bug, and must not close the connection under
- * the other calls.
- */
-const overlongResets = 3;
+const plausibleMessageBytesMax = 0x7fff_ffff;
+/** The `FloodGuard` penalty for a bogus length prefix, in canceled calls. One unit is refunded when the call ends. */
+const bogusPrefixPenalty = 21;
+/** The penalty for a message above the size limit. It is low, because an application bug must not kill other calls. */
+const oversizePenalty = 3;
 
 const streamIdMax = 0x7fff_ffff;
 
@@ -97,7 +94,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   tick(nowMs: number): void {
     this.http2.tick(nowMs);
     this.resumeDelayed();
-    this.backlog.report();
+    this.backlog.updateTotal();
     if (this.#deadlines.isDue(nowMs)) this.#expireCalls(nowMs);
   }
 
@@ -113,11 +110,14 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
 
   // Starting calls
 
-  /** A refused stream usually fails the request: grpc-go retries it only once, and etcd's client retries only reads. */
+  /**
+   * Creates the call, or returns undefined to refuse the stream. That usually fails the request, because grpc-go
+   * retries only once, and etcd's client retries only reads.
+   */
   accept(id: number, block: HeaderBlock): ServerCall | undefined {
     const call = new ServerCall(id, this);
     const { backlog } = this;
-    return !backlog.isFull || backlog.admits(call, this.deps.registry.headOf(block).method) ? call : undefined;
+    return !backlog.isFull || backlog.admit(call, this.deps.registry.headOf(block).method) ? call : undefined;
   }
 
   resumeDelayed(): boolean {
@@ -133,10 +133,10 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     const head = this.deps.registry.headOf(block);
     call.head = head;
     call.path = head.path;
-    if (head.plain && this.deps.plain !== undefined) {
-      call.plain = new PlainExchange(this, call);
-      call.isServed = this.#limits.concurrentStreamsMax > streamIdMax && head.path === '/v3/watch';
-      return this.deps.plain.request(call.plain);
+    if (head.isNonGrpc && this.deps.nonGrpc !== undefined) {
+      call.nonGrpc = new NonGrpcExchange(this, call);
+      call.isCancelFree = this.#limits.concurrentStreamsMax > streamIdMax && head.path === '/v3/watch';
+      return this.deps.nonGrpc.request(call.nonGrpc);
     }
     if (head.error !== undefined) return this.#reject(call, head.contentType, head.error);
     call.method = head.method;
@@ -171,9 +171,9 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
 
   data(call: ServerCall, bytes: Bytes, start: number, end: number, ended: boolean): void {
     if (call.ended) return;
-    if (call.plain !== undefined) {
-      call.plain.consumed(end - start);
-      this.deps.plain?.data(call.plain, bytes, start, end);
+    if (call.nonGrpc !== undefined) {
+      call.nonGrpc.consumed(end - start);
+      this.deps.nonGrpc?.data(call.nonGrpc, bytes, start, end);
     } else if (!ended && this.backlog.lacksCapacityFor(call)) {
       this.http2.refuseStream(call);
       this.backlog.countRejection();
@@ -185,7 +185,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   tooLarge(call: ServerCall, length: number): void {
     const text = `grpc: received message larger than max (${length} vs. ${this.#limits.messageBytesMax})`;
     call.fail(grpcCode.resourceExhausted, text);
-    this.http2.chargeResets(length > sendableBytesMax ? bogusPrefixResets : overlongResets);
+    this.http2.chargeResets(length > plausibleMessageBytesMax ? bogusPrefixPenalty : oversizePenalty);
   }
 
   message(call: ServerCall, format: number, bytes: Bytes, start: number, end: number) {
@@ -196,7 +196,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     const inflate = this.deps.inflate[call.head?.encoding ?? ''];
     const inflated = decompress(inflate, bytes, start, end, this.#limits.messageBytesMax);
     if (inflated.message === undefined) call.fail(inflated.code, inflated.text);
-    if (inflated.resets > 0) this.http2.chargeResets(inflated.resets);
+    if (inflated.penalty > 0) this.http2.chargeResets(inflated.penalty);
     if (inflated.message !== undefined) this.#deliver(call, inflated.message, 0, inflated.message.length);
   }
 
@@ -204,8 +204,8 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     const { method } = call;
     if (method === undefined || call.ended) return;
     call.messages++;
-    // With a limit on streams, canceling would be a way around it (CVE-2023-44487).
-    if (this.#limits.concurrentStreamsMax > streamIdMax) call.isServed = true;
+    // Canceling is free from here on, unless there is a stream limit that it could evade (CVE-2023-44487).
+    if (this.#limits.concurrentStreamsMax > streamIdMax) call.isCancelFree = true;
     call.counters.received++;
     this.deps.traffic.receivedBytes += end - start;
     switch (method.kind) {
@@ -218,7 +218,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
         }
         return;
       case 'serverStream':
-        if (call.messages > 1) return call.fail(grpcCode.internal, manyMessages);
+        if (call.messages > 1) return call.fail(grpcCode.internal, tooManyMessagesText);
         call.singleRequest = bytes.slice(start, end);
         this.#receiver.heldBytes += call.singleRequest.length;
         return;
@@ -228,12 +228,12 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     }
   }
 
-  /** Called when the client has ended its side. Does nothing until all of its messages have been delivered. */
+  /** Handles the client's half-close. On a paused call, it does nothing until `resume` calls it again. */
   #finishInput(call: ServerCall) {
-    const { method, plain } = call;
+    const { method, nonGrpc } = call;
     if (call.paused || call.ended || call.inputFinished) return;
     call.inputFinished = true;
-    if (plain !== undefined) return this.deps.plain?.requestEnded(plain);
+    if (nonGrpc !== undefined) return this.deps.nonGrpc?.requestEnded(nonGrpc);
     if (method === undefined) return;
     // As in grpc-go, an incomplete prefix is ignored.
     if (call.inbox !== undefined && call.inbox.length >= messagePrefixBytes) {
@@ -244,7 +244,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
         if (call.messages === 0) call.fail(grpcCode.unknown, 'EOF');
         return;
       case 'serverStream': {
-        if (call.messages === 0) return call.fail(grpcCode.internal, noMessage);
+        if (call.messages === 0) return call.fail(grpcCode.internal, noMessageText);
         const request = call.singleRequest;
         this.#receiver.heldBytes -= request.length;
         call.singleRequest = noBytes;
@@ -284,20 +284,20 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     this.ended(call, grpcCode.canceled);
     const { failure } = this.http2;
     const byServer = failure !== '' && failure !== pingTimeoutReason && !this.#hasPeerClosed;
-    if (call.plain !== undefined) this.deps.plain?.aborted(call.plain, byServer);
+    if (call.nonGrpc !== undefined) this.deps.nonGrpc?.aborted(call.nonGrpc, byServer);
     else call.method?.canceled?.(call, byServer);
   }
 
   drained(call: ServerCall) {
     if (call.ended) return;
-    if (call.plain !== undefined) this.deps.plain?.drained?.(call.plain);
+    if (call.nonGrpc !== undefined) this.deps.nonGrpc?.drained?.(call.nonGrpc);
     else call.method?.drained?.(call);
   }
 
   #expireCalls(nowMs: number): void {
     for (const call of this.#deadlines.expired(this.http2.all(), nowMs)) {
       if (call.ended) continue;
-      // Part of a large response is sent. Clients report trailers in the middle of a message as "unexpected EOF".
+      // Reset a partly sent response, because clients report trailers in mid-message as "unexpected EOF".
       if (call.method?.kind === 'unary' && call.headersSent) {
         this.ended(call, grpcCode.deadlineExceeded, 'context deadline exceeded');
         this.http2.reset(call, errorCode.cancel);
@@ -314,7 +314,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   lost(byPeer = true): void {
     this.#hasPeerClosed = byPeer;
     this.http2.lost();
-    this.backlog.report();
+    this.backlog.updateTotal();
   }
 
   /**
@@ -328,13 +328,13 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   }
 
   /**
-   * Whether `drain` would end a watch or a wait for a lock. Any open HTTP request may be one. Renewals and health checks
-   * do not count, because they resume on a new connection without loss.
+   * Whether `drain` would interrupt a watch or a lock wait. Any open non-gRPC request counts as one. Lease keepalives
+   * and health watches do not count, because they resume on a new connection without loss.
    */
-  get hasWaitingCall(): boolean {
-    for (const { ended, plain, method, path } of this.http2.all()) {
+  get hasLongLivedCall(): boolean {
+    for (const { ended, nonGrpc, method, path } of this.http2.all()) {
       if (ended || path === keepAlivePath || path === healthWatchPath) continue;
-      if (plain !== undefined || method?.isLongLived === true) return true;
+      if (nonGrpc !== undefined || method?.isLongLived === true) return true;
     }
     return false;
   }
@@ -342,7 +342,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   #endIfLongLived(call: ServerCall): void {
     if (call.ended || call.method?.isLongLived !== true) return;
     const { code, text } = errors.stopped;
-    // Go's `KeepAliveOnce` gives up on an error that has one of etcd's exact texts, and otherwise tries another member.
+    // Alter the text for keepalives: Go's `KeepAliveOnce` tries another member only if it is not a known etcd error.
     call.fail(code, call.path === keepAlivePath ? `${text}; try another member` : text);
     call.method.canceled?.(call, true);
   }
@@ -355,5 +355,5 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
 
 const keepAlivePath = '/etcdserverpb.Lease/LeaseKeepAlive';
 const healthWatchPath = '/grpc.health.v1.Health/Watch';
-const noMessage = 'cardinality violation: received no request message from non-client-streaming RPC';
-const manyMessages = 'cardinality violation: received multiple request messages for non-client-streaming RPC';
+const noMessageText = 'cardinality violation: received no request message from non-client-streaming RPC';
+const tooManyMessagesText = 'cardinality violation: received multiple request messages for non-client-streaming RPC';

@@ -18,8 +18,8 @@ import type { ConnectionDecisions, MemoryLimits } from './backlog.js';
 import type { Inflate } from './decompression.js';
 import { InboxPool } from './inbox.js';
 import type { ReceiverLimits } from './message-receiver.js';
-import type { PlainHandler } from './plain.js';
-import { Registry } from './request-head.js';
+import type { NonGrpcHandler } from './plain.js';
+import { MethodRegistry } from './request-head.js';
 import { ServerConnection } from './server-connection.js';
 import type { Services } from './service.js';
 import { type SlowCallOptions, SlowCalls } from './slow-calls.js';
@@ -38,7 +38,7 @@ export const grpcDefaults: GrpcLimits = {
 
 export interface GrpcServerOptions extends Partial<GrpcLimits> {
   /** Handles requests that are not gRPC. Without it they are rejected with status 415, as in grpc-go. */
-  readonly plain?: PlainHandler;
+  readonly nonGrpc?: NonGrpcHandler;
   /** Decompressors by their name in `grpc-encoding`. Other compressions are rejected. */
   readonly inflate?: Readonly<Record<string, Inflate>>;
   /** Counters of calls and messages, by path. */
@@ -69,17 +69,17 @@ export interface GrpcServer {
 }
 
 export function createGrpcServer(services: Services, options: GrpcServerOptions = {}): GrpcServer {
-  const { inflate = {}, plain, clock, decisions, traffic = new ClientCounters(), ...others } = options;
+  const { inflate = {}, nonGrpc, clock, decisions, traffic = new ClientCounters(), ...others } = options;
   const { counters = new Map<string, MethodCounters>(), slow: slowOptions, tracer, ...overrides } = others;
   const slow = slowOptions === undefined ? undefined : new SlowCalls(slowOptions);
   // As in grpc-go, 0 means no limit.
   const concurrentStreamsMax = overrides.concurrentStreamsMax || grpcDefaults.concurrentStreamsMax;
   const limits: GrpcLimits = { ...grpcDefaults, ...overrides, concurrentStreamsMax };
-  const registry = new Registry(services, (encoding) => Object.hasOwn(inflate, encoding), counters, traffic);
+  const registry = new MethodRegistry(services, (encoding) => Object.hasOwn(inflate, encoding), counters, traffic);
   const shared = { held: { bytes: 0 }, inboxes: new InboxPool() };
-  const deps = { registry, inflate, plain, traffic, clock, slow, tracer, decisions, ...shared };
-  // On a TLS port that also serves HTTP, etcd's gRPC runs inside Go's HTTP server, which has no policy for pings.
+  const deps = { registry, inflate, nonGrpc, traffic, clock, slow, tracer, decisions, ...shared };
+  // Like etcd, do not limit pings on a TLS port shared with HTTP. There, etcd's gRPC runs in Go's HTTP server.
   const noPingPolicy = { ...limits, keepalive: { ...limits.keepalive, minTimeMs: 0, permitWithoutStream: true } };
-  const limitsOf = ({ secure }: ConnectionInfo) => (secure && plain !== undefined ? noPingPolicy : limits);
+  const limitsOf = ({ secure }: ConnectionInfo) => (secure && nonGrpc !== undefined ? noPingPolicy : limits);
   return { limits, connect: (host) => new ServerConnection(deps, limitsOf(host.facts), host) };
 }

@@ -57,23 +57,23 @@ export interface Call {
   readonly certificateName?: string | undefined;
   /** True once either side has ended the call. Sending on an ended call does nothing. */
   readonly ended: boolean;
-  /** False while the call has more data queued than it may. `Method.drained` is called when it becomes true again. */
+  /** False while the call's send queue is over its limit. `Method.drained` is called when it becomes true again. */
   readonly writable: boolean;
   /** Bytes queued for this call that flow control holds back. */
   readonly queuedBytes: number;
   /** The same object for all calls of a connection. */
   readonly connection?: object;
-  /** Whether its connection takes no new calls until the client has read earlier responses. */
+  /** True while the connection delays new calls until the client reads earlier responses. */
   readonly waitsForReader?: boolean;
-  /** Whether its connection holds more unread responses than it may. */
+  /** True while the connection's unread responses exceed their limit. */
   readonly isBackedUp?: boolean;
   /** For the method's own data about this call. The transport never uses it. */
   state: unknown;
   /** The span of this call, if it is traced. Services add spans below it. */
   readonly span?: Span | undefined;
   /** For the services' data about the client. All calls of a connection share it. */
-  client: unknown;
-  /** The services set these two. The transport counts what it sends, and reports how the call ends. */
+  cachedCaller: unknown;
+  /** Set by the services. The transport adds sent bytes to `usage`, and reports the outcome to `observer`. */
   usage?: Usage | undefined;
   observer?: CallObserver | undefined;
 
@@ -86,8 +86,8 @@ export interface Call {
    */
   reply(message: Bytes, start?: number, end?: number): void;
   /**
-   * Sends one message of a stream. Copies `message[start, end)` before it returns, unless `owned` is true: then it
-   * keeps the bytes.
+   * Sends one message of a stream. Copies `message[start, end)` before it returns, unless `owned` is true: then the
+   * transport takes ownership of the bytes.
    */
   send(message: Bytes, start?: number, end?: number, owned?: boolean): void;
   /**
@@ -97,7 +97,7 @@ export interface Call {
   beginMessage(lengthBytes: number): void;
   /** Returns a buffer for one part, to be filled and sent. Its previous content is arbitrary. */
   allocatePart(): Bytes;
-  /** Sends the next part of the current message. Keeps the bytes, so the caller must not change them afterwards. */
+  /** Sends the next part of the current message. It is not copied, so the caller must not modify it. */
   sendPart(part: Bytes): void;
   /** Ends the call with status OK. */
   end(): void;
@@ -111,7 +111,7 @@ export interface Call {
   /** Whether a part of the response to a unary call has been sent. */
   readonly isInMessage?: boolean;
 
-  /** Stops reading this call's messages until `resume`, which closes the client's flow-control window. */
+  /** Stops delivering this call's messages until `resume`. Flow control then blocks the client. */
   pause(): void;
   resume(): void;
 }
@@ -121,8 +121,8 @@ export interface Method {
   /** Unary and server-streaming methods get exactly one message. The transport rejects any other number. */
   readonly kind: 'unary' | 'serverStream' | 'clientStream' | 'bidi';
   /**
-   * True when a call lasts until its client or another call acts. A server that shuts down ends such calls instead of
-   * waiting for them.
+   * True if a call may stay open indefinitely, such as a watch or a lock wait. A server that shuts down ends such calls
+   * instead of waiting for them.
    */
   readonly isLongLived?: boolean;
   /**
@@ -141,8 +141,8 @@ export interface Method {
   halfClosed?(call: Call): void;
   /**
    * Called when the client has canceled the call, its deadline has passed or its connection is lost. It is also called
-   * when the server ends a long-lived call in order to stop. `byServer` is true then, and whenever the server has
-   * closed the connection of a client that is still alive. The call has already ended.
+   * when the server ends a long-lived call in order to stop. `byServer` is true in that case, and when the server
+   * disconnects a live client. The call has already ended.
    */
   canceled?(call: Call, byServer?: boolean): void;
   /** Called when `call.writable` has become true again. */

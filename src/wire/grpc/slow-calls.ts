@@ -8,7 +8,7 @@ export interface SlowCall {
   readonly stage: 'complete' | 'started' | 'sent';
   readonly tookMs: number;
   readonly requestBytes: number;
-  /** The request, if the call has ended while it was delivered. Otherwise the transport no longer has it. */
+  /** The request. Available only if the method responded synchronously, because the buffer is reused afterwards. */
   readonly request: Bytes | undefined;
   /** The response. Empty if the call failed, or if the response is so long that it is sent in parts. */
   readonly response: Bytes;
@@ -52,8 +52,8 @@ export class SlowCalls {
     this.#currentCall = undefined;
   }
 
-  /** Must be called before the call ends. `bytes[start, end)` is the response. */
-  ended(call: TimedCall, bytes: Bytes, start: number, end: number, error = ''): void {
+  /** Reports the call if it was slow. Call this just before it ends. `bytes[start, end)` is the response. */
+  reportEnd(call: TimedCall, bytes: Bytes, start: number, end: number, error = ''): void {
     if (this.#isSlow(call))
       this.#report(call, {
         stage: 'complete',
@@ -63,8 +63,8 @@ export class SlowCalls {
       });
   }
 
-  /** Must be called before the first part of a response in parts, and after the last one. */
-  reached(stage: 'started' | 'sent', call: TimedCall, responseBytes: number): void {
+  /** Reports a slow response that is sent in parts. Call this before the first part and after the last. */
+  reportStage(stage: 'started' | 'sent', call: TimedCall, responseBytes: number): void {
     if (this.#isSlow(call)) this.#report(call, { stage, response: noBytes, responseBytes, error: '' });
   }
 

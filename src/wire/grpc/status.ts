@@ -3,15 +3,15 @@
 import { text, utf8 } from '../../base/bytes.js';
 import { goEscapes } from '../../base/text/go-text.js';
 
-const plainText = /^[ -$&-~]*$/;
+const needsNoEscapes = /^[ -$&-~]*$/;
 
 /** Percent-encodes everything except printable ASCII, and also the percent sign. */
 export function encodeStatusText(message: string): string {
-  if (plainText.test(message)) return message;
+  if (needsNoEscapes.test(message)) return message;
   let encoded = '';
   for (const byte of utf8(message)) {
-    const plain = byte >= 0x20 && byte <= 0x7e && byte !== 0x25;
-    encoded += plain ? String.fromCharCode(byte) : `%${byte.toString(16).toUpperCase().padStart(2, '0')}`;
+    const isLiteral = byte >= 0x20 && byte <= 0x7e && byte !== 0x25;
+    encoded += isLiteral ? String.fromCharCode(byte) : `%${byte.toString(16).toUpperCase().padStart(2, '0')}`;
   }
   return encoded;
 }
@@ -23,9 +23,9 @@ export function decodeStatusText(encoded: string): string {
   let length = 0;
   for (let i = 0; i < encoded.length; i++) {
     const hex = encoded[i] === '%' ? encoded.slice(i + 1, i + 3) : '';
-    const isCode = /^[0-9a-fA-F]{2}$/.test(hex);
-    bytes[length++] = isCode ? Number.parseInt(hex, 16) : encoded.charCodeAt(i);
-    if (isCode) i += 2;
+    const isEscape = /^[0-9a-fA-F]{2}$/.test(hex);
+    bytes[length++] = isEscape ? Number.parseInt(hex, 16) : encoded.charCodeAt(i);
+    if (isEscape) i += 2;
   }
   return text(bytes.subarray(0, length));
 }

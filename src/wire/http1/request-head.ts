@@ -1,9 +1,8 @@
 /**
  * Parses the head of an HTTP/1 request: everything up to its body.
  *
- * What Go's `net/http` rejects is rejected here, with the same status and text. Two servers that disagree on where a
- * request ends can be made to take the body of one client for the request of another, so nothing ambiguous is accepted.
- * Source: RFC 9112.
+ * Rejects the same requests as Go's `net/http`, with the same status and text. Anything ambiguous is rejected, because
+ * servers that disagree on where a request ends allow request smuggling. Source: RFC 9112.
  */
 
 /** Keyed by lower-case name. Repeated headers are joined into one list. */
@@ -12,7 +11,7 @@ export type Headers = Readonly<Record<string, string | undefined>>;
 export interface RequestHead {
   readonly method: string;
   readonly target: string;
-  /** Without the length, so that requests with different bodies can have the same headers. */
+  /** Excludes `content-length`, so that requests with different bodies can share this object. */
   readonly headers: Headers;
   /** The length of the body, or `chunked` if it is not known in advance. */
   readonly body: number | 'chunked';
@@ -42,7 +41,7 @@ const forbiddenInValue = /[\0-\x08\x0a-\x1f\x7f]/;
 const validHost = /^[A-Za-z0-9!$%&()*+,\-.:;='[\]_~]*$/;
 const digits = /^\d{1,15}$/;
 
-/** Builds an HTTP/1.1 request that reuses the headers of `cached`. Undefined if they had another meaning there. */
+/** Builds an HTTP/1.1 request that reuses the headers of `cached`. Undefined if that was HTTP/1.0 or CONNECT. */
 export function withRequestLine(
   cached: RequestHead,
   method: string,
@@ -54,18 +53,18 @@ export function withRequestLine(
   return { method, target, headers, body, isHttp10, keepAlive, expectsContinue };
 }
 
-/** `text` holds one character for each byte. It ends before the empty line. */
+/** Parses the request line and headers. `text` is Latin-1, and excludes the final empty line. */
 export function parseRequestHead(text: string): RequestHead | HeadError {
   const lines = text.split('\n');
-  const [, method = '', target = '', major = '', minor = ''] = requestLine.exec(withoutReturn(lines[0] ?? '')) ?? [];
+  const [, method = '', target = '', major = '', minor = ''] = requestLine.exec(stripCr(lines[0] ?? '')) ?? [];
   if (method === '') return malformed;
   const fields = new Fields();
-  for (let i = 1; i < lines.length; i++) if (!fields.add(withoutReturn(lines[i] as string))) return malformed;
+  for (let i = 1; i < lines.length; i++) if (!fields.add(stripCr(lines[i] as string))) return malformed;
   if (major !== '1') return unknownVersion;
   return fields.error ?? headOf(method, target, minor === '0', fields);
 }
 
-const withoutReturn = (line: string) => (line.endsWith('\r') ? line.slice(0, -1) : line);
+const stripCr = (line: string) => (line.endsWith('\r') ? line.slice(0, -1) : line);
 
 class Fields {
   readonly all: Record<string, string | undefined> = {};
@@ -105,7 +104,7 @@ function headOf(method: string, target: string, isHttp10: boolean, { all, length
   const expectsContinue = expect.toLowerCase() === '100-continue';
   if (expect !== '' && !expectsContinue) return unknownExpectation;
   const options = connection.toLowerCase();
-  // A request with both lengths may be an attempt to smuggle another one, so nothing after it is read.
+  // Transfer-Encoding together with Content-Length may be request smuggling, so disable keep-alive.
   const isAmbiguous = coding !== undefined && length !== undefined;
   return {
     method,

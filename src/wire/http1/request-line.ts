@@ -3,12 +3,12 @@ const methods = ['PUT', 'GET', 'POST', 'DELETE'];
 /** What follows the target. */
 export const requestLineEnd = ' HTTP/1.1\r\n';
 const space = 0x20;
-const lastControl = 0x7f;
+const asciiDelete = 0x7f;
 
 /** Whether `input` has this text at `at`, with one byte for each character. */
 export function hasText(input: Uint8Array, at: number, text: string): boolean {
   if (at + text.length > input.length) return false;
-  // Paths differ near their ends.
+  // Compare backwards, because paths usually differ near the end.
   for (let i = text.length - 1; i >= 0; i--) if (input[at + i] !== text.charCodeAt(i)) return false;
   return true;
 }
@@ -24,6 +24,6 @@ export function matchMethod(input: Uint8Array, at: number): string | undefined {
 export function findTargetEnd(input: Uint8Array, start: number, limit: number): number {
   const last = Math.min(input.length, limit);
   let end = start;
-  while (end < last && (input[end] as number) > space && input[end] !== lastControl) end++;
+  while (end < last && (input[end] as number) > space && input[end] !== asciiDelete) end++;
   return end > start && hasText(input, end, requestLineEnd) ? end : -1;
 }

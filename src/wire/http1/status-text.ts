@@ -1,4 +1,4 @@
-/** The words after the status in the first line of a response. Source: IANA's registry, as Go spells it. */
+/** HTTP reason phrases by status code. Source: IANA's registry, as Go spells it. */
 const texts: Readonly<Record<number, string>> = {
   100: 'Continue',
   101: 'Switching Protocols',

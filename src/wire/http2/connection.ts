@@ -9,15 +9,15 @@
  */
 import { type Bytes, readUint32, utf8 } from '../../base/bytes.js';
 import { Drain } from './drain.js';
-import { EndedByPeer } from './ended-by-peer.js';
+import { PeerClosedStreams } from './ended-by-peer.js';
 import { FloodGuard, penalty } from './flood-guard.js';
 import { FrameReader, type FrameSink } from './frame-reader.js';
-import { HeaderError, HeaderReader, type HeadersRead } from './header-reader.js';
+import { HeaderError, HeaderReader, type HeaderResult } from './header-reader.js';
 import { contentLength, isRequest, isResponse, isTrailers } from './header-rules.js';
 import type { HeaderBlock } from './hpack-decoder.js';
 import type { ConnectionLimits } from './limits.js';
 import type { ChunkPool } from './output.js';
-import { Pings } from './pings.js';
+import { Keepalive } from './pings.js';
 import { errorCode, flag, frameHeaderBytes, frameType, preface, readUint31, windowBytesDefault } from './protocol.js';
 import { ReceiveWindow } from './receive-window.js';
 import { Sender } from './sender.js';
@@ -41,14 +41,14 @@ export class Connection<S extends Stream> implements FrameSink {
   failure = '';
 
   readonly #streams = new Streams<S>();
-  readonly #endedByPeer = new EndedByPeer();
+  readonly #peerClosed = new PeerClosedStreams();
   readonly #receiveWindow: ReceiveWindow;
   #lastReceivedMs = 0;
   /** How much of the current chunk was window updates. */
-  #updateBytes = 0;
-  readonly #pings: Pings;
+  #windowUpdateBytes = 0;
+  readonly #keepalive: Keepalive;
   readonly #drain: Drain;
-  /** Undefined for clients. A client has chosen its server, so it does not limit it. */
+  /** Undefined on the client side, because a client trusts the server that it chose. */
   readonly #floodGuard: FloodGuard | undefined;
 
   #state: 'open' | 'draining' | 'failed' = 'open';
@@ -68,9 +68,9 @@ export class Connection<S extends Stream> implements FrameSink {
     this.nowMs = host.nowMs;
     this.#createdMs = host.nowMs;
     this.#floodGuard = this.isServer ? new FloodGuard(host.nowMs) : undefined;
-    this.#pings = new Pings(limits.keepalive, host.nowMs);
+    this.#keepalive = new Keepalive(limits.keepalive, host.nowMs);
     this.sender = new Sender(host.pool, host.wake, {
-      sentEnd: (stream: S) => this.#sentEnd(stream),
+      sentEnd: (stream: S) => this.#onEndSent(stream),
       drained: (stream: S) => events.drained(stream),
     });
     this.peer = new PeerSettings(this.sender, this.#streams);
@@ -118,27 +118,27 @@ export class Connection<S extends Stream> implements FrameSink {
 
   /** When the unacknowledged ping was sent, or -1 if there is none. */
   get pingSentMs(): number {
-    return this.#pings.pingSentMs;
+    return this.#keepalive.pingSentMs;
   }
 
   /** Marks the peer as unresponsive, so that it is pinged soon. */
   suspect(): void {
-    this.#pings.suspect();
+    this.#keepalive.suspect();
   }
 
   receive(chunk: Bytes, nowMs: number): void {
     this.#setNow(nowMs);
-    this.#pings.recordActivity(nowMs);
-    this.#updateBytes = 0;
+    this.#keepalive.recordActivity(nowMs);
+    this.#windowUpdateBytes = 0;
     this.#reader.read(chunk, nowMs);
-    if (chunk.length > this.#updateBytes) this.#lastReceivedMs = nowMs;
+    if (chunk.length > this.#windowUpdateBytes) this.#lastReceivedMs = nowMs;
   }
 
-  /** Sets the time after a pause in which `tick` was not called. The pause does not count as idle time of the peer. */
+  /** Updates the clock after a gap in `tick` calls, without counting the gap as the peer's idle time. */
   resumeClock(nowMs: number): void {
     this.#lastReceivedMs = nowMs;
     this.#setNow(nowMs);
-    this.#pings.recordActivity(nowMs);
+    this.#keepalive.recordActivity(nowMs);
   }
 
   #setNow(nowMs: number): void {
@@ -152,17 +152,17 @@ export class Connection<S extends Stream> implements FrameSink {
   }
 
   frame(bytes: Bytes, start: number, end: number): boolean {
-    this.#frame(bytes, start, end);
+    this.#dispatchFrame(bytes, start, end);
     return this.#state !== 'failed';
   }
 
-  #frame(bytes: Bytes, start: number, end: number) {
+  #dispatchFrame(bytes: Bytes, start: number, end: number) {
     const type = bytes[start + 3] as number;
     const flags = bytes[start + 4] as number;
     const id = readUint31(bytes, start + 5);
     const at = start + frameHeaderBytes;
-    const continued = this.#headerReader.id;
-    if (continued !== 0 && (type !== frameType.continuation || id !== continued)) {
+    const continuationId = this.#headerReader.pendingStreamId;
+    if (continuationId !== 0 && (type !== frameType.continuation || id !== continuationId)) {
       return this.fail(errorCode.protocolError, 'a header block was cut off');
     }
     if (!this.#settingsSeen && (type !== frameType.settings || (flags & flag.ack) !== 0)) {
@@ -170,41 +170,41 @@ export class Connection<S extends Stream> implements FrameSink {
     }
     switch (type) {
       case frameType.data:
-        return this.#data(bytes, at, end, flags, id);
+        return this.#onData(bytes, at, end, flags, id);
       case frameType.headers:
-        return this.#headers(bytes, at, end, flags, id);
+        return this.#onHeaders(bytes, at, end, flags, id);
       case frameType.priority:
-        return this.#priority(bytes, at, end, id);
+        return this.#onPriority(bytes, at, end, id);
       case frameType.rstStream:
-        return this.#rstStream(bytes, at, end, id);
+        return this.#onRstStream(bytes, at, end, id);
       case frameType.settings:
-        return this.#settings(bytes, at, end, flags, id);
+        return this.#onSettings(bytes, at, end, flags, id);
       case frameType.pushPromise:
         return this.fail(errorCode.protocolError, 'push is off');
       case frameType.ping:
-        return this.#ping(bytes, at, end, flags, id);
+        return this.#onPing(bytes, at, end, flags, id);
       case frameType.goAway:
-        return this.#goAway(bytes, at, end, id);
+        return this.#onGoAway(bytes, at, end, id);
       case frameType.windowUpdate:
-        this.#updateBytes += end - start;
-        return this.#windowUpdate(bytes, at, end, id);
+        this.#windowUpdateBytes += end - start;
+        return this.#onWindowUpdate(bytes, at, end, id);
       case frameType.continuation:
-        return this.#continuation(bytes, at, end, flags, id);
+        return this.#onContinuation(bytes, at, end, flags, id);
       default:
         // RFC 9113, 4.1: unknown frames are ignored.
         return this.#chargeFrames(1);
     }
   }
 
-  /** Charges the peer for frames that advance no call. */
+  /** Charges the peer's flood budget for frames that carry no useful work. */
   #chargeFrames(frames: number): void {
-    const isWithinBudget = this.#floodGuard?.chargeFrames(this.nowMs, frames, this.sender.takeDataFrames());
+    const isWithinBudget = this.#floodGuard?.chargeFrames(this.nowMs, frames, this.sender.takeDataFrameCount());
     if (isWithinBudget === false) this.fail(errorCode.enhanceYourCalm, 'too_many_frames');
   }
 
   // Frames on a stream
 
-  #data(bytes: Bytes, from: number, frameEnd: number, flags: number, id: number) {
+  #onData(bytes: Bytes, from: number, frameEnd: number, flags: number, id: number) {
     let at = from;
     let end = frameEnd;
     if (id === 0) return this.fail(errorCode.protocolError, 'DATA on stream 0');
@@ -218,8 +218,8 @@ export class Connection<S extends Stream> implements FrameSink {
     if (!this.#receiveWindow.spend(cost)) return this.fail(errorCode.flowControlError, 'connection window exceeded');
     this.#floodGuard?.dataReceived(end - at);
     const stream = this.#streams.get(id);
-    if (stream === undefined || stream.remoteClosed) return this.#lateData(stream, id, flags);
-    // This is not a method of `ReceiveWindow`, because that made each request measurably slower (2% of the transport's time).
+    if (stream === undefined || stream.remoteClosed) return this.#onClosedStreamData(stream, id, flags);
+    // Inlined from `ReceiveWindow`, because the method call cost 2% of the transport's time.
     stream.receiveWindow -= cost;
     if (stream.receiveWindow < 0) return this.#streamError(id, errorCode.flowControlError);
     const ended = (flags & flag.endStream) !== 0;
@@ -231,38 +231,38 @@ export class Connection<S extends Stream> implements FrameSink {
       }
     }
     if (cost > end - at) this.consumed(stream, cost - (end - at));
-    if (ended) this.#endedByPeer.add(id);
+    if (ended) this.#peerClosed.add(id);
     if (ended) stream.remoteClosed = true;
     this.events.data(stream, bytes, at, end, ended);
     if (ended) this.#removeIfClosed(stream);
   }
 
-  #lateData(stream: S | undefined, id: number, flags: number) {
-    if (stream !== undefined || this.#endedByPeer.has(id)) return this.#streamError(id, errorCode.streamClosed);
+  #onClosedStreamData(stream: S | undefined, id: number, flags: number) {
+    if (stream !== undefined || this.#peerClosed.has(id)) return this.#streamError(id, errorCode.streamClosed);
     if (this.#streams.isIdle(id)) return this.fail(errorCode.protocolError, 'DATA on an idle stream');
-    if ((flags & flag.endStream) !== 0) this.#endedByPeer.add(id);
+    if ((flags & flag.endStream) !== 0) this.#peerClosed.add(id);
     this.#chargeFrames(1);
   }
 
-  #headers(bytes: Bytes, at: number, end: number, flags: number, id: number) {
+  #onHeaders(bytes: Bytes, at: number, end: number, flags: number, id: number) {
     if (id === 0 || (this.isServer && (id & 1) === 0)) return this.fail(errorCode.protocolError, 'illegal stream id');
     const reader = this.#headerReader;
-    this.#takeHeaders(reader.headers(bytes, at, end, flags, id, this.nowMs), id);
+    this.#onHeaderBlock(reader.headers(bytes, at, end, flags, id, this.nowMs), id);
     if (reader.dependsOnItself) this.#streamError(id, errorCode.protocolError);
   }
 
-  #continuation(bytes: Bytes, at: number, end: number, flags: number, id: number) {
-    if (this.#headerReader.id === 0) return this.fail(errorCode.protocolError, 'CONTINUATION of nothing');
-    this.#takeHeaders(this.#headerReader.continuation(bytes, at, end, flags), id);
+  #onContinuation(bytes: Bytes, at: number, end: number, flags: number, id: number) {
+    if (this.#headerReader.pendingStreamId === 0) return this.fail(errorCode.protocolError, 'CONTINUATION of nothing');
+    this.#onHeaderBlock(this.#headerReader.continuation(bytes, at, end, flags), id);
   }
 
-  #takeHeaders(block: HeadersRead, id: number) {
+  #onHeaderBlock(block: HeaderResult, id: number) {
     if (block === undefined) return;
     if (block instanceof HeaderError) return this.fail(block.code, block.reason);
-    const { ends } = this.#headerReader;
+    const { endsStream: ends } = this.#headerReader;
     const stream = this.#streams.get(id);
-    if (stream !== undefined) return this.#moreHeaders(stream, block, ends);
-    if (!this.isServer || !this.#streams.markUsed(id)) return this.#lateHeaders(id, block, ends);
+    if (stream !== undefined) return this.#onLaterHeaders(stream, block, ends);
+    if (!this.isServer || !this.#streams.markUsed(id)) return this.#onClosedStreamHeaders(id, block, ends);
     this.#open(id, block, ends);
   }
 
@@ -271,7 +271,7 @@ export class Connection<S extends Stream> implements FrameSink {
       this.#streamError(id, errorCode.frameSizeError);
       return this.chargeResets(penalty.longHeaderList);
     }
-    if (!isKnownRequest(block)) return this.#streamError(id, errorCode.protocolError);
+    if (!isValidRequest(block)) return this.#streamError(id, errorCode.protocolError);
     if (!this.#drain.allows(id)) return this.#refuseStream(id);
     if (this.#streams.size >= this.limits.concurrentStreamsMax) {
       return this.#streamError(id, errorCode.refusedStream);
@@ -286,52 +286,52 @@ export class Connection<S extends Stream> implements FrameSink {
     stream.remoteClosed = ends;
     this.#streams.add(stream);
     this.#floodGuard?.callStarted();
-    if (ends) this.#endedByPeer.add(id);
+    if (ends) this.#peerClosed.add(id);
     this.events.headers(stream, block, ends);
     if (ends) this.#removeIfClosed(stream);
   }
 
-  /** Sends REFUSED_STREAM. The client could not foresee it, so neither it nor the frames in flight are charged. */
+  /** Sends REFUSED_STREAM. The client is not at fault, so it is charged for neither the reset nor in-flight frames. */
   #refuseStream(id: number): void {
     this.sender.reset(id, errorCode.refusedStream);
-    this.#endedByPeer.forget(id);
+    this.#peerClosed.forget(id);
     this.#floodGuard?.callStarted();
     this.#floodGuard?.callEnded();
   }
 
   /** Response headers, or trailers. */
-  #moreHeaders(stream: S, block: HeaderBlock, ends: boolean) {
+  #onLaterHeaders(stream: S, block: HeaderBlock, ends: boolean) {
     if (stream.remoteClosed) return this.#streamError(stream.id, errorCode.streamClosed);
     const wellFormed = this.isServer ? ends && isTrailers(block) : isResponse(block) || (ends && isTrailers(block));
     if (!wellFormed || block.tooLarge) return this.#streamError(stream.id, errorCode.protocolError);
     if (ends && stream.contentLength > 0 && this.isServer) return this.#streamError(stream.id, errorCode.protocolError);
-    if (ends) this.#endedByPeer.add(stream.id);
+    if (ends) this.#peerClosed.add(stream.id);
     if (ends) stream.remoteClosed = true;
     this.events.headers(stream, block, ends);
     if (ends) this.#removeIfClosed(stream);
   }
 
   /**
-   * Handles headers on a closed stream. They are tolerated if the peer may have sent them before it knew: a response
-   * that the client has canceled, or the trailers of a request. A request on a used or skipped id is always an error.
+   * Handles headers on a closed stream. They are tolerated if they may have raced with the close: the response to a
+   * canceled call, or the trailers of a request. A request on a used or skipped id is always an error.
    */
-  #lateHeaders(id: number, block: HeaderBlock, ends: boolean) {
+  #onClosedStreamHeaders(id: number, block: HeaderBlock, ends: boolean) {
     if (this.#streams.isIdle(id)) return this.fail(errorCode.protocolError, 'HEADERS on an idle stream');
     const mayBeLate = !this.isServer || (ends && isTrailers(block));
-    if (!mayBeLate || this.#endedByPeer.has(id)) return this.fail(errorCode.streamClosed, 'HEADERS on a closed stream');
-    if (ends) this.#endedByPeer.add(id);
+    if (!mayBeLate || this.#peerClosed.has(id)) return this.fail(errorCode.streamClosed, 'HEADERS on a closed stream');
+    if (ends) this.#peerClosed.add(id);
     if (block.tooLarge) this.chargeResets(penalty.longHeaderList);
     this.#chargeFrames(1);
   }
 
-  #priority(bytes: Bytes, at: number, end: number, id: number) {
+  #onPriority(bytes: Bytes, at: number, end: number, id: number) {
     if (id === 0) return this.fail(errorCode.protocolError, 'PRIORITY on stream 0');
     this.#chargeFrames(1);
     if (end - at !== 5) return this.#streamError(id, errorCode.frameSizeError);
     if (readUint31(bytes, at) === id) this.#streamError(id, errorCode.protocolError);
   }
 
-  #rstStream(bytes: Bytes, at: number, end: number, id: number) {
+  #onRstStream(bytes: Bytes, at: number, end: number, id: number) {
     if (id === 0) return this.fail(errorCode.protocolError, 'RST_STREAM on stream 0');
     if (end - at !== 4) return this.fail(errorCode.frameSizeError, 'RST_STREAM of a wrong size');
     const stream = this.#streams.get(id);
@@ -339,11 +339,12 @@ export class Connection<S extends Stream> implements FrameSink {
       if (this.#streams.isIdle(id)) return this.fail(errorCode.protocolError, 'RST_STREAM on an idle stream');
       return this.#chargeFrames(1);
     }
-    this.#endedByPeer.add(id);
-    // With a limit on streams, canceling must not be a way around it.
-    const isUnsent = !stream.remoteClosed && this.limits.concurrentStreamsMax > 0x7fff_ffff;
+    this.#peerClosed.add(id);
+    // An early cancel is free only if there is no stream limit, which it could be used to evade.
+    const isEarlyCancel = !stream.remoteClosed && this.limits.concurrentStreamsMax > 0x7fff_ffff;
     this.#abort(stream, readUint32(bytes, at));
-    if (stream.isServed || (isUnsent && this.#floodGuard?.allowsEarlyCancel())) this.#floodGuard?.callEnded();
+    if (stream.isCancelFree || (isEarlyCancel && this.#floodGuard?.trySpendEarlyCancel()))
+      this.#floodGuard?.callEnded();
     else this.#chargeReset(stream, penalty.canceledCall);
   }
 
@@ -354,12 +355,12 @@ export class Connection<S extends Stream> implements FrameSink {
     if (isWithinBudget === false) this.fail(errorCode.enhanceYourCalm, 'too_many_resets');
   }
 
-  /** Charges the peer for wasted work. The price is given in canceled calls. */
+  /** Charges the peer's flood budget for wasted work. One unit of `resets` is the cost of one canceled call. */
   chargeResets(resets: number): void {
     if (this.#floodGuard?.charge(this.nowMs, resets) === false) this.fail(errorCode.enhanceYourCalm, 'too_many_resets');
   }
 
-  #windowUpdate(bytes: Bytes, at: number, end: number, id: number) {
+  #onWindowUpdate(bytes: Bytes, at: number, end: number, id: number) {
     if (end - at !== 4) return this.fail(errorCode.frameSizeError, 'WINDOW_UPDATE of a wrong size');
     this.#chargeFrames(1);
     const increment = readUint31(bytes, at);
@@ -379,7 +380,7 @@ export class Connection<S extends Stream> implements FrameSink {
 
   // Frames on the connection
 
-  #settings(bytes: Bytes, from: number, end: number, flags: number, id: number) {
+  #onSettings(bytes: Bytes, from: number, end: number, flags: number, id: number) {
     if (id !== 0) return this.fail(errorCode.protocolError, 'SETTINGS on a stream');
     if ((flags & flag.ack) !== 0) {
       if (end !== from) this.fail(errorCode.frameSizeError, 'SETTINGS acknowledged with a payload');
@@ -397,7 +398,7 @@ export class Connection<S extends Stream> implements FrameSink {
     this.events.settingsReceived();
   }
 
-  #ping(bytes: Bytes, at: number, end: number, flags: number, id: number) {
+  #onPing(bytes: Bytes, at: number, end: number, flags: number, id: number) {
     if (id !== 0) return this.fail(errorCode.protocolError, 'PING on a stream');
     if (end - at !== 8) return this.fail(errorCode.frameSizeError, 'PING of a wrong size');
     this.#chargeFrames(1);
@@ -408,12 +409,12 @@ export class Connection<S extends Stream> implements FrameSink {
     }
     this.sender.ping(bytes, at, true);
     if (!this.isServer) return;
-    const isAllowed = this.#pings.recordPing(this.nowMs, this.sender.sentSincePing, this.#streams.size);
+    const isAllowed = this.#keepalive.recordPing(this.nowMs, this.sender.sentSincePing, this.#streams.size);
     this.sender.sentSincePing = false;
     if (!isAllowed) this.fail(errorCode.enhanceYourCalm, 'too_many_pings');
   }
 
-  #goAway(bytes: Bytes, at: number, end: number, id: number) {
+  #onGoAway(bytes: Bytes, at: number, end: number, id: number) {
     if (id !== 0) return this.fail(errorCode.protocolError, 'GOAWAY on a stream');
     if (end - at < 8) return this.fail(errorCode.frameSizeError, 'GOAWAY too short');
     this.#chargeFrames(1);
@@ -431,7 +432,7 @@ export class Connection<S extends Stream> implements FrameSink {
     if (this.#state === 'failed') return;
     const stream = this.#streams.get(id);
     this.sender.reset(id, code);
-    this.#endedByPeer.forget(id);
+    this.#peerClosed.forget(id);
     if (stream !== undefined) this.#abort(stream, code);
     this.#chargeReset(stream, code === errorCode.refusedStream ? penalty.canceledCall : penalty.protocolViolation);
   }
@@ -458,7 +459,7 @@ export class Connection<S extends Stream> implements FrameSink {
     this.#floodGuard?.callEnded();
   }
 
-  #sentEnd(stream: S) {
+  #onEndSent(stream: S) {
     // RFC 9113, 8.1: after a complete response, a server tells a client that is still sending to stop.
     if (this.isServer && !stream.remoteClosed) this.reset(stream, errorCode.noError);
     else this.#removeIfClosed(stream);
@@ -468,7 +469,7 @@ export class Connection<S extends Stream> implements FrameSink {
   /** Called after the caller has written a frame with END_STREAM itself. */
   endWritten(stream: S): void {
     stream.localClosed = true;
-    this.#sentEnd(stream);
+    this.#onEndSent(stream);
   }
 
   #removeIfClosed(stream: S): void {
@@ -528,7 +529,7 @@ export class Connection<S extends Stream> implements FrameSink {
     this.#headerReader.discard();
   }
 
-  /** Starts a graceful shutdown: open streams run to their end, and new ones soon stop. See `Drain`. */
+  /** Starts a graceful shutdown: open streams complete, and new ones are soon refused. See `Drain`. */
   drain(reason: string): void {
     if (this.#state !== 'open') return;
     if (this.isServer) this.#drain.start(this.nowMs, reason);
@@ -554,7 +555,7 @@ export class Connection<S extends Stream> implements FrameSink {
     }
     if (this.#drain.isOverdue(nowMs)) this.#endDrain();
     if (this.isServer) this.#receiveWindow.tick(this.#streams.newestId, nowMs);
-    const due = this.#pings.due(nowMs);
+    const due = this.#keepalive.poll(nowMs);
     if (due === 'ping') this.sender.ping(livenessPing, 0, false);
     else if (due === 'dead') this.fail(errorCode.noError, pingTimeoutReason);
     this.#resetStalled();
@@ -573,13 +574,13 @@ export class Connection<S extends Stream> implements FrameSink {
   }
 }
 
-/** Whether the block opens a request. The result is cached, because a repeated block is the same object. */
-function isKnownRequest(block: HeaderBlock): boolean {
-  if (block.checked) return true;
+/** Whether the block is a valid request. The result is cached, because a repeated block is the same object. */
+function isValidRequest(block: HeaderBlock): boolean {
+  if (block.isValidRequest) return true;
   if (!isRequest(block)) return false;
   const length = contentLength(block);
   if (length === undefined) return false;
   block.contentLength = length;
-  block.checked = true;
+  block.isValidRequest = true;
   return true;
 }

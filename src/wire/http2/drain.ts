@@ -4,8 +4,8 @@
  *     server: GOAWAY that allows every stream, PING          GOAWAY that names the last stream
  *     client:                                      PING ack
  *
- * The client may have opened streams before it read the first GOAWAY. Its ack of the ping proves that it has read it,
- * so it opens none afterwards.
+ * The client may have opened streams before it read the first GOAWAY. The ping ack proves that the client has seen that
+ * GOAWAY, and will open no more streams.
  *
  * Rule: no stream is refused before the second GOAWAY. That is sent on the ack, or after half a second without one.
  */
@@ -17,27 +17,27 @@ const drainPing = Uint8Array.of(1, 6, 1, 8, 0, 3, 3, 9);
 const timeoutMs = 500;
 
 /** The part of `Sender` that this uses. */
-export interface DrainFrames {
+export interface DrainSender {
   goAway(lastId: number, code: number, debug: Bytes): void;
   ping(data: Bytes, from: number, ack: boolean): void;
 }
 
 export class Drain {
-  readonly #frames: DrainFrames;
+  readonly #sender: DrainSender;
   /** When the pending ping was sent, or `Infinity` when there is none. */
   #pingSentMs = Number.POSITIVE_INFINITY;
   #lastId = streamIdMax;
 
-  constructor(frames: DrainFrames) {
-    this.#frames = frames;
+  constructor(sender: DrainSender) {
+    this.#sender = sender;
   }
 
   /** Sends the first GOAWAY and the ping. Further calls do nothing. */
   start(nowMs: number, reason: string): void {
     if (this.#pingSentMs !== Number.POSITIVE_INFINITY) return;
     this.#pingSentMs = nowMs;
-    this.#frames.goAway(streamIdMax, errorCode.noError, utf8(reason));
-    this.#frames.ping(drainPing, 0, false);
+    this.#sender.goAway(streamIdMax, errorCode.noError, utf8(reason));
+    this.#sender.ping(drainPing, 0, false);
   }
 
   /** Whether the eight bytes at `at` acknowledge our pending ping. */
@@ -53,7 +53,7 @@ export class Drain {
   end(lastId: number): void {
     this.#pingSentMs = Number.POSITIVE_INFINITY;
     this.#lastId = lastId;
-    this.#frames.goAway(lastId, errorCode.noError, noBytes);
+    this.#sender.goAway(lastId, errorCode.noError, noBytes);
   }
 
   /** Whether the client may still open this stream. */

@@ -9,7 +9,7 @@
  */
 const slotMask = 15;
 
-export class EndedByPeer {
+export class PeerClosedStreams {
   readonly #ids = new Int32Array(slotMask + 1);
 
   add(id: number): void {

@@ -1,26 +1,26 @@
 /**
- * Limits how much work a client may cause that advances no call.
+ * Protects against HTTP/2 floods by limiting the useless work that a client can cause.
  *
- * Every known HTTP/2 flood consists of such work. There are two budgets: one for frames that carry little, and one for
- * canceled calls. Calls that complete refill both. A client that overdraws either is disconnected.
+ * There are two budgets: one for overhead frames (pings, settings, empty DATA), and one for canceled calls. Calls that
+ * complete refill both. A client that overdraws either is disconnected.
  *
  * Rule: waiting is never penalised. Canceling a call late, or after its request, costs nothing.
  */
 
-const idleFramesMax = 10_000;
-const idleFramesPerSecond = 1_000;
+const overheadFramesMax = 10_000;
+const overheadFramesPerSecond = 1_000;
 /**
- * Honest clients send up to this many such frames for each call opened, DATA frame received and call ended: window
- * updates, pings and late ends.
+ * Overhead frames allowed per step: a call opened or ended, or a DATA frame sent to the client. They cover the window
+ * updates, pings and late END_STREAMs of a well-behaved client.
  */
-const idleFramesPerStep = 3;
+const overheadFramesPerStep = 3;
 const resetsMax = 2_000;
 const resetsPerSecond = 200;
 /** A new connection starts with less, so that a disconnected client gains nothing by reconnecting. */
 const resetsInitial = 500;
 /** Canceling a call later than this is free. When the disk is slow, all waiting clients may cancel at once. */
-const youngCallMs = 100;
-/** Queued large requests may time out before they are sent. This much data earns one such early cancellation. */
+const rapidResetWindowMs = 100;
+/** Queued large requests may time out before they are sent. Every this many bytes earn one free early cancel. */
 const bytesPerEarlyCancel = 512;
 const earlyCancelsMax = 100_000;
 
@@ -35,14 +35,14 @@ export const penalty = {
 } as const;
 
 export class FloodGuard {
-  readonly #idleFrames: TokenBucket;
+  readonly #overheadFrames: TokenBucket;
   readonly #resets: TokenBucket;
-  /** Calls opened and ended since idle frames were last charged. */
+  /** Calls opened and ended since overhead frames were last charged. */
   #steps = 0;
   #earlyCancelsLeft = 0;
 
   constructor(nowMs: number) {
-    this.#idleFrames = new TokenBucket(idleFramesMax, idleFramesPerSecond, nowMs);
+    this.#overheadFrames = new TokenBucket(overheadFramesMax, overheadFramesPerSecond, nowMs);
     this.#resets = new TokenBucket(resetsMax, resetsPerSecond, nowMs, resetsInitial);
   }
 
@@ -54,8 +54,8 @@ export class FloodGuard {
     if (this.#earlyCancelsLeft < earlyCancelsMax) this.#earlyCancelsLeft += Math.floor(bytes / bytesPerEarlyCancel);
   }
 
-  /** Whether the data so far pays for a call that is canceled before its request has arrived. */
-  allowsEarlyCancel(): boolean {
+  /** Spends one credit for a call that was canceled before its request arrived. False if there is none left. */
+  trySpendEarlyCancel(): boolean {
     return this.#earlyCancelsLeft > 0 && this.#earlyCancelsLeft-- > 0;
   }
 
@@ -66,14 +66,14 @@ export class FloodGuard {
   }
 
   /**
-   * Charges for frames that advance no call, after crediting the DATA frames that the server has sent since the last
-   * charge. Returns false when the budget is overdrawn.
+   * Charges for overhead frames, after crediting the DATA frames that the server has sent since the last charge.
+   * Returns false when the budget is overdrawn.
    */
   chargeFrames(nowMs: number, frames: number, dataFramesSent: number): boolean {
     const steps = this.#steps + dataFramesSent;
-    if (steps > 0) this.#idleFrames.refill(steps * idleFramesPerStep);
+    if (steps > 0) this.#overheadFrames.refill(steps * overheadFramesPerStep);
     this.#steps = 0;
-    return this.#idleFrames.spend(nowMs, frames);
+    return this.#overheadFrames.spend(nowMs, frames);
   }
 
   /** Charges for wasted work, in canceled calls. Returns false when the budget is overdrawn. */
@@ -83,15 +83,15 @@ export class FloodGuard {
 
   /** Like `charge`, for a call that was reset `ageMs` after it was opened. */
   chargeCall(nowMs: number, ageMs: number, resets: number): boolean {
-    return ageMs >= youngCallMs || this.charge(nowMs, resets);
+    return ageMs >= rapidResetWindowMs || this.charge(nowMs, resets);
   }
 }
 
 /**
  * A token bucket that limits what a peer may do. It refills with time and with useful work.
  *
- * Every known HTTP/2 flood consists of frames that cost the sender little and advance no call. Each such frame costs a
- * token, and each frame that advances a call earns some. A peer that runs out of tokens loses its connection.
+ * Each useless frame costs a token, and each useful one earns some. A peer that runs out of tokens loses its
+ * connection.
  */
 class TokenBucket {
   #tokens: number;

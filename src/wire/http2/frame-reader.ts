@@ -23,7 +23,7 @@ export class FrameReader {
   #sinceMs = 0;
   #stopped = false;
 
-  /** A server expects the connection preface first. */
+  /** `expectsPreface` is true on the server side. */
   constructor(
     readonly sink: FrameSink,
     expectsPreface: boolean,
@@ -48,8 +48,8 @@ export class FrameReader {
 
   /** Age of an incomplete frame that may carry headers, or 0 if there is none. */
   incompleteMs(nowMs: number): number {
-    const data = this.#partialBytes >= frameHeaderBytes && this.#partial[3] === frameType.data;
-    return this.#partialBytes === 0 || data ? 0 : nowMs - this.#sinceMs;
+    const isData = this.#partialBytes >= frameHeaderBytes && this.#partial[3] === frameType.data;
+    return this.#partialBytes === 0 || isData ? 0 : nowMs - this.#sinceMs;
   }
 
   /** Stops reading and releases the buffer. */

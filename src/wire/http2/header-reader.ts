@@ -9,7 +9,7 @@ import { errorCode, flag, readUint31 } from './protocol.js';
 
 const continuationsMax = 32;
 
-/** The peer has broken a rule, and the connection must end. */
+/** A protocol violation that is fatal to the connection. */
 export class HeaderError {
   constructor(
     readonly code: number,
@@ -27,14 +27,14 @@ const errors = {
 };
 
 /** The block if it is complete, and undefined if more frames follow. */
-export type HeadersRead = HeaderBlock | HeaderError | undefined;
+export type HeaderResult = HeaderBlock | HeaderError | undefined;
 
 export class HeaderReader {
   /** The stream whose header block is incomplete, or 0. */
-  id = 0;
+  pendingStreamId = 0;
   /** Whether the newest header block ends its stream. */
-  ends = false;
-  /** Whether the newest block, if one frame had all of it, makes its stream depend on itself. */
+  endsStream = false;
+  /** Whether the latest HEADERS frame names its own stream as its priority dependency. Single-frame blocks only. */
   dependsOnItself = false;
   readonly #bytesMax: number;
   readonly #decoder: HpackDecoder;
@@ -49,7 +49,7 @@ export class HeaderReader {
     this.#decoder = new HpackDecoder(headerListBytesMax);
   }
 
-  headers(bytes: Bytes, from: number, frameEnd: number, flags: number, id: number, nowMs: number): HeadersRead {
+  headers(bytes: Bytes, from: number, frameEnd: number, flags: number, id: number, nowMs: number): HeaderResult {
     let at = from;
     let end = frameEnd;
     if ((flags & flag.padded) !== 0) {
@@ -65,16 +65,16 @@ export class HeaderReader {
       this.dependsOnItself = isComplete && readUint31(bytes, at) === id;
       at += 5;
     }
-    this.ends = (flags & flag.endStream) !== 0;
+    this.endsStream = (flags & flag.endStream) !== 0;
     if (isComplete) return this.#decode(bytes, at, end);
-    this.id = id;
+    this.pendingStreamId = id;
     this.#sinceMs = nowMs;
     this.#continuations = 0;
     this.#length = 0;
     return this.#add(bytes, at, end);
   }
 
-  continuation(bytes: Bytes, at: number, end: number, flags: number): HeadersRead {
+  continuation(bytes: Bytes, at: number, end: number, flags: number): HeaderResult {
     const error = this.#add(bytes, at, end);
     if (error !== undefined || (flags & flag.endHeaders) === 0) return error;
     const block = this.#bytes;
@@ -84,12 +84,12 @@ export class HeaderReader {
 
   /** How long ago the first frame of the incomplete block arrived. */
   incompleteMs(nowMs: number): number {
-    return this.id === 0 ? 0 : nowMs - this.#sinceMs;
+    return this.pendingStreamId === 0 ? 0 : nowMs - this.#sinceMs;
   }
 
   /** Drops the incomplete block. */
   discard(): void {
-    this.id = 0;
+    this.pendingStreamId = 0;
     this.#bytes = noBytes;
   }
 

@@ -7,7 +7,7 @@
  */
 import type { Bytes } from '../../base/bytes.js';
 import { fieldOverheadBytes, HeaderField, staticCount, staticTable } from './header-field.js';
-import { huffmanText, latin1 } from './huffman.js';
+import { decodeHuffman, latin1 } from './huffman.js';
 import { headerTableBytesDefault } from './protocol.js';
 
 export class HeaderBlock {
@@ -19,20 +19,20 @@ export class HeaderBlock {
   /** The list is so large that decoding stopped early. The table is now out of sync, so the connection must end. */
   exceedsHardLimit = false;
   /** The block is known to be a well-formed request, and `contentLength` is set: -1 if the field is absent. */
-  checked = false;
+  isValidRequest = false;
   contentLength = -1;
   /** What a higher layer derived from this block. All requests with the same block share it. */
   derived: unknown = undefined;
 }
 
 /**
- * Number of cached blocks, and maximum length of one. Only blocks made of indexes alone are cached. Our client and Go's
- * send one of 5 to 12 bytes per method.
+ * Number of cached blocks, and maximum length of one. Only fully indexed blocks are cached. Our client and Go's send
+ * one such block per method, of 5 to 12 bytes.
  */
 const cachedBlocksMax = 16;
 const cachedBytesMax = 48;
 
-/** A list that exceeds the limit by this factor is no accident, and not worth decoding to its end. */
+/** Decoding stops once a header list exceeds the limit by this factor, because that must be an attack. */
 const hardLimitFactor = 4;
 
 export class HpackDecoder {
@@ -164,7 +164,7 @@ export class HpackDecoder {
     return !this.#malformed && this.#at <= end;
   }
 
-  /** RFC 7541, 5.1. A value with more than four bytes after the prefix exceeds anything legal here. */
+  /** Decodes an integer (RFC 7541, 5.1). More than four continuation bytes count as malformed. */
   #integer(bytes: Bytes, end: number, mask: number): number {
     let value = (bytes[this.#at++] as number) & mask;
     if (value < mask) return value;
@@ -180,12 +180,12 @@ export class HpackDecoder {
 
   #string(bytes: Bytes, end: number): string | undefined {
     if (this.#at >= end) return undefined;
-    const coded = (bytes[this.#at] as number) >= 0x80;
+    const isHuffman = (bytes[this.#at] as number) >= 0x80;
     const length = this.#integer(bytes, end, 0x7f);
     const start = this.#at;
     if (this.#malformed || length > end - start) return undefined;
     this.#at = start + length;
-    return coded ? huffmanText(bytes, start, this.#at) : latin1(bytes, start, this.#at);
+    return isHuffman ? decodeHuffman(bytes, start, this.#at) : latin1(bytes, start, this.#at);
   }
 
   #insert(field: HeaderField): void {

@@ -54,8 +54,8 @@ export class HpackEncoder {
 
   #header({ name, value, index = 'repeated' }: Header) {
     const key = `${name}\0${value}`;
-    const fixed = staticIndex.get(key);
-    if (fixed !== undefined) return this.#integer(0x80, 0x7f, fixed);
+    const staticMatch = staticIndex.get(key);
+    if (staticMatch !== undefined) return this.#integer(0x80, 0x7f, staticMatch);
     const inserted = this.#inserted.get(key);
     if (inserted !== undefined) return this.#integer(0x80, 0x7f, staticCount + this.#insertions - inserted);
     const nameIndex = staticIndex.get(name) ?? 0;
@@ -116,7 +116,7 @@ export class RepeatedBlock {
     if (this.#generation === this.encoder.generation) return this.#bytes;
     const before = this.encoder.generation;
     const bytes = this.encoder.encode(this.headers);
-    // A block that inserts fields must not be sent twice, because the second time its fields are already in the table.
+    // Do not cache a block that inserts fields, because sending it again would insert them twice.
     if (this.encoder.generation !== before) return bytes;
     this.#generation = before;
     this.#bytes = bytes;

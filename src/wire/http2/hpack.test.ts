@@ -7,7 +7,7 @@ import type { Random } from '../../base/random.js';
 import { staticCount } from './header-field.js';
 import { HpackDecoder } from './hpack-decoder.js';
 import { type Header, HpackEncoder, RepeatedBlock } from './hpack-encoder.js';
-import { huffmanCodes, huffmanText } from './huffman.js';
+import { decodeHuffman, huffmanCodes } from './huffman.js';
 
 function bytesOf(hex: string): Bytes {
   return Uint8Array.from(hex.replaceAll(' ', '').match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
@@ -79,18 +79,18 @@ test('any bytes survive Huffman encoding and decoding', () => {
   forSeeds(300, (random) => {
     const symbols = [...random.bytes(random.below(60))];
     const coded = huffman(symbols);
-    equal(huffmanText(coded, 0, coded.length), String.fromCharCode(...symbols));
+    equal(decodeHuffman(coded, 0, coded.length), String.fromCharCode(...symbols));
   });
   const long = new Array(70_000).fill(97);
-  equal(huffmanText(huffman(long), 0, huffman(long).length)?.length, 70_000);
+  equal(decodeHuffman(huffman(long), 0, huffman(long).length)?.length, 70_000);
 });
 
 test('Huffman padding must be short and all ones, and the end-of-string symbol must not be encoded', () => {
-  const rejected = (bytes: Bytes) => equal(huffmanText(bytes, 0, bytes.length), undefined);
+  const rejected = (bytes: Bytes) => equal(decodeHuffman(bytes, 0, bytes.length), undefined);
   rejected(huffman([97], 0)); // Three bits of padding, but zeros.
   rejected(concatBytes([huffman([97]), Uint8Array.of(0xff)])); // Eleven ones.
   rejected(huffman([97, 256]));
-  equal(huffmanText(huffman([48, 49, 50, 97, 99, 101, 105, 111]), 0, 5), '012aceio'); // No padding.
+  equal(decodeHuffman(huffman([48, 49, 50, 97, 99, 101, 105, 111]), 0, 5), '012aceio'); // No padding.
 });
 
 const names = [':path', 'content-type', 'x', 'a-rather-long-name-of-a-header', 'grpc-timeout', 'token'];

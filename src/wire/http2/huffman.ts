@@ -44,10 +44,10 @@ function lengthOf(symbol: number): number {
   return codeLengths[symbol] as number;
 }
 
-/** A step is `node << 10 | emits << 9 | symbol`, or `failed`. */
-const emits = 0x200;
-const failed = -1;
-/** Built on the first Huffman-coded string. Many short-lived clients never get one. */
+/** A step is `node << 10 | emitFlag | symbol`, or `invalidStep`. */
+const emitFlag = 0x200;
+const invalidStep = -1;
+/** Built lazily, because many short-lived clients never receive a Huffman-coded string. */
 let table: ReturnType<typeof buildSteps> | undefined;
 
 /** Builds the code tree, and then the step table: where each group of four bits leads from each inner node. */
@@ -69,7 +69,7 @@ function buildSteps() {
     children[node * 2 + (code & 1)] = ~symbol;
   });
   const nodes = children.length / 2;
-  const steps = new Int32Array(nodes * 16).fill(failed);
+  const steps = new Int32Array(nodes * 16).fill(invalidStep);
   for (let node = 0; node < nodes; node++) {
     for (let nibble = 0; nibble < 16; nibble++) steps[node * 16 + nibble] = walk(children, node, nibble);
   }
@@ -85,8 +85,8 @@ function walk(children: readonly number[], from: number, nibble: number): number
       node = next;
       continue;
     }
-    if (~next === endOfString) return failed;
-    emitted = emits | ~next;
+    if (~next === endOfString) return invalidStep;
+    emitted = emitFlag | ~next;
     node = 0;
   }
   return (node << 10) | emitted;
@@ -103,27 +103,27 @@ function paddingNodes(children: readonly number[]): Uint8Array {
   return mayEnd;
 }
 
-let decoded = new Uint8Array(4096);
+let scratch = new Uint8Array(4096);
 
 /**
  * Decodes a Huffman-coded string to Latin-1 text. Returns undefined if it is malformed. Every code has at least five
  * bits, so the text is at most 1.6 times as long as the input.
  */
-export function huffmanText(bytes: Bytes, start: number, end: number): string | undefined {
+export function decodeHuffman(bytes: Bytes, start: number, end: number): string | undefined {
   table ??= buildSteps();
   const { steps, mayEnd } = table;
-  if (decoded.length < (end - start) * 2) decoded = new Uint8Array((end - start) * 2);
-  const text = decoded;
+  if (scratch.length < (end - start) * 2) scratch = new Uint8Array((end - start) * 2);
+  const text = scratch;
   let length = 0;
   let node = 0;
   for (let at = start; at < end; at++) {
     const byte = bytes[at] as number;
     let step = steps[(node << 4) | (byte >> 4)] as number;
     if (step < 0) return undefined;
-    if ((step & emits) !== 0) text[length++] = step;
+    if ((step & emitFlag) !== 0) text[length++] = step;
     step = steps[((step >> 10) << 4) | (byte & 15)] as number;
     if (step < 0) return undefined;
-    if ((step & emits) !== 0) text[length++] = step;
+    if ((step & emitFlag) !== 0) text[length++] = step;
     node = step >> 10;
   }
   return mayEnd[node] === 1 ? latin1(text, 0, length) : undefined;

@@ -12,7 +12,7 @@ export interface ConnectionLimits {
   readonly connectionWindowBytes: number;
   /** Time limit for the connection preface, and for a header block from its first byte to its last. */
   readonly handshakeTimeoutMs: number;
-  /** A finished reply without progress for this long is reset. A socket that takes no bytes for this long is closed. */
+  /** Write timeout: resets a complete response that makes no progress, and closes a socket that stays blocked. */
   readonly stalledReplyMs: number;
   readonly keepalive: KeepaliveLimits;
 }

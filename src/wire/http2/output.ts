@@ -1,5 +1,5 @@
 /**
- * The bytes that a connection is about to send. Written once, into chunks from a pool, and taken once per turn.
+ * A connection's output buffer. Frames are written directly into pooled chunks, which the socket takes once per turn.
  *
  * `reserve` returns contiguous space, so a frame never spans two chunks.
  */
@@ -34,13 +34,13 @@ export class Output {
   length = 0;
   #full: Bytes[] = [];
   #fullBytes = 0;
-  /** The full-length chunks, to be returned to the pool. */
+  /** The chunks behind what `take` returned. They go back to the pool after the socket has written them. */
   #taken: Bytes[] = [];
   #takenBytes = 0;
 
   constructor(
     readonly pool: ChunkPool,
-    readonly onFirst: () => void,
+    readonly onNonEmpty: () => void,
   ) {}
 
   /** Bytes that have not been taken yet. */
@@ -64,7 +64,7 @@ export class Output {
       this.#full.push(this.bytes.subarray(0, this.length));
       this.#fullBytes += this.length;
     } else {
-      if (this.#full.length === 0) this.onFirst();
+      if (this.#full.length === 0) this.onNonEmpty();
       if (this.bytes.length > 0) this.pool.free(this.bytes);
     }
     this.bytes = count > chunkBytes ? new Uint8Array(count) : this.pool.allocate();
@@ -77,13 +77,15 @@ export class Output {
     this.length = at + bytes.length;
   }
 
-  /** Takes everything written since the last call, in order. The chunks stay in use until `written` is called. */
+  /**
+   * Takes everything written since the last call, in order. The chunks stay in use until `releaseWritten` is called.
+   */
   take(): Bytes[] {
     const chunks = this.#full;
-    // A client that stops reading would otherwise hold an entire chunk for each turn's few bytes.
-    const isCopied = this.#taken.length > 0 && this.length < chunkBytes / 2;
+    // Copy short output while a write is in flight, or a client that stops reading would pin one chunk per turn.
+    const shouldCopy = this.#taken.length > 0 && this.length < chunkBytes / 2;
     for (const { buffer } of chunks) this.#taken.push(new Uint8Array(buffer));
-    if (this.length > 0 && isCopied) {
+    if (this.length > 0 && shouldCopy) {
       chunks.push(this.bytes.slice(0, this.length));
       this.pool.free(this.bytes);
     } else if (this.length > 0) {
@@ -98,8 +100,8 @@ export class Output {
     return chunks;
   }
 
-  /** All taken chunks have been sent, so their memory can be reused. */
-  written(): void {
+  /** Returns all taken chunks to the pool. Call this once the socket has written them. */
+  releaseWritten(): void {
     if (this.#taken.length === 0) return;
     for (const chunk of this.#taken) this.pool.free(chunk);
     this.#taken = [];

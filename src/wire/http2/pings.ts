@@ -13,8 +13,8 @@ export interface KeepaliveLimits {
   /** This side pings after receiving nothing for this long. `Infinity` disables its pings. */
   readonly intervalMs: number;
   /**
-   * This side pings after this shorter idle time, if its previous ping was at least `intervalMs` ago. So a peer that
-   * has just died is noticed soon, and a quiet one is not pinged more often than it accepts.
+   * An idle time shorter than `intervalMs` that also triggers a ping. Pings still stay `intervalMs` apart, so this
+   * detects a dead peer sooner without exceeding the ping limit of a quiet one.
    */
   readonly idleMs?: number;
   /** Time limit for the ack of a ping. */
@@ -30,11 +30,11 @@ export const keepaliveDefaults: KeepaliveLimits = {
 };
 
 const strikesMax = 2;
-/** Pings may take longer or shorter on their way, so the peer can see less time between them. */
+/** Added to `minTimeMs`, because network jitter can make two pings arrive closer together than they were sent. */
 const jitterMs = 1_000;
 const idleMinTimeMs = 7_200_000;
 
-export class Pings {
+export class Keepalive {
   #strikes = 0;
   #lastPeerPingMs = Number.NEGATIVE_INFINITY;
   #lastReceivedMs: number;
@@ -83,7 +83,7 @@ export class Pings {
   }
 
   /** What to do now: nothing, send a ping, or treat the peer as dead. */
-  due(nowMs: number): 'nothing' | 'ping' | 'dead' {
+  poll(nowMs: number): 'nothing' | 'ping' | 'dead' {
     if (this.#pingSentMs >= 0) return nowMs - this.#pingSentMs >= this.limits.timeoutMs ? 'dead' : 'nothing';
     const { intervalMs, idleMs = intervalMs, minTimeMs } = this.limits;
     const gapMs = this.#isSuspected ? Math.min(intervalMs, minTimeMs + jitterMs) : intervalMs;

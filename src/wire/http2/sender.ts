@@ -1,7 +1,7 @@
 /**
  * The sending side of a connection. It writes frames to the output, as far as the peer's windows and the socket allow.
  *
- * Data that cannot be sent yet is queued in its stream. These streams alternate, one frame each, so none starves.
+ * Data that cannot be sent yet is queued in its stream. Queued streams are served round-robin, one frame each.
  *
  * Invariant: a stream with queued bytes or a pending end is in `#waiting`; `queuedBytes` is the sum over these streams.
  */
@@ -18,7 +18,7 @@ import {
   writeFrameHeader,
   writeUint32,
 } from './protocol.js';
-import { dropQueue, ownQueue, type Stream } from './stream.js';
+import { dropQueue, mutableQueue, type Stream } from './stream.js';
 
 /** A stream with this much queued data is not writable. */
 export const streamQueueBytesMax = 65_536;
@@ -36,7 +36,7 @@ export class Sender<S extends Stream> {
   blocked = false;
   /** Bytes queued in all streams. */
   queuedBytes = 0;
-  /** Set with each HEADERS or DATA frame that is sent. It resets the peer's ping strikes (see `Pings`). */
+  /** Set with each HEADERS or DATA frame that is sent. It resets the peer's ping strikes (see `Keepalive`). */
   sentSincePing = false;
   nowMs = 0;
   #dataFrames = 0;
@@ -46,10 +46,10 @@ export class Sender<S extends Stream> {
 
   constructor(
     pool: ChunkPool,
-    onFirst: () => void,
+    onNonEmpty: () => void,
     readonly events: { sentEnd(stream: S): void; drained(stream: S): void },
   ) {
-    this.output = new Output(pool, onFirst);
+    this.output = new Output(pool, onNonEmpty);
   }
 
   /** Whether `length` bytes can be sent now in a single frame, with nothing queued in the stream ahead of them. */
@@ -79,7 +79,7 @@ export class Sender<S extends Stream> {
   }
 
   /** Returns the number of DATA frames sent since the last call. */
-  takeDataFrames(): number {
+  takeDataFrameCount(): number {
     const frames = this.#dataFrames;
     this.#dataFrames = 0;
     return frames;
@@ -96,7 +96,7 @@ export class Sender<S extends Stream> {
   enqueue(stream: S, chunk: Bytes): void {
     if (chunk.length === 0) return;
     if (stream.queuedBytes === 0) stream.waitingSinceMs = this.nowMs;
-    ownQueue(stream).push(chunk);
+    mutableQueue(stream).push(chunk);
     stream.queuedBytes += chunk.length;
     this.queuedBytes += chunk.length;
     this.#waiting.add(stream);
@@ -165,14 +165,14 @@ export class Sender<S extends Stream> {
   pump(): void {
     for (const stream of this.#waiting) {
       if (!this.#canSendData()) return;
-      if (!this.#frame(stream) || !this.#waiting.delete(stream)) continue;
+      if (!this.#sendDataFrame(stream) || !this.#waiting.delete(stream)) continue;
       this.#waiting.add(stream);
     }
   }
 
   /** Like `pump`, for one stream. */
   pumpStream(stream: S): void {
-    while (this.#canSendData() && this.#frame(stream));
+    while (this.#canSendData() && this.#sendDataFrame(stream));
   }
 
   #canSendData(): boolean {
@@ -180,7 +180,7 @@ export class Sender<S extends Stream> {
   }
 
   /** Sends one DATA frame of a waiting stream, and its end if nothing is left. Returns false if no data may be sent. */
-  #frame(stream: S): boolean {
+  #sendDataFrame(stream: S): boolean {
     const length = nextFrameBytes(stream, Math.min(stream.queuedBytes, stream.sendWindow, this.window, frameBytesMax));
     if (length <= 0) return false;
     const last = length === stream.queuedBytes;
@@ -203,11 +203,11 @@ export class Sender<S extends Stream> {
   /** Moves the next `length` queued bytes to offset `at` of the output. */
   #takeQueued(stream: S, at: number, length: number): void {
     const { queue } = stream;
-    for (let put = at; put < at + length; ) {
+    for (let to = at; to < at + length; ) {
       const chunk = queue[stream.queueHead] as Bytes;
-      const take = Math.min(chunk.length - stream.queueOffset, at + length - put);
-      copyBytes(this.output.bytes, put, chunk, stream.queueOffset, stream.queueOffset + take);
-      put += take;
+      const take = Math.min(chunk.length - stream.queueOffset, at + length - to);
+      copyBytes(this.output.bytes, to, chunk, stream.queueOffset, stream.queueOffset + take);
+      to += take;
       stream.queueOffset += take;
       if (stream.queueOffset < chunk.length) break;
       this.#release(chunk);
@@ -312,7 +312,7 @@ export class Sender<S extends Stream> {
   }
 }
 
-/** `TypedArray.set` has a fixed cost per call, which a loop avoids for short copies. */
+/** Copies `from[start, end)` to offset `at`. Short copies use a loop, to avoid the overhead of `TypedArray.set`. */
 export function copyBytes(to: Bytes, at: number, from: Bytes, start: number, end: number): void {
   if (end - start > 48) {
     to.set(start === 0 && end === from.length ? from : from.subarray(start, end), at);
@@ -321,7 +321,7 @@ export function copyBytes(to: Bytes, at: number, from: Bytes, start: number, end
   for (let i = start, o = at; i < end; i++, o++) to[o] = from[i] as number;
 }
 
-/** The number of queued bytes before the next start of a frame, up to `bytesMax`, which must not exceed the queue. */
+/** Returns the number of queued bytes up to the next frame boundary, capped at `bytesMax` (at most `queuedBytes`). */
 function nextFrameBytes({ queue, queueHead, queueOffset }: Stream, bytesMax: number): number {
   let bytes = -queueOffset;
   for (let at = queueHead; bytes < bytesMax && at < queue.length; at++) {

@@ -56,7 +56,7 @@ export class PeerSettings<S extends Stream> {
         this.streamsMax = value;
         return undefined;
       case settingId.initialWindowSize:
-        if (value <= windowBytesMax) return this.#moveWindows(value);
+        if (value <= windowBytesMax) return this.#setInitialWindow(value);
         return { code: errorCode.flowControlError, reason: 'initial window too large' };
       case settingId.maxFrameSize:
         // The value is only validated: our frames never exceed the smallest size that a peer may set.
@@ -68,7 +68,7 @@ export class PeerSettings<S extends Stream> {
   }
 
   /** RFC 9113, 6.9.2: a new initial window changes the windows of all streams by the difference, even below zero. */
-  #moveWindows(value: number): SettingsError | undefined {
+  #setInitialWindow(value: number): SettingsError | undefined {
     const delta = value - this.#sender.initialWindow;
     this.#sender.initialWindow = value;
     for (const stream of this.#streams.all()) {

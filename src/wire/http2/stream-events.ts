@@ -11,7 +11,7 @@ export interface StreamEvents<S extends Stream> {
   accept(id: number, block: HeaderBlock): S | undefined;
   /** Headers, or trailers if the stream has had headers before. `ended` means that they end the stream. */
   headers(stream: S, block: HeaderBlock, ended: boolean): void;
-  /** Data of a stream. The user calls `consumed` for the bytes that it has consumed. */
+  /** Data of a stream. The receiver must call `Connection.consumed` to return the flow-control credit. */
   data(stream: S, bytes: Bytes, start: number, end: number, ended: boolean): void;
   /** The stream was reset by either side, or the connection is lost. Never called once both sides have ended it. */
   aborted(stream: S, code: number): void;

@@ -17,8 +17,8 @@ export class Stream {
   closed = false;
 
   /**
-   * The chunks from `queueHead` on wait to be sent, except for the first `queueOffset` bytes of the first one. An empty
-   * chunk marks the start of a frame.
+   * The send queue. Unsent data begins at byte `queueOffset` of the chunk `queue[queueHead]`. An empty chunk marks a
+   * frame boundary.
    */
   queue: Bytes[] = noChunks;
   queueHead = 0;
@@ -26,7 +26,7 @@ export class Stream {
   queuedBytes = 0;
   /** What ends the stream once the queue is empty: trailers, or END_STREAM on the last DATA frame. */
   pendingEnd: RepeatedBlock | 'data' | undefined = undefined;
-  /** The user was told that the stream is not writable, and waits for `drained`. */
+  /** Set when `writable` has returned false, so that `drained` is called later. */
   drainWanted = false;
   /** While bytes are queued: the time at which the stream last sent data or began to wait. */
   waitingSinceMs = 0;
@@ -34,10 +34,10 @@ export class Stream {
   /** RFC 9113, 8.1.1: bytes of the body still expected according to `content-length`, or -1. */
   contentLength = -1;
   openedMs = 0;
-  /** The stream has carried a real request, so canceling it is no sign of a flood. */
-  isServed = false;
+  /** True once the stream has carried a real request. `FloodGuard` then does not charge for canceling it. */
+  isCancelFree = false;
 
-  /** 0 while a client's call waits for permission to open its stream. */
+  /** The stream ID. On a client, it is 0 while the call is queued for a stream. */
   id: number;
 
   constructor(id: number) {
@@ -58,7 +58,7 @@ export function dropQueue(stream: Stream): void {
 }
 
 /** Returns a queue that belongs to this stream alone, so that the caller can push to it. */
-export function ownQueue(stream: Stream): Bytes[] {
+export function mutableQueue(stream: Stream): Bytes[] {
   if (stream.queue === noChunks) stream.queue = [];
   return stream.queue;
 }

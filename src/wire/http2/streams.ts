@@ -31,7 +31,7 @@ export class Streams<S extends Stream> {
     return this.#live.values();
   }
 
-  /** Whether the id has never been used. Even ids never are. */
+  /** Whether the id has never been used. Even-numbered ids are always idle. */
   isIdle(id: number): boolean {
     return (id & 1) === 0 || id > this.#newestId;
   }
@@ -43,7 +43,7 @@ export class Streams<S extends Stream> {
     return true;
   }
 
-  /** Marks the next id of our own as used. Returns 0 when none is left. */
+  /** Allocates the next client stream id. Returns 0 when the ids are exhausted. */
   nextId(): number {
     if (this.#newestId + 2 > streamIdMax) return 0;
     this.#newestId += 2;

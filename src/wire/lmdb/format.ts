@@ -1,6 +1,6 @@
 /**
- * The file format of LMDB, data version 2, as the library `lmdb` writes it. All numbers are little-endian here, although
- * LMDB uses the order of the machine: Node runs on no other.
+ * The file format of LMDB, data version 2, as the library `lmdb` writes it. LMDB uses the native byte order. This code
+ * assumes little-endian.
  *
  *     file      meta | meta | pages ...
  *     page      id 8 | txid 8 | pad 2 | flags 2 | lower 2 | upper 2 | offsets 2 each | free | nodes
@@ -24,7 +24,7 @@ export const noPage = 0xffff_ffff_ffff_ffffn;
 
 const magic = 0xbeefc0de;
 const version = 2;
-/** Set in files that are synced after their transactions are visible. */
+/** Set if transactions become visible before they are synced to disk. */
 export const lateSyncFlag = 0x1000;
 /** The flags of the free tree, which double as the file's: MDB_INTEGERKEY and MDB_NOSUBDIR. */
 export const fileFlags = 0x4008;
@@ -42,7 +42,7 @@ export class LmdbError extends Error {
 }
 
 export interface Tree {
-  /** How keys are compared and stored. 0 for plain ones. */
+  /** How keys are compared and stored. 0 is the default: unique keys in byte order. */
   readonly flags: number;
   readonly depth: number;
   readonly branchPages: number;
@@ -59,7 +59,7 @@ export interface Meta {
   readonly main: Tree;
   readonly lastPage: number;
   readonly txid: bigint;
-  /** Identifies the boot of the machine in which the meta page was written. 0 if the system does not tell. */
+  /** The OS boot ID at the time that the meta page was written, or 0 if it is unavailable. */
   readonly bootId: bigint;
   readonly isSyncedLate: boolean;
 }

@@ -1,9 +1,9 @@
 /**
- * Reads an LMDB file without the library, which maps the file into memory and ends the process if it is damaged.
+ * Reads an LMDB file directly. The native library uses mmap, and crashes the process on a corrupt file.
  *
  * Nothing in the file is trusted. Each field is checked against its page and each page against the file. Keys must
- * increase, and a tree must have as many pages and entries as its head says. So every walk ends. A violation is thrown
- * as an `LmdbError` that names the page. LMDB has no checksums, so what its entries hold must be checked by its owner.
+ * increase, and a tree must have as many pages and entries as its header says, so every walk terminates. A violation is
+ * thrown as an `LmdbError` that names the page. LMDB has no checksums, so the caller must verify the entries' contents.
  */
 import { type Bytes, compareBytes, noBytes, text } from '../../base/bytes.js';
 import type { DatabaseSource } from '../database-source.js';
@@ -21,9 +21,9 @@ import {
   type Tree,
   treeBytes,
 } from './format.js';
-import { eachFreeRun, LmdbPage } from './page.js';
+import { forEachFreeRun, LmdbPage } from './page.js';
 
-/** The bytes belong to the caller. */
+/** Receives each entry of a scan. It may keep `key` and `value`. */
 export type EntryVisitor = (key: Bytes, value: Bytes) => void;
 
 /** What a walk has counted, to be compared with its tree's header. */
@@ -32,12 +32,12 @@ interface Walk {
   branchPages: number;
   leafPages: number;
   entries: number;
-  last: Bytes | undefined;
+  lastKey: Bytes | undefined;
 }
 
 /** LMDB's own limit. */
 const depthMax = 32;
-/** Pages that were freed before they were written may lie beyond the end of the file, but not this many. */
+/** How far `lastPage` may lie past the end of the file. Pages that are freed before being written cause such a gap. */
 const unwrittenPagesMax = 1 << 18;
 
 export class LmdbFile {
@@ -45,7 +45,7 @@ export class LmdbFile {
   readonly #source: DatabaseSource;
   #overflowPages = 0;
   /** All pages that were visited. */
-  readonly #used = new Set<number>();
+  readonly #visitedPages = new Set<number>();
 
   /** `bootId` identifies the current boot of this machine. See `Meta.bootId`. */
   constructor(source: DatabaseSource, bootId: bigint) {
@@ -70,30 +70,30 @@ export class LmdbFile {
       if (page.flags(i) !== nodeFlag.tree || page.valueBytes(i) !== treeBytes)
         throw new LmdbError(page.id, 'no tree where one belongs');
       const tree = readTree(page.bytes, page.keyEnd(i));
-      // LMDB would search it in another order, and miss entries.
+      // With other flags, LMDB would use a different key order, and miss entries.
       if (tree.flags !== 0) throw new LmdbError(page.id, `a tree of unknown kind ${tree.flags}`);
       trees.set(text(page.key(i)), tree);
     });
     return trees;
   }
 
-  /** Checks that no free page is in a scanned tree. A reader does not need them, but a writer overwrites them. */
+  /** Checks that no page of a scanned tree is also on the freelist, where a writer would overwrite it. */
   checkFreePages(): void {
     const free: number[] = [];
     const { lastPage } = this.meta;
-    const take = (first: number, pages: number) => {
+    const addFreeRun = (first: number, pages: number) => {
       for (let page = first; page < first + pages; page++) free.push(page);
     };
-    let freedBy = -1n;
+    let lastTxid = -1n;
     const visit: Walk['visit'] = (page, i) => {
       const [{ id }, key] = [page, page.key(i)];
       const txid = key.length === 8 ? new BigUint64Array(key.slice().buffer)[0] : undefined;
-      if (txid === undefined || txid <= freedBy) throw new LmdbError(id, 'its keys do not rise');
-      freedBy = txid;
-      eachFreeRun(this.#value(page, i), { id, lastPage }, take);
+      if (txid === undefined || txid <= lastTxid) throw new LmdbError(id, 'its keys do not rise');
+      lastTxid = txid;
+      forEachFreeRun(this.#value(page, i), { id, lastPage }, addFreeRun);
     };
     this.#walk(this.meta.free, visit, false);
-    const used = free.find((page) => this.#used.has(page));
+    const used = free.find((page) => this.#visitedPages.has(page));
     if (used !== undefined) throw new LmdbError(used, 'is in use, but listed as free');
     if (new Set(free).size < free.length) throw new LmdbError(this.meta.free.root ?? 0, 'a free page is listed twice');
   }
@@ -104,7 +104,7 @@ export class LmdbFile {
       return;
     }
     if (tree.depth < 1 || tree.depth > depthMax) throw new LmdbError(tree.root, `a tree of depth ${tree.depth}`);
-    const walk: Walk = { visit, branchPages: 0, leafPages: 0, entries: 0, last: isOrdered ? noBytes : undefined };
+    const walk: Walk = { visit, branchPages: 0, leafPages: 0, entries: 0, lastKey: isOrdered ? noBytes : undefined };
     this.#overflowPages = 0;
     this.#descend(tree.root, tree.depth, walk);
     const { root } = tree;
@@ -120,7 +120,7 @@ export class LmdbFile {
   #descend(id: number, levels: number, walk: Walk): void {
     const isLeaf = levels <= 1;
     const page = new LmdbPage({ source: this.#source, meta: this.meta }, id, isLeaf);
-    this.#used.add(id);
+    this.#visitedPages.add(id);
     if (isLeaf) walk.leafPages++;
     else walk.branchPages++;
     // A damaged tree could otherwise lead in circles.
@@ -141,21 +141,21 @@ export class LmdbFile {
   #value(page: LmdbPage, i: number): Bytes {
     const value = page.value(i, (first, pages) => {
       this.#overflowPages += pages;
-      for (let id = first; id < first + pages; id++) this.#used.add(id);
+      for (let id = first; id < first + pages; id++) this.#visitedPages.add(id);
     });
     return page.flags(i) === 0 ? value.slice() : value;
   }
 }
 
-/** The first key of a leaf may equal the one that its parent has for it. */
+/** Throws unless keys increase. `mayEqual` is for a leaf's first key, which may equal its parent's separator key. */
 function checkKeyOrder(walk: Walk, key: Bytes, id: number, mayEqual = false): void {
-  if (walk.last === undefined) return;
-  const order = compareBytes(walk.last, key);
+  if (walk.lastKey === undefined) return;
+  const order = compareBytes(walk.lastKey, key);
   if (order > 0 || (order === 0 && !mayEqual)) throw new LmdbError(id, 'its keys do not rise');
-  walk.last = key;
+  walk.lastKey = key;
 }
 
-/** Returns the meta page from which LMDB would continue. */
+/** Returns the meta page that LMDB would choose when it opens the file. */
 function currentMeta(source: DatabaseSource, bootId: bigint): Meta {
   const headBytes = pageHeaderBytes + metaBytes;
   if (source.sizeBytes < headBytes) throw new LmdbError(0, 'is cut off');
@@ -177,7 +177,7 @@ function currentMeta(source: DatabaseSource, bootId: bigint): Meta {
   const synced = metaAt(pageBytes / 2);
   if (synced.txid > first.txid && synced.txid > second.txid)
     throw new LmdbError(0, `says that the unknown transaction ${synced.txid} was synced`);
-  // LMDB may take the kind and the size of the file from any of them, whichever is current.
+  // Validate every meta page, because LMDB may read the flags and file size from a stale one.
   for (const meta of synced.txid === 0n ? [first, second] : [first, second, synced]) {
     if ((meta.free.flags & ~lateSyncFlag) !== fileFlags || meta.main.flags !== 0)
       throw new LmdbError(0, 'has unknown flags');

@@ -58,7 +58,7 @@ export class LmdbPage {
     return this.#start(i) + nodeHeaderBytes;
   }
 
-  /** The value follows the key. */
+  /** The offset where the key ends and the value begins. */
   keyEnd(i: number): number {
     return this.keyStart(i) + this.#view.getUint16(this.#start(i) + 6, true);
   }
@@ -68,7 +68,7 @@ export class LmdbPage {
     return this.keyEnd(i) + ((this.flags(i) & nodeFlag.overflow) !== 0 ? overflowNodeBytes : this.valueBytes(i));
   }
 
-  /** Nodes begin at even offsets. */
+  /** The size of node `i`, padded to an even length. */
   sizeOf(i: number): number {
     return (this.end(i) - this.#start(i) + 1) & ~1;
   }
@@ -90,7 +90,7 @@ export class LmdbPage {
     return this.valueBytes(i) + this.flags(i) * 0x1_0000_0000;
   }
 
-  /** `onOverflow` receives the pages of a large value. */
+  /** Returns the value of node `i`. If it is stored on overflow pages, `onOverflow` receives their range. */
   value(i: number, onOverflow?: (first: number, pages: number) => void): Bytes {
     const [flags, at, length] = [this.flags(i), this.keyEnd(i), this.valueBytes(i)];
     if (flags === 0) return this.bytes.subarray(at, at + length);
@@ -124,10 +124,10 @@ function readPage({ source, meta }: PageSource, id: number, kind: number): DataV
 }
 
 /**
- * Reads a value of the tree of free pages, which is on the page `id`. It holds `count | id...`. A negative number is the
+ * Visits each run of pages in a freelist record from page `id`. The record is `count | id...`. A negative number is the
  * length of the run that begins at the next id, and 0 is an unused slot.
  */
-export function eachFreeRun(
+export function forEachFreeRun(
   list: Bytes,
   { id, lastPage }: { readonly id: number; readonly lastPage: number },
   visit: (first: number, pages: number) => void,

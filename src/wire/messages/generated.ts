@@ -4,19 +4,19 @@ import { configureTextEncoding, getTextEncoding } from '@bufbuild/protobuf/wire'
 import type { Bytes } from '../../base/bytes.js';
 import { type DecodeFailure, decodeFailure } from '../proto/failure.js';
 import { dropMistypedFields } from '../proto/mistyped-fields.js';
-import { rawBytes, rawText } from '../proto/raw-text.js';
+import { decodeRawText, encodeRawText } from '../proto/raw-text.js';
 
-export type Generated<Schema extends DescMessage> =
+export type DecodeResult<Schema extends DescMessage> =
   | { readonly ok: true; readonly message: MessageShape<Schema> }
   | { readonly ok: false; readonly failure: DecodeFailure };
 
-/** The message owns its bytes, because `bytes` may belong to a connection that reuses them. */
+/** Decodes a copy of `bytes[start, end)`, because the connection may reuse its buffer. */
 export function decodeGenerated<Schema extends DescMessage>(
   schema: Schema,
   bytes: Bytes,
   start: number,
   end: number,
-): Generated<Schema> {
+): DecodeResult<Schema> {
   // This comes first, because the generated codecs misread some fields with the wrong wire type.
   const cleaned = dropMistypedFields(schema, bytes, start, end);
   try {
@@ -30,13 +30,13 @@ export function decodeGenerated<Schema extends DescMessage>(
 }
 
 /**
- * While `run` runs, the generated codecs read and write strings as `raw-text.ts` does. This is for what etcd has already
- * logged or stored. Requests of clients must be UTF-8, as in etcd 3.7.
+ * While `run` runs, the generated codecs read and write strings as `raw-text.ts` does. Use it for data that etcd has
+ * already logged or stored. Client requests must be UTF-8, as in etcd 3.7.
  */
 export function withRawText<Result>(run: () => Result): Result {
   const strict = getTextEncoding();
-  const encodeUtf8 = (raw: string) => new Uint8Array(rawBytes(raw));
-  configureTextEncoding({ checkUtf8: () => true, decodeUtf8: rawText, encodeUtf8 });
+  const encodeUtf8 = (raw: string) => new Uint8Array(encodeRawText(raw));
+  configureTextEncoding({ checkUtf8: () => true, decodeUtf8: decodeRawText, encodeUtf8 });
   try {
     return run();
   } finally {

@@ -1,6 +1,6 @@
 /**
- * The format in which members ask each other for a hash: `HashKVRequest` and `HashKVResponse` as Go's `encoding/json`
- * writes them, with plain numbers and without zero fields.
+ * The JSON bodies of the peer hash check: `HashKVRequest` and `HashKVResponse` as Go's `encoding/json` writes them,
+ * with plain numbers and without zero fields.
  */
 import { type Bytes, text, utf8 } from '../../base/bytes.js';
 import { jsonText, parseJson } from '../../base/text/json.js';
@@ -18,7 +18,7 @@ export function encodeHashKvRequest(revision: number): Bytes {
   return utf8(jsonText({ revision: revision || undefined }));
 }
 
-/** Undefined if Go would reject the input. Revisions beyond the safe integers are clamped: no store gets that far. */
+/** Returns the requested revision, clamped to a safe integer, or undefined if Go would reject the input. */
 export function decodeHashKvRequest(bytes: Bytes): number | undefined {
   const fields = parseObject(bytes);
   return fields === undefined ? undefined : integerOf(fields, 'revision');
@@ -50,7 +50,7 @@ type JsonObject = Readonly<Record<string, unknown>>;
 const isObject = (value: unknown): value is JsonObject =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
-/** To Go, `null` is an empty object. */
+/** Parses a JSON object. Like Go, treats `null` as an empty object. */
 function parseObject(bytes: Bytes): JsonObject | undefined {
   const value = parseJson(text(bytes));
   if (value === null) return {};
@@ -60,7 +60,7 @@ function parseObject(bytes: Bytes): JsonObject | undefined {
 /** `parseJson` returns long integers as text. */
 const longInteger = /^-?\d{16,19}$/;
 
-/** A member of the object, or 0 if it is missing. Like Go, ignores the case of its name. */
+/** Returns an integer field: 0 if missing, undefined if invalid. As in Go, the name is case-insensitive. */
 function integerOf(object: JsonObject, name: string): number | undefined {
   const key = Object.keys(object).findLast((each) => each.toLowerCase() === name);
   const value = key === undefined ? null : object[key];

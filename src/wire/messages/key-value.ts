@@ -15,7 +15,7 @@ import { bytesFieldSize, varint64Size, varintSize, Writer } from '../proto/write
 const reader = new Reader();
 const writer = new Writer(0);
 
-/** A key-value in decoded form. Key and value are ranges of bytes, possibly from different sources. */
+/** A key-value in decoded form. Key and value are byte ranges, possibly in different buffers. */
 export class KeyValue {
   keyBytes: Bytes = noBytes;
   keyStart = 0;

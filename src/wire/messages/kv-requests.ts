@@ -3,8 +3,8 @@
  * is created only when a getter is called.
  *
  * An object can be reused for the next message, because `decode` sets every field. It refers to the transport's buffer,
- * so it is valid only as long as that is. `merge` adds further fields to the object, which is how protobuf treats a
- * message that occurs twice.
+ * and is valid only until that buffer is reused. `merge` adds further fields to the object, which is how protobuf
+ * treats a message that occurs twice.
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import type { LeaseId } from '../../base/ids.js';

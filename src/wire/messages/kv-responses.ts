@@ -1,7 +1,7 @@
 /**
  * The responses of the key-value service. Stored `KeyValue` bytes are copied in as they are, and never encoded again.
  *
- * A range response is written in parts: header, key-values, end. The `values` of a range are complete encoded
+ * A range response is written in parts: header, key-values, trailer. The `values` of a range are complete encoded
  * `KeyValue`s.
  */
 import type { Bytes } from '../../base/bytes.js';
@@ -27,7 +27,7 @@ export function writeRangeKvPrefix(to: Writer, length: number, tag = 0x12): void
   to.varint(length);
 }
 
-export function writeRangeEnd(to: Writer, more: boolean, count: number): void {
+export function writeRangeTrailer(to: Writer, more: boolean, count: number): void {
   if (more) {
     to.byte(0x18);
     to.byte(1);

@@ -1,6 +1,6 @@
 /**
- * `LeaseTimeToLiveResponse`: the remaining time of a lease. It may have a million keys, so they stay encoded as fields
- * of this message and are copied into the next response.
+ * `LeaseTimeToLiveResponse`: the remaining time of a lease. A lease may have a million keys, so they are never decoded,
+ * only copied into the response to the client.
  */
 import { type Bytes, concatBytes, noBytes } from '../../base/bytes.js';
 import type { LeaseId } from '../../base/ids.js';
@@ -24,7 +24,7 @@ export class LeaseTimeToLiveResponse {
   id = 0n as LeaseId;
   ttlSeconds = 0;
   grantedSeconds = 0;
-  /** Encoded fields of this message. */
+  /** The lease's keys, still encoded as repeated protobuf fields. */
   keys: Bytes = noBytes;
 
   decode(bytes: Bytes, start: number, end: number): DecodeFailure {

@@ -11,7 +11,7 @@
  */
 import { type Bytes, concatBytes, noBytes } from '../../base/bytes.js';
 import { type DecodeFailure, decodeFailure } from '../proto/failure.js';
-import { rawBytes } from '../proto/raw-text.js';
+import { encodeRawText } from '../proto/raw-text.js';
 import { Reader } from '../proto/reader.js';
 import { varint64Size, varintSize, type Writer } from '../proto/writer.js';
 
@@ -29,7 +29,7 @@ export class RequestHeader {
   authRevision = 0;
 
   setUser(name: string, authRevision: number): void {
-    this.username = name === '' ? noBytes : rawBytes(name);
+    this.username = name === '' ? noBytes : encodeRawText(name);
     this.authRevision = authRevision;
   }
 
@@ -60,7 +60,7 @@ export function raftRequestSize(field: number, length: number, header: RequestHe
   return before + varintSize(field * 8 + 2) + varintSize(length) + length + 2 + varintSize(content) + content;
 }
 
-/** Writes `request[start, end)` as field `field`, and the header at the position of its own field number. */
+/** Writes `request[start, end)` as field `field`, together with the header, in field-number order. */
 export function writeRaftRequest(
   to: Writer,
   field: number,
@@ -73,14 +73,14 @@ export function writeRaftRequest(
   if (field < headerField) header.write(to);
 }
 
-/** A decoded entry. The request is `bytes[start, end)`, an encoded message whose type `field` determines. */
+/** A decoded entry. The request is `bytes[start, end)`, and `field` gives its message type. */
 export class InternalRaftRequest {
   /** The field number of the request, or 0 when there is none. If there are several, the last one counts. */
   field = 0;
   bytes: Bytes = noBytes;
   start = 0;
   end = 0;
-  /** The id to wait for, as two unsigned halves. It comes from the header, unless the old field 1 is set. */
+  /** The proposal's id, as two unsigned halves. It comes from the header, unless the legacy field 1 is set. */
   idLo = 0;
   idHi = 0;
   username = '';
@@ -94,16 +94,16 @@ export class InternalRaftRequest {
     this.start = this.end = start;
     this.idLo = this.idHi = this.authRevision = this.unknownField = 0;
     this.username = '';
-    let oldLo = 0;
-    let oldHi = 0;
+    let legacyIdLo = 0;
+    let legacyIdHi = 0;
     reader.open(bytes, start, end);
     for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
       if (tag === headerTag) {
-        this.#header();
+        this.#readHeader();
       } else if (tag === 0x08) {
         if (!reader.varint()) break;
-        oldLo = reader.lo;
-        oldHi = reader.hi;
+        legacyIdLo = reader.lo;
+        legacyIdHi = reader.hi;
       } else if (tag === methodTag) {
         this.unknownField = tag >>> 3;
         if (!startsWithLetter(reader.bytesField())) continue;
@@ -112,21 +112,21 @@ export class InternalRaftRequest {
         this.start = start;
         this.end = end;
         break;
-      } else if ((tag & 7) === 2 && tag > methodTag && isRequest(tag >>> 3)) {
-        this.#request(tag >>> 3, reader.bytesField(), reader.fieldStart);
+      } else if ((tag & 7) === 2 && tag > methodTag && isRequestField(tag >>> 3)) {
+        this.#setRequest(tag >>> 3, reader.bytesField(), reader.fieldStart);
       } else {
         if ((tag & 7) === 2) this.unknownField = tag >>> 3;
         reader.skip(tag);
       }
     }
-    if (oldLo !== 0 || oldHi !== 0) {
-      this.idLo = oldLo;
-      this.idHi = oldHi;
+    if (legacyIdLo !== 0 || legacyIdHi !== 0) {
+      this.idLo = legacyIdLo;
+      this.idHi = legacyIdHi;
     }
     return reader.failure;
   }
 
-  #header(): void {
+  #readHeader(): void {
     const outer = reader.enter();
     for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
       switch (tag) {
@@ -148,7 +148,7 @@ export class InternalRaftRequest {
     reader.leave(outer);
   }
 
-  #request(field: number, stop: number, from: number): void {
+  #setRequest(field: number, stop: number, from: number): void {
     if (reader.failure !== decodeFailure.none) return;
     if (field === this.field) {
       // A repeated message field is merged by decoding both parts as one message.
@@ -165,8 +165,8 @@ export class InternalRaftRequest {
 }
 
 /**
- * Up to 3.5, etcd logged v2 requests directly, not wrapped in this message. Their method has the same tag as a nested
- * message had here, but a message never starts with a letter.
+ * Up to 3.5, etcd logged v2 requests directly, not wrapped in this message. Their `method` string has the same tag as
+ * the nested v2 request, but only the string starts with a letter.
  */
 const methodTag = 0x12;
 const startsWithLetter = (stop: number): boolean => {
@@ -175,12 +175,12 @@ const startsWithLetter = (stop: number): boolean => {
 };
 
 /** Whether `field` is a request in etcd 3.7, or one of the v2 API. Other fields are unknown and skipped. */
-function isRequest(field: number): boolean {
+function isRequestField(field: number): boolean {
   if (field <= 11) return field >= 3;
-  return laterRequests.has(field) || field === v2Field;
+  return highRequestFields.has(field) || field === v2Field;
 }
 
-const laterRequests: ReadonlySet<number> = new Set([
+const highRequestFields: ReadonlySet<number> = new Set([
   1000, 1011, 1012, 1013, 1100, 1101, 1102, 1103, 1104, 1105, 1106, 1107, 1200, 1201, 1202, 1203, 1204, 1300, 1301,
   1302, 9900,
 ]);

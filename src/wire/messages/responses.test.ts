@@ -14,17 +14,17 @@ import { int64Of } from '../proto/int64.js';
 import { Writer } from '../proto/writer.js';
 import { decodeGenerated } from './generated.js';
 import { KeyValue, keyOfKeyValue } from './key-value.js';
-import { rangeKvSize, writePutResponse, writeRangeEnd, writeRangeKv, writeRangeKvPrefix } from './kv-responses.js';
+import { rangeKvSize, writePutResponse, writeRangeKv, writeRangeKvPrefix, writeRangeTrailer } from './kv-responses.js';
 import { writeLeaseKeepAliveResponse } from './lease-keep-alive.js';
 import { ResponseHeader } from './response-header.js';
 import {
   writeDeleted,
   writeDeletedKv,
-  writeNestedHead,
   writeNestedHeader,
   writeOpDeleteRangeHead,
   writeOpPut,
   writeOpRangeHead,
+  writeOpTxnHead,
   writeSucceeded,
 } from './txn-body.js';
 import { watchHeadSize, writeWatchControl, writeWatchHead } from './watch-response.js';
@@ -121,9 +121,9 @@ test('a range written in parts has the length that was computed before the first
           to.raw(value, 0, value.length);
         }
       }
-      writeRangeEnd(to, more, count);
+      writeRangeTrailer(to, more, count);
     });
-    const end = written(() => writeRangeEnd(to, more, count));
+    const end = written(() => writeRangeTrailer(to, more, count));
     equal(range.length, header.sizeBytes() + size + end.length);
     const meant = { header: plain, kvs: values.map(kv), more, count: BigInt(count) };
     deepEqual(fromBinary(rpc.RangeResponseSchema, range), create(rpc.RangeResponseSchema, meant));
@@ -156,7 +156,7 @@ function someOps(random: Random, depth: number, to: Writer): OpMeant[] {
       const [values, more, count] = [kvs(random), random.oneIn(2), number(random)];
       const body = new Writer();
       for (const value of values) writeRangeKv(body, value, 0, value.length);
-      writeRangeEnd(body, more, count);
+      writeRangeTrailer(body, more, count);
       writeOpRangeHead(to, revision, body.at);
       to.raw(body.bytes, 0, body.at);
       const meant = { header, kvs: values.map(kv), more, count: BigInt(count) };
@@ -166,7 +166,7 @@ function someOps(random: Random, depth: number, to: Writer): OpMeant[] {
     const nested = new Writer();
     writeNestedHeader(nested, succeeded);
     const responses = someOps(random, depth - 1, nested).map((op) => create(rpc.ResponseOpSchema, op));
-    writeNestedHead(to, nested.at);
+    writeOpTxnHead(to, nested.at);
     to.raw(nested.bytes, 0, nested.at);
     const value = create(rpc.TxnResponseSchema, { header: {}, succeeded, responses });
     return { response: { case: 'responseTxn', value } };

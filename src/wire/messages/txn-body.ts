@@ -1,9 +1,9 @@
 /**
  * The body of a transaction's response, without its header: field 2 `succeeded`, field 3 `responses`.
  *
- * As in etcd, the headers of operations contain only the revision, and that of a nested transaction is empty. A long
- * message needs its length in front. So a range and a deletion begin with a head that contains it, and a nested
- * transaction gets its head once it is complete.
+ * As in etcd, each operation's `ResponseHeader` holds only the revision, and a nested transaction's is empty. Each head
+ * function writes the tag and length that precede a large result, so that its body can follow separately. A nested
+ * transaction's head is written last, once its length is known.
  */
 import type { Bytes } from '../../base/bytes.js';
 import { bytesFieldSize, int64Size, varintSize, type Writer } from '../proto/writer.js';
@@ -27,7 +27,7 @@ export function writeOpPut(to: Writer, revision: number, prevKv: Bytes | undefin
   to.close(op);
 }
 
-/** Must be followed by the previous key-value, which takes `prevKvBytes` with tag and length. */
+/** Begins a put's response. The previous key-value must follow: `prevKvBytes`, including tag and length. */
 export function writeOpPutHead(to: Writer, revision: number, prevKvBytes: number): void {
   writeOpHead(to, putTag, revisionHeaderSize(revision) + prevKvBytes);
   writeRevisionHeader(to, revision);
@@ -38,13 +38,13 @@ export function writeOpEmpty(to: Writer): void {
   to.close(to.open(responsesTag));
 }
 
-/** Must be followed by `bodyBytes` bytes of the range response: key-values, `more` and `count`. */
+/** Begins a range's response. `bodyBytes` bytes must follow: key-values, `more` and `count`. */
 export function writeOpRangeHead(to: Writer, revision: number, bodyBytes: number): void {
   writeOpHead(to, rangeTag, revisionHeaderSize(revision) + bodyBytes);
   writeRevisionHeader(to, revision);
 }
 
-/** Must be followed by the deleted key-values (`writeDeletedKv`), which take `prevKvsBytes` with tags and lengths. */
+/** Begins a delete's response. `prevKvsBytes` bytes of `writeDeletedKv` output must follow. */
 export function writeOpDeleteRangeHead(to: Writer, revision: number, deleted: number, prevKvsBytes: number): void {
   writeOpHead(to, deleteRangeTag, revisionHeaderSize(revision) + deletedSize(deleted) + prevKvsBytes);
   writeRevisionHeader(to, revision);
@@ -61,7 +61,7 @@ export function writeDeletedKv(to: Writer, prevKv: Bytes): void {
 }
 
 /** Writes the head of a nested transaction. `length` is the size of everything from `writeNestedHeader` on. */
-export function writeNestedHead(to: Writer, length: number): void {
+export function writeOpTxnHead(to: Writer, length: number): void {
   writeOpHead(to, txnTag, length);
 }
 

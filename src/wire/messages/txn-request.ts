@@ -1,7 +1,7 @@
 /**
  * Transactions, decoded in place: compares, and operations that may themselves be transactions.
  *
- * Nested transactions go into a list and are decoded later. So the 10,000 levels that protobuf allows need no stack.
+ * Nested transactions are queued instead of decoded recursively, so protobuf's 10,000 levels cannot overflow the stack.
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import type { LeaseId } from '../../base/ids.js';
@@ -12,13 +12,13 @@ import { DeleteRangeRequest, PutRequest, RangeRequest } from './kv-requests.js';
 
 export const compareResult = { equal: 0, greater: 1, less: 2, notEqual: 3 } as const;
 export const compareTarget = { version: 0, create: 1, mod: 2, value: 3, lease: 4 } as const;
-/** The field number of the operand that a compare came with. It may not match the compare's target. */
+/** Which field of a compare's `target_union` is set, by field number. It can disagree with `target`. */
 export const compareOperand = { none: 0, version: 4, create: 5, mod: 6, value: 7, lease: 8 } as const;
 export type CompareOperand = (typeof compareOperand)[keyof typeof compareOperand];
 
 export class Compare {
   bytes: Bytes = noBytes;
-  /** Any int32, like `target`. */
+  /** `result` and `target` are not validated here, so each may be any int32. */
   result = 0;
   target = 0;
   keyStart = 0;
@@ -64,13 +64,13 @@ export class Compare {
           this.keyStart = from.fieldStart;
           break;
         case 0x20:
-          this.#numberOperand(compareOperand.version, from);
+          this.#readNumberOperand(compareOperand.version, from);
           break;
         case 0x28:
-          this.#numberOperand(compareOperand.create, from);
+          this.#readNumberOperand(compareOperand.create, from);
           break;
         case 0x30:
-          this.#numberOperand(compareOperand.mod, from);
+          this.#readNumberOperand(compareOperand.mod, from);
           break;
         case 0x3a:
           this.operand = compareOperand.value;
@@ -93,7 +93,7 @@ export class Compare {
     }
   }
 
-  #numberOperand(operand: CompareOperand, from: Reader): void {
+  #readNumberOperand(operand: CompareOperand, from: Reader): void {
     this.operand = operand;
     this.number = from.int64();
   }
@@ -110,7 +110,7 @@ const emptyOp = new EmptyOp();
 const reader = new Reader();
 
 /** Nested transactions that are still to be decoded, in the order of their occurrence. */
-class Pending {
+class NestedTxnQueue {
   readonly txns: TxnRequest[] = [];
   readonly starts: number[] = [];
   readonly ends: number[] = [];
@@ -134,7 +134,7 @@ export class TxnRequest {
     this.compare = [];
     this.success = [];
     this.failure = [];
-    const pending = new Pending();
+    const pending = new NestedTxnQueue();
     reader.open(bytes, start, end);
     this.#merge(pending, 1);
     for (let i = 0; i < pending.txns.length && reader.failure === decodeFailure.none; i++) {
@@ -146,7 +146,7 @@ export class TxnRequest {
     return reader.failure;
   }
 
-  #merge(pending: Pending, depth: number): void {
+  #merge(pending: NestedTxnQueue, depth: number): void {
     for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
       switch (tag) {
         case 0x0a:
@@ -174,8 +174,8 @@ function decodeCompare(depth: number): Compare {
   return compare;
 }
 
-/** The last field of the union wins. If the same field occurs twice in a row, both are merged. */
-function decodeOp(pending: Pending, depth: number): RequestOp {
+/** Decodes a `RequestOp`. The last field of the oneof wins, and consecutive repeats of a field are merged. */
+function decodeOp(pending: NestedTxnQueue, depth: number): RequestOp {
   let op: RequestOp = emptyOp;
   const outer = reader.enter();
   if (depth > messageDepthMax) reader.fail(decodeFailure.tooDeep);

@@ -1,7 +1,7 @@
 /** A v2 request in the log: `etcdserverpb.Request`, without the fields of requests that are never logged. */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { decodeFailure } from '../proto/failure.js';
-import { hasRawBytes, rawBytes } from '../proto/raw-text.js';
+import { encodeRawText, hasRawBytes } from '../proto/raw-text.js';
 import { Reader } from '../proto/reader.js';
 import type { Writer } from '../proto/writer.js';
 
@@ -23,12 +23,12 @@ export interface V2Request {
   readonly expiration: bigint;
   /** Unix nanoseconds. */
   readonly time: bigint;
-  /** From the log of an old etcd, which gives these requests ids. */
+  /** True if an old etcd logged the request. Only etcd sets the `ID` field. */
   readonly isFromEtcd: boolean;
 }
 
 /** A request without conditions. */
-export const plainV2Request: V2Request = {
+export const defaultV2Request: V2Request = {
   method: 'PUT',
   path: '',
   value: noBytes,
@@ -61,10 +61,10 @@ const tag = {
 const methods = ['PUT', 'POST', 'DELETE'];
 const reader = new Reader();
 
-/** Only text that was read from etcd's entries has raw bytes. Text from this member's clients is UTF-8. */
+/** Writes a string field that may contain invalid UTF-8. Only text from etcd's log entries does. */
 function writeRawText(writer: Writer, fieldTag: number, raw: string): void {
   if (!hasRawBytes(raw)) return writer.stringField(fieldTag, raw);
-  const bytes = rawBytes(raw);
+  const bytes = encodeRawText(raw);
   writer.bytesField(fieldTag, bytes, 0, bytes.length);
 }
 
@@ -88,7 +88,7 @@ export function writeV2Request(writer: Writer, request: V2Request): void {
 
 /** Returns undefined if the bytes are not a request. */
 export function decodeV2Request(bytes: Bytes, start: number, end: number): V2Request | undefined {
-  const request: { -readonly [Field in keyof V2Request]: V2Request[Field] } = { ...plainV2Request, method: '' };
+  const request: { -readonly [Field in keyof V2Request]: V2Request[Field] } = { ...defaultV2Request, method: '' };
   reader.open(bytes, start, end);
   for (let next = reader.tag(); next !== 0; next = reader.tag()) {
     switch (next) {
@@ -96,7 +96,7 @@ export function decodeV2Request(bytes: Bytes, start: number, end: number): V2Req
         request.isFromEtcd = reader.bool();
         break;
       case tag.method:
-        request.method = reader.word(methods);
+        request.method = reader.internedString(methods);
         break;
       case tag.path:
         request.path = reader.rawString();

@@ -46,10 +46,10 @@ export class WatchCreateRequest {
           this.progressNotify = from.bool();
           break;
         case 0x28:
-          this.#filter(from.int32(), from.failure);
+          this.#addFilter(from.int32(), from.failure);
           break;
         case 0x2a:
-          this.#packedFilters(from);
+          this.#readPackedFilters(from);
           break;
         case 0x30:
           this.prevKv = from.bool();
@@ -66,14 +66,14 @@ export class WatchCreateRequest {
     }
   }
 
-  #packedFilters(from: Reader): void {
+  #readPackedFilters(from: Reader): void {
     const outer = from.enter();
-    while (from.at < from.end) this.#filter(from.int32(), from.failure);
+    while (from.at < from.end) this.#addFilter(from.int32(), from.failure);
     from.leave(outer);
   }
 
   /** Unknown filters are ignored. */
-  #filter(type: number, failure: DecodeFailure): void {
+  #addFilter(type: number, failure: DecodeFailure): void {
     if (failure !== decodeFailure.none) return;
     if (type === 0) this.noPut = true;
     else if (type === 1) this.noDelete = true;
@@ -109,11 +109,11 @@ export class WatchRequest {
   decode(bytes: Bytes, start: number, end: number): DecodeFailure {
     this.union = none;
     reader.open(bytes, start, end);
-    for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) this.#field(tag);
+    for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) this.#readField(tag);
     return reader.failure;
   }
 
-  #field(tag: number): void {
+  #readField(tag: number): void {
     if (tag !== 0x0a && tag !== 0x12 && tag !== 0x1a) {
       reader.skip(tag);
       return;

@@ -7,14 +7,14 @@
  */
 import type { Message } from '../raftpb/types.js';
 
-/** A leader has fewer appends in flight than this. If so many are waiting, the gap is real. */
+/** Flush beyond this many buffered appends. It exceeds a leader's in-flight limit, so an append was lost. */
 const waitingMax = 512;
 
 export class AppendOrder {
   /** Appends after a gap, in order of their index. */
   #waiting: Message[] = [];
   /** Index of the last entry of this term that was delivered. */
-  #next = 0;
+  #lastIndex = 0;
   #term = -1;
   readonly #deliver: (message: Message) => void;
 
@@ -29,14 +29,14 @@ export class AppendOrder {
   add(message: Message): void {
     const isNewTerm = message.term !== this.#term;
     if (isNewTerm && this.#waiting.length > 0) this.flush();
-    if (!isNewTerm && message.index > this.#next) this.#enqueue(message);
+    if (!isNewTerm && message.index > this.#lastIndex) this.#enqueue(message);
     else {
       this.#deliverOne(message);
       this.#deliverContiguous();
     }
   }
 
-  /** Delivers everything that waits, because the missing appends have not arrived. */
+  /** Gives up on the missing appends, and delivers all buffered ones. */
   flush(): void {
     const waiting = this.#waiting;
     this.#waiting = [];
@@ -45,7 +45,7 @@ export class AppendOrder {
 
   #deliverOne(message: Message): void {
     const end = message.index + message.entries.length;
-    this.#next = message.term === this.#term ? Math.max(this.#next, end) : end;
+    this.#lastIndex = message.term === this.#term ? Math.max(this.#lastIndex, end) : end;
     this.#term = message.term;
     this.#deliver(message);
   }
@@ -53,7 +53,7 @@ export class AppendOrder {
   #deliverContiguous(): void {
     let delivered = 0;
     for (const message of this.#waiting) {
-      if (message.index > this.#next) break;
+      if (message.index > this.#lastIndex) break;
       delivered++;
       this.#deliverOne(message);
     }
@@ -61,8 +61,8 @@ export class AppendOrder {
   }
 
   /**
-   * With reverse order, each message goes to the front. Of two with the same index, the shorter comes first: it was
-   * sent when the log was shorter.
+   * Inserts by index. The scan starts at the front, where reversed appends belong. On a tie, the append with fewer
+   * entries goes first, because it was sent earlier.
    */
   #enqueue(message: Message): void {
     const waiting = this.#waiting;

@@ -69,7 +69,7 @@ export class AppendDecoder implements StreamDecoder {
   #term = 0;
   #index = 0;
   /** The append being received: number of entries still to come, total size so far, and size of the next entry. */
-  #left = 0;
+  #entriesLeft = 0;
   #totalBytes = 0;
   #size = 0;
   #entries: Entry[] = [];
@@ -104,22 +104,22 @@ export class AppendDecoder implements StreamDecoder {
       case 'kind':
         return this.#readKind(bytes[start] as number);
       case 'count':
-        this.#left = readUint64(bytes, start);
+        this.#entriesLeft = readUint64(bytes, start);
         this.#totalBytes = 0;
         this.#entries = [];
-        this.#state = this.#left === 0 ? 'commit' : 'size';
+        this.#state = this.#entriesLeft === 0 ? 'commit' : 'size';
         return undefined;
       case 'size':
         return this.#setSize(readUint64(bytes, start), 'entry');
       case 'entry':
-        return this.#takeEntry(decodeEntry(bytes, start, start + this.#size));
+        return this.#onEntry(decodeEntry(bytes, start, start + this.#size));
       case 'commit':
         return this.#complete(readUint64(bytes, start));
       case 'messageSize':
         this.#totalBytes = 0;
         return this.#setSize(readUint64(bytes, start), 'message');
       case 'message':
-        return this.#takeMessage(decodeMessage(bytes, start, start + this.#size));
+        return this.#onMessage(decodeMessage(bytes, start, start + this.#size));
     }
   }
 
@@ -136,14 +136,14 @@ export class AppendDecoder implements StreamDecoder {
     if (this.#totalBytes > messageBytesMax) this.#fail('tooLarge');
   }
 
-  /** The sender counts entries one by one, and uses this form only within a term. Any other entry is an error. */
-  #takeEntry(entry: Entry | number): undefined {
+  /** Adds an entry to the current append. The compact form requires consecutive indexes in the current term. */
+  #onEntry(entry: Entry | number): undefined {
     if (typeof entry === 'number' || entry.index !== this.#index + 1 || entry.term !== this.#term) {
       return this.#fail('malformed');
     }
     this.#index++;
     this.#entries.push(entry);
-    this.#state = --this.#left === 0 ? 'commit' : 'size';
+    this.#state = --this.#entriesLeft === 0 ? 'commit' : 'size';
   }
 
   #complete(commit: number): Message | undefined {
@@ -169,7 +169,7 @@ export class AppendDecoder implements StreamDecoder {
     };
   }
 
-  #takeMessage(message: Message | number): Message | undefined {
+  #onMessage(message: Message | number): Message | undefined {
     this.#state = 'kind';
     if (typeof message === 'number' || !isValidMessage(message)) return this.#fail('malformed');
     this.#term = message.term;

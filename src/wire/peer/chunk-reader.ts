@@ -1,5 +1,5 @@
 /**
- * Splits a byte stream into pieces whose lengths the reader knows. The stream may arrive in any chunks.
+ * Splits a byte stream into pieces of known length, regardless of how the input is chunked.
  *
  * A piece that lies within one chunk is returned in place, as an offset in that chunk. Only a piece that spans several
  * chunks is copied. Memory grows with the bytes received, not with the length that was announced.
@@ -29,7 +29,7 @@ export class ChunkReader {
   }
 
   /** Bytes that have arrived but were not taken. */
-  get waitingBytes(): number {
+  get unreadBytes(): number {
     return this.#bufferedBytes + this.#end - this.#at;
   }
 
@@ -83,7 +83,7 @@ export class ChunkReader {
   }
 }
 
-/** Reads a big-endian length or index. A value beyond any file or log becomes the largest safe integer. */
+/** Reads a big-endian length or index. The result is clamped to the largest safe integer. */
 export function readUint64(bytes: Bytes, at: number): number {
   const high = readUint32(bytes, at);
   if (high >= 0x20_0000) return Number.MAX_SAFE_INTEGER;

@@ -6,7 +6,7 @@ import type { Bytes } from '../../base/bytes.js';
 
 export const leaseBatchPath = '/leases/batch';
 export const leaseBatchMax = 4096;
-/** Marks a renewal that has to wait for the log. It needs its own request, so that it does not delay the others. */
+/** Means "renew this lease in a separate request": it must wait for the log, which would delay the whole batch. */
 export const renewAlone = -1n;
 
 export function encodeLeaseBatch(numbers: readonly bigint[]): Bytes {

@@ -1,7 +1,7 @@
 /**
- * Reads an HTTP/1.1 response whose body lasts as long as the connection: first the head, then the unchunked body.
+ * Reads an HTTP/1.1 response whose body lasts as long as the connection: first the head, then the de-chunked body.
  *
- * Peer streams arrive as such responses. An object and an event per chunk would be noticeable at their message rate, so
+ * Peer streams arrive as such responses. To avoid an allocation and an event per chunk at their high message rate,
  * pieces of the body are returned in place, as `bytes[start, end)` of what was received.
  */
 
@@ -29,10 +29,10 @@ export class ResponseReader {
   start = 0;
   end = 0;
   #at = 0;
-  #stop = 0;
+  #inputEnd = 0;
   #state: BodyState = 'plain';
   /** Bytes left in the chunk, or in the entire body. */
-  #left = 0;
+  #bytesLeft = 0;
   #digits = 0;
   #lineBytes = 0;
 
@@ -51,7 +51,7 @@ export class ResponseReader {
     if (this.head !== undefined) {
       this.bytes = chunk;
       this.#at = 0;
-      this.#stop = chunk.length;
+      this.#inputEnd = chunk.length;
       return;
     }
     const buffered = this.bytes.length === 0 ? chunk : concatBytes([this.bytes, chunk]);
@@ -61,7 +61,7 @@ export class ResponseReader {
     if (headEnd < 0 || this.malformed) return;
     this.head = parseHead(text(buffered.subarray(0, headEnd)));
     this.#at = headEnd;
-    this.#stop = buffered.length;
+    this.#inputEnd = buffered.length;
     if (this.head === undefined) this.#state = 'bad';
     else this.#openBody(this.head.headers);
   }
@@ -72,14 +72,14 @@ export class ResponseReader {
       return;
     }
     const length = headers.get('content-length');
-    this.#left = length === undefined ? Number.POSITIVE_INFINITY : Number(length);
+    this.#bytesLeft = length === undefined ? Number.POSITIVE_INFINITY : Number(length);
     if (length !== undefined && !/^\d+$/.test(length)) this.#state = 'bad';
-    else if (this.#left === 0) this.#state = 'done';
+    else if (this.#bytesLeft === 0) this.#state = 'done';
   }
 
   /** Finds the next piece of the body. Returns false when the chunk is used up. */
   nextPiece(): boolean {
-    while (this.#at < this.#stop) {
+    while (this.#at < this.#inputEnd) {
       switch (this.#state) {
         case 'chunkData':
         case 'plain':
@@ -87,13 +87,13 @@ export class ResponseReader {
           return true;
         case 'done':
         case 'bad':
-          this.#at = this.#stop;
+          this.#at = this.#inputEnd;
           return false;
         case 'chunkSize':
         case 'chunkExtension':
         case 'chunkEnd':
         case 'trailer':
-          this.#frame(this.bytes[this.#at++] as number);
+          this.#readFramingByte(this.bytes[this.#at++] as number);
       }
     }
     return false;
@@ -101,23 +101,23 @@ export class ResponseReader {
 
   #takePiece(): void {
     this.start = this.#at;
-    this.end = Math.min(this.#stop, this.#at + this.#left);
+    this.end = Math.min(this.#inputEnd, this.#at + this.#bytesLeft);
     this.#at = this.end;
-    this.#left -= this.end - this.start;
-    if (this.#left > 0) return;
+    this.#bytesLeft -= this.end - this.start;
+    if (this.#bytesLeft > 0) return;
     this.#lineBytes = 0;
     this.#state = this.#state === 'plain' ? 'done' : 'chunkEnd';
   }
 
   #beginChunk(): void {
     this.#state = 'chunkSize';
-    this.#left = 0;
+    this.#bytesLeft = 0;
     this.#digits = 0;
     this.#lineBytes = 0;
   }
 
   /** Processes one byte between the data of two chunks. */
-  #frame(byte: number): void {
+  #readFramingByte(byte: number): void {
     if (++this.#lineBytes > 4096) this.#state = 'bad';
     else if (this.#state === 'chunkSize') this.#sizeByte(byte);
     else if (this.#state === 'chunkExtension') {
@@ -131,9 +131,9 @@ export class ResponseReader {
   #sizeByte(byte: number): void {
     const digit = hexDigit(byte);
     if (digit >= 0) {
-      this.#left = this.#left * 16 + digit;
+      this.#bytesLeft = this.#bytesLeft * 16 + digit;
       // Go reads up to 16 digits, but nobody sends a chunk of a petabyte.
-      if (++this.#digits > 16 || this.#left > 2 ** 50) this.#state = 'bad';
+      if (++this.#digits > 16 || this.#bytesLeft > 2 ** 50) this.#state = 'bad';
     } else if (this.#digits === 0) this.#state = 'bad';
     else if (byte === lineFeed) this.#endSizeLine();
     else if (byte === carriageReturn || byte === 0x3b || byte === 0x20) this.#state = 'chunkExtension';
@@ -141,7 +141,7 @@ export class ResponseReader {
   }
 
   #endSizeLine(): void {
-    this.#state = this.#left > 0 ? 'chunkData' : 'trailer';
+    this.#state = this.#bytesLeft > 0 ? 'chunkData' : 'trailer';
     this.#digits = 0;
     this.#lineBytes = 0;
   }

@@ -18,9 +18,9 @@ export class SnapshotPostReader {
   readonly #input = new ChunkReader();
   #length = -1;
 
-  /** Whether a length or a message has arrived in part. */
+  /** Whether an incomplete length prefix or message is buffered. */
   get hasPartialInput(): boolean {
-    return this.#input.waitingBytes > 0;
+    return this.#input.unreadBytes > 0;
   }
 
   /** Adds a chunk, and returns the part of it that belongs to the database. */

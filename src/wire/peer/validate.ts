@@ -1,12 +1,12 @@
 /**
- * Checks whether a message makes sense. Bytes that decode correctly may still say what no member ever sends.
+ * Validates decoded Raft messages, to catch values that no correct member sends.
  *
  * etcd passes such messages to raft, which panics on some of them. Here they close the connection that they came from.
  */
 import { isKnownEntry } from '../raftpb/codec.js';
 import { type Message, messageType } from '../raftpb/types.js';
 
-/** A cluster that writes 100,000 entries a second gets here after 89 years. Sums with this number stay exact. */
+/** The largest accepted index or term: 89 years at 100,000 entries a second, and small enough for exact sums. */
 export const indexMax = 2 ** 48;
 
 export function isValidMessage(message: Message): boolean {

@@ -1,9 +1,8 @@
 /**
  * Removes known fields with the wrong wire type from a message. Go's protobuf skips such a field as unknown, but the
- * generated codecs reject the entire message. Without these fields, both read the same.
+ * generated codecs reject the entire message. Removing them makes both decoders agree.
  *
- * They also reject a tag with redundant bytes. So tags are written anew, and groups, which are always unknown, left
- * out.
+ * The generated codecs also reject overlong tags, so tags are re-encoded. Groups are always unknown, and are dropped.
  */
 import { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf';
 import { WireType } from '@bufbuild/protobuf/wire';
@@ -29,15 +28,15 @@ function cleanMessage(schema: DescMessage, bytes: Bytes, depth: number): Bytes |
   reader.open(bytes, 0, bytes.length);
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     const field = known.get(tag >>> 3);
-    const fits = field === undefined || wireTypesOf(field).includes(tag & 7);
-    const message = field?.fieldKind === 'message' || (field?.fieldKind === 'list' && field.listKind === 'message');
-    if (fits && field !== undefined && message) {
+    const isWellTyped = field === undefined || wireTypesOf(field).includes(tag & 7);
+    const isMessage = field?.fieldKind === 'message' || (field?.fieldKind === 'list' && field.listKind === 'message');
+    if (isWellTyped && field !== undefined && isMessage) {
       const stop = reader.bytesField();
       inner.push({ field, tag, start: reader.fieldStart, end: stop });
     } else {
       const from = reader.at;
       reader.skip(tag);
-      if (!fits || (tag & 7) === WireType.StartGroup || reader.failure !== decodeFailure.none) continue;
+      if (!isWellTyped || (tag & 7) === WireType.StartGroup || reader.failure !== decodeFailure.none) continue;
       out.varint(tag);
       out.raw(bytes, from, reader.at);
     }

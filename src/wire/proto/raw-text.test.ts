@@ -2,7 +2,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { text } from '../../base/bytes.js';
-import { hasRawBytes, rawBytes, rawText } from './raw-text.js';
+import { decodeRawText, encodeRawText, hasRawBytes } from './raw-text.js';
 import { isUtf8 } from './utf8.js';
 
 test('each sequence of four telling bytes comes back unchanged', () => {
@@ -11,8 +11,8 @@ test('each sequence of four telling bytes comes back unchanged', () => {
   const { length } = telling;
   for (let n = 0; n < length ** 4; n++) {
     const bytes = Uint8Array.from([0, 1, 2, 3], (place) => telling[Math.floor(n / length ** place) % length] ?? 0);
-    const raw = rawText(bytes);
-    deepEqual(rawBytes(raw), bytes);
+    const raw = decodeRawText(bytes);
+    deepEqual(encodeRawText(raw), bytes);
     equal(hasRawBytes(raw), !isUtf8(bytes, 0, 4));
     if (!hasRawBytes(raw)) equal(raw, text(bytes));
   }

@@ -13,7 +13,7 @@ const rawByte = /([\udc80-\udcff])/u;
 
 export const hasRawBytes = (raw: string): boolean => rawByte.test(raw);
 
-export function rawText(bytes: Bytes): string {
+export function decodeRawText(bytes: Bytes): string {
   const decoded = text(bytes);
   if (!decoded.includes('\ufffd')) return decoded;
   let raw = '';
@@ -29,15 +29,15 @@ export function rawText(bytes: Bytes): string {
   return raw + text(bytes.subarray(from));
 }
 
-/** Returns 0 if no valid character begins there. */
+/** Returns the length of the UTF-8 sequence at `at`, or 0 if it is invalid. */
 function characterLength(bytes: Bytes, at: number): number {
   for (let length = 1; length <= 4 && at + length <= bytes.length; length++)
     if (isUtf8(bytes, at, at + length)) return length;
   return 0;
 }
 
-/** The reverse of `rawText`. */
-export function rawBytes(raw: string): Bytes {
+/** The reverse of `decodeRawText`. */
+export function encodeRawText(raw: string): Bytes {
   if (!hasRawBytes(raw)) return utf8(raw);
   const parts = raw.split(rawByte);
   return concatBytes(parts.map((part, i) => (i % 2 === 0 ? utf8(part) : Uint8Array.of(part.charCodeAt(0) & 0xff))));

@@ -15,7 +15,7 @@
 import { type Bytes, joinHalves, noBytes, text } from '../../base/bytes.js';
 import { type DecodeFailure, decodeFailure, messageDepthMax } from './failure.js';
 import { type Int64, int64Of, signedOf, unsignedOf } from './int64.js';
-import { rawText } from './raw-text.js';
+import { decodeRawText } from './raw-text.js';
 import { isUtf8 } from './utf8.js';
 
 /** The value of `at` after an error: beyond the end of any buffer. */
@@ -160,8 +160,8 @@ export class Reader {
     return this.varint() && (this.#lo | this.#hi) !== 0;
   }
 
-  /** Reads a length, and returns the offset at which the content that begins at `at` ends. */
-  readEnd(): number {
+  /** Reads a length prefix, and returns the end offset of the content that follows it. */
+  readContentEnd(): number {
     let length = 0;
     if (this.at < this.end && (this.bytes[this.at] as number) < 0x80) {
       length = this.bytes[this.at++] as number;
@@ -177,7 +177,7 @@ export class Reader {
 
   /** Skips length-delimited content and returns its end. The content is `bytes[fieldStart, end)`. */
   bytesField(): number {
-    const stop = this.readEnd();
+    const stop = this.readContentEnd();
     this.fieldStart = this.at;
     this.at = stop;
     return stop;
@@ -199,14 +199,14 @@ export class Reader {
     return '';
   }
 
-  /** Reads a string that an old etcd has logged without checking it. */
+  /** Reads a string that may be invalid UTF-8, as old versions of etcd logged. See `raw-text.ts`. */
   rawString(): string {
     const stop = this.bytesField();
-    return this.failure === decodeFailure.none ? rawText(this.bytes.subarray(this.fieldStart, stop)) : '';
+    return this.failure === decodeFailure.none ? decodeRawText(this.bytes.subarray(this.fieldStart, stop)) : '';
   }
 
-  /** Reads a string that is usually one of a few short ASCII words. These are not decoded, but only recognised. */
-  word(candidates: readonly string[]): string {
+  /** Reads a string. Fast path: if it equals one of the short ASCII `candidates`, returns that without decoding. */
+  internedString(candidates: readonly string[]): string {
     const { bytes, at } = this;
     for (const word of candidates) {
       if (bytes[at] !== word.length || at + word.length >= this.end) continue;
@@ -222,7 +222,7 @@ export class Reader {
   /** Limits the reader to the nested message that begins here. Pass the result to `leave`. */
   enter(): number {
     const outer = this.end;
-    const stop = this.readEnd();
+    const stop = this.readContentEnd();
     if (this.failure === decodeFailure.none) this.end = stop;
     return outer;
   }

@@ -1,8 +1,8 @@
 /**
- * Encodes and decodes the messages of `gen/api.ts` by their tables.
+ * Encodes and decodes the messages of `gen/api.ts`, driven by their field tables.
  *
- * This is for clients, where the program must be small and no message needs a codec of its own to be fast enough. The
- * server has handwritten codecs (`wire/messages/`) for what is frequent, and generated ones for the rest.
+ * Clients use this, because for them bundle size matters more than per-message speed. The server has handwritten codecs
+ * (`wire/messages/`) for frequent messages, and generated ones for the rest.
  *
  *     const request = encode(PutRequest, { key, value });
  *     const { header } = decode(PutResponse, bytes);
@@ -27,11 +27,11 @@ type Values = Record<string, unknown>;
 interface Layout {
   readonly fields: readonly Field[];
   readonly byTag: ReadonlyMap<number, Field>;
-  /** A message without any field. Decoded messages begin as its copies, so all of them have one shape. */
+  /** A message with every field at its default. Decoding starts from a copy, so all results share one V8 shape. */
   readonly blank: Readonly<Values>;
 }
 
-const zeroes = { int: 0, count: 0, id: 0n, uid: 0n, bool: false, string: '', bytes: noBytes, message: undefined };
+const zeroValues = { int: 0, count: 0, id: 0n, uid: 0n, bool: false, string: '', bytes: noBytes, message: undefined };
 const noItems: readonly never[] = Object.freeze([]);
 const isLengthDelimited = (kind: FieldKind) => kind === 'string' || kind === 'bytes' || kind === 'message';
 
@@ -51,9 +51,9 @@ function newLayout(table: Table<unknown>): Layout {
   const byTag = new Map<number, Field>();
   const fields = table.fields().map(([name, number, kind, label, of]): Field => {
     const field = { name, tag: number * 8 + (isLengthDelimited(kind) ? 2 : 0), kind, label, of };
-    blank[name] = label === 'list' ? noItems : label === 'optional' ? undefined : zeroes[kind];
+    blank[name] = label === 'list' ? noItems : label === 'optional' ? undefined : zeroValues[kind];
     byTag.set(field.tag, field);
-    // Integers in a list are packed into one field, or stand alone.
+    // Accept both the packed and the unpacked encoding of repeated integers.
     if (label === 'list' && !isLengthDelimited(kind)) byTag.set(number * 8 + 2, { ...field, tag: number * 8 + 2 });
     return field;
   });
@@ -61,16 +61,16 @@ function newLayout(table: Table<unknown>): Layout {
 }
 
 const writer = new Writer(4096);
-/** For encoded messages, which live until their call has ended. */
-const encoded = new Slab();
+/** Backing memory for encoded messages, which live until their call has ended. */
+const outputSlab = new Slab();
 /** A writer that has grown beyond this is not reused. */
 const reusedBytesMax = 1_048_576;
 
-/** Returns bytes that nobody else uses. */
+/** Encodes a message. The caller owns the result. */
 export function encode<T>(table: Table<T>, message: Init<T>): Bytes {
   writer.reset();
   writeMessage(layoutOf(table), message as Values);
-  const bytes = encoded.copy(writer.bytes, 0, writer.at);
+  const bytes = outputSlab.copy(writer.bytes, 0, writer.at);
   if (writer.bytes.length > reusedBytesMax) writer.bytes = new Uint8Array(4096);
   return bytes;
 }
@@ -87,7 +87,7 @@ function writeMessage({ fields }: Layout, message: Values): void {
 const isZero = (value: unknown) =>
   value === 0 || value === 0n || value === false || value === '' || (value instanceof Uint8Array && value.length === 0);
 
-/** The nearest number to the greatest 64-bit integer. */
+/** The maximum int64, rounded to the nearest double. */
 const int64Max = 2 ** 63;
 
 function writeField({ name, tag, kind, of }: Field, value: unknown): void {
@@ -110,7 +110,7 @@ function writeField({ name, tag, kind, of }: Field, value: unknown): void {
     case 'int':
     case 'count':
     case 'id':
-      // These numbers come from programs, where an unset variable is NaN, and Infinity means "no limit".
+      // Callers may pass NaN (from an unset variable) or Infinity (meaning "no limit"). Neither can be encoded.
       if (typeof value === 'number' && !(Number.isInteger(value) && value <= int64Max))
         throw new TypeError(`${name} must be a whole number, not ${value}`);
       writer.varint(tag);
@@ -121,7 +121,7 @@ function writeField({ name, tag, kind, of }: Field, value: unknown): void {
   }
 }
 
-/** A response that is not the protobuf message it should be. */
+/** Thrown when a response cannot be decoded as the expected protobuf message. */
 export class Undecodable extends Error {
   override readonly name = 'Undecodable';
 }

@@ -12,7 +12,7 @@ export function isUtf8(bytes: Bytes, start: number, end: number): boolean {
     const length = sequenceLength(first);
     if (length === 0 || at + length > end) return false;
     const second = bytes[at + 1] as number;
-    if (second < lowestSecond(first) || second > highestSecond(first)) return false;
+    if (second < secondByteMin(first) || second > secondByteMax(first)) return false;
     for (let i = 2; i < length; i++) if (((bytes[at + i] as number) & 0xc0) !== 0x80) return false;
     at += length;
   }
@@ -25,12 +25,12 @@ function sequenceLength(first: number): number {
   return first < 0xf0 ? 3 : 4;
 }
 
-function lowestSecond(first: number): number {
+function secondByteMin(first: number): number {
   if (first === 0xe0) return 0xa0;
   return first === 0xf0 ? 0x90 : 0x80;
 }
 
-function highestSecond(first: number): number {
+function secondByteMax(first: number): number {
   if (first === 0xed) return 0x9f;
   return first === 0xf4 ? 0x8f : 0xbf;
 }

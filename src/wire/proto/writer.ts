@@ -9,9 +9,9 @@ import { highOf, type Int64, lowOf } from './int64.js';
 
 /** Below this many bytes, a loop is faster than a view and a native copy. */
 const loopBytesMax = 48;
-/** Up to this length, most strings are ASCII. A loop is faster for them than an encoder and its result. */
+/** Strings up to this length try the ASCII fast path, which avoids `TextEncoder` and its allocation. */
 const loopTextMax = 48;
-/** Strings up to this length are encoded into the same memory. A character has up to three bytes. */
+/** Strings up to this length are encoded into `scratch`. Each UTF-16 unit needs at most three bytes. */
 const scratchTextMax = 4096;
 const scratch = new Uint8Array(3 * scratchTextMax);
 
@@ -196,7 +196,7 @@ export function varintSize(value: number): number {
 }
 
 export function varint64Size(lo: number, hi: number): number {
-  // `clz32` gets signed halves. With unsigned ones, V8 compiles and discards every caller again and again.
+  // Pass signed halves to `clz32`. Unsigned ones put every caller into a V8 deoptimization loop.
   const bits = hi === 0 ? 32 - Math.clz32(lo | 1) : 64 - Math.clz32(hi | 0);
   return Math.ceil(bits / 7);
 }

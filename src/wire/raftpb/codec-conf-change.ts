@@ -17,7 +17,7 @@ import {
 
 const reader = new Reader();
 
-/** Like etcd, writes all fields except an absent context and a zero id. Entries for the first members have no id. */
+/** Like etcd, writes all fields except an absent context and a zero id. The bootstrap entries have no id. */
 export function encodeConfChange(change: ConfChange): Bytes {
   const to = new Writer(64);
   if (change.id !== 0n) {
@@ -86,7 +86,7 @@ function readSingle(from: Reader): ConfChangeSingle {
   return single;
 }
 
-/** A change type that raft 3.7 does not know is an error, because no member could apply it. */
+/** Reads a change type. One that raft 3.7 does not know is an error, because no member could apply it. */
 function readType(from: Reader): ConfChangeType {
   const type = from.int32();
   if (type < confChangeType.addNode || type > confChangeType.addLearnerNode) from.fail(decodeFailure.malformed);

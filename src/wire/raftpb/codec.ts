@@ -70,7 +70,7 @@ function readEntry(from: Reader): Entry {
   return { type: type as EntryType, term, index, data };
 }
 
-/** Whether the entry's type is known. As in Go, a message decodes regardless: its recipient is checked first. */
+/** Whether the entry's type is known. As in Go, `decodeMessage` skips this, so the recipient is checked first. */
 export function isKnownEntry({ type }: Entry): boolean {
   return type >= entryType.normal && type <= entryType.confChangeV2;
 }
@@ -121,8 +121,8 @@ export function messageSize(message: Message): number {
 
 export function writeMessage(to: Writer, message: Message): void {
   to.int64Field(0x08, message.type);
-  idField(to, 0x10, message.to);
-  idField(to, 0x18, message.from);
+  writeIdField(to, 0x10, message.to);
+  writeIdField(to, 0x18, message.from);
   to.int64Field(0x20, message.term);
   to.int64Field(0x28, message.logTerm);
   to.int64Field(0x30, message.index);
@@ -140,7 +140,7 @@ export function writeMessage(to: Writer, message: Message): void {
   to.boolField(0x50, message.reject);
   to.int64Field(0x58, message.rejectHint);
   if (message.context !== undefined) to.bytesField(0x62, message.context, 0, message.context.length);
-  idField(to, 0x68, message.vote);
+  writeIdField(to, 0x68, message.vote);
   for (const response of message.responses) {
     to.byte(0x72);
     to.varint(messageSize(response));
@@ -155,7 +155,7 @@ export function decodeMessage(bytes: Bytes, start: number, end: number): Decoded
   return reader.failure === decodeFailure.none ? message : reader.failure;
 }
 
-/** Responses only pass between a member and its own storage, so peers never send any. */
+/** Limits the nesting of `Message.responses`. Only local storage messages use that field, never peers. */
 const messageNestingMax = 8;
 
 function readMessage(from: Reader, depth: number): Message {
@@ -241,7 +241,7 @@ function readMessageField(from: Reader, tag: number, message: Message): void {
   }
 }
 
-function idField(to: Writer, tag: number, id: MemberId): void {
+function writeIdField(to: Writer, tag: number, id: MemberId): void {
   if (id === noMember) return;
   to.byte(tag);
   to.uint64(id);

@@ -13,7 +13,7 @@ export interface Entry {
   type: EntryType;
   term: number;
   index: number;
-  /** Empty in the entry with which a leader begins its term. */
+  /** Empty in a new leader's no-op entry. */
   data: Uint8Array;
 }
 

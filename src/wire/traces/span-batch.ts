@@ -4,10 +4,10 @@ import { Writer } from '../proto/writer.js';
 import type { Attributes, Span } from './span.js';
 import { writeAttributes, writeSpan } from './span-writer.js';
 
-/** Like `flushSpans`, this is the default of OpenTelemetry's libraries. */
+/** The queue limit. It and `flushThreshold` are the OpenTelemetry SDK's defaults. */
 const spansMax = 2048;
 /** A batch with this many spans should be sent without waiting for more. */
-export const flushSpans = 512;
+export const flushThreshold = 512;
 /** Collectors accept messages of up to 4 MiB. */
 const bytesMax = 2 << 20;
 

@@ -1,13 +1,13 @@
 /**
  * Encodes spans for a collector: `ScopeSpans.spans` of OTLP. See `proto/otlp/trace.proto`.
  *
- * All text becomes valid UTF-8. A collector rejects an entire batch for one invalid text, and keys may be any bytes.
+ * Strings are forced to valid UTF-8, because keys may be any bytes, and one invalid string fails the entire batch.
  */
 import { type Bytes, utf8 } from '../../base/bytes.js';
 import type { Writer } from '../proto/writer.js';
 import type { Attributes, Span, SpanEvent } from './span.js';
 
-/** Longer texts are cut. A key may have more than a megabyte. */
+/** Longer strings are truncated, because a key can exceed a megabyte. */
 const textMax = 2000;
 
 const tag = {
@@ -121,15 +121,15 @@ function writeAscii(to: Writer, field: number, value: string): boolean {
 }
 
 const nsPerUs = 1000;
-const word = 2 ** 32;
+const twoPow32 = 2 ** 32;
 
-/** Nanoseconds since 1970 exceed a safe integer, so they are computed from microseconds in two halves. */
+/** Writes Unix nanoseconds as a fixed64. They exceed a safe integer, so each half is computed from microseconds. */
 function writeTime(to: Writer, field: number, ms: number): void {
   const us = Math.round(ms * 1000);
-  const low = (us % word) * nsPerUs;
+  const low = (us % twoPow32) * nsPerUs;
   to.varint(field);
-  writeFixed32(to, low % word);
-  writeFixed32(to, Math.floor(us / word) * nsPerUs + Math.floor(low / word));
+  writeFixed32(to, low % twoPow32);
+  writeFixed32(to, Math.floor(us / twoPow32) * nsPerUs + Math.floor(low / twoPow32));
 }
 
 function writeFixed32(to: Writer, value: number): void {

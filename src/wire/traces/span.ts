@@ -23,7 +23,7 @@ export interface SpanEvent {
 
 /** What spans need from their tracer. */
 export interface SpanHost {
-  /** The time of day in milliseconds, with fractions. */
+  /** Unix time in fractional milliseconds. */
   nowMs(): number;
   newId(): Bytes;
   ended(span: Span): void;

@@ -11,7 +11,7 @@ export interface TraceContext {
   /** The client's span, which is the parent of the server's. Undefined if the trace begins here. */
   readonly parentId: Bytes | undefined;
   readonly flags: number;
-  /** What other tracing systems added. It is passed on unread. */
+  /** The `tracestate` header, which is propagated without being parsed. */
   readonly state: string;
 }
 

@@ -32,8 +32,8 @@ export class Tracer implements SpanHost {
   #sampleNewTrace(): TraceContext | undefined {
     if (this.#sampleRate === 0) return undefined;
     const traceId = this.#deps.randomBytes(traceIdBytes);
-    const drawn = new DataView(traceId.buffer, traceId.byteOffset).getUint32(spanIdBytes) & 0x7fff_ffff;
-    if (drawn >= this.#sampleRate * 0x8000_0000) return undefined;
+    const randomBits = new DataView(traceId.buffer, traceId.byteOffset).getUint32(spanIdBytes) & 0x7fff_ffff;
+    if (randomBits >= this.#sampleRate * 0x8000_0000) return undefined;
     return { traceId, parentId: undefined, flags: traceFlag.sampled, state: '' };
   }
 

@@ -6,12 +6,12 @@ export interface WalBatch {
   /** Undefined when it did not change. */
   readonly hardState: HardState | undefined;
   /**
-   * A snapshot whose position the log records. Its `.snap` file has been written before. As in etcd, the record comes
-   * before the hard state: a log whose commit index reached the disk without the snapshot below it could not be loaded.
+   * A snapshot to record in the WAL. Its `.snap` file already exists. As in etcd, the record precedes the hard state,
+   * because a WAL cannot be loaded if its commit index refers to a snapshot that it has not recorded.
    */
   readonly snapshot: Snapshot | undefined;
   /** False when only the commit index moved: the member can then go on before the batch is durable. */
   readonly mustSync: boolean;
-  /** Whether the thread must not block on the disk, because of heartbeats or renewals. Undefined if unchanged. */
+  /** If true, write asynchronously, so that heartbeats and lease renewals are not blocked. Undefined if unchanged. */
   readonly hasPeers?: boolean;
 }

@@ -14,9 +14,8 @@ export interface DataDirectory {
 }
 
 /**
- * Creates the missing folders and makes them durable: a folder whose parent was never synced can disappear in a power
- * failure, together with the log in it. Every start syncs them, because the previous one may have ended between the two
- * steps. The log creates its own folder.
+ * Creates the missing directories, except for the WAL's, and fsyncs their parents so that they survive a power failure.
+ * Syncs on every startup, because the previous run may have crashed between mkdir and fsync.
  */
 export function makeDataDirectory(disk: Disk, path: string): DataDirectory {
   const member = `${path}/member`;

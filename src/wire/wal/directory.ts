@@ -1,4 +1,4 @@
-/** Lists the segments in a log's directory and selects those that a start has to read. */
+/** Lists the segments in a log's directory and selects those to read at startup. */
 import { parseSegmentName, type SegmentName } from './format.js';
 
 export interface Segment extends SegmentName {
@@ -8,13 +8,13 @@ export interface Segment extends SegmentName {
 export interface SegmentList {
   /** Ordered by sequence number. */
   readonly segments: Segment[];
-  /** Names of files that the log has not made. They are left alone, and logged as warnings as in etcd. */
+  /** Files that do not belong to the WAL. They are left alone, and logged as warnings as in etcd. */
   readonly ignored: string[];
   /** Files left over from preparing a segment. */
   readonly temporary: string[];
 }
 
-/** The names of a segment while it is prepared. They are etcd's. */
+/** The file names of a segment during preallocation, as in etcd. */
 export const temporaryNames: readonly string[] = ['0.tmp', '1.tmp'];
 
 export function listSegments(names: readonly string[]): SegmentList {
@@ -38,17 +38,17 @@ export function listSegments(names: readonly string[]): SegmentList {
 export function selectSegments(segments: readonly Segment[], index: number | undefined): Segment[] | string {
   let first = segments.length - 1;
   if (index === undefined) {
-    while (first > 0 && follows(segments, first)) first--;
+    while (first > 0 && followsPrevious(segments, first)) first--;
     return first < 0 ? 'wal: file not found' : segments.slice(first);
   }
   while (first >= 0 && (segments[first] as Segment).firstIndex > index) first--;
   if (first < 0) return `wal: file not found which matches the snapshot index '${index}'`;
   for (let at = first + 1; at < segments.length; at++)
-    if (!follows(segments, at))
+    if (!followsPrevious(segments, at))
       return `wal: file sequence numbers (starting from ${first}) do not increase continuously`;
   return segments.slice(first);
 }
 
-function follows(segments: readonly Segment[], at: number): boolean {
+function followsPrevious(segments: readonly Segment[], at: number): boolean {
   return (segments[at - 1] as Segment).sequence + 1 === (segments[at] as Segment).sequence;
 }

@@ -3,7 +3,7 @@
  * loses what was not synced.
  *
  * There are two kinds of calls. Those that end in `Now`, and those that read, return when they are done and throw
- * `DiskFailure`. They are meant for the start, before any client is served. The others report through `done`, in the
+ * `DiskFailure`. They are meant for startup, before any client is served. The others report through `done`, in the
  * order in which the disk completes them.
  *
  * A created, renamed or removed name is durable once its directory is synced. Content is durable once it is synced or
@@ -65,7 +65,7 @@ export interface Disk {
   rename(from: string, to: string, done: Done): void;
   remove(path: string, done: Done): void;
   syncDirectory(path: string, done: Done): void;
-  /** Whether space is too scarce for files that only make writes faster. */
+  /** Whether the disk is too full for optional files, such as preallocated segments. */
   isLowOnSpace?(): boolean;
   /** Calls back once the current call stack has ended. */
   defer(call: () => void): void;

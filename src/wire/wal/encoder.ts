@@ -12,10 +12,10 @@ import type { Entry, HardState } from '../raftpb/types.js';
 import { type Checksum, frameHeaderBytes, type RecordType, recordType } from './format.js';
 import { positionSize, type SnapshotPosition, writePosition } from './records.js';
 
-/** Tags of type, crc and data, the type, and the longest crc. */
+/** Bytes before the data's length: three tags (type, crc, data), one for the type, and five for the crc. */
 const recordHeadBytes = 9;
-/** Frame header, record head, the longest length of data, padding. */
-const frameExtraBytes = frameHeaderBytes + recordHeadBytes + 5 + 7;
+/** The most that a frame adds to its data: frame header, record head, length varint and padding. */
+const frameOverheadBytesMax = frameHeaderBytes + recordHeadBytes + 5 + 7;
 
 export class WalEncoder {
   #start = 0;
@@ -57,14 +57,14 @@ export class WalEncoder {
   /** Starts a segment with the running checksum, so that it can be read without the segments before it. */
   crcRecord(writer: Writer): void {
     const start = writer.at;
-    writer.reserve(frameExtraBytes);
+    writer.reserve(frameOverheadBytesMax);
     writer.at += frameHeaderBytes;
-    this.#head(writer, recordType.crc);
+    this.#writeTypeAndCrc(writer, recordType.crc);
     finishFrame(writer, start);
   }
 
   #begin(writer: Writer, dataBytes: number): void {
-    writer.reserve(dataBytes + frameExtraBytes);
+    writer.reserve(dataBytes + frameOverheadBytesMax);
     this.#start = writer.at;
     writer.at += frameHeaderBytes + recordHeadBytes + varintSize(dataBytes);
     this.#dataStart = writer.at;
@@ -75,7 +75,7 @@ export class WalEncoder {
     check(end === this.#dataStart + size, 'a record is as long as it was measured');
     this.crc = this.checksum(writer.bytes, this.#dataStart, end, this.crc);
     writer.at = this.#start + frameHeaderBytes;
-    this.#head(writer, type);
+    this.#writeTypeAndCrc(writer, type);
     writer.bytes[writer.at++] = 0x1a;
     writer.varint(size);
     if (writer.at !== this.#dataStart) writer.bytes.copyWithin(writer.at, this.#dataStart, end);
@@ -83,7 +83,7 @@ export class WalEncoder {
     finishFrame(writer, this.#start);
   }
 
-  #head(writer: Writer, type: RecordType): void {
+  #writeTypeAndCrc(writer: Writer, type: RecordType): void {
     const bytes = writer.bytes;
     bytes[writer.at++] = 0x08;
     bytes[writer.at++] = type;

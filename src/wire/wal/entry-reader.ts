@@ -2,8 +2,8 @@
  * Reads committed entries back from the log while it is being written, a chunk at a time and without blocking.
  *
  * The log also holds entries that were replaced later. The caller knows the term of each committed entry, and two
- * entries with the same index and term are the same (thesis 3.5), so all others are skipped. A log that was forced
- * into a new cluster may break that rule, so the caller must not ask for entries up to `WalReplay.ambiguousTo`.
+ * entries with the same index and term are the same (thesis 3.5), so all others are skipped. `--force-new-cluster` may
+ * break that rule, so the caller must not ask for entries up to `WalReplay.ambiguousTo`.
  */
 
 import type { Bytes } from '../../base/bytes.js';

@@ -1,9 +1,9 @@
 /**
- * Finds frames without knowing where one starts. This is needed after a hole in a segment, where the length that leads
- * to the next frame is missing.
+ * Scans for frames at unknown offsets. This is needed after a hole in a segment, which breaks the chain of frame
+ * lengths.
  *
- * A frame starts at a multiple of 8, and its header, its record and the data in it agree on the length. Stored data
- * rarely looks like that. Where it does, a torn write is mistaken for damage, and nothing is cut off.
+ * A frame starts at a multiple of 8, and its header, its record and the data in it agree on the length. False positives
+ * are rare and safe: a torn write is then reported as corruption, and nothing is truncated.
  */
 import type { Bytes } from '../../base/bytes.js';
 import { Reader } from '../proto/reader.js';

@@ -40,7 +40,7 @@ export interface WalRepair {
   readonly writtenTo: number;
 }
 
-export interface OpenWal {
+export interface OpenedWal {
   readonly tail: WalTail;
   readonly hardState: HardState;
   /** The newest committed snapshot. `entries` start after it. */
@@ -65,7 +65,7 @@ export interface WalOpenError {
 }
 
 export type WalOpenResult =
-  | { readonly ok: true; readonly wal: OpenWal }
+  | { readonly ok: true; readonly wal: OpenedWal }
   | { readonly ok: false; readonly refusal: WalOpenError };
 
 export interface OpenOptions {
@@ -80,11 +80,11 @@ export interface OpenOptions {
    */
   readonly untilDamage?: boolean;
   /**
-   * The last entry that the member is known to have applied. With it, a log that has lost its end is rejected if that
-   * can be distinguished from a torn write.
+   * The last entry that the member is known to have applied. If set, the open fails when the log's tail is missing,
+   * unless that looks like a torn write.
    */
   readonly applied?: number | undefined;
-  /** Without it, all entries have their data. */
+  /** Limits how much entry data is loaded into memory. By default, all of it is. */
   readonly payloads?: PayloadLimits | undefined;
   /** Tests use smaller segments. */
   readonly segmentBytes?: number;
@@ -101,10 +101,10 @@ export function walExists(disk: Disk, directory: string): boolean {
 }
 
 /**
- * Creates a log. Its first segment gets its name once it is durable, so that a complete log exists or none. The directory
- * may be a mount point or a link, and may hold other files, so it is never replaced.
+ * Creates a log. The first segment is synced and then renamed into place, so creation is atomic. The directory may be a
+ * mount point or a link, and may hold other files, so it is never replaced.
  */
-export function createWal(options: OpenOptions, metadata: Bytes): OpenWal {
+export function createWal(options: OpenOptions, metadata: Bytes): OpenedWal {
   const { disk, directory, checksum } = options;
   const tempPath = `${directory}/${temporaryNames[0]}`;
   disk.makeDirectoryNow(directory);
@@ -155,8 +155,8 @@ export function openWal(options: OpenOptions): WalOpenResult {
   });
   if (endError !== undefined) return { ok: false, refusal: damageError(endError, last.name, end.end.offset) };
   const repaired = end.end.kind === 'torn' ? truncateTornTail(disk, directory, last.name, end.end) : undefined;
-  if (repaired === undefined) trim(disk, `${directory}/${last.name}`, end.end.offset);
-  if (options.applied !== undefined) extend(options, `${directory}/${last.name}`, reader);
+  if (repaired === undefined) trimPartialHeader(disk, `${directory}/${last.name}`, end.end.offset);
+  if (options.applied !== undefined) restoreSegmentLength(options, `${directory}/${last.name}`, reader);
   for (const name of listed.temporary) disk.removeNow(`${directory}/${name}`);
   const tail: WalTail = {
     directory,
@@ -176,9 +176,9 @@ export function openWal(options: OpenOptions): WalOpenResult {
 }
 
 /**
- * Opens the log at the newest snapshot that has a file. That file is written before the log records the snapshot, so
- * the log may not contain the record. Or the file of a later one from the leader is lost, and no entries lead up to it.
- * In these cases the log itself determines where to start.
+ * Opens the log at the newest snapshot that has a file. Falls back to the newest snapshot recorded in the log in two
+ * cases: the log lacks the file's record (the file is written first), or the log records a later snapshot from the
+ * leader whose file is lost, and no entries lead up to it.
  */
 export function openWalAt(options: OpenOptions, newest: StartPosition | undefined): WalOpenResult {
   if (newest === undefined) return openWal(options);
@@ -186,7 +186,7 @@ export function openWalAt(options: OpenOptions, newest: StartPosition | undefine
   return result.ok && !endsBeforeSnapshot(result.wal) ? result : openWal(options);
 }
 
-function endsBeforeSnapshot({ snapshot, snapshots, entries, hardState }: OpenWal): boolean {
+function endsBeforeSnapshot({ snapshot, snapshots, entries, hardState }: OpenedWal): boolean {
   const lastIndex = entries.at(-1)?.index ?? snapshot.index;
   return snapshots.some(({ index }) => index > lastIndex && index <= hardState.commit);
 }
@@ -196,7 +196,7 @@ interface LogEnd {
   readonly reader: SegmentReader;
   readonly replay: WalReplay;
   readonly end: SegmentEnd;
-  /** etcd's repair of a torn write leaves the segment short. */
+  /** Whether a `.broken` copy exists. A short segment is then expected, because etcd's repair truncates it. */
   readonly wasRepaired: boolean;
 }
 
@@ -204,20 +204,20 @@ interface LogEnd {
 function checkLogEnd(options: OpenOptions, { reader, replay, end, wasRepaired }: LogEnd): string | undefined {
   if (options.applied === undefined) return undefined;
   const last = replay.entries.at(-1)?.index ?? replay.lastIndex;
-  const known = Math.max(options.applied, replay.hardState.commit);
-  if (known > Math.max(last, replay.lastIndex))
-    return `the end of the log is missing: it stops at entry ${last}, but entry ${known} was committed`;
+  const knownCommitted = Math.max(options.applied, replay.hardState.commit);
+  if (knownCommitted > Math.max(last, replay.lastIndex))
+    return `the end of the log is missing: it stops at entry ${last}, but entry ${knownCommitted} was committed`;
   const hasEndMarker = end.kind === 'clean' && end.offset + frameHeaderBytes <= reader.length;
-  return isShort(options, reader) && !hasEndMarker && !wasRepaired ? 'the file is truncated' : undefined;
+  return isSegmentShort(options, reader) && !hasEndMarker && !wasRepaired ? 'the file is truncated' : undefined;
 }
 
-/** Segments are preallocated at their full length. */
-const isShort = (options: OpenOptions, reader: SegmentReader): boolean =>
+/** Whether the segment is shorter than its preallocated length. */
+const isSegmentShort = (options: OpenOptions, reader: SegmentReader): boolean =>
   reader.length + frameHeaderBytes < (options.segmentBytes ?? segmentBytes);
 
 /** Restores the full length of a segment that has lost only zeroes, so that a later truncation can be detected. */
-function extend(options: OpenOptions, path: string, reader: SegmentReader): void {
-  if (!isShort(options, reader)) return;
+function restoreSegmentLength(options: OpenOptions, path: string, reader: SegmentReader): void {
+  if (!isSegmentShort(options, reader)) return;
   const file = options.disk.open(path);
   file.truncateNow(options.segmentBytes ?? segmentBytes);
   file.close();
@@ -259,14 +259,14 @@ function openFailure(text: string): WalOpenResult {
 }
 
 /** Truncates trailing zeroes that are too few for a frame header, which etcd would repair as a torn header. */
-function trim(disk: Disk, path: string, offset: number): void {
+function trimPartialHeader(disk: Disk, path: string, offset: number): void {
   const file = disk.open(path);
   const left = file.sizeBytes - offset;
   if (left > 0 && left < frameHeaderBytes) file.truncateNow(offset);
   file.close();
 }
 
-/** Nothing reads the copy, so it stays empty if the disk has no space for it. */
+/** Copies a torn segment to `<segment>.broken`. Nothing reads the copy, so it is left empty if the disk is full. */
 function saveBrokenCopy(disk: Disk, segment: string, length: number): void {
   const path = `${segment}.broken`;
   disk.removeNow(path);

@@ -19,7 +19,7 @@ function zeroesFor(writeBytes: number): number {
   const disk: Partial<Disk> = { removeNow() {}, open: () => file as DiskFile };
   const supply = new SegmentPreallocator(disk as Disk, 'wal', segmentBytes, (failure) => ok(false, failure));
   for (let offset = writeBytes; offset < segmentBytes; offset += writeBytes) {
-    supply.keepAhead(offset, writeBytes);
+    supply.onLogWrite(offset, writeBytes);
     finish();
   }
   return zeroes;
@@ -37,7 +37,7 @@ test('a lack of file descriptors is fatal only when the next segment is needed',
   };
   const disk: Partial<Disk> = { removeNow() {}, open };
   const supply = new SegmentPreallocator(disk as Disk, 'wal', segmentBytes, ({ path }) => failures.push(path));
-  supply.keepAhead(segmentBytes / 2, 4096);
+  supply.onLogWrite(segmentBytes / 2, 4096);
   deepEqual(failures, []);
   supply.take(() => {});
   deepEqual(failures, ['wal/0.tmp']);

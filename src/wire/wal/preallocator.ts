@@ -4,8 +4,8 @@
  *
  * Zeroes are written at twice the pace of the log, one chunk at a time. An idle member writes none, and a busy one has
  * the whole next segment ready when the current one is half full. The zeroes are actually written, not just reserved: a
- * later write then changes data only, and a sync does not wait for the file system's own journal. That pays only while
- * the log's writes are short. Long ones share the cost of a sync among many entries, and need the bandwidth.
+ * later write then changes data only, and a sync does not wait for the file system's own journal. That helps only small
+ * writes. Large writes amortize the sync over many entries, and need the bandwidth.
  */
 import { check } from '../../base/check.js';
 import { temporaryNames } from './directory.js';
@@ -15,14 +15,14 @@ const zeroes = new Uint8Array(128 << 10);
 /** Preparing the next segment starts when this fraction of the current one is full. */
 const startFraction = 1 / 64;
 /** No zeroes are written while the log's recent writes are longer than this on average. */
-const shortWriteBytes = 12 << 10;
+const meanWriteBytesMax = 12 << 10;
 const smoothingFactor = 1 / 64;
 
 export class SegmentPreallocator {
   readonly #disk: Disk;
   readonly #directory: string;
   readonly #segmentBytes: number;
-  readonly #failed: (failure: DiskFailure) => void;
+  readonly #onFailure: (failure: DiskFailure) => void;
   #next: DiskFile | undefined;
   #createdCount = 0;
   #zeroedTo = 0;
@@ -31,17 +31,17 @@ export class SegmentPreallocator {
   #hasZeroes = false;
   #waiter: ((file: DiskFile) => void) | undefined;
   #closed = false;
-  readonly #zeroed = (failure: DiskFailure | undefined) => this.#onZeroed(failure);
+  readonly #zeroedCallback = (failure: DiskFailure | undefined) => this.#onZeroed(failure);
 
-  constructor(disk: Disk, directory: string, segmentBytes: number, failed: (failure: DiskFailure) => void) {
+  constructor(disk: Disk, directory: string, segmentBytes: number, onFailure: (failure: DiskFailure) => void) {
     this.#disk = disk;
     this.#directory = directory;
     this.#segmentBytes = segmentBytes;
-    this.#failed = failed;
+    this.#onFailure = onFailure;
   }
 
   /** Called when a write of `bytes` has brought the log to `offset` in the current segment. */
-  keepAhead(offset: number, bytes: number): void {
+  onLogWrite(offset: number, bytes: number): void {
     this.#meanWriteBytes += (bytes - this.#meanWriteBytes) * smoothingFactor;
     const size = this.#segmentBytes;
     if (this.#zeroing || this.#closed || offset < size * startFraction) return;
@@ -49,10 +49,10 @@ export class SegmentPreallocator {
     const next = this.#next ?? this.#create('early');
     if (next === undefined) return;
     const length = Math.min(zeroes.length, size - this.#zeroedTo);
-    if (length === 0 || this.#zeroedTo >= offset * 2 || this.#meanWriteBytes > shortWriteBytes) return;
+    if (length === 0 || this.#zeroedTo >= offset * 2 || this.#meanWriteBytes > meanWriteBytesMax) return;
     this.#zeroing = true;
     this.#hasZeroes = true;
-    next.write(zeroes, length, this.#zeroedTo, this.#zeroed);
+    next.write(zeroes, length, this.#zeroedTo, this.#zeroedCallback);
     this.#zeroedTo += length;
   }
 
@@ -80,7 +80,7 @@ export class SegmentPreallocator {
     if (file !== undefined) waiter(file);
   }
 
-  /** Alternates between two names, because the previous file may not have been renamed yet. */
+  /** Creates the next segment's file. Alternates between two names, because the last rename may be in flight. */
   #create(when: 'early' | 'needed'): DiskFile | undefined {
     const path = `${this.#directory}/${temporaryNames[this.#createdCount % 2]}`;
     try {
@@ -92,8 +92,8 @@ export class SegmentPreallocator {
       return this.#next;
     } catch (error) {
       if (!(error instanceof DiskFailure)) throw error;
-      // A descriptor may be free again by the time the segment is needed.
-      if (when === 'needed' || (error.code !== 'EMFILE' && error.code !== 'ENFILE')) this.#failed(error);
+      // Running out of file descriptors is not fatal yet, because creation is retried when the segment is needed.
+      if (when === 'needed' || (error.code !== 'EMFILE' && error.code !== 'ENFILE')) this.#onFailure(error);
       return undefined;
     }
   }
@@ -103,17 +103,17 @@ export class SegmentPreallocator {
     const waiter = this.#waiter;
     this.#waiter = undefined;
     const fatal = failure?.code === 'ENOSPC' || failure?.code === 'EDQUOT' ? this.#releaseZeroes() : failure;
-    if (fatal !== undefined) this.#failed(fatal);
+    if (fatal !== undefined) this.#onFailure(fatal);
     else if (this.#closed) this.close();
     else if (waiter !== undefined) this.#handOver(waiter);
   }
 
   #freeSpace(): void {
     const failure = this.#hasZeroes ? this.#releaseZeroes() : undefined;
-    if (failure !== undefined) this.#failed(failure);
+    if (failure !== undefined) this.#onFailure(failure);
   }
 
-  /** The zeroes only make later writes faster. On a full disk, their space is returned to the log itself. */
+  /** Frees the blocks of the zero-filled segment, so that the log can use them on a full disk. */
   #releaseZeroes(): DiskFailure | undefined {
     this.#zeroedTo = this.#segmentBytes;
     this.#hasZeroes = false;

@@ -1,7 +1,6 @@
 /**
- * The data of the log's records: positions of snapshots and the identity of the member. `raftpb/` encodes entries and
- * hard states. Fields that are zero may be missing when read, and may also be present, because etcd before 3.7 wrote
- * them.
+ * Encodes and decodes the WAL's snapshot and metadata records. Entries and hard states are in `raftpb/`. Zero fields
+ * may be absent or present, because etcd before 3.7 wrote them.
  */
 import type { Bytes } from '../../base/bytes.js';
 import type { ClusterId, MemberId } from '../../base/ids.js';
@@ -54,7 +53,7 @@ export function metadataBytes(metadata: WalMetadata): Bytes {
   return writer.copy();
 }
 
-/** Fields that are zero are written too, as etcd does. */
+/** Encodes a snapshot record. Like etcd, it writes zero fields too. */
 export function writePosition(writer: Writer, position: SnapshotPosition): void {
   writer.byte(0x08);
   writer.varint(position.index);

@@ -7,7 +7,7 @@ import { type ClusterId, type MemberId, noMember } from '../../base/ids.js';
 import { Random } from '../../base/random.js';
 import { SimDisk } from '../../sim/machine/disk.js';
 import type { WalBatch } from './batch.js';
-import { createWal, type OpenWal, openWal } from './open.js';
+import { createWal, type OpenedWal, openWal } from './open.js';
 import { metadataBytes } from './records.js';
 import type { StartPosition } from './replay.js';
 import { WalWriter } from './writer.js';
@@ -25,7 +25,7 @@ const snapshot = (term: number, index: number): WalBatch => ({
 });
 const commit = (index: number): WalBatch => ({ ...nothing, hardState: { term: 5, vote: noMember, commit: index } });
 
-function reopened(batches: readonly WalBatch[], from?: StartPosition): OpenWal {
+function reopened(batches: readonly WalBatch[], from?: StartPosition): OpenedWal {
   const disk = new SimDisk(new Random(1));
   const options = { disk, directory: '/wal', checksum: crc32c, segmentBytes: 1 << 16 };
   const { tail } = createWal(options, metadataBytes({ memberId: 1n as MemberId, clusterId: 1n as ClusterId }));

@@ -3,9 +3,9 @@
  * after that snapshot.
  *
  * An entry replaces an earlier one with the same index and all entries after that one, because a new leader has
- * overwritten them. So does a committed snapshot from the leader, if the entry at its index has another term. A member
- * starts at the newest committed snapshot, so entries up to it are dropped while the log is read: even a log of many
- * segments needs memory for its last entries only.
+ * overwritten them. A committed snapshot from the leader also replaces entries, if the entry at its index has another
+ * term. A member starts at the newest committed snapshot, so entries up to it are dropped while the log is read: even a
+ * log of many segments needs memory for its last entries only.
  */
 
 import { type Bytes, equalBytes, noBytes } from '../../base/bytes.js';
@@ -25,18 +25,18 @@ export interface StartPosition {
 }
 
 /**
- * etcd takes a snapshot after a number of entries, so gigabytes of applied requests may follow the last one. Beyond these
- * limits, requests of v3 clients are read without their data.
+ * Limits the memory of a replay: beyond these sizes, v3 client requests are read without their payload. etcd snapshots
+ * by entry count, so gigabytes of applied requests may follow the last snapshot.
  */
 export interface PayloadLimits {
-  /** The database has the entries up to this index. */
+  /** The database's applied index. */
   readonly applied: number;
   readonly appliedBytesMax: number;
-  /** For a caller that checks whether `omittedTo` exceeds `applied`. By default, all later entries keep their data. */
+  /** The limit for unapplied entries; none by default. If set, check whether `omittedTo` exceeds `applied`. */
   readonly unappliedBytesMax?: number;
 }
 
-/** For a caller that looks only at positions, membership and v2 requests. */
+/** Omits all v3 client payloads. Positions, membership changes and v2 requests remain. */
 export const withoutPayloads: PayloadLimits = { applied: Number.POSITIVE_INFINITY, appliedBytesMax: 0 };
 
 /** In `InternalRaftRequest`, the fields from here on are about the cluster or the v2 store. */
@@ -75,7 +75,7 @@ export class WalReplay {
   /** The index before the first of `entries`. */
   #base: number;
   /** Whether `#base` is the index of a committed snapshot, and not just the start of the first segment. */
-  #anchored: boolean;
+  #baseIsSnapshot: boolean;
   /** Whether an entry has been read. */
   #hasReadEntry = false;
   /** The term of the last entry that was read with the index of `from`. */
@@ -93,7 +93,7 @@ export class WalReplay {
     readonly payloads?: PayloadLimits,
   ) {
     this.#base = from?.index ?? 0;
-    this.#anchored = from !== undefined;
+    this.#baseIsSnapshot = from !== undefined;
   }
 
   /** Processes the record that `segment` has just read. Returns a description of the error if the record is invalid. */
@@ -101,13 +101,13 @@ export class WalReplay {
     const { bytes, dataStart, dataEnd } = segment;
     switch (segment.type) {
       case recordType.metadata:
-        return this.#takeMetadata(bytes.slice(dataStart, dataEnd));
+        return this.#addMetadata(bytes.slice(dataStart, dataEnd));
       case recordType.entry: {
         const entry = decodeEntry(bytes, dataStart, dataEnd);
-        // A record's checksum does not cover its type, so a damaged one may pass for another.
+        // A record's checksum does not cover its type, so a damaged record may parse as another type.
         if (typeof entry === 'number' || entry.term === 0) return 'an entry is malformed';
         entry.data = this.#dataOf(entry);
-        return this.#takeEntry(entry);
+        return this.#addEntry(entry);
       }
       case recordType.state: {
         const state = decodeHardState(bytes, dataStart, dataEnd);
@@ -121,14 +121,14 @@ export class WalReplay {
         return undefined;
       case recordType.snapshot: {
         const position = decodePosition(bytes, dataStart, dataEnd);
-        return position === undefined ? 'a snapshot record is not well formed' : this.#takeSnapshot(position);
+        return position === undefined ? 'a snapshot record is not well formed' : this.#addSnapshot(position);
       }
       default:
         return `unexpected block type ${segment.type}`;
     }
   }
 
-  /** The newest committed snapshot, once all records have been taken. */
+  /** The newest committed snapshot, once all records have been processed. */
   newestSnapshot(): SnapshotPosition | undefined {
     return this.snapshots.findLast((position) => position.index <= this.hardState.commit);
   }
@@ -177,13 +177,13 @@ export class WalReplay {
     return this.#slab.subarray(this.#slabUsed - data.length, this.#slabUsed);
   }
 
-  #takeMetadata(metadata: Bytes): string | undefined {
+  #addMetadata(metadata: Bytes): string | undefined {
     if (this.metadata !== undefined && !equalBytes(this.metadata, metadata)) return 'wal: conflicting metadata found';
     this.metadata = metadata;
     return undefined;
   }
 
-  #takeEntry(entry: Entry): string | undefined {
+  #addEntry(entry: Entry): string | undefined {
     if (entry.index <= this.lastIndex && entry.term <= this.#termMax) this.ambiguousTo = this.#indexMax;
     this.#indexMax = Math.max(this.#indexMax, entry.index);
     this.#termMax = Math.max(this.#termMax, entry.term);
@@ -196,19 +196,19 @@ export class WalReplay {
     this.#hasReadEntry = true;
     // After a purge, the first entry may be far above an old snapshot. Either a newer snapshot follows, or `finish`
     // rejects the log.
-    if (this.from === undefined && first && at > 0) this.#anchored = false;
-    if (!this.#anchored && (at < 0 || this.entries.length === 0)) {
+    if (this.from === undefined && first && at > 0) this.#baseIsSnapshot = false;
+    if (!this.#baseIsSnapshot && (at < 0 || this.entries.length === 0)) {
       this.#base = entry.index - 1;
       this.entries = [entry];
       return undefined;
     }
-    if (at > this.entries.length) return this.#takeAfterGap(entry);
+    if (at > this.entries.length) return this.#addAfterGap(entry);
     this.entries.length = Math.max(0, at);
     if (at >= 0) this.entries.push(entry);
     return undefined;
   }
 
-  #takeSnapshot(position: SnapshotPosition): string | undefined {
+  #addSnapshot(position: SnapshotPosition): string | undefined {
     if (this.from !== undefined && position.index === this.from.index && position.term !== this.from.term)
       return 'wal: snapshot mismatch';
     const { index } = position;
@@ -221,7 +221,7 @@ export class WalReplay {
   }
 
   /** A gap is allowed after a snapshot from the leader: entries continue at the index that follows it. */
-  #takeAfterGap(entry: Entry): string | undefined {
+  #addAfterGap(entry: Entry): string | undefined {
     const start = this.from ?? { index: this.#base, term: 0 };
     const received = this.snapshots.some((position) => position.index === entry.index - 1);
     if (this.from !== undefined || !received) return this.#gapError(start, entry, this.entries.length);
@@ -231,7 +231,7 @@ export class WalReplay {
     return undefined;
   }
 
-  /** Drops entries that follow a snapshot whose hard state never reached the disk. They were never acknowledged. */
+  /** Undoes a snapshot whose hard state was never persisted. The entries after it were never acknowledged. */
   #restoreSuperseded(): void {
     if (this.#superseded === undefined) return;
     this.#base = this.#superseded.base;
@@ -250,7 +250,7 @@ export class WalReplay {
     if (this.from !== undefined) return;
     const newest = this.newestSnapshot();
     if (newest === undefined || newest.index < this.#base) return;
-    this.#anchored = true;
+    this.#baseIsSnapshot = true;
     this.#superseded = undefined;
     if (newest.index === this.#base) return;
     this.entries = this.entries.slice(newest.index - this.#base);

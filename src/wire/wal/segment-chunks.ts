@@ -1,6 +1,6 @@
 /**
- * Reads the records of a segment a chunk at a time. The caller does the I/O, so it may block or not: it reads at
- * `offset`, at least `frameBytes` if the file has them, and passes the bytes to `feed`.
+ * Reads the records of a segment a chunk at a time. The caller does the I/O, sync or async: it reads at `offset`, at
+ * least `frameBytes` if the file has them, and passes the bytes to `feed`.
  */
 import type { Bytes } from '../../base/bytes.js';
 import { frameBytesAt, type SegmentReader } from './segment-reader.js';

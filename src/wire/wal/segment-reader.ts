@@ -8,8 +8,8 @@
  *
  * - It is in the last segment, because the write before a new segment has always completed.
  * - A sector of the frame contains only zeroes, or the file ends inside the frame. This is etcd's rule.
- * - No record starts far behind it, because a hole in the middle of the log is not a torn write. The length of the rest
- * says nothing, since a single entry may be large.
+ * - No record starts far past it, because a hole in the middle of the log is not a torn write. The length of the rest
+ * proves nothing, since a single entry may be large.
  * - The length in the frame's header agrees with the record's own lengths. etcd would mistake a flipped bit in that
  * length for a torn write.
  */
@@ -29,7 +29,7 @@ export type SegmentEnd =
 /** The last record of a write that can be torn starts within this many bytes. The record itself may be longer. */
 export const tornBytesMax = 4 << 20;
 
-/** A segment is named once its checksum and metadata records are durable. Without them it is damaged, not torn. */
+/** The CRC and metadata records. They are durable before the segment is renamed, so a missing one is damage. */
 const headRecords = 2;
 
 export class SegmentReader {
@@ -67,7 +67,7 @@ export class SegmentReader {
     this.#recordsRead = 0;
   }
 
-  /** Continues the same segment in other memory, where its next frame is at `offset`. */
+  /** Switches to another buffer of the same segment. The next frame is at `offset` in `bytes`. */
   moveTo(bytes: Bytes, offset: number): void {
     this.bytes = bytes;
     this.length = bytes.length;
@@ -75,7 +75,7 @@ export class SegmentReader {
     this.end = undefined;
   }
 
-  /** Ends the segment at `offset`, for a caller that has seen that only zeroes follow, up to `length`. */
+  /** Ends the segment at `offset`. The caller has verified that `[offset, length)` is all zeroes. */
   endInZeroes(offset: number, length: number): void {
     this.moveTo(noBytes, offset);
     this.#endHere(offset);
@@ -97,14 +97,14 @@ export class SegmentReader {
       return this.#damaged(length, 'a frame has no sound length');
     if (stop > length)
       return this.#tornOrDamaged(stop, `unexpected EOF: [wal] max entry size limit exceeded when reading`);
-    if (!this.#record(start, start + frameLength)) return this.#tornOrDamaged(stop, 'the record is not well formed');
+    if (!this.#decode(start, start + frameLength)) return this.#tornOrDamaged(stop, 'the record is not well formed');
     if (this.type === recordType.crc) {
       // A reader that starts with this segment has no checksum yet and adopts the recorded one.
       if (this.crc !== 0 && this.crc !== this.#recordCrc) return this.#tornOrDamaged(stop, 'wal: crc mismatch');
       this.crc = this.#recordCrc;
     } else {
       const crc = this.checksum(bytes, this.dataStart, this.dataEnd, this.crc);
-      if (crc !== this.#recordCrc) return this.#tornOrDamaged(stop, this.#mismatch(crc));
+      if (crc !== this.#recordCrc) return this.#tornOrDamaged(stop, this.#crcMismatchText(crc));
       this.crc = crc;
     }
     this.offset = stop;
@@ -112,7 +112,7 @@ export class SegmentReader {
     return true;
   }
 
-  #mismatch(crc: number): string {
+  #crcMismatchText(crc: number): string {
     return `walpb: crc mismatch: expected: ${this.#recordCrc.toString(16)} computed: ${crc.toString(16)}`;
   }
 
@@ -124,7 +124,7 @@ export class SegmentReader {
     return length;
   }
 
-  #record(start: number, stop: number): boolean {
+  #decode(start: number, stop: number): boolean {
     const reader = this.#reader;
     reader.open(this.bytes, start, stop);
     this.type = 0;
@@ -149,33 +149,33 @@ export class SegmentReader {
     return reader.failure === decodeFailure.none;
   }
 
-  /** A frame of length 0: the log ends here if only zeroes follow. */
+  /** Handles a zero-length frame, which is a clean end only if the rest of the file is zeroes. */
   #endHere(length: number): boolean {
     const { offset } = this;
     const writtenTo = lastWritten(this.bytes, offset, length);
     if (this.#recordsRead < headRecords) return this.#damaged(writtenTo, 'a segment without its head');
     if (writtenTo === offset) this.end = { kind: 'clean', offset };
     else if (!this.last) return this.#damaged(writtenTo, 'found zeroes instead of a record');
-    else if (!this.#isOneWrite(offset, writtenTo))
+    else if (!this.#fitsOneWrite(offset, writtenTo))
       return this.#damaged(writtenTo, `zeroes before ${writtenTo - offset} bytes of records`);
     else this.end = { kind: 'torn', offset, writtenTo };
     return false;
   }
 
-  /** The frame that starts at `offset` and claims to end at `stop` is not readable. */
+  /** Classifies the unreadable frame at `offset`. According to its header, it ends at `stop`. */
   #tornOrDamaged(stop: number, reason: string): boolean {
     const { bytes, offset, length } = this;
     const writtenTo = lastWritten(bytes, offset, length);
     const frameEnd = Math.min(stop, length);
     const missing = stop > length || hasZeroSector(bytes, offset + frameHeaderBytes, frameEnd);
-    const oneWrite = this.#isOneWrite(frameEnd, writtenTo);
+    const oneWrite = this.#fitsOneWrite(frameEnd, writtenTo);
     if (!this.last || this.#recordsRead < headRecords || !missing || !oneWrite || !this.#lengthAgrees(frameEnd))
       return this.#damaged(writtenTo, reason);
     this.end = { kind: 'torn', offset, writtenTo };
     return false;
   }
 
-  #isOneWrite(start: number, writtenTo: number): boolean {
+  #fitsOneWrite(start: number, writtenTo: number): boolean {
     return !frameBeginsIn(this.bytes, start + tornBytesMax, writtenTo, this.length);
   }
 
@@ -217,14 +217,14 @@ export function lastWritten(bytes: Bytes, start: number, end: number): number {
   let words = Math.floor((at - start) / 4);
   const view = new Int32Array(bytes.buffer, bytes.byteOffset + at - words * 4, words);
   at -= words * 4;
-  words = nonZeroWords(view);
+  words = endOfNonZeroWords(view);
   at += words * 4;
   while (at > start && bytes[at - 1] === 0) at--;
   return at;
 }
 
 /** The position after the last non-zero word. */
-function nonZeroWords(view: Int32Array): number {
+function endOfNonZeroWords(view: Int32Array): number {
   let end = view.length;
   for (; end >= 4; end -= 4) {
     const high = (view[end - 1] as number) | (view[end - 2] as number);

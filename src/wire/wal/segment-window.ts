@@ -64,7 +64,7 @@ export class SegmentWindow {
     return file;
   }
 
-  /** The result is shorter if the file ends, and valid until the next read. */
+  /** Reads `length` bytes, or fewer at the end of the file. The result is valid until the next read. */
   #read(path: string, offset: number, length: number): Bytes {
     if (this.#disk.readInto === undefined) {
       ({ bytes: this.#buffer, length: this.#fileBytes } = this.#disk.read(path, this.#buffer));

@@ -40,7 +40,7 @@ export class SnapDirectory {
     const tempPath = this.#pathOf(`tmp-${name}`);
     const bytes = encodeSnapFile(snapshot, this.#checksum);
     const disk = this.#disk;
-    // The next start removes the file if this cannot.
+    // If the removal fails, the next startup deletes the temporary file.
     const fail = (failure: DiskFailure) => disk.remove(tempPath, () => done(failure));
     let file: DiskFile;
     try {
@@ -60,8 +60,8 @@ export class SnapDirectory {
   }
 
   /**
-   * Returns the newest readable snapshot, or undefined when there is none (etcd's "snap: no available snapshot"). With
-   * `recorded`, only snapshots that the log records count.
+   * Returns the newest readable snapshot, or undefined when there is none (etcd's "snap: no available snapshot"). If
+   * `recorded` is passed, only snapshots at those WAL positions are considered.
    */
   newest(recorded?: readonly LogPosition[]): Snapshot | undefined {
     const names = this.#names().filter((name) => name.endsWith('.snap'));
@@ -117,7 +117,7 @@ export class SnapDirectory {
       });
   }
 
-  /** In ascending order. */
+  /** Lists the directory, sorted by name. */
   #names(): string[] {
     return [...(this.#disk.list(this.#path) ?? [])].sort();
   }

@@ -12,8 +12,9 @@
  *
  * - A batch is reported once, in order, when all its bytes and all bytes before it are durable.
  * - A batch that need not be durable is reported once the bytes before it are.
- * - A failure is final. It is reported once, and nothing is reported or written after it. A missing folder (`ENOENT`)
- *   is as final, but the writer can still be closed, and a write that was in flight may still report its own failure.
+ * - A failure is final. It is reported once, and nothing is reported or written after it. After a missing folder
+ *   (`ENOENT`), however, the writer can still be closed, and a write that was in flight may still report its own
+ *   failure.
  */
 import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
@@ -32,7 +33,7 @@ export interface WriterOptions {
   readonly checksum: Checksum;
   /** Called when `batches` more are durable, in append order. Never called from within `append`. */
   readonly persisted: (batches: number) => void;
-  /** The disk failed. What reached it is unknown, so the process must end, unless only a name was missing. */
+  /** Called on a disk failure. The on-disk state is unknown, so the process must exit, unless the error is `ENOENT`. */
   readonly failed: (failure: DiskFailure) => void;
   /** Whether the failed write is no longer needed. The failure is then not reported, and the log can be closed. */
   readonly isAbandoned?: ((failure: DiskFailure) => boolean) | undefined;
@@ -45,14 +46,14 @@ export interface WriterOptions {
  * them. It is below a power of two, so that the last entry seldom doubles the buffer.
  */
 const regionBytesMax = 896 << 10;
-/** The size for a region that has others waiting before it. The disk's latency would limit its throughput otherwise. */
+/** The larger limit that applies while regions are queued, so that disk latency does not cap the throughput. */
 const queuedRegionBytesMax = 1920 << 10;
-const regionBytes = 64 << 10;
+const regionInitialBytes = 64 << 10;
 /** Number of regions kept for reuse. One is written while another fills. */
 const spareRegionsMax = 4;
 
 class Region {
-  readonly writer = new Writer(regionBytes);
+  readonly writer = new Writer(regionInitialBytes);
   /** Position in its segment. */
   offset = 0;
   /** Batches to report when the region is durable. */
@@ -84,12 +85,12 @@ export class WalWriter {
 
   // Writing: what the disk is doing.
   #file: DiskFile;
-  /** The segment before `#file`, until that has its name. */
+  /** The previous segment's file. It stays open until the new segment is renamed into place. */
   #previous: DiskFile | undefined;
   /** A write or a truncation is in flight, so no file may be closed. */
   #isFileBusy = false;
-  /** The process survives the failure: a folder or a file is missing, or the write was abandoned. */
-  #mayClose = false;
+  /** True if the process can survive the failure: a folder or a file is missing, or the write was abandoned. */
+  #isFailureSurvivable = false;
   #writing: Region | undefined;
   #segments: Segment[];
   #neededSequence = 0;
@@ -97,10 +98,10 @@ export class WalWriter {
   /** End of the last completed write in the current segment. */
   #writtenTo: number;
   #state: 'open' | 'closing' | 'closed' | 'failed' = 'open';
-  #closed: (() => void) | undefined;
-  /** Batches that have nothing to wait for. They are reported once the call stack has ended. */
+  #onClosed: (() => void) | undefined;
+  /** Batches that have nothing to wait for. They are reported in a deferred callback. */
   #idleBatches = 0;
-  readonly #reportIdle = () => this.#report();
+  readonly #reportIdle = () => this.#reportIdleBatches();
   readonly #written = (failure: DiskFailure | undefined) => this.#onWritten(failure);
 
   constructor(tail: WalTail, options: WriterOptions) {
@@ -128,7 +129,7 @@ export class WalWriter {
     this.#preallocator = new SegmentPreallocator(disk, tail.directory, this.#segmentBytes, (failure) =>
       this.#fail(failure),
     );
-    this.#filling = this.#region();
+    this.#filling = this.#newRegion();
   }
 
   /** All segments, oldest first. */
@@ -180,8 +181,8 @@ export class WalWriter {
   }
 
   /**
-   * Releases entries up to `index`: neither a start nor the value store needs them any more. As in etcd, the segment
-   * that contains `index` stays, and so does the one before it when `index` is its first.
+   * Releases entries up to `index`: neither a restart nor the value store needs them. As in etcd, the segment that
+   * contains `index` stays, and so does the one before it when `index` is its first.
    */
   release(index: number): void {
     const above = this.#segments.findIndex(({ firstIndex }) => firstIndex >= index);
@@ -210,8 +211,8 @@ export class WalWriter {
   /** Writes what is left. Nothing may be appended afterwards. */
   close(closed: () => void): void {
     check(this.#state === 'open' || this.#state === 'failed', 'a log is closed once');
-    this.#closed = closed;
-    if (this.#state === 'failed') return this.#abandon();
+    this.#onClosed = closed;
+    if (this.#state === 'failed') return this.#closeAfterFailure();
     this.#state = 'closing';
     this.#filling.mustSync = this.#filling.writer.at > 0;
     this.#pump();
@@ -250,10 +251,10 @@ export class WalWriter {
 
   #seal(): void {
     this.#sealed.push(this.#filling);
-    this.#filling = this.#region();
+    this.#filling = this.#newRegion();
   }
 
-  #region(): Region {
+  #newRegion(): Region {
     const region = this.#spare.pop() ?? new Region();
     region.writer.reset();
     region.offset = this.#offset;
@@ -266,7 +267,7 @@ export class WalWriter {
   #rollSegment(): void {
     if (this.#filling.writer.at > 0) this.#sealed.push(this.#filling);
     this.#offset = 0;
-    const region = this.#region();
+    const region = this.#newRegion();
     const sequence = this.#sequence + 1;
     const firstIndex = this.#lastIndex + 1;
     this.#sequence = sequence;
@@ -287,7 +288,7 @@ export class WalWriter {
     if (this.#sealed.length === 0 && this.#filling.mustSync) this.#seal();
     const region = this.#sealed.shift();
     this.#writing = region;
-    if (region === undefined) this.#finish();
+    if (region === undefined) this.#finishClose();
     else if (region.newSegment !== undefined) this.#cut(region, region.newSegment);
     else this.#write(region);
   }
@@ -303,7 +304,7 @@ export class WalWriter {
     const region = this.#writing;
     this.#isFileBusy = false;
     if (failure !== undefined) this.#fail(failure);
-    if (this.#state === 'failed' || region === undefined) return this.#abandon();
+    if (this.#state === 'failed' || region === undefined) return this.#closeAfterFailure();
     this.#writing = undefined;
     if (this.#barrier === region) this.#barrier = undefined;
     const { batches, writer } = region;
@@ -313,7 +314,7 @@ export class WalWriter {
     const end = this.#writtenTo;
     const bytes = writer.at;
     this.#pump();
-    this.#preallocator.keepAhead(end, bytes);
+    this.#preallocator.onLogWrite(end, bytes);
     if (batches > 0 && !this.#hasFailed()) this.#options.persisted(batches);
   }
 
@@ -326,7 +327,7 @@ export class WalWriter {
     this.#previous = old;
     const path = `${this.#directory}/${segment.name}`;
     const { writer } = region;
-    const named = this.#unlessFailed(() => {
+    const onNameDurable = this.#unlessFailed(() => {
       old.close();
       this.#previous = undefined;
       this.#segments.push(segment);
@@ -335,14 +336,14 @@ export class WalWriter {
     const begin = this.#unlessFailed(() =>
       this.#preallocator.take((file) => {
         this.#file = file;
-        const renamed = this.#unlessFailed(() => this.#disk.syncDirectory(this.#directory, named));
+        const renamed = this.#unlessFailed(() => this.#disk.syncDirectory(this.#directory, onNameDurable));
         const written = this.#unlessFailed(() => this.#disk.rename(file.path, path, renamed));
         this.#isFileBusy = true;
         file.write(writer.bytes, writer.at, 0, written);
       }),
     );
     this.#isFileBusy = true;
-    // After a crash the old segment may still be the last. A short one then needs its end marker, or it counts as
+    // After a crash the old segment may still be the last. If it is short, it needs an end marker, or it reads as
     // damaged.
     const length = this.#writtenTo + (this.#writtenTo < this.#segmentBytes ? frameHeaderBytes : 0);
     if (old.sizeBytes > length) old.truncate(length, begin);
@@ -353,26 +354,26 @@ export class WalWriter {
     return (failure) => {
       this.#isFileBusy = false;
       if (failure !== undefined) this.#fail(failure);
-      if (this.#state === 'failed') this.#abandon();
+      if (this.#state === 'failed') this.#closeAfterFailure();
       else next();
     };
   }
 
   #fail(failure: DiskFailure): void {
     const isAbandoned = this.#options.isAbandoned?.(failure) === true;
-    const mayClose = isAbandoned || failure.code === 'ENOENT';
-    if (this.#state === 'failed' && (mayClose || !this.#mayClose)) return;
+    const isSurvivable = isAbandoned || failure.code === 'ENOENT';
+    if (this.#state === 'failed' && (isSurvivable || !this.#isFailureSurvivable)) return;
     this.#state = 'failed';
-    this.#mayClose = mayClose;
+    this.#isFailureSurvivable = isSurvivable;
     if (!isAbandoned) this.#options.failed(failure);
-    this.#abandon();
+    this.#closeAfterFailure();
   }
 
-  /** Ends a `close` of a log whose folder is missing. What was not written yet is dropped; it was never reported. */
-  #abandon(): void {
-    const closed = this.#closed;
-    if (!this.#mayClose || this.#isFileBusy || closed === undefined) return;
-    this.#closed = undefined;
+  /** Completes a pending `close` after a survivable failure. Drops unwritten batches, which were never reported. */
+  #closeAfterFailure(): void {
+    const closed = this.#onClosed;
+    if (!this.#isFailureSurvivable || this.#isFileBusy || closed === undefined) return;
+    this.#onClosed = undefined;
     if (this.#previous !== this.#file) this.#previous?.close();
     this.#file.close();
     this.#preallocator.close();
@@ -383,18 +384,18 @@ export class WalWriter {
     return this.#state === 'failed';
   }
 
-  #report(): void {
+  #reportIdleBatches(): void {
     const batches = this.#idleBatches;
     this.#idleBatches = 0;
     if (this.#state !== 'failed' && batches > 0) this.#options.persisted(batches);
   }
 
   /** Called when nothing is left to write. */
-  #finish(): void {
+  #finishClose(): void {
     if (this.#state !== 'closing') return;
     this.#state = 'closed';
     this.#file.close();
     this.#preallocator.close();
-    this.#closed?.();
+    this.#onClosed?.();
   }
 }

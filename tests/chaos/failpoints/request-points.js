@@ -63,8 +63,8 @@ around(RangeStreamMethod.prototype, 'message', (proceed, [call]) => {
 // Leases. A sleep holds back only the requests that pass the failpoint.
 
 const beforeForwardedRenewal = new Failpoint('beforeServeHTTPLeaseRenew');
-around(Lessor.prototype, 'renewHere', (proceed) => beforeForwardedRenewal.delay(proceed));
-around(Lessor.prototype, 'renewAllHere', (proceed) => beforeForwardedRenewal.delay(proceed));
+around(Lessor.prototype, 'renewAsLeader', (proceed) => beforeForwardedRenewal.delay(proceed));
+around(Lessor.prototype, 'renewBatchAsLeader', (proceed) => beforeForwardedRenewal.delay(proceed));
 
 const beforeRenewal = new Failpoint('beforeCheckpointInLeaseRenew');
 around(Lessor.prototype, 'renew', (proceed) => beforeRenewal.delay(proceed));
@@ -72,6 +72,6 @@ around(Lessor.prototype, 'renew', (proceed) => beforeRenewal.delay(proceed));
 const beforeLookup = new Failpoint('beforeLookupWhenLeaseTimeToLive');
 const beforeForwardedLookup = new Failpoint('beforeLookupWhenForwardLeaseTimeToLive');
 const isFromClient = during(Lessor.prototype, 'timeToLive');
-around(Lessor.prototype, 'timeToLiveHere', (proceed) => {
+around(Lessor.prototype, 'timeToLiveAsLeader', (proceed) => {
   (isFromClient() ? beforeLookup : beforeForwardedLookup).delay(proceed);
 });

@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { padded, subfolderOf } from '../../../dist/backup/format/names.js';
+import { paddedIndex, subfolderOf } from '../../../dist/backup/format/names.js';
 import { wholeOf } from '../../../dist/backup/store/object-store.js';
 import { S3Client } from '../../../dist/backup/store/s3-client.js';
 import { S3Store } from '../../../dist/backup/store/s3-store.js';
@@ -112,7 +112,7 @@ async function namesOf(listing) {
 /** @type {(t: TestContext, server: Server) => Promise<void>} */
 async function listings(t, server) {
   const store = new S3Store(clientOf(t, server), { bucket: server.bucket, prefix: 'a b+c/' });
-  const pathOf = (/** @type {number} */ index) => subfolderOf(index) + padded(index);
+  const pathOf = (/** @type {number} */ index) => subfolderOf(index) + paddedIndex(index);
   const names = Array.from({ length: 2100 }, (_, i) => `${pathOf(i * 100)}-file`);
   // A tool that copies a backup writes its files in any order.
   const left = names.map((_, i) => String(names[(i * 11) % names.length]));
@@ -120,7 +120,7 @@ async function listings(t, server) {
     for (let name = left.pop(); name !== undefined; name = left.pop()) await store.put(name, [Buffer.of(1)], 1);
   };
   await Promise.all([write(), write(), write(), write()]);
-  for (const after of ['', pathOf(700), pathOf(150_050), padded(100_000), String(names[100])]) {
+  for (const after of ['', pathOf(700), pathOf(150_050), paddedIndex(100_000), String(names[100])]) {
     const [found, expected] = [await namesOf(store.walk('', after)), names.filter((name) => name > after)];
     ok(found.join() === expected.join(), `after "${after}": ${found.length} of ${expected.length} names, or unsorted`);
   }

@@ -4,7 +4,7 @@
  *
  *     member/snap/TERM-INDEX.snap    copied: the keys at the newest snapshot
  *     member/wal                     new: the later entries, without membership changes and v3 requests
- *     member/snap/db                 new: tells etcd that it has applied all of that to its v3 keys
+ *     member/snap/db                 new: holds only a consistent index, so that etcd treats the log as applied to v3
  */
 import { randomBytes } from 'node:crypto';
 import { copyFileSync, rmSync } from 'node:fs';
@@ -17,7 +17,7 @@ import { databaseIn, isGoDataDir } from '../../../disk/data-dir/go-data-dir.js';
 import { logFolderOf, snapFolderOf } from '../../../disk/data-dir/layout.js';
 import { createDataDir, isEmptyDir } from '../../../disk/data-dir/new-directory.js';
 import { ReadOnlyDisk } from '../../../disk/offline/read-only-disk.js';
-import { metaRecord } from '../../../disk/offline/rewritten-database.js';
+import { readBoltRecord } from '../../../disk/offline/rewritten-database.js';
 import { newestSnapshot, openStoppedLog } from '../../../disk/offline/stopped-log.js';
 import { AtomicFile } from '../../../disk/os/atomic-file.js';
 import { NodeDisk } from '../../../disk/os/node-disk.js';
@@ -25,7 +25,7 @@ import { appliedKey, buckets, storageVersionKey } from '../../../mvcc/buckets.js
 import { BoltPlan, BoltWriter } from '../../../wire/bolt/bolt-writer.js';
 import type { Snapshot } from '../../../wire/raftpb/types.js';
 import { makeDataDirectory } from '../../../wire/wal/data-directory.js';
-import { createWal, type OpenWal } from '../../../wire/wal/open.js';
+import { createWal, type OpenedWal } from '../../../wire/wal/open.js';
 import { metadataBytes } from '../../../wire/wal/records.js';
 import { SnapDirectory } from '../../../wire/wal/snap-directory.js';
 import { snapName } from '../../../wire/wal/snap-file.js';
@@ -61,10 +61,10 @@ export async function backUp({ dataDir, walDir, backupDir, backupWalDir }: Backu
 
 /** Detects etcd 3.5 or older by the lack of a storage version. etcd 3.6 introduced that and dropped the v2 keys. */
 const hasV2Keys = (dataDir: string): boolean =>
-  isGoDataDir(dataDir) && metaRecord(databaseIn(dataDir), storageVersionKey) === undefined;
+  isGoDataDir(dataDir) && readBoltRecord(databaseIn(dataDir), storageVersionKey) === undefined;
 
-/** Returns the snapshot that the log starts from, or undefined if the log is complete. */
-function snapshotOf({ snapshot }: OpenWal, folder: string): Snapshot | undefined {
+/** Returns the snapshot that the log starts from, or undefined if the log starts at the first entry. */
+function snapshotOf({ snapshot }: OpenedWal, folder: string): Snapshot | undefined {
   if (snapshot.index === 0) return undefined;
   const found = new SnapDirectory(new ReadOnlyDisk(), folder, checksum, silentLogger).newest([snapshot]);
   if (found === undefined) throw new Error(`${folder} is missing the snapshot that the WAL starts from`);

@@ -5,7 +5,7 @@
  * another file. The remaining entries are renumbered.
  */
 import { InternalRaftRequest, v2Field } from '../../../wire/messages/raft-request.js';
-import { decodeV2Request, plainV2Request } from '../../../wire/messages/v2-request.js';
+import { decodeV2Request, defaultV2Request } from '../../../wire/messages/v2-request.js';
 import { type Entry, entryType, type HardState } from '../../../wire/raftpb/types.js';
 
 export interface BackupLog {
@@ -32,7 +32,7 @@ function isBackedUp({ type, data }: Entry): boolean {
   if (data.length === 0) return true;
   request.decode(data, 0, data.length);
   if (request.field !== v2Field) return false;
-  const { method, path } = decodeV2Request(data, 0, data.length) ?? plainV2Request;
+  const { method, path } = decodeV2Request(data, 0, data.length) ?? defaultV2Request;
   return method !== 'PUT' || !memberAttributesPath.test(path);
 }
 

@@ -27,8 +27,8 @@ export interface RoleChange extends Role {
   readonly revoke?: Permissions;
 }
 
-/** `path` begins with `users`, `roles` or `enable`. */
-export function requestAccount(
+/** Sends a request to `/v2/auth/<path>`, where `path` begins with `users`, `roles` or `enable`. */
+export function sendAuthRequest(
   session: Session,
   method: ApiRequest['method'],
   path: string,
@@ -39,9 +39,9 @@ export function requestAccount(
 }
 
 export async function callAuthApi(
-  ...[session, method, path, change]: Parameters<typeof requestAccount>
+  ...[session, method, path, change]: Parameters<typeof sendAuthRequest>
 ): Promise<unknown> {
-  const reply = await requestAccount(session, method, path, change);
+  const reply = await sendAuthRequest(session, method, path, change);
   // If listing roles fails, report the status code instead of the server's message.
   return parseAdminReply(reply, method === 'GET' && path === 'roles' ? [] : undefined);
 }

@@ -17,15 +17,15 @@ export interface SendOptions {
 const neverAborted = new AbortController().signal;
 
 export class Cluster {
-  readonly #access: ConnectOptions;
+  readonly #connectOptions: ConnectOptions;
   /** The timeout for the response headers, or 0 for none. */
   readonly #timeoutMs: number;
   #endpoints: readonly string[];
   #pinnedIndex = 0;
 
-  constructor(endpoints: readonly string[], access: ConnectOptions, timeoutMs: number) {
+  constructor(endpoints: readonly string[], connectOptions: ConnectOptions, timeoutMs: number) {
     this.#endpoints = shuffled(endpoints);
-    this.#access = access;
+    this.#connectOptions = connectOptions;
     this.#timeoutMs = timeoutMs;
   }
 
@@ -48,8 +48,8 @@ export class Cluster {
     const count = this.#endpoints.length;
     for (let i = 0; i < count; i++) {
       const at = (this.#pinnedIndex + i) % count;
-      const limits = { signal, headerTimeoutMs: isLongPoll ? 0 : this.#timeoutMs };
-      const reply = await this.#sendTo(this.#endpoints[at] as string, apiRequest, limits);
+      const timeouts = { signal, headerTimeoutMs: isLongPoll ? 0 : this.#timeoutMs };
+      const reply = await this.#sendTo(this.#endpoints[at] as string, apiRequest, timeouts);
       if (!(reply instanceof NoResponse)) {
         this.#pinnedIndex = at;
         return reply;
@@ -60,9 +60,9 @@ export class Cluster {
     throw new ClusterUnavailable(errors);
   }
 
-  async #sendTo(endpoint: string, apiRequest: ApiRequest, limits: Timeouts): Promise<Reply | NoResponse> {
+  async #sendTo(endpoint: string, apiRequest: ApiRequest, timeouts: Timeouts): Promise<Reply | NoResponse> {
     try {
-      const reply = await exchange(endpoint, apiRequest, this.#access, limits);
+      const reply = await exchange(endpoint, apiRequest, this.#connectOptions, timeouts);
       return reply.status < 500 ? reply : new NoResponse(serverErrorText(endpoint, reply.status), false);
     } catch (cause) {
       if (cause instanceof NoResponse) return cause;

@@ -44,14 +44,14 @@ const redirectsMax = 10;
 export async function exchange(
   endpoint: string,
   apiRequest: ApiRequest,
-  access: ConnectOptions,
-  limits: Timeouts,
+  options: ConnectOptions,
+  timeouts: Timeouts,
 ): Promise<Reply> {
   let url = `${endpoint.replace(/\/+$/, '')}${apiRequest.path}`;
   for (let count = 0; count <= redirectsMax; count++) {
-    access.onRequest?.(apiRequest, url);
-    const { status, headers, body } = await requestOnce(url, apiRequest, access, limits).catch((cause: unknown) => {
-      throw limits.signal.aborted ? new NoResponse('context deadline exceeded', true) : asNoResponse(cause);
+    options.onRequest?.(apiRequest, url);
+    const { status, headers, body } = await requestOnce(url, apiRequest, options, timeouts).catch((cause: unknown) => {
+      throw timeouts.signal.aborted ? new NoResponse('context deadline exceeded', true) : asNoResponse(cause);
     });
     if (status < 300 || status > 399) return { status, index: String(headers['x-etcd-index'] ?? '0'), body };
     if (headers.location === undefined) throw new NoResponse('location header not set', false);
@@ -63,17 +63,17 @@ export async function exchange(
 async function requestOnce(
   url: string,
   { method, body, type }: ApiRequest,
-  access: ConnectOptions,
+  options: ConnectOptions,
   { signal, headerTimeoutMs }: Timeouts,
 ) {
   const origin = originOf(url);
   const { pathname, search, username, password } = new URL(`http://${userInfoOf(url)}host${url.slice(origin.length)}`);
-  const credentials = access.login ?? (username === '' ? undefined : decodeURIComponent(`${username}:${password}`));
+  const credentials = options.login ?? (username === '' ? undefined : decodeURIComponent(`${username}:${password}`));
   const headerTimeout = new AbortController();
   const timer =
     headerTimeoutMs === 0 ? undefined : setTimeout(() => headerTimeout.abort(), timerDelayMs(headerTimeoutMs));
   return request(origin, {
-    ...{ method, path: pathname + search, body, dialing: access.dialing, serverName: access.domain },
+    ...{ method, path: pathname + search, body, dialing: options.dialing, serverName: options.domain },
     headers: {
       ...(type !== undefined && { 'Content-Type': type }),
       ...(body !== undefined && { 'Content-Length': Buffer.byteLength(body) }),

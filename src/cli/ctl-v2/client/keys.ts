@@ -47,7 +47,7 @@ export function setKey(session: Session, key: string, parameters: Parameters, fo
 }
 
 /** Creates a key in `directory`, named after the store's next index. */
-export const addInOrder = (session: Session, directory: string, form: Parameters): Promise<KeyEvent> =>
+export const createInOrder = (session: Session, directory: string, form: Parameters): Promise<KeyEvent> =>
   send(session, 'POST', directory, { form });
 
 /** Deletes a key. It is not retried, because the first attempt may already have deleted it. */
@@ -55,7 +55,7 @@ export const deleteKey = (session: Session, key: string, parameters: Parameters)
   send(session, 'DELETE', key, { parameters, noRetry: true });
 
 /** Yields the changes of a key after an index, or from now on if the index is 0. */
-export async function* changesOf(
+export async function* watchKey(
   session: Session,
   key: string,
   flags: { readonly afterIndex: number; readonly isRecursive: boolean },

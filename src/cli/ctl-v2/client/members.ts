@@ -1,6 +1,6 @@
 /** The members of the cluster, at `/v2/members`. */
 import { parseMemberUrls } from '../../../base/addresses/urls.js';
-import { failure } from '../failure.js';
+import { adminFailure } from '../failure.js';
 import type { Cluster } from './cluster.js';
 import type { ApiRequest } from './exchange.js';
 import { parseAdminReply } from './responses.js';
@@ -57,6 +57,6 @@ const normalize = ({ id, name, peerURLs, clientURLs }: Member): Member => ({
 
 function peerUrls(texts: readonly string[]): Pick<ApiRequest, 'body' | 'type'> {
   const urls = parseMemberUrls(texts);
-  if (!urls.ok) throw failure(urls.why);
+  if (!urls.ok) throw adminFailure(urls.why);
   return { body: JSON.stringify({ peerURLs: urls.value }), type: 'application/json' };
 }

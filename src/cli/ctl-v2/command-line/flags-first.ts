@@ -8,20 +8,20 @@ import { findFlag } from './read-flags.js';
  * as in `set temperature -1`.
  */
 export function flagsFirst(words: readonly string[], { flags, keepsSeparator }: Command): readonly string[] {
-  const [first, rest]: [string[], string[]] = [[], []];
+  const [flagWords, rest]: [string[], string[]] = [[], []];
   let mayBeValue = false;
   for (const [at, word] of words.entries()) {
     if (word === '--') {
       const others = words.slice(at + 1);
-      return keepsSeparator ? [...first, ...rest, '--', ...others] : [...first, '--', ...rest, ...others];
+      return keepsSeparator ? [...flagWords, ...rest, '--', ...others] : [...flagWords, '--', ...rest, ...others];
     }
     if (findFlag(splitFlag(word).name, flags) !== undefined) {
-      first.push(word);
+      flagWords.push(word);
       mayBeValue = !word.includes('=');
     } else if (mayBeValue) {
-      first.push(word);
+      flagWords.push(word);
       mayBeValue = false;
     } else rest.push(word);
   }
-  return [...first, ...rest];
+  return [...flagWords, ...rest];
 }

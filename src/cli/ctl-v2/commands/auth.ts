@@ -2,17 +2,17 @@
 import { callAuthApi } from '../client/accounts.js';
 import type { Command, Group } from '../command-line/command.js';
 import { adminAction } from '../failure.js';
-import { noArguments } from './only-arguments.js';
+import { requireNoArguments } from './only-arguments.js';
 
-const authSwitch = (name: string, method: 'PUT' | 'DELETE', done: string): Command => ({
+const authSwitch = (name: string, method: 'PUT' | 'DELETE', successText: string): Command => ({
   name,
   about: `${name} auth access controls`,
   arguments: ' ',
   flags: [],
   run: adminAction(async (session) => {
-    noArguments(session);
+    requireNoArguments(session);
     await callAuthApi(session, method, 'enable');
-    session.print(done);
+    session.print(successText);
   }),
 });
 

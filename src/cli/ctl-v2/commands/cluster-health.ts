@@ -20,9 +20,9 @@ export const clusterHealthCommand: Command = {
     const isForever = session.isOn('forever');
     if (isForever) process.once('SIGINT', () => process.exit(0));
     const members = await membersOf(session);
-    const access = connectOptionsOf(session);
+    const options = connectOptionsOf(session);
     for (;;) {
-      const healthy = await countHealthy(session, members, access);
+      const healthy = await countHealthy(session, members, options);
       const isHealthy = healthy === members.length;
       session.print(`cluster is ${isHealthy ? 'healthy' : healthy === 0 ? 'unavailable' : 'degraded'}`);
       if (!isForever && !isHealthy) throw new Failure('', exitCode.unhealthy);
@@ -44,20 +44,20 @@ async function membersOf(session: Session): Promise<readonly Member[]> {
   }
 }
 
-async function countHealthy(session: Session, members: readonly Member[], access: ConnectOptions): Promise<number> {
+async function countHealthy(session: Session, members: readonly Member[], options: ConnectOptions): Promise<number> {
   let healthy = 0;
-  for (const member of members) if (await isHealthy(session, member, access)) healthy++;
+  for (const member of members) if (await isHealthy(session, member, options)) healthy++;
   return healthy;
 }
 
 /** Checks a member's health at the first of its client URLs that responds. */
-async function isHealthy(session: Session, { id, clientURLs }: Member, access: ConnectOptions): Promise<boolean> {
+async function isHealthy(session: Session, { id, clientURLs }: Member, options: ConnectOptions): Promise<boolean> {
   if (clientURLs.length === 0) {
     session.print(`member ${id} is unreachable: no available published client urls`);
     return false;
   }
   for (const url of clientURLs) {
-    const health = await healthAt(url, access, session.timeoutSignal());
+    const health = await healthAt(url, options, session.timeoutSignal());
     if (typeof health === 'boolean') {
       const state = health ? 'healthy' : 'unhealthy';
       session.print(`member ${id} is ${state}: got ${state} result from ${url}`);
@@ -69,10 +69,10 @@ async function isHealthy(session: Session, { id, clientURLs }: Member, access: C
   return false;
 }
 
-/** Returns an error message if the member does not respond. */
-async function healthAt(url: string, access: ConnectOptions, signal: AbortSignal): Promise<boolean | string> {
+/** Returns whether `/health` reports healthy, or an error message if the request fails. */
+async function healthAt(url: string, options: ConnectOptions, signal: AbortSignal): Promise<boolean | string> {
   try {
-    const { body } = await exchange(url, { method: 'GET', path: '/health' }, access, { signal, headerTimeoutMs: 0 });
+    const { body } = await exchange(url, { method: 'GET', path: '/health' }, options, { signal, headerTimeoutMs: 0 });
     const { health } = Object(JSON.parse(body)) as { readonly health?: unknown };
     return health === true || health === 'true';
   } catch (cause) {

@@ -5,7 +5,7 @@ import { keyAction } from '../failure.js';
 import { printDirectory } from '../printing.js';
 import { keyOf, ttlFlag, ttlOf } from './key-arguments.js';
 
-/** `prevExist`: whether the directory must exist. */
+/** Builds a directory command. `prevExist` requires the directory to exist, or not to exist. */
 const directoryCommand = (name: string, about: string, prevExist?: 'true' | 'false'): Command => ({
   name,
   about,

@@ -8,24 +8,24 @@ import { exchange } from '../client/exchange.js';
 import { addMember, leaderOf, listMembers, type Member, removeMember, updateMember } from '../client/members.js';
 import type { Command, Group } from '../command-line/command.js';
 import { connectOptionsOf } from '../connect.js';
-import { adminAction, exitCode, Failure, failure } from '../failure.js';
+import { adminAction, adminFailure, exitCode, Failure } from '../failure.js';
 import type { Session } from '../session.js';
-import { noArguments, onlyArgument } from './only-arguments.js';
+import { onlyArgument, requireNoArguments } from './only-arguments.js';
 
 const memberCommand = (
   name: string,
   about: string,
-  words: string,
+  synopsis: string,
   run: (session: Session) => Promise<void>,
-): Command => ({ name, about, arguments: words, flags: [], run: adminAction(run) });
+): Command => ({ name, about, arguments: synopsis, flags: [], run: adminAction(run) });
 
 const listCommand = memberCommand('list', 'enumerate existing cluster members', ' ', async (session) => {
-  noArguments(session);
+  requireNoArguments(session);
   const cluster = await session.cluster();
   const signal = session.timeoutSignal();
   const members = await listMembers(cluster, signal);
   const leader = await leaderOf(cluster, signal).catch((cause: unknown) => {
-    if (cause instanceof Error) throw failure(`Failed to get leader:  ${cause.message}`);
+    if (cause instanceof Error) throw adminFailure(`Failed to get leader:  ${cause.message}`);
     throw cause;
   });
   for (const member of members) session.print(memberLine(member, member.id === leader.id));
@@ -39,7 +39,7 @@ function memberLine({ id, name, peerURLs, clientURLs }: Member, isLeader: boolea
 const addCommand = memberCommand('add', 'add a new member to the etcd cluster', '<name> <peerURL>', async (session) => {
   const [name, url, ...others] = session.args;
   if (name === undefined || url === undefined || others.length > 0)
-    throw failure('Provide a name and a single member peerURL');
+    throw adminFailure('Provide a name and a single member peerURL');
   const cluster = await session.cluster();
   const signal = session.timeoutSignal();
   const { id } = await addMember(cluster, url, signal);
@@ -55,19 +55,19 @@ const addCommand = memberCommand('add', 'add a new member to the etcd cluster', 
   if (learnersMax !== undefined) session.print(`ETCD_MAX_LEARNERS="${learnersMax}"`);
 });
 
-/** The `--max-learners` for a new member, if there may be a learner. The v2 API reports neither, but the metrics do. */
+/** Returns a new member's `--max-learners`, if the cluster may have a learner. Reads metrics: the v2 API lacks both. */
 async function maxLearnersOf(session: Session, members: readonly Member[]): Promise<number | undefined> {
-  const limits = { signal: session.timeoutSignal(), headerTimeoutMs: 0 };
+  const timeouts = { signal: session.timeoutSignal(), headerTimeoutMs: 0 };
   const metricsAt = (url: string) =>
-    exchange(url, { method: 'GET', path: '/metrics' }, connectOptionsOf(session), limits).then(
+    exchange(url, { method: 'GET', path: '/metrics' }, connectOptionsOf(session), timeouts).then(
       ({ body }) => parseSamples(body),
       () => parseSamples(''),
     );
-  const all = await Promise.all(members.flatMap(({ clientURLs }) => clientURLs.map(metricsAt)));
-  const flags = all.map((samplesOf) => totalOf(samplesOf('etcd_server_is_learner')));
-  const limit = limitForNewMember(all.map(vitalsOf));
+  const metrics = await Promise.all(members.flatMap(({ clientURLs }) => clientURLs.map(metricsAt)));
+  const learnerGauges = metrics.map((samplesOf) => totalOf(samplesOf('etcd_server_is_learner')));
+  const limit = limitForNewMember(metrics.map(vitalsOf));
   // An unresponsive member may be a learner.
-  return flags.includes(1) || (limit !== 1 && flags.includes(undefined)) ? limit : undefined;
+  return learnerGauges.includes(1) || (limit !== 1 && learnerGauges.includes(undefined)) ? limit : undefined;
 }
 
 const about = 'remove an existing member from the etcd cluster';
@@ -77,9 +77,9 @@ const removeCommand = memberCommand('remove', about, '<memberID>', async (sessio
   const signal = session.timeoutSignal();
   const members = await listMembers(cluster, signal);
   const byName = members.find(({ name }) => name === id);
-  if (byName !== undefined) session.output.err(hint(byName));
+  if (byName !== undefined) session.output.err(useIdHint(byName));
   if (!members.some((member) => member.id === id))
-    throw failure(`Couldn't find a member in the cluster with an ID of ${id}.`);
+    throw adminFailure(`Couldn't find a member in the cluster with an ID of ${id}.`);
   await removeMember(cluster, id, signal).catch((cause: unknown) => {
     if (!(cause instanceof Error)) throw cause;
     throw new Failure(`Received an error trying to remove member ${id}: ${cause.message}`, exitCode.adminError);
@@ -87,7 +87,7 @@ const removeCommand = memberCommand('remove', about, '<memberID>', async (sessio
   session.print(`Removed member ${id} from cluster`);
 });
 
-const hint = ({ name, id }: Member): string =>
+const useIdHint = ({ name, id }: Member): string =>
   `Found a member named ${name}; if this is correct, please use its ID, eg:\n\t${shellCommand('etcdctl member remove', id)}\n`;
 
 const updateCommand = memberCommand(
@@ -97,7 +97,7 @@ const updateCommand = memberCommand(
   async (session) => {
     const [id, urls, ...others] = session.args;
     if (id === undefined || urls === undefined || others.length > 0)
-      throw failure(
+      throw adminFailure(
         'Provide an ID and a list of comma separated peerURL (0xabcd http://example.com,http://example1.com)',
       );
     await updateMember(await session.cluster(), id, urls.split(','), session.timeoutSignal());

@@ -14,7 +14,7 @@ async function remove(session: Session, parameters: Parameters): Promise<void> {
   else printEvent(session, event);
 }
 
-const ifOn = (session: Session, flag: string) => (session.isOn(flag) ? 'true' : undefined);
+const boolParameter = (session: Session, flag: string) => (session.isOn(flag) ? 'true' : undefined);
 
 export const rmCommand: Command = {
   name: 'rm',
@@ -28,8 +28,8 @@ export const rmCommand: Command = {
   ],
   run: keyAction((session) =>
     remove(session, {
-      dir: ifOn(session, 'dir'),
-      recursive: ifOn(session, 'recursive'),
+      dir: boolParameter(session, 'dir'),
+      recursive: boolParameter(session, 'recursive'),
       prevValue: session.text('with-value') || undefined,
       prevIndex: indexOf(session, 'with-index'),
     }),

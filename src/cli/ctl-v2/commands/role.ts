@@ -3,9 +3,9 @@ import { bool, text } from '../../flags.js';
 import { callAuthApi, type Permissions, type Role } from '../client/accounts.js';
 import { cleanPath } from '../client/url-text.js';
 import type { Command, Group } from '../command-line/command.js';
-import { adminAction, failure } from '../failure.js';
+import { adminAction, adminFailure } from '../failure.js';
 import type { Session } from '../session.js';
-import { noArguments, onlyArgument } from './only-arguments.js';
+import { onlyArgument, requireNoArguments } from './only-arguments.js';
 
 const nameOf = (session: Session): string => onlyArgument(session, 'Please provide a role name');
 const noPermissions: Permissions = { kv: { read: null, write: null } };
@@ -25,7 +25,7 @@ const addCommand: Command = {
       () => true,
       () => false,
     );
-    if (exists) throw failure(`Role ${role} already exists`);
+    if (exists) throw adminFailure(`Role ${role} already exists`);
     await callAuthApi(session, 'PUT', `roles/${role}`, { role, permissions: noPermissions });
     session.print(`Role ${role} created`);
   }),
@@ -41,7 +41,7 @@ const getCommand = roleCommand('get', 'get details for a role', async (session) 
 
 const listCommand: Command = {
   ...roleCommand('list', 'list all roles', async (session) => {
-    noArguments(session);
+    requireNoArguments(session);
     const { roles } = (await callAuthApi(session, 'GET', 'roles')) as { readonly roles: readonly Role[] | null };
     for (const { role } of roles ?? []) session.print(role);
   }),
@@ -54,7 +54,7 @@ const removeCommand = roleCommand('remove', 'remove a role from the etcd cluster
   session.print(`Role ${role} removed`);
 });
 
-/** `grant` and `revoke` are also the names of the fields in the request. */
+/** Builds `role grant` or `role revoke`. `name` is also the request field that carries the permissions. */
 const pathCommand = (name: 'grant' | 'revoke', about: string, [path, verb]: readonly [string, string]): Command => ({
   ...roleCommand(name, about, async (session) => {
     const changed = permissionsOf(session);
@@ -73,11 +73,11 @@ const pathCommand = (name: 'grant' | 'revoke', about: string, [path, verb]: read
 
 function permissionsOf(session: Session): Permissions {
   const path = session.text('path');
-  if (path === '') throw failure('No path specified; please use `--path`');
+  if (path === '') throw adminFailure('No path specified; please use `--path`');
   const clean = cleanPath(path);
-  if (clean !== path) throw failure(`Not canonical path; please use \`--path=${clean}\``);
+  if (clean !== path) throw adminFailure(`Not canonical path; please use \`--path=${clean}\``);
   const chosen = ['read', 'write', 'readwrite'].filter((flag) => session.isOn(flag));
-  if (chosen.length !== 1) throw failure('Please specify exactly one of --read, --write or --readwrite');
+  if (chosen.length !== 1) throw adminFailure('Please specify exactly one of --read, --write or --readwrite');
   const [access = ''] = chosen;
   return { kv: { read: access.includes('read') ? [path] : null, write: access.includes('write') ? [path] : null } };
 }

@@ -1,12 +1,12 @@
 /** `user`: adds, shows and changes the users of the v2 API. */
 import { promptPassword } from '../../ctl/prompt-password.js';
 import { texts } from '../../flags.js';
-import { callAuthApi, type Role, requestAccount, type UserChange } from '../client/accounts.js';
+import { callAuthApi, type Role, sendAuthRequest, type UserChange } from '../client/accounts.js';
 import { parseAdminReply } from '../client/responses.js';
 import type { Command, Group } from '../command-line/command.js';
-import { adminAction, failure } from '../failure.js';
+import { adminAction, adminFailure } from '../failure.js';
 import type { Session } from '../session.js';
-import { noArguments, onlyArgument } from './only-arguments.js';
+import { onlyArgument, requireNoArguments } from './only-arguments.js';
 
 const nameOf = (session: Session): string => onlyArgument(session, 'Please provide a username');
 
@@ -14,7 +14,7 @@ const nameOf = (session: Session): string => onlyArgument(session, 'Please provi
 async function putUser(session: Session, user: string, changed: Omit<UserChange, 'user' | 'roles'>): Promise<boolean> {
   const { password, grant, revoke } = changed;
   const body = { user, password, roles: null, grant, revoke };
-  const reply = await requestAccount(session, 'PUT', `users/${user}`, body);
+  const reply = await sendAuthRequest(session, 'PUT', `users/${user}`, body);
   parseAdminReply(reply);
   return reply.status === 201;
 }
@@ -46,7 +46,7 @@ const getCommand = userCommand('get', 'get details for a user', async (session) 
 });
 
 const listCommand = userCommand('list', 'list all current users', async (session) => {
-  noArguments(session);
+  requireNoArguments(session);
   const { users } = (await callAuthApi(session, 'GET', 'users')) as {
     readonly users: readonly { readonly user: string }[] | null;
   };
@@ -64,15 +64,15 @@ const passwdCommand = userCommand('passwd', 'change password for a user', async 
   await session.cluster();
   const password = await promptPassword(session.output, 'New password: ');
   if (await putUser(session, user, { password: password || undefined }))
-    throw failure(`User ${user} did not exist, and has been created`);
+    throw adminFailure(`User ${user} did not exist, and has been created`);
   session.print('Password updated');
 });
 
-/** `grant` and `revoke` are also the names of the fields in the request. */
+/** Builds `user grant` or `user revoke`. `name` is also the request field that carries the roles. */
 const rolesCommand = (name: 'grant' | 'revoke', about: string): Command => ({
   ...userCommand(name, about, async (session) => {
     const roles = session.texts('roles');
-    if (roles.length === 0) throw failure('No roles specified; please use `--roles`');
+    if (roles.length === 0) throw adminFailure('No roles specified; please use `--roles`');
     const user = nameOf(session);
     await putUser(session, user, { [name]: roles });
     session.print(`User ${user} updated`);

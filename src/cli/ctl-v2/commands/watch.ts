@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { childDescriptors, spawnErrorText } from '../../ctl/child.js';
 import { bool, int } from '../../flags.js';
-import { changesOf, type KeyEvent } from '../client/keys.js';
+import { type KeyEvent, watchKey } from '../client/keys.js';
 import type { Command } from '../command-line/command.js';
 import { badArguments, exitCode, Failure, keyAction } from '../failure.js';
 import { printEvent } from '../printing.js';
@@ -12,9 +12,9 @@ import { keyOf } from './key-arguments.js';
 
 const afterFlag = int('after-index', 'watch after the given index');
 
-async function* changes(session: Session, key: string): AsyncGenerator<KeyEvent, void, undefined> {
+async function* watchEvents(session: Session, key: string): AsyncGenerator<KeyEvent, void, undefined> {
   process.once('SIGINT', () => process.exit(0));
-  yield* changesOf(session, key, { afterIndex: session.number('after-index'), isRecursive: session.isOn('recursive') });
+  yield* watchKey(session, key, { afterIndex: session.number('after-index'), isRecursive: session.isOn('recursive') });
 }
 
 export const watchCommand: Command = {
@@ -27,7 +27,7 @@ export const watchCommand: Command = {
     { ...bool('recursive', 'returns all values for key and child keys'), short: 'r' },
   ],
   run: keyAction(async (session) => {
-    for await (const event of changes(session, keyOf(session))) {
+    for await (const event of watchEvents(session, keyOf(session))) {
       if (event.node.dir) continue;
       if (session.isOn('recursive')) session.print(`[${event.action}] ${event.node.key}`);
       printEvent(session, event);
@@ -44,14 +44,14 @@ export const execWatchCommand: Command = {
   keepsSeparator: true,
   run: keyAction(async (session) => {
     const { key, program } = keyAndProgram(session.args);
-    for await (const event of changes(session, key)) {
+    for await (const event of watchEvents(session, key)) {
       if (event.node.dir) session.output.err(`Ignored dir ${event.node.key} change\n`);
-      else await start(program, event);
+      else await spawnForEvent(program, event);
     }
   }),
 };
 
-/** Without `--` after the key, the key is the last argument. */
+/** Parses `<key> -- <program...>`, or `<program...> <key>` if there is no `--`. */
 function keyAndProgram(args: readonly string[]) {
   if (args.length < 2) throw badArguments('key and command to exec required');
   const hasSeparator = args.indexOf('--', 1) > 0;
@@ -62,7 +62,7 @@ function keyAndProgram(args: readonly string[]) {
 }
 
 /** Starts the program for an event, without waiting for it to exit. */
-async function start([program = '', ...args]: readonly string[], { action, node }: KeyEvent): Promise<void> {
+async function spawnForEvent([program = '', ...args]: readonly string[], { action, node }: KeyEvent): Promise<void> {
   const env = {
     ...process.env,
     ETCD_WATCH_ACTION: action,

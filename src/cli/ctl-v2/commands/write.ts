@@ -1,6 +1,6 @@
 /** Commands that write a value: `set` always writes, `mk` only creates, and `update` only overwrites. */
 import { bool, int, text } from '../../flags.js';
-import { addInOrder, setKey } from '../client/keys.js';
+import { createInOrder, setKey } from '../client/keys.js';
 import type { Command } from '../command-line/command.js';
 import { keyAction } from '../failure.js';
 import { printEvent } from '../printing.js';
@@ -37,7 +37,7 @@ export const mkCommand: Command = {
     const key = keyOf(session);
     const form = { value: await readValue(session), ...ttlOf(session) };
     const created = session.isOn('in-order')
-      ? addInOrder(session, key, form)
+      ? createInOrder(session, key, form)
       : setKey(session, key, { prevExist: 'false' }, form);
     printEvent(session, await created);
   }),

@@ -137,7 +137,7 @@ export const roleCommand: Command = {
 };
 
 /** The smallest key. As a range end, it means that the range is unbounded. */
-const zero: Bytes = Uint8Array.of(0);
+const zeroKey: Bytes = Uint8Array.of(0);
 
 function permissionType(word: string): PermissionType {
   const type = Object.entries(PermissionType).find(([name]) => name === word.toUpperCase())?.[1];
@@ -150,9 +150,9 @@ function permittedRange(session: Session, [word = '', end]: readonly string[]): 
   const [isPrefix, isFrom] = [session.isOn('prefix'), session.isOn('from-key')];
   if (isPrefix && isFrom && (word === '' || end === undefined))
     throw badArguments('--from-key and --prefix flags are mutually exclusive');
-  if (word === '') return { key: zero, rangeEnd: isPrefix || isFrom ? zero : noBytes };
+  if (word === '') return { key: zeroKey, rangeEnd: isPrefix || isFrom ? zeroKey : noBytes };
   const key = argumentBytes(word);
-  if (end === undefined) return { key, rangeEnd: isPrefix ? rangeEndOfPrefix(key) : isFrom ? zero : noBytes };
+  if (end === undefined) return { key, rangeEnd: isPrefix ? rangeEndOfPrefix(key) : isFrom ? zeroKey : noBytes };
   if (isPrefix) throw badArguments('unexpected endkey argument with --prefix flag');
   if (isFrom) throw badArguments('unexpected endkey argument with --from-key flag');
   return { key, rangeEnd: argumentBytes(end) };
@@ -160,7 +160,7 @@ function permittedRange(session: Session, [word = '', end]: readonly string[]): 
 
 /** Formats a key range as `[a, b)` or `[a, <open ended>`. */
 function rangeText(key: Text, rangeEnd: Bytes): Text {
-  return ['[', key, ', ', ...(equalBytes(rangeEnd, zero) ? ['<open ended>'] : [rangeEnd, ')'])];
+  return ['[', key, ', ', ...(equalBytes(rangeEnd, zeroKey) ? ['<open ended>'] : [rangeEnd, ')'])];
 }
 
 /** Formats a role's read permissions, followed by its write permissions. */

@@ -35,8 +35,8 @@ export class BackupApi extends QuorateApi {
 }
 
 /**
- * Whether the cluster itself has saved entry `index` in one of `chains`, its chains from before the restore. A copy of
- * the cluster may have made it start a later chain. Only root gets reports, and 0.4.0 reports no index.
+ * Whether this cluster has uploaded entry `index` to one of `chains`, its chains before the restore. A clone may have
+ * forced it onto a later chain. Assumes so without reports (they need root) or without an index (0.4.0 reports none).
  */
 export const hasSaved = (
   reports: readonly Pick<BackupReport, 'chain' | 'savedIndex'>[],

@@ -111,7 +111,7 @@ async function rejectForeignPoint(
   point: Pick<HistoryMark, 'index' | 'revision'>,
   { chains, revision }: { readonly chains: readonly string[]; readonly revision: number },
 ) {
-  // Only root gets reports.
+  // Treat a permission error as saved, because only root can fetch the reports.
   const isSaved = () =>
     new BackupApi(session).reports().then(
       (reports) => hasSaved(reports, chains, point.index),

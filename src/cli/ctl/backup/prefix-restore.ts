@@ -6,7 +6,7 @@ import { visibleText } from '../../../base/text/visible-text.js';
 import { type KeyValue, leaseService } from '../../../gen/api.js';
 import { joinByKey } from '../../join-by-key.js';
 import { BatchWriter, type Write } from '../batch-writer.js';
-import { briefText } from '../data/plain-text.js';
+import { previewText } from '../data/plain-text.js';
 import { pairsUnder, warnOfQuotas } from '../quota-forecast.js';
 import type { Session } from '../session.js';
 
@@ -43,7 +43,7 @@ export class PrefixRestore {
   readonly #session: Session;
   readonly #writer: BatchWriter;
   readonly #counts = new Map<Action, number>();
-  readonly #leases = new Map<bigint, boolean>();
+  readonly #isAliveByLease = new Map<bigint, boolean>();
 
   constructor(session: Session) {
     this.#session = session;
@@ -52,12 +52,12 @@ export class PrefixRestore {
     );
   }
 
-  async run(prefix: Bytes, saved: () => Iterator<StoredPair>): Promise<void> {
-    await warnOfQuotas(this.#session, { under: prefix, writes: () => this.#plannedWrites(prefix, saved()) });
+  async run(prefix: Bytes, backupPairs: () => Iterator<StoredPair>): Promise<void> {
+    await warnOfQuotas(this.#session, { under: prefix, writes: () => this.#plannedWrites(prefix, backupPairs()) });
     // A lease may have expired during the quota forecast.
-    this.#leases.clear();
+    this.#isAliveByLease.clear();
     const isPreview = this.#session.isOn('dry-run');
-    for await (const [old, live] of joinByKey(saved(), pairsUnder(this.#session.bulkCaller(), prefix))) {
+    for await (const [old, live] of joinByKey(backupPairs(), pairsUnder(this.#session.bulkCaller(), prefix))) {
       const decision = await this.#decide(old, live);
       const action = typeof decision === 'string' ? decision : actionOf(decision);
       if (isPreview && action !== 'same') this.#session.print(previewLine(action, old, live));
@@ -95,14 +95,14 @@ export class PrefixRestore {
 
   async #isAlive(id: bigint): Promise<boolean> {
     const isAlive =
-      this.#leases.get(id) ??
+      this.#isAliveByLease.get(id) ??
       (await this.#session.bulkCaller().call(leaseService.leaseTimeToLive, { ID: id })).TTL >= 0;
-    this.#leases.set(id, isAlive);
+    this.#isAliveByLease.set(id, isAlive);
     return isAlive;
   }
 
-  async *#plannedWrites(prefix: Bytes, saved: Iterator<StoredPair>): AsyncGenerator<Write> {
-    for await (const [old, live] of joinByKey(saved, pairsUnder(this.#session.bulkCaller(), prefix))) {
+  async *#plannedWrites(prefix: Bytes, backupPairs: Iterator<StoredPair>): AsyncGenerator<Write> {
+    for await (const [old, live] of joinByKey(backupPairs, pairsUnder(this.#session.bulkCaller(), prefix))) {
       const decision = await this.#decide(old, live);
       if (typeof decision !== 'string') yield decision;
     }
@@ -117,6 +117,6 @@ const actionOf = ({ put, modRevision }: Write): Action =>
   put === undefined ? 'delete' : modRevision === 0 ? 'create' : 'overwrite';
 
 function previewLine(action: Action, old: StoredPair | undefined, live: KeyValue | undefined): string {
-  const values = [live && `now ${briefText(live.value)}`, old && `was ${briefText(old.value)}`].filter(Boolean);
+  const values = [live && `now ${previewText(live.value)}`, old && `was ${previewText(old.value)}`].filter(Boolean);
   return `${actions[action][0].padEnd(9)} ${visibleText((old ?? live)?.key ?? noBytes)}  ${values.join(', ')}\n`;
 }

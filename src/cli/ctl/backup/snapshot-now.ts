@@ -38,8 +38,8 @@ It requires the root role. It waits for as long as the upload takes, unless --co
 async function waitForSnapshot(session: Session, api: BackupApi): Promise<NamedReport> {
   const failure = (reason: string, reports: readonly NamedReport[]) =>
     new Failure(`${reason}\n${problemLines(reports).join('')}`.trimEnd(), exitCode.error);
-  const before = await api.reports();
-  if (before.length === 0)
+  const initialReports = await api.reports();
+  if (initialReports.length === 0)
     throw failure(
       `no reachable member has --backup-to set. To save a file, use ${connectionFlagsOf(session)('quoratectl snapshot save FILE')}`,
       [],
@@ -48,16 +48,16 @@ async function waitForSnapshot(session: Session, api: BackupApi): Promise<NamedR
   const startedMs = performance.now();
   const timeoutMs = session.isGiven('command-timeout') ? session.durationMs('command-timeout') : Infinity;
   const hasFailed = ({ name, error, uploadFailures }: NamedReport) =>
-    error !== '' && uploadFailures > (before.find((each) => each.name === name)?.uploadFailures ?? 0);
-  for (let activeMs = startedMs; ; await sleep(pollMs)) {
+    error !== '' && uploadFailures > (initialReports.find((each) => each.name === name)?.uploadFailures ?? 0);
+  for (let lastActiveMs = startedMs; ; await sleep(pollMs)) {
     const reports = await api.reports();
     const active = reports.filter(({ isActive }) => isActive);
     const saved = active.find(({ contents }) => (contents?.snapshot.index ?? -1) >= index);
     if (saved !== undefined) return saved;
     const nowMs = performance.now();
-    if (active.length > 0) activeMs = nowMs;
+    if (active.length > 0) lastActiveMs = nowMs;
     if ((active.length > 0 ? active : reports).every(hasFailed)) throw failure('the snapshot was not saved', reports);
-    if (nowMs - activeMs > noUploaderMsMax)
+    if (nowMs - lastActiveMs > noUploaderMsMax)
       throw failure(
         'no member is uploading the backup, or the uploader runs 0.2.0, which cannot take snapshots on request',
         reports,

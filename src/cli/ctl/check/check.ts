@@ -47,11 +47,11 @@ function sizeOf(session: Session): Size {
   return size;
 }
 
-const checkFlags = (kind: 'performance' | 'datascale', more: string): readonly CommandFlag[] => [
+const checkFlags = (kind: 'performance' | 'datascale', helpSuffix: string): readonly CommandFlag[] => [
   {
     ...text(
       'load',
-      `The ${kind} check's workload model. Accepted workloads: s(small), m(medium), l(large), xl(xLarge)${more}`,
+      `The ${kind} check's workload model. Accepted workloads: s(small), m(medium), l(large), xl(xLarge)${helpSuffix}`,
       's',
     ),
     choices: Object.keys(sizes),
@@ -74,7 +74,7 @@ async function requireEmpty(session: Session, quoteMark: string): Promise<void> 
   throw invalidInput(`prefix ${quote(prefix)} has keys. Delete with ${remedy} first`);
 }
 
-async function clean(session: Session): Promise<void> {
+async function cleanUp(session: Session): Promise<void> {
   const deleted: DeleteRangeResponse = await session.call(
     kvService.deleteRange,
     keyRange([session.text('prefix')], true, false),
@@ -114,7 +114,7 @@ const perfCommand: Command = {
     await warnOfLoad(session, options.prefix, { keys: perSecond * perfSeconds, bytesEach, perSecond });
     const load = new LoadGenerator(await session.channel(), options);
     await load.run((_started, seconds) => seconds >= perfSeconds);
-    await clean(session).catch((cause: unknown) =>
+    await cleanUp(session).catch((cause: unknown) =>
       session.print(`FAIL: Cleanup failed during key deletion: ERROR(${goErrorText(cause)})\n`),
     );
     printErrors(session, load);
@@ -150,13 +150,13 @@ const datascaleCommand: Command = {
     await warnOfLoad(session, options.prefix, {
       keys: pairs,
       bytesEach: options.keyBytes + options.valueBytes,
-      // Each client waits for its response, and the rate limit rejects a request that would wait over half a second.
+      // Two per client: each has one request in flight, and the rate limiter rejects waits over half a second.
       perSecond: 2 * clients,
     });
     const load = new LoadGenerator(await session.channel(), options);
     await load.run((started) => started >= pairs);
     const used = (await memoryOf(session, 'after')) - before;
-    await clean(session);
+    await cleanUp(session);
     printErrors(session, load);
     if (load.errors.size > 0) throw new Failure('', exitCode.error);
     session.print(`PASS: Approximate system memory used : ${(used / 2 ** 20).toFixed(2)} MB.\n`);

@@ -38,9 +38,9 @@ export class LoadGenerator {
   /** Writes until `isDone` returns true, then waits for the outstanding writes. */
   async run(isDone: (started: number, seconds: number) => boolean): Promise<void> {
     const client = async () => {
-      while (!isDone(this.#startedCount, this.#seconds())) {
-        const number = this.#startedCount++;
-        await this.#waitUntilDue(number);
+      while (!isDone(this.#startedCount, this.#elapsedSeconds())) {
+        const sequence = this.#startedCount++;
+        await this.#waitUntilDue(sequence);
         await this.#write();
       }
     };
@@ -48,12 +48,12 @@ export class LoadGenerator {
     this.#endedMs = performance.now();
   }
 
-  readonly #seconds = () => (performance.now() - this.#startedMs) / 1000;
+  readonly #elapsedSeconds = () => (performance.now() - this.#startedMs) / 1000;
 
-  async #waitUntilDue(number: number): Promise<void> {
+  async #waitUntilDue(sequence: number): Promise<void> {
     const { writesPerSecond } = this.#options;
     if (writesPerSecond === undefined) return;
-    const waitMs = (number / writesPerSecond - this.#seconds()) * 1000;
+    const waitMs = (sequence / writesPerSecond - this.#elapsedSeconds()) * 1000;
     if (waitMs > 0) await new Promise((resolve) => setTimeout(resolve, waitMs));
   }
 

@@ -32,7 +32,7 @@ export const healthCommand: Command = {
 };
 
 async function healthOf(parent: Session, endpoint: string): Promise<Health> {
-  // A shared login could wait at a stalled member, and so fail the checks of the others.
+  // Log in separately per endpoint. A shared login could block on a stalled member and fail every check.
   const session = parent.at(endpoint);
   const startedMs = performance.now();
   const quorumError = await checkQuorum(session, endpoint).then(
@@ -40,7 +40,7 @@ async function healthOf(parent: Session, endpoint: string): Promise<Health> {
     (cause: unknown) => goErrorText(cause),
   );
   const took = printDuration(performance.now() - startedMs);
-  const error = quorumError ?? (await alarmsOf(session, endpoint));
+  const error = quorumError ?? (await checkAlarms(session, endpoint));
   await session.close();
   return { endpoint, health: error === '', took, error };
 }
@@ -55,7 +55,7 @@ async function checkQuorum(session: Session, endpoint: string): Promise<void> {
   }
 }
 
-async function alarmsOf(session: Session, endpoint: string): Promise<string> {
+async function checkAlarms(session: Session, endpoint: string): Promise<string> {
   try {
     const request = { action: AlarmRequestAlarmAction.GET };
     const { alarms } = await session.call(maintenanceService.alarm, request, { endpoint });

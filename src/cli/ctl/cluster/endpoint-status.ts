@@ -37,7 +37,7 @@ export const statusCommand: Command = {
 ${headings.join(', ')}.`,
   flags: [],
   run: inSession(async (session) => {
-    // Scripts get the number that etcdctl would print.
+    // Only human-readable formats ask for the exact quota. Scripts get the number that etcdctl would print.
     const exactQuota = ['simple', 'table'].includes(session.format);
     const { responses, failure } = await fanOut(session, 'status', statusMethod, { exactQuota });
     const rows = () => responses.map(([endpoint, status]) => rowOf(endpoint, status));

@@ -11,7 +11,7 @@ export const clusterFlag: CommandFlag = bool('cluster', 'use all endpoints from 
 /** Returns `--endpoints`, or all members' client URLs if `--cluster` is set. `isWrite` marks a modifying command. */
 export async function selectEndpoints(session: Session, isWrite = false): Promise<readonly string[]> {
   session.configure();
-  // etcdctl ignores discovery here, and so would act on whatever listens at the default endpoint.
+  // Honor SRV discovery. etcdctl ignores it here, and acts on whatever listens at the default endpoint.
   const isOnCli = (flag: string) => session.line.given.has(flag);
   const isExplicit = session.isGiven('endpoints') && (isOnCli('endpoints') || !isOnCli('discovery-srv'));
   if (!session.isOn('cluster')) {
@@ -39,7 +39,7 @@ export async function selectEndpoints(session: Session, isWrite = false): Promis
   const sole = isWrite ? await soleEndpoint() : undefined;
   if (sole !== undefined) return [members[0]?.clientURLs.find((url) => url.endsWith(`://${sole}`)) ?? sole];
   const verifyUrl = async (url: string): Promise<string> => {
-    // A proxy's list of proxies has no cluster ID.
+    // Skip the check if there is no cluster ID, as when a proxy lists its fellow proxies as members.
     if (!header?.clusterId || endpoints.some((each) => hostOf(each) === hostOf(url))) return url;
     const clusterId = (await headerAt(url))?.clusterId;
     if (clusterId !== undefined && clusterId !== header.clusterId)
@@ -47,7 +47,7 @@ export async function selectEndpoints(session: Session, isWrite = false): Promis
         `${url} is advertised, but a member of another cluster answers at this URL. Use --endpoints instead of --cluster`,
         exitCode.error,
       );
-    return (isLocal(url) && (await soleEndpoint())) || url;
+    return (isLoopback(url) && (await soleEndpoint())) || url;
   };
   return Promise.all(members.flatMap(({ clientURLs }) => clientURLs).map(verifyUrl));
 }
@@ -57,4 +57,4 @@ const probeMs = 2000;
 export const hostOf = (endpoint: string) => endpoint.replace(/^\w+:\/\/|\/$/g, '').replace(/^localhost:/, '127.0.0.1:');
 
 /** Whether a URL points at this machine, where the listener may not be the member that advertises the URL. */
-const isLocal = (url: string): boolean => /^(127\.[\d.]+|0\.0\.0\.0|\[::1?\]):\d+$/.test(hostOf(url));
+const isLoopback = (url: string): boolean => /^(127\.[\d.]+|0\.0\.0\.0|\[::1?\]):\d+$/.test(hostOf(url));

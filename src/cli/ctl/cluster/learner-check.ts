@@ -5,7 +5,7 @@ import {
   checkReplicaLimit,
   limitForNewMember,
   type MemberLimit,
-  withUnknownLimit,
+  unknownLimitNames,
 } from '../../../cluster/replica-limit.js';
 import { clusterService, type Member, type MemberAddResponse } from '../../../gen/api.js';
 import { exitCode, Failure } from '../failure.js';
@@ -39,15 +39,15 @@ export async function requireLearnerSlot(session: Session, isReplica: boolean): 
   throw new Failure(`${visibleText(error)}; nothing was changed${advice}`, exitCode.error);
 }
 
-/** Returns the line that sets the new member's limit, if it needs one, and warns of limits that are unknown. */
-export async function limitSetting(
+/** Returns the new member's `ETCD_MAX_LEARNERS` line, if it needs one. Warns about members whose limit is unknown. */
+export async function maxLearnersSetting(
   session: Session,
   { member, members }: MemberAddResponse,
-  known: Limits | undefined,
+  fetchedLimits: Limits | undefined,
 ): Promise<string> {
   const others = members.filter(({ ID }) => ID !== member?.ID);
-  const limits = known ?? (hasLearner(others) ? await limitsOf(session, others) : []);
-  const unknown = visibleText(withUnknownLimit(limits).join(', '));
+  const limits = fetchedLimits ?? (hasLearner(others) ? await limitsOf(session, others) : []);
+  const unknown = visibleText(unknownLimitNames(limits).join(', '));
   const needed = members.filter(({ isLearner }) => isLearner).length;
   if (unknown !== '')
     session.output.err(

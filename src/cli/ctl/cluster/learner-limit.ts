@@ -6,7 +6,7 @@ import type { Member } from '../../../gen/api.js';
 import { fetchPage } from '../metrics.js';
 import type { Session } from '../session.js';
 
-/** The metrics take about ten round trips on a new TLS connection, and a member may be far away. */
+/** Allows for distant members: fetching metrics over a new TLS connection takes about ten round trips. */
 const metricsTimeoutMs = 6000;
 const reportTimeoutMs = 3000;
 

@@ -23,12 +23,13 @@ import { memberId } from '../ids.js';
 import { messageJson } from '../message-json.js';
 import { messageFormats, type Printable } from '../printable.js';
 import { inSession, type Session } from '../session.js';
-import { limitSetting, requireLearnerSlot } from './learner-check.js';
+import { maxLearnersSetting, requireLearnerSlot } from './learner-check.js';
 
 /** Formats an ID padded to 16 characters, as etcdctl does. */
 const paddedId = (id = 0n): string => idToHex(id).padStart(16);
 
-const peerUrls = (of: string): CommandFlag => text('peer-urls', `comma separated peer URLs for the ${of} member.`);
+const peerUrls = (which: string): CommandFlag =>
+  text('peer-urls', `comma separated peer URLs for the ${which} member.`);
 
 function peerUrlsOf(session: Session): string[] {
   const urls = session.text('peer-urls');
@@ -39,7 +40,7 @@ function peerUrlsOf(session: Session): string[] {
   return list;
 }
 
-function newName({ args }: Session): string {
+function nameArgument({ args }: Session): string {
   const [name] = args;
   if (name === undefined) throw badArguments('member name not provided');
   if (args.length === 1) return name;
@@ -56,20 +57,20 @@ const addCommand: Command = {
     bool('replica', 'adds a learner that will run as a read replica, after checking --max-learners on every member'),
   ],
   run: inSession(async (session) => {
-    const name = newName(session);
+    const name = nameArgument(session);
     const urls = peerUrlsOf(session);
     const isReplica = session.isOn('replica');
     const isLearner = isReplica || session.isOn('learner');
     const limits = isLearner ? await requireLearnerSlot(session, isReplica) : undefined;
     const response = await session.call(clusterService.memberAdd, { peerURLs: urls, isLearner });
     const { header, member, members } = response;
-    const limit = await limitSetting(session, response, limits);
+    const limit = await maxLearnersSetting(session, response, limits);
     const replicaSetting = isReplica ? 'QUORATE_REPLICA="true"\n' : '';
-    const as = member?.isLearner ? 'as learner ' : '';
+    const learnerText = member?.isLearner ? 'as learner ' : '';
     const named = members.map((each) => (each.ID === member?.ID ? { ...each, name } : each));
     const cluster = named.flatMap((each) => each.peerURLs.map((url) => `${each.name}=${url}`)).join(',');
     session.show({
-      simple: () => `Member ${paddedId(member?.ID)} added ${as}to cluster ${paddedId(header?.clusterId)}
+      simple: () => `Member ${paddedId(member?.ID)} added ${learnerText}to cluster ${paddedId(header?.clusterId)}
 
 ETCD_NAME=${quote(name)}
 ETCD_INITIAL_CLUSTER=${quote(cluster)}
@@ -84,14 +85,14 @@ ${limit}${replicaSetting}`,
 type Change = 'memberRemove' | 'memberUpdate' | 'memberPromote';
 
 /** Creates a command that changes one member and prints, for example, `Member 8211f1d0f64f3269 removed from cluster ...`. */
-const changeCommand = (command: Omit<Command, 'run'>, method: Change, done: string): Command => ({
+const changeCommand = (command: Omit<Command, 'run'>, method: Change, verb: string): Command => ({
   ...command,
   run: inSession(async (session) => {
     const ID = memberId(session.onlyArgument('member ID is not provided'));
     const request = method === 'memberUpdate' ? { ID, peerURLs: peerUrlsOf(session) } : { ID };
     const response = await session.call(clusterService[method], request);
     session.show({
-      simple: () => `Member ${paddedId(ID)} ${done} cluster ${paddedId(response.header?.clusterId)}\n`,
+      simple: () => `Member ${paddedId(ID)} ${verb} cluster ${paddedId(response.header?.clusterId)}\n`,
       ...memberFormats(clusterService[method].response, response, session.isHex),
     });
   }),

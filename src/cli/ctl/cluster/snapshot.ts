@@ -3,7 +3,7 @@ import { type FileHandle, open, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { errorText } from '../../../base/error-text.js';
 import { visibleText } from '../../../base/text/visible-text.js';
-import { requireSpace, writeFailure } from '../../../disk/offline/tool-failure.js';
+import { diskWriteErrorOf, requireSpace } from '../../../disk/offline/tool-failure.js';
 import { rename, syncFolder } from '../../../disk/platform.js';
 import { maintenanceService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
@@ -38,7 +38,7 @@ const saveCommand: Command = {
         exitCode.interrupted,
       );
     const version = await save(session, path, endpoint).catch((cause: unknown) => {
-      throw new Failure(writeFailure(path, cause)?.message ?? goErrorText(cause), exitCode.interrupted);
+      throw new Failure(diskWriteErrorOf(path, cause)?.message ?? goErrorText(cause), exitCode.interrupted);
     });
     session.print(`Snapshot saved at ${path}\n${version === '' ? '' : `Server version ${version}\n`}`);
   }),
@@ -80,7 +80,7 @@ async function receive(
   let version: string | undefined;
   const options = { timeoutMs, ...(endpoint && { endpoint }) };
   for await (const response of session.responses(maintenanceService.snapshot, {}, options)) {
-    // A member may share the disk, and a download that cannot succeed would fill it.
+    // Check the free space first, so that a doomed download does not fill a disk that a member may share.
     if (version === undefined) requireSpace(folder, response.blob.length + Number(response.remainingBytes));
     version ||= response.version;
     await snapshot.add(response.blob);

@@ -55,7 +55,7 @@ async function observe(session: Session, name: string): Promise<void> {
   }
 }
 
-/** Yields the leader after each revision that changes the election. It follows all candidates, so that it skips none. */
+/** Yields the leader after each revision that changes the election. Watches all candidates, so no leader is missed. */
 async function* leadersOf(caller: Caller, name: string, signal: AbortSignal) {
   const range = spanOf({ prefix: `${name}/` }, noBytes);
   while (!signal.aborted) {

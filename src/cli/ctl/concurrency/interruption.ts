@@ -16,7 +16,7 @@ export async function waitForAbort(...signals: readonly AbortSignal[]): Promise<
   const signal = AbortSignal.any([...signals]);
   if (signal.aborted) return;
   // Waiting on an AbortSignal does not keep the event loop alive, so a timer does.
-  const alive = setInterval(() => {}, 1 << 30);
+  const keepAliveTimer = setInterval(() => {}, 1 << 30);
   await new Promise((resolve) => signal.addEventListener('abort', resolve, { once: true }));
-  clearInterval(alive);
+  clearInterval(keepAliveTimer);
 }

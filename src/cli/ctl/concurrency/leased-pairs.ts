@@ -16,9 +16,9 @@ export function prefixOf({ args }: Session, command: string): Bytes {
 }
 
 /**
- * With a prefix, yields all its pairs. Without one, yields the pairs of all leases whose keys pass `isCandidate`. That
- * returns `maybe` if the value must decide. Such keys are mostly plain data, so for each lease and folder, the rest are
- * read only if the first passes `isMatch`.
+ * Yields all pairs under `prefix` or, without one, the leased pairs whose keys pass `isCandidate`. It returns `maybe`
+ * if only the value can tell. Such keys are usually ordinary data, so one per lease and folder is sampled with
+ * `isMatch` before the rest are read.
  */
 export async function* candidatePairs(
   session: Session,
@@ -41,7 +41,7 @@ export async function* candidatePairs(
       for (const key of attached) {
         const decision = isCandidate(key, ID, attached.length);
         const folder = decision === 'maybe' ? text(key.subarray(0, key.lastIndexOf(0x2f))) : undefined;
-        // A key that has just been deleted says nothing about its neighbors.
+        // If the sampled key was just deleted, `every` is true, so the folder's other keys are still read.
         if (folder !== undefined && !folders.has(folder)) folders.set(folder, (await read(key)).every(isMatch));
         if (folder === undefined ? decision : folders.get(folder)) keys.push(key);
       }

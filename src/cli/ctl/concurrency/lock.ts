@@ -41,7 +41,10 @@ export const lockCommand: Command = {
   }),
 };
 
-/** Avoids `Lock`, which revokes a lease that seems lost. The child cannot be notified, and a new leader extends it. */
+/**
+ * Runs `program` while holding the lock. Avoids `Lock`, which revokes a lease that seems lost: the child cannot be told
+ * to stop, and a new leader may still extend the lease.
+ */
 async function runWithLock(
   session: Session,
   acquired: Acquired,
@@ -55,7 +58,7 @@ async function runWithLock(
       ETCD_LOCK_REV: String(await revisionOf(session, acquired, signal)),
       ETCD_LOCK_FENCING_TOKEN: String(fencingToken),
     };
-    // If this process exited first, another client would get the lock while the command still runs.
+    // Ignore these signals: exiting first would hand the lock to another client while the child still runs.
     for (const each of ['SIGINT', 'SIGTERM']) process.on(each, () => {});
     session.output.becomeLog?.();
     const failure = await runChild(program, variables);
@@ -74,7 +77,7 @@ async function runWithLock(
 async function revisionOf(session: Session, { entry, wasFirst }: Acquired, interrupted: AbortSignal): Promise<number> {
   if (wasFirst) return entry.revision;
   const etcd = await session.etcd();
-  // Without an operation, a lagging member would respond from its local data.
+  // The `get` makes the txn linearizable. Without an operation, a lagging member would respond from local data.
   const check = etcd.txn().if(entry.exists).then(etcd.at(entry.key).get());
   const { succeeded, revision } = await retry(
     (signal) => check.commit({ signal }),

@@ -5,7 +5,7 @@ import { rangeEndOfPrefix } from '../../../base/keys/range-ends.js';
 import { visibleText } from '../../../base/text/visible-text.js';
 import { EtcdError } from '../../../client/errors.js';
 import { holdersIn, type LeaseHolder } from '../../../diagnosis/holders.js';
-import { keyChars, type LockState, lockKeyIn, lockKeyOf, lockStatesOf } from '../../../diagnosis/locks.js';
+import { keyChars, type LockState, lockKeyOf, lockKeyOfPair, lockStatesOf } from '../../../diagnosis/locks.js';
 import {
   type KeyValue,
   kvService,
@@ -57,7 +57,7 @@ The user and the address are those of the client that last renewed the lease. On
     printListing(session, {
       headers: ['LOCK', 'STATE', 'VALUE', 'USER', 'ADDRESS', 'LEASE', 'TTL'],
       rows: listed.map(({ row }) => row),
-      firstNumber: 6,
+      firstNumericColumn: 6,
       json: { locks: listed.map(({ json }) => json) },
     });
     for (const note of new Set(found.flatMap(notesOn))) session.output.err(`${note}\n`);
@@ -83,25 +83,25 @@ async function contendersOf(session: Session): Promise<readonly Contender[]> {
     lockKeyOf(key, lease, () => noBytes) !== undefined ||
     (lockKeyOf(key, lease, () => anyPermit) !== undefined && 'maybe');
   const prefix = prefixOf(session, 'locks');
-  for await (const pair of candidatePairs(session, prefix, mayBeLock, (each) => lockKeyIn(each) !== undefined)) {
-    const name = lockKeyIn(pair)?.name;
+  for await (const pair of candidatePairs(session, prefix, mayBeLock, (each) => lockKeyOfPair(each) !== undefined)) {
+    const name = lockKeyOfPair(pair)?.name;
     if (name === undefined) continue;
     const lock = locks.get(keyChars(name)) ?? { name, pairs: [] };
     locks.set(keyChars(name), lock);
     lock.pairs.push(pair);
   }
   const sorted = [...locks.values()].sort((a, b) => compareBytes(a.name, b.name));
-  const standings = await inBatches(sorted, async ({ name, pairs }) =>
-    (await readStandings(session, name, pairs)).map((standing) => ({ ...standing, name: visibleText(name) })),
+  const states = await inBatches(sorted, async ({ name, pairs }) =>
+    (await readLockStates(session, name, pairs)).map((state) => ({ ...state, name: visibleText(name) })),
   );
-  return standings.flat().filter(({ pair }) => keyChars(pair.key).startsWith(keyChars(prefix)));
+  return states.flat().filter(({ pair }) => keyChars(pair.key).startsWith(keyChars(prefix)));
 }
 
 /** Limits on the extra keys and values that are read, because any data may be stored under a lock's name. */
 const [otherKeysMax, otherValuesMax] = [4096, 16];
 
-/** A contender can wait for keys that were not `found`, so it counts as a holder only if every older key was seen. */
-async function readStandings(
+/** Returns the states of the `found` contenders. One counts as a holder only if every older key was read. */
+async function readLockStates(
   session: Session,
   name: Bytes,
   found: readonly KeyValue[],
@@ -114,12 +114,12 @@ async function readStandings(
     });
     const known = new Set(found.map((pair) => keyChars(pair.key)));
     const others = kvs.filter((pair) => !known.has(keyChars(pair.key)));
-    // The lease and the value of a possible rival matter, and etcd 3.7 leaves both out of a list of keys.
-    const mayBeRival = blockersOfWriter(keyChars(name));
-    const rivals = others.filter((pair) => mayBeRival(keyChars(pair.key)));
+    // Reread possible blockers in full, because etcd 3.7 omits the lease and value from a keys-only range.
+    const mayBlock = blockersOfWriter(keyChars(name));
+    const blockers = others.filter((pair) => mayBlock(keyChars(pair.key)));
     const readValue = async (pair: KeyValue) => (await session.call(kvService.range, { key: pair.key })).kvs;
-    const withValues = (await inBatches(rivals.slice(0, otherValuesMax), readValue)).flat();
-    const firstUnread = rivals[otherValuesMax] ?? (more ? kvs.at(-1) : undefined);
+    const withValues = (await inBatches(blockers.slice(0, otherValuesMax), readValue)).flat();
+    const firstUnread = blockers[otherValuesMax] ?? (more ? kvs.at(-1) : undefined);
     const byKey = new Map([...others, ...withValues, ...found].map((pair) => [keyChars(pair.key), pair]));
     const isUnsure = ({ state, pair }: LockState<KeyValue>) =>
       state === 'holds' && pair.createRevision > (firstUnread?.createRevision ?? Infinity);

@@ -1,6 +1,6 @@
 /** `quoratectl services`: which instances each service has. */
 import { text } from '../../../base/bytes.js';
-import { instanceOf } from '../../../diagnosis/holders.js';
+import { parseInstance } from '../../../diagnosis/holders.js';
 import type { Command } from '../../command-tree.js';
 import { hex16 } from '../fields.js';
 import { groups } from '../groups.js';
@@ -8,7 +8,7 @@ import { printListing } from '../listing.js';
 import { inSession } from '../session.js';
 import { candidatePairs, prefixOf } from './leased-pairs.js';
 
-/** A lease with more keys mostly holds expiring data, such as Kubernetes events. Only its keys with an address are read. */
+/** Larger leases usually hold data such as Kubernetes events, so only their keys that end in a port are read. */
 const keysMax = 500;
 const mayBeInstance = (key: Uint8Array, _lease: bigint, keysOfLease: number): boolean =>
   keysOfLease > keysMax ? /\/.*:\d+$/s.test(text(key)) : key.includes(0x2f);
@@ -23,7 +23,7 @@ export const servicesCommand: Command = {
   run: inSession(async (session) => {
     const instances = [];
     for await (const pair of candidatePairs(session, prefixOf(session, 'services'), mayBeInstance)) {
-      const instance = instanceOf(text(pair.key), text(pair.value));
+      const instance = parseInstance(text(pair.key), text(pair.value));
       if (instance !== undefined)
         instances.push({ ...instance, lease: pair.lease === 0n ? undefined : hex16(pair.lease) });
     }

@@ -12,7 +12,7 @@ import type { Session } from '../session.js';
 import { contextFlags } from './context-file.js';
 import { isListedIn } from './selection.js';
 
-/** Completes a command line that begins with `quoratectl`, and returns any other as it is. */
+/** Adds connection flags to a command line that begins with `quoratectl`. Returns other lines unchanged. */
 export type AddConnectionFlags = (command: string) => string;
 
 const program = 'quoratectl';
@@ -44,7 +44,7 @@ function connectionOf(session: Session, endpoints: string | undefined): Record<s
   const context = session.text('context');
   const usesContext = context !== '' && (endpoints === undefined || isListedIn(context, endpoints));
   const isOnCli = (flag: string) => session.line.given.has(flag);
-  // Credentials in variables stay there, because they may include a password.
+  // Do not copy credentials from environment variables into the command, because they may include a password.
   const isFromContext = (flag: string) => session.isGiven(flag) && variablesOf(process.env, flag).length === 0;
   const access = accessFlags.filter((flag) => isOnCli(flag) || (!usesContext && isFromContext(flag)));
   const target = usesContext
@@ -53,7 +53,7 @@ function connectionOf(session: Session, endpoints: string | undefined): Record<s
       ? []
       : !usesDiscovery(session)
         ? ['endpoints']
-        : // An empty name is printed too, so that a variable with another name is rejected.
+        : // Print `--discovery-srv-name` even if empty, so that a conflicting variable is rejected.
           endpointFlags.filter((flag) => flag !== 'endpoints' || session.isGiven(flag));
   const redacted = (flag: string) =>
     flag === 'user' ? session.text(flag).replace(/:.*/s, '') : withoutCredentials(session.text(flag));
@@ -70,6 +70,6 @@ function flagsIn(command: string): ReadonlyMap<string, string> {
   return new Map(flags);
 }
 
-/** Completes the command that a line of advice ends with. Commands that need no cluster are left alone. */
-export const completeAdvice = (line: string, address: AddConnectionFlags): string =>
-  line.replace(/(?<=^|: |run )quoratectl (?!migrate (?:statefulset|check --data-dir))[a-z].*/s, address);
+/** Adds connection flags to the command at the end of a line of advice, unless that command needs no cluster. */
+export const addFlagsToAdvice = (line: string, addFlags: AddConnectionFlags): string =>
+  line.replace(/(?<=^|: |run )quoratectl (?!migrate (?:statefulset|check --data-dir))[a-z].*/s, addFlags);

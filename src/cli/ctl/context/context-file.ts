@@ -31,7 +31,7 @@ export function contextsPath(): string {
   return join(folder, 'quorate', 'contexts.json');
 }
 
-/** A container may run as a user that has no home. */
+/** Returns the home directory, or `/` for a user without one, as in some containers. */
 function homeFolder(): string {
   try {
     return homedir();
@@ -50,10 +50,10 @@ export function readContexts(): Contexts {
     return contextsIn(JSON.parse(text.value.trim() || '{}'));
   } catch (cause) {
     const { code, path: denied } = cause as NodeJS.ErrnoException;
-    // After `sudo -u`, HOME may be another user's folder.
+    // Treat an inaccessible folder as no contexts: after `sudo -u`, HOME may belong to another user.
     if (code === 'ENOENT' || code === 'ENOTDIR' || (code === 'EACCES' && !isResolvable(denied ?? path)))
       return { current: '', contexts: new Map() };
-    // A JSON error quotes the file, into which someone may have typed a password.
+    // Hide the JSON error text, because it quotes the file, which might contain a password.
     const reason = cause instanceof SyntaxError ? 'it is not valid JSON' : errorText(cause);
     throw new Failure(visibleText(`cannot read the contexts in ${path}: ${reason}`), exitCode.error);
   }
@@ -86,12 +86,12 @@ function contextIn(name: string, value: unknown): Context {
     return [flag, String(setting)];
   });
   const context = Object.fromEntries(entries);
-  // Otherwise its credentials would go to the default endpoint.
+  // Require a target, or the context's credentials would be sent to the default endpoint.
   if (targetOf(context) === '') throw new Error(`${name} has no "endpoints"`);
   return context;
 }
 
-export function contextNamed({ contexts }: Contexts, name: string): Context {
+export function requireContext({ contexts }: Contexts, name: string): Context {
   const context = contexts.get(name);
   if (context !== undefined) return context;
   const suggestion = closestName(name, contexts.keys());

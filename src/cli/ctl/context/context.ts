@@ -15,9 +15,9 @@ import { inSession, type Session } from '../session.js';
 import {
   type Context,
   contextFlags,
-  contextNamed,
   fileFlags,
   readContexts,
+  requireContext,
   targetOf,
   writeContexts,
 } from './context-file.js';
@@ -64,7 +64,7 @@ async function contextOf(session: Session): Promise<Context> {
   return context;
 }
 
-/** Files are checked now, and saved by their absolute path. */
+/** Returns the value to save for `flag`. A file must be readable, and is saved as an absolute path. */
 function settingOf(session: Session, flag: string): string {
   const value = session.text(flag);
   if (!fileFlags.includes(flag)) return value;
@@ -86,7 +86,7 @@ const useCommand: Command = {
       throw badArguments('context use takes one name, or --none');
     const [name] = session.args;
     const all = readContexts();
-    const target = name === undefined ? undefined : targetOf(contextNamed(all, name));
+    const target = name === undefined ? undefined : targetOf(requireContext(all, name));
     writeContexts({ ...all, current: name ?? '' });
     session.print(
       `${visibleText(target === undefined ? 'No context is in use.' : `Using context ${name} (${target}).`)}\n`,
@@ -126,7 +126,7 @@ const removeCommand: Command = {
   run: inSession(async (session) => {
     const name = session.onlyArgument('context remove takes one name');
     const all = readContexts();
-    contextNamed(all, name);
+    requireContext(all, name);
     const isCurrent = name === all.current;
     writeContexts({
       current: isCurrent ? '' : all.current,

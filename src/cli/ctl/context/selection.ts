@@ -11,9 +11,9 @@ import { nameOf } from '../../command-help.js';
 import { variablesOf } from '../environment.js';
 import { exitCode, Failure } from '../failure.js';
 import type { Session } from '../session.js';
-import { type Context, contextNamed, contextsPath, fileFlags, readContexts, targetOf } from './context-file.js';
+import { type Context, contextsPath, fileFlags, readContexts, requireContext, targetOf } from './context-file.js';
 
-/** A setting of the context is dropped if one of these is given, because they belong together. */
+/** Maps a context setting to the related flags that, if given, cause it to be dropped. */
 const overriddenBy: Readonly<Record<string, readonly string[]>> = {
   cert: ['key'],
   key: ['cert'],
@@ -34,17 +34,17 @@ const credentialFlags = [
   'auth-jwt-token',
 ];
 
-/** Commands that change nothing. All others print their context, so a newly added command does by default. */
-const readOnly =
+/** Read-only commands. All others, including any added later, print the context that they use. */
+const readOnlyCommands =
   /^(get|ls|du|watch|history|diff|export|locks|services|doctor|top|endpoint .*|snapshot save|migrate check|lease (timetolive|keep-alive)|auth status|\w+ (list|get))$/;
 
-/** Returns the flag values that the context adds to those that were given. Afterwards `context` names the one in use. */
+/** Returns the flag values that the context adds to those that were given. Sets `context` to the name in use. */
 export function contextSettings(session: Session): ReadonlyMap<string, string> {
   const chosen = selectContext(session);
   if (chosen === undefined) return new Map();
   const { name, context } = chosen;
   const isNamed = session.text('context') !== '';
-  const mayWrite = !readOnly.test(session.line.path.slice(1).map(nameOf).join(' '));
+  const mayWrite = !readOnlyCommands.test(session.line.path.slice(1).map(nameOf).join(' '));
   const foreignFlag = foreignEndpointFlag(session, context);
   if (foreignFlag !== undefined) {
     const variable = session.line.given.has(foreignFlag) ? undefined : variablesOf(process.env, foreignFlag).at(-1);
@@ -74,12 +74,12 @@ const hasTarget = (session: Session): boolean => session.isGiven('endpoints') ||
 
 function selectContext(session: Session): { readonly name: string; readonly context: Context } | undefined {
   const named = session.text('context');
-  if (named !== '') return { name: named, context: contextNamed(readContexts(), named) };
-  // Scripts that were written for etcdctl expect its default endpoint.
+  if (named !== '') return { name: named, context: requireContext(readContexts(), named) };
+  // Ignore the current context when invoked as `etcdctl`, because such scripts expect the default endpoint.
   if (session.isGiven('context') || /^etcdctl\b/.test(basename(process.argv[1] ?? ''))) return undefined;
   try {
     const all = readContexts();
-    return all.current === '' ? undefined : { name: all.current, context: contextNamed(all, all.current) };
+    return all.current === '' ? undefined : { name: all.current, context: requireContext(all, all.current) };
   } catch (cause) {
     // A command with its own endpoints does not need the contexts file.
     if (hasTarget(session)) return undefined;
@@ -91,7 +91,7 @@ function selectContext(session: Session): { readonly name: string; readonly cont
 function foreignEndpointFlag(session: Session, context: Context): string | undefined {
   const [domain, name] = ['discovery-srv', 'discovery-srv-name'] as const;
   const differs = (flag: string) => session.text(flag) !== (context[flag] ?? '');
-  // One domain can have the records of several clusters, so a given domain never takes the context's name.
+  // A domain can serve several clusters, so an explicit domain never inherits the context's SRV name.
   if (session.isGiven(domain) && differs(domain)) return domain;
   if (session.isGiven(domain) && differs(name)) return session.isGiven(name) ? name : domain;
   if (session.isGiven('endpoints') && !listsEndpoints(context, session.text('endpoints'))) return 'endpoints';
@@ -108,7 +108,7 @@ function listsEndpoints(context: Context, endpoints: string): boolean {
     const listed = urlsOf(context.endpoints ?? '');
     return urlsOf(endpoints).every((url) => listed.includes(url));
   } catch {
-    // The connection reports a malformed endpoint.
+    // A malformed endpoint is reported later, when connecting.
     return false;
   }
 }
@@ -116,7 +116,7 @@ function listsEndpoints(context: Context, endpoints: string): boolean {
 /** Whether `--context` would send its credentials to these endpoints. */
 export function isListedIn(name: string, endpoints: string): boolean {
   try {
-    return listsEndpoints(contextNamed(readContexts(), name), endpoints);
+    return listsEndpoints(requireContext(readContexts(), name), endpoints);
   } catch {
     return false;
   }

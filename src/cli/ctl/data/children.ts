@@ -1,6 +1,6 @@
 /**
- * Lists the direct children of a prefix with plain range requests, so it works against etcd too. Small folders fit in a
- * page. A folder that does not end within its page is counted by the server and then skipped.
+ * Lists the direct children of a prefix with plain range requests, so it works against etcd too. A folder that extends
+ * past the end of a page is counted with a count-only range, and then skipped.
  */
 import { type Bytes, compareBytes, equalBytes } from '../../../base/bytes.js';
 import { endOfKey, endOfPrefix, rangeEndOfPrefix } from '../../../base/keys/range-ends.js';
@@ -26,9 +26,9 @@ const [limitMin, limitMax] = [32, 8192];
 
 export async function* childrenOf(read: ReadRange, folder: Folder): AsyncGenerator<Child> {
   const { prefix } = folder;
-  let [limit, widening] = [limitMin, 1];
-  // etcd counts all keys of a range, whatever the limit. So a request covers only the keys that begin with `window`,
-  // which is what the last children had in common.
+  let [limit, wideningBytes] = [limitMin, 1];
+  // etcd counts all keys of a range, whatever the limit. To bound that cost, each request covers only the prefix
+  // `window`, the common prefix of the most recent children.
   let window = prefix;
   let previous: Child | undefined;
   for (let from: Bytes | undefined = prefix.length > 0 ? prefix : Uint8Array.of(0); from !== undefined; ) {
@@ -36,8 +36,8 @@ export async function* childrenOf(read: ReadRange, folder: Folder): AsyncGenerat
     const isInWindow = end === undefined || compareBytes(from, end) < 0;
     if (!isInWindow) {
       if (window.length === prefix.length) return;
-      window = window.subarray(0, Math.max(prefix.length, window.length - widening));
-      widening *= 2;
+      window = window.subarray(0, Math.max(prefix.length, window.length - wideningBytes));
+      wideningBytes *= 2;
       continue;
     }
     const { kvs, more } = await read({ key: from, rangeEnd: rangeEndOfPrefix(window), limit, keysOnly: true });
@@ -50,7 +50,7 @@ export async function* childrenOf(read: ReadRange, folder: Folder): AsyncGenerat
     else {
       from = last.isFolder ? endOfPrefix(last.key) : endOfKey(last.key);
       const before = children.length > 1 ? children[0] : previous;
-      [window, widening] = [before ? commonPrefix(before.key, last.key) : prefix, 1];
+      [window, wideningBytes] = [before ? commonPrefix(before.key, last.key) : prefix, 1];
       limit = Math.max(limitMin, Math.min(4 * children.length, limitMax));
     }
     previous = last ?? previous;

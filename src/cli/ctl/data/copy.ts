@@ -4,7 +4,7 @@ import { type Bytes, concatBytes } from '../../../base/bytes.js';
 import { countText } from '../../../base/text/count-text.js';
 import { visibleText } from '../../../base/text/visible-text.js';
 import { kvService } from '../../../gen/api.js';
-import { smallBytes } from '../../../quotas/tenant.js';
+import { smallWriteBytesMax } from '../../../quotas/tenant.js';
 import type { Command } from '../../command-tree.js';
 import { bool } from '../../flags.js';
 import { argumentBytes } from '../argument-bytes.js';
@@ -23,15 +23,15 @@ import {
   validateRelocation,
 } from './relocation.js';
 
-const words = {
+const wording = {
   copy: { name: 'cp', short: 'Copies', verb: 'copy', past: 'copied' },
   move: { name: 'mv', short: 'Renames', verb: 'rename', past: 'renamed' },
 } as const;
 
 const commandOf = (kind: Relocation['kind']): Command => ({
-  use: `${words[kind].name} <from> <to>`,
-  short: `${words[kind].short} a key, or all keys with a prefix`,
-  long: `${words[kind].short} a key, or all keys with a prefix. Keys keep their leases. Stop the clients that write to them first.
+  use: `${wording[kind].name} <from> <to>`,
+  short: `${wording[kind].short} a key, or all keys with a prefix`,
+  long: `${wording[kind].short} a key, or all keys with a prefix. Keys keep their leases. Stop the clients that write to them first.
 
 It uses one transaction if it can. Otherwise it goes key by key, and says so.`,
   group: groups.keyValue,
@@ -59,7 +59,7 @@ const errorTexts = {
 function jobOf(session: Session, kind: Relocation['kind']): Relocation {
   const [from, to, ...rest] = session.args.map(argumentBytes);
   if (from === undefined || to === undefined || rest.length > 0)
-    throw badArguments(`${words[kind].name} takes a source and a destination`);
+    throw badArguments(`${wording[kind].name} takes a source and a destination`);
   const job = { kind, from, to, isPrefix: session.isOn('prefix'), keepsNewer: session.isOn('overwrite-older') };
   if (job.keepsNewer && session.isOn('overwrite')) throw badArguments('choose --overwrite or --overwrite-older');
   const error = validateRelocation(job);
@@ -75,7 +75,7 @@ const endsWithSlash = (key: Bytes): boolean => key.at(-1) === 0x2f;
 const failure = (text: string) => new Failure(text, exitCode.error);
 
 async function relocate(session: Session, job: Relocation): Promise<void> {
-  const { verb, past } = words[job.kind];
+  const { verb, past } = wording[job.kind];
   const plan = await runSteps(planOf(job), (txn) => session.bulkCaller().call(kvService.txn, txn));
   if (plan.keys === 0)
     throw failure(
@@ -124,7 +124,7 @@ async function* writesOf(session: Session, job: Relocation, plan: Plan): AsyncGe
     if (freesQuota) yield { key, put: undefined };
     const write = { key: concatBytes([job.to, key.subarray(job.from.length)]), put: { value } };
     txnBytes = (plan.fitsOneTxn ? txnBytes : 0) + sizeOf(write.key, write.put);
-    const hasMargin = freesQuota || (requiresSource && txnBytes <= smallBytes);
+    const hasMargin = freesQuota || (requiresSource && txnBytes <= smallWriteBytesMax);
     yield { ...write, source: hasMargin ? { key, isDeleted: freesQuota } : undefined };
   }
 }

@@ -65,7 +65,7 @@ const quotaCells = ({ tenant, limit, used, max, rule, warnOnly }: QuotaRow): str
 
 const limitMax = 1000;
 
-/** Suggests a flag that would say more about the other prefixes, if they hold most of the data. */
+/** Suggests `--depth` or `--limit` if most of the data falls in the "(others)" row. */
 function hintFor({ others, total }: DiskUsage, session: Session): string {
   if (2 * (others.liveBytes + others.historyBytes) <= total.liveBytes + total.historyBytes) return '';
   const depth = session.isGiven('depth') ? session.number('depth') : session.args[0] ? 1 : 2;

@@ -6,11 +6,11 @@ import { visibleText } from '../../../base/text/visible-text.js';
 import { EtcdError } from '../../../client/errors.js';
 import { kvService, type TxnRequest } from '../../../gen/api.js';
 import type { Session } from '../session.js';
-import { batchesOf, type ReadPair } from './pair-file.js';
+import { batchesOf, type ParsedPair } from './pair-file.js';
 import { lookUp, runSteps } from './relocation.js';
 
 /** `pairs` are the ones to be written, and have no values. */
-export async function warnOfEmptiedValues(session: Session, pairs: AsyncIterable<ReadPair>): Promise<void> {
+export async function warnOfEmptiedValues(session: Session, pairs: AsyncIterable<ParsedPair>): Promise<void> {
   const warn = (effect: string) =>
     session.output.err(`Warning: the input has no values, as if it was made with --keys-only. ${effect}\n`);
   await session.channel();

@@ -16,7 +16,7 @@ import { warnOfQuotas } from '../quota-forecast.js';
 import { inSession, type Session } from '../session.js';
 import { readChunks } from '../stdin.js';
 import { warnOfEmptiedValues } from './emptied-values.js';
-import { batchesOf, InvalidRecord, PairReader, type ReadPair } from './pair-file.js';
+import { batchesOf, InvalidRecord, PairReader, type ParsedPair } from './pair-file.js';
 import { textLines } from './text-lines.js';
 
 export const importCommand: Command = {
@@ -35,7 +35,7 @@ Keys that had a lease are skipped, because without it they would never expire.`,
   run: inSession(async (session) => {
     const [file = '-'] = session.args;
     if (session.args.length > 1) throw badArguments('import takes at most one file');
-    const open = await rereadable(file);
+    const open = await reopenableInput(file);
     let hasValues = false;
     try {
       for await (const { value } of pairsIn(open())) hasValues ||= value.length > 0;
@@ -58,19 +58,19 @@ Keys that had a lease are skipped, because without it they would never expire.`,
 };
 
 /** Returns a function that opens the input from its start. A pipe can be read only once, so it is buffered in memory. */
-async function rereadable(file: string): Promise<() => Readable> {
+async function reopenableInput(file: string): Promise<() => Readable> {
   if (file !== '-' && statSync(file, { throwIfNoEntry: false })?.isFile()) return () => createReadStream(file);
   const chunks = file === '-' ? await readChunks() : await createReadStream(file).toArray();
   return () => Readable.from(chunks);
 }
 
-async function* pairsIn(input: Readable): AsyncIterable<ReadPair> {
+async function* pairsIn(input: Readable): AsyncIterable<ParsedPair> {
   const reader = new PairReader();
-  let number = 0;
+  let lineNumber = 0;
   try {
     for await (const line of textLines(input)) {
-      number++;
-      if (line === undefined || line.includes('\0')) throw invalidInput(`line ${number} is not UTF-8`);
+      lineNumber++;
+      if (line === undefined || line.includes('\0')) throw invalidInput(`line ${lineNumber} is not UTF-8`);
       yield* reader.add(line);
     }
     reader.end();
@@ -81,12 +81,12 @@ async function* pairsIn(input: Readable): AsyncIterable<ReadPair> {
 }
 
 /** Writes the pairs in order. Prints how many were written, even after a failure or an interrupt. */
-async function writeAll(session: Session, pairs: AsyncIterable<ReadPair>): Promise<void> {
+async function writeAll(session: Session, pairs: AsyncIterable<ParsedPair>): Promise<void> {
   await session.channel();
   const signal = interruptSignal();
   const modRevision = session.isOn('keep-existing') ? 0 : undefined;
   const counts = { put: 0, kept: 0, leased: 0 };
-  let pending: ReadPair[] = [];
+  let pending: ParsedPair[] = [];
   const writer = new BatchWriter(session.bulkCaller(signal), (_, outcome) => {
     counts[outcome === 'written' ? 'put' : 'kept']++;
     pending.shift();

@@ -9,7 +9,7 @@ import { bool } from '../../flags.js';
 import { badArguments } from '../failure.js';
 import type { PairStyle } from '../kv/pair-text.js';
 import type { Session } from '../session.js';
-import { briefText } from './plain-text.js';
+import { previewText } from './plain-text.js';
 
 export const showSecretsFlag = bool('show-secrets', 'Print the data of Kubernetes Secrets, which is hidden by default');
 export const decodeFlags: readonly CommandFlag[] = [
@@ -17,7 +17,7 @@ export const decodeFlags: readonly CommandFlag[] = [
   showSecretsFlag,
 ];
 
-const storedIn = ({ key, value }: KeyValue) => readStored(text(key), value);
+const storedValueOf = ({ key, value }: KeyValue) => readStored(text(key), value);
 
 /** Returns the output style for `get` and `watch`. Without `--decode`, values are printed as stored. */
 export function pairStyleOf(session: Session): PairStyle {
@@ -32,7 +32,7 @@ export function pairStyleOf(session: Session): PairStyle {
 }
 
 function decodedValue(pair: KeyValue, secrets: boolean): string | Bytes {
-  const stored = storedIn(pair);
+  const stored = storedValueOf(pair);
   if (stored === undefined) return pair.value;
   if (stored.state === 'object') return jsonOf(shownFields(stored, { secrets, managedFields: true }));
   return summaryOf(stored, pair.value);
@@ -40,8 +40,8 @@ function decodedValue(pair: KeyValue, secrets: boolean): string | Bytes {
 
 /** Summarizes a value: `Pod default/web (v1)` for a Kubernetes object, and a short excerpt for anything else. */
 export function briefValue(pair: KeyValue): string {
-  const stored = storedIn(pair);
-  return stored === undefined ? briefText(pair.value) : visibleText(summaryOf(stored, pair.value));
+  const stored = storedValueOf(pair);
+  return stored === undefined ? previewText(pair.value) : visibleText(summaryOf(stored, pair.value));
 }
 
 function summaryOf(stored: StoredValue, { length }: Bytes): string {
@@ -57,7 +57,7 @@ function summaryOf(stored: StoredValue, { length }: Bytes): string {
 
 /** Returns an indented line for each changed field, or an empty string unless both values are Kubernetes objects. */
 export function fieldLines(old: KeyValue | undefined, newer: KeyValue | undefined, secrets: boolean): string {
-  const [before, after] = [old && storedIn(old), newer && storedIn(newer)];
+  const [before, after] = [old && storedValueOf(old), newer && storedValueOf(newer)];
   if (before?.state !== 'object' || after?.state !== 'object') return '';
   return changedFields(before, after, { secrets, managedFields: false })
     .map(({ path, was = '(none)', is = '(none)' }) => `    ${visibleText(path)}: ${was} -> ${is}\n`)

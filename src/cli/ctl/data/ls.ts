@@ -40,7 +40,7 @@ If the prefix names a folder, its last slash may be omitted.`,
     printListing(session, {
       headers: ['NAME', 'KEYS'],
       rows: children.map(({ key, isFolder, keys }) => [visibleText(key), isFolder ? String(keys) : '']),
-      firstNumber: 1,
+      firstNumericColumn: 1,
       json: { children: children.map(({ key, ...child }) => ({ ...jsonField('key', key), ...child })), more: hasMore },
     });
     if (hasMore) session.output.err('There are more. Raise --limit to see them.\n');

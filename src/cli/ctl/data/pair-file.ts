@@ -1,10 +1,10 @@
 /**
- * Parses import files: the objects of `pair-line.ts`, on lines or in a JSON array, or `etcdctl get -w json` output, as
- * one object or one pair per line. The dashboard shares this module, so it must not use Node APIs.
+ * Parses import files. Accepts the format of `pair-line.ts` (JSON lines or a JSON array) and the output of `etcdctl get
+ * -w json` (one object, or one pair per line). The dashboard shares this module, so it must not use Node APIs.
  */
 import { type Bytes, equalBytes, utf8 } from '../../../base/bytes.js';
 
-export interface ReadPair {
+export interface ParsedPair {
   readonly key: Bytes;
   readonly value: Bytes;
   readonly hasLease: boolean;
@@ -39,7 +39,7 @@ export class PairReader {
   /** The line on which the enclosing array started, or 0 outside an array. */
   #arrayLine = 0;
 
-  *add(line: string): Iterable<ReadPair> {
+  *add(line: string): Iterable<ParsedPair> {
     this.#line++;
     let start = 0;
     for (let at = 0; at < line.length; at++) {
@@ -54,7 +54,7 @@ export class PairReader {
     if (this.#depth > 0) this.#record += `${line.slice(start)}\n`;
   }
 
-  /** Call this at the end of the file, which may be truncated. */
+  /** Call at the end of the file. Throws if the file is truncated. */
   end(): void {
     if (this.#depth > 0) throw new InvalidRecord(this.#recordLine, this.#record.split('\n', 1).join());
     if (this.#arrayLine > 0) throw new InvalidRecord(this.#arrayLine, 'the array is not closed');
@@ -66,7 +66,7 @@ export class PairReader {
     else if (char.trim() !== '' && !(isInArray && char === ',')) throw new InvalidRecord(this.#line, line);
   }
 
-  #finish(rest: string): readonly ReadPair[] {
+  #finish(rest: string): readonly ParsedPair[] {
     const record = this.#record + rest;
     this.#record = '';
     const pairs = readPairs(record);
@@ -83,7 +83,7 @@ function endOfString(line: string, opening: number): number {
 }
 
 /** Parses the key-value pairs in a record. Returns undefined if it is invalid. */
-function readPairs(line: string): readonly ReadPair[] | undefined {
+function readPairs(line: string): readonly ParsedPair[] | undefined {
   try {
     const fields = JSON.parse(line.trim()) as Fields;
     return 'header' in fields ? ((fields.kvs ?? []) as Fields[]).map(pairOf) : [pairOf(fields)];
@@ -92,7 +92,7 @@ function readPairs(line: string): readonly ReadPair[] | undefined {
   }
 }
 
-function pairOf(fields: Fields): ReadPair {
+function pairOf(fields: Fields): ParsedPair {
   // etcdctl encodes keys and values in base64, and omits an empty value.
   const normalized = 'mod_revision' in fields ? { key64: fields.key, value64: fields.value ?? '' } : fields;
   const key = bytesIn(normalized, 'key');
@@ -109,8 +109,8 @@ function bytesIn(fields: Fields, name: string): Bytes {
 }
 
 /** Groups pairs into batches that fit into a transaction. No batch contains the same key twice. */
-export async function* batchesOf(pairs: AsyncIterable<ReadPair> | Iterable<ReadPair>): AsyncIterable<ReadPair[]> {
-  let batch: ReadPair[] = [];
+export async function* batchesOf(pairs: AsyncIterable<ParsedPair> | Iterable<ParsedPair>): AsyncIterable<ParsedPair[]> {
+  let batch: ParsedPair[] = [];
   let bytes = 0;
   for await (const pair of pairs) {
     // The key counts twice, because it may also appear in a comparison.

@@ -6,7 +6,7 @@ import { visibleText } from '../../../base/text/visible-text.js';
 const widthMax = 60;
 
 /** Returns a one-line preview of a value: `{"name":"ada","tags":["x",... (2048 bytes)`. */
-export function briefText(bytes: Bytes): string {
+export function previewText(bytes: Bytes): string {
   const text = tryDecodeUtf8(bytes);
   // biome-ignore lint/suspicious/noControlCharactersInRegex: a value with these is binary.
   if (text === undefined || /[\u0000-\u0008\u000e-\u001f\u007f]/.test(text)) return `(${bytes.length} bytes)`;

@@ -12,7 +12,7 @@
 import { type Bytes, compareBytes, concatBytes, equalBytes, noBytes } from '../../../base/bytes.js';
 import { endOfKey, rangeEndOfPrefix } from '../../../base/keys/range-ends.js';
 import type { Init } from '../../../base/message-table.js';
-import { keyChars, lockKeyIn } from '../../../diagnosis/locks.js';
+import { keyChars, lockKeyOfPair } from '../../../diagnosis/locks.js';
 import {
   type Compare,
   CompareCompareResult,
@@ -38,11 +38,11 @@ export type Steps<T> = Generator<Init<TxnRequest>, T, TxnResponse | TxnError>;
 
 export interface Plan {
   readonly keys: number;
-  /** The destination keys that have another value or lease. */
+  /** The existing destination keys whose value or lease differs from their source's. */
   readonly replaced: readonly (Pick<KeyValue, 'key' | 'modRevision'> & { readonly isNewer: boolean })[];
-  /** Whether it fits one transaction on a server with the default limits. */
+  /** Whether the entire job fits in one transaction on a server with the default limits. */
   readonly fitsOneTxn: boolean;
-  /** The locks and elections that have a key among those to move. Their holders would not notice the move. */
+  /** The locks and elections whose keys would be moved. Their holders would not notice the move. */
   readonly locks: readonly Bytes[];
 }
 
@@ -72,7 +72,7 @@ interface Item {
   readonly source: KeyValue;
   readonly key: Bytes;
   readonly existing: KeyValue | undefined;
-  /** The destination is newer, and stays as it is. */
+  /** True if `keepsNewer` protects the destination from being overwritten. */
   readonly isKept: boolean;
 }
 
@@ -96,9 +96,9 @@ export function* planOf(job: Relocation): Steps<Plan> {
     const page: Page = yield* readPage(job, next);
     for (const item of page.items) {
       bytes += bytesOf(item);
-      const lock = job.kind === 'move' ? lockKeyIn(item.source) : undefined;
+      const lock = job.kind === 'move' ? lockKeyOfPair(item.source) : undefined;
       if (lock !== undefined) locks.set(keyChars(lock.name), lock.name);
-      if (item.existing !== undefined && !isCopied(item))
+      if (item.existing !== undefined && !isInSync(item))
         replaced.push({ key: item.key, modRevision: item.existing.modRevision, isNewer: isNewer(item) });
     }
     next = page.next;
@@ -126,7 +126,7 @@ export class RelocationRun {
     this.#approved = new Map(plan.replaced.map(({ key, modRevision }) => [key.join(), modRevision]));
   }
 
-  /** Uses one transaction if it can. Otherwise it goes key by key, unless `mustBeAtomic`. */
+  /** Runs the job in one transaction if possible. Falls back to one key at a time, unless `mustBeAtomic`. */
   *steps(mustBeAtomic: boolean): Steps<Outcome> {
     const outcome: Outcome = this.#plan.fitsOneTxn ? yield* this.#atomic() : { kind: 'rejected', reason: 'tooLarge' };
     const canSplit = outcome.kind === 'rejected' && outcome.reason !== 'changed' && this.#job.isPrefix;
@@ -148,14 +148,14 @@ export class RelocationRun {
     return { kind: 'rejected', reason: 'busy' };
   }
 
-  /** Later passes pick up the keys that were written during the earlier ones. */
+  /** Relocates key by key, in several passes to pick up concurrent writes. */
   *#inSteps(): Steps<Outcome> {
     const job = this.#job;
     for (let pass = 1; ; pass++) {
       [this.#skipped, this.#conflicts] = [[], 0];
       for (let next: Cursor | undefined = firstPage(job); next !== undefined; ) {
         const page: Page = yield* readPage(job, next);
-        yield* this.#write(page.items.filter((item) => this.#needsWrite(item, pass)));
+        yield* this.#write(page.items.filter((item) => this.#triage(item, pass)));
         next = page.next;
       }
       const skipped = this.#skipped;
@@ -164,9 +164,9 @@ export class RelocationRun {
     }
   }
 
-  /** Whether the item needs a write. If not, it is counted as done or as skipped. */
-  #needsWrite(item: Item, pass: number): boolean {
-    if (this.#job.kind === 'copy' && isCopied(item)) {
+  /** Returns true if the item must be written. Otherwise records it as done or skipped. */
+  #triage(item: Item, pass: number): boolean {
+    if (this.#job.kind === 'copy' && isInSync(item)) {
       if (pass === 1) this.done++;
       return false;
     }
@@ -181,7 +181,7 @@ export class RelocationRun {
     const result = yield { success: txns.map((requestTxn) => ({ requestTxn })) };
     if (typeof result !== 'string') {
       const written = items.filter((_, i) => result.responses[i]?.responseTxn?.succeeded === true);
-      this.done += written.filter((item) => !this.#isOwn(item)).length;
+      this.done += written.filter((item) => !this.#isOurWrite(item)).length;
       this.#conflicts += items.length - written.length;
       // If nothing was written, the response has the revision of another client's write.
       if (written.length > 0) this.#ownRevisions.add(revisionOf(result));
@@ -192,18 +192,18 @@ export class RelocationRun {
     else this.#conflicts++;
   }
 
-  #isOwn({ existing }: Item): boolean {
+  #isOurWrite({ existing }: Item): boolean {
     return existing !== undefined && this.#ownRevisions.has(existing.modRevision);
   }
 
   #mayWrite(item: Item): boolean {
-    if (this.#job.keepsNewer === true || item.existing === undefined || isCopied(item) || this.#isOwn(item))
+    if (this.#job.keepsNewer === true || item.existing === undefined || isInSync(item) || this.#isOurWrite(item))
       return true;
     return this.#approved.get(item.key.join()) === item.existing.modRevision;
   }
 }
 
-const isCopied = ({ source, existing, isKept }: Item): boolean =>
+const isInSync = ({ source, existing, isKept }: Item): boolean =>
   isKept || (existing !== undefined && existing.lease === source.lease && equalBytes(existing.value, source.value));
 
 const isNewer = ({ source, existing }: Omit<Item, 'isKept'>): boolean =>
@@ -217,7 +217,7 @@ const rangeOf = ({ isPrefix }: Relocation, key: Bytes) => ({
   rangeEnd: isPrefix ? rangeEndOfPrefix(key) : noBytes,
 });
 
-const unchanged = (key: Bytes, pair: KeyValue | undefined): Init<Compare> => ({
+const ifUnchanged = (key: Bytes, pair: KeyValue | undefined): Init<Compare> => ({
   key,
   target: CompareCompareTarget.MOD,
   modRevision: pair?.modRevision ?? 0,
@@ -238,19 +238,19 @@ function keyTxn({ kind }: Relocation, item: Item): Init<TxnRequest> {
   const { source, key, existing } = item;
   const deletion = kind === 'move' ? [{ requestDeleteRange: { key: source.key } }] : [];
   return {
-    compare: [unchanged(key, existing), unchanged(source.key, source)],
+    compare: [ifUnchanged(key, existing), ifUnchanged(source.key, source)],
     success: [...putsOf(item), ...deletion],
   };
 }
 
 function atomicTxn(job: Relocation, { items, revision }: Page): Init<TxnRequest> {
   const sources = rangeOf(job, job.from);
-  const present = job.kind === 'move' ? items.map(({ source }) => unchanged(source.key, source)) : [];
+  const present = job.kind === 'move' ? items.map(({ source }) => ifUnchanged(source.key, source)) : [];
   const sourceCompares = [noPutAfter(sources, revision), ...present];
-  // A condition on the entire destination also fails for unrelated keys, so it is used only to save comparisons.
+  // Fall back to a range comparison only at the limit, because writes to unrelated keys also make it fail.
   const destinationCompares =
     sourceCompares.length + items.length <= comparesMax
-      ? items.map(({ key, existing }) => unchanged(key, existing))
+      ? items.map(({ key, existing }) => ifUnchanged(key, existing))
       : [noPutAfter(rangeOf(job, job.to), revision)];
   const deletion = job.kind === 'move' ? [{ requestDeleteRange: sources }] : [];
   return { compare: [...sourceCompares, ...destinationCompares], success: [...items.flatMap(putsOf), ...deletion] };

@@ -6,7 +6,7 @@ import { encodingOf } from '../../../base/text/text-file.js';
 
 /** Yields undefined for a line with invalid bytes, which Node's own decoding would replace silently. */
 export async function* textLines(input: Readable): AsyncIterable<string | undefined> {
-  const bytes = Readable.from(inUtf8(input), { objectMode: false, encoding: 'latin1' });
+  const bytes = Readable.from(toUtf8(input), { objectMode: false, encoding: 'latin1' });
   try {
     for await (const rawLine of createInterface({ input: bytes, crlfDelay: Number.POSITIVE_INFINITY }))
       yield tryDecodeUtf8(Buffer.from(rawLine, 'latin1'));
@@ -21,7 +21,7 @@ export async function* textLines(input: Readable): AsyncIterable<string | undefi
 const invalid = Uint8Array.of(0xff);
 const loneSurrogate = /\p{Cs}/u;
 
-async function* inUtf8(input: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+async function* toUtf8(input: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
   let encoding: ReturnType<typeof encodingOf> | undefined;
   let rest = Buffer.alloc(0);
   for await (const chunk of input) {

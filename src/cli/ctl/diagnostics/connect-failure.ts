@@ -31,9 +31,9 @@ export async function explainConnectFailure(session: Session, timeoutMs: number)
       ),
     ),
   );
-  const full = probes.find(({ metric }) => metric?.('quorate_clients_sent_away') === 1);
-  if (full !== undefined)
-    return `the member at ${full.endpoint} is waiting for disk space, and takes no clients until it has room. Free space on its disk, or use --endpoints to query another member`;
+  const outOfSpace = probes.find(({ metric }) => metric?.('quorate_clients_sent_away') === 1);
+  if (outOfSpace !== undefined)
+    return `the member at ${outOfSpace.endpoint} is waiting for disk space, and takes no clients until it has room. Free space on its disk, or use --endpoints to query another member`;
   const leaderless = probes.flatMap(({ endpoint, metric }) =>
     metric?.('etcd_server_has_leader') === 0 ? endpoint : [],
   );

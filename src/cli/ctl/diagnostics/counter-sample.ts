@@ -8,7 +8,7 @@ export interface CounterSample {
   readonly syncSeconds: number;
   /** The number of pending proposals. */
   readonly pending: number;
-  /** Syncs that may have been slow. The histogram's buckets are too coarse to be sure. */
+  /** An upper bound on the number of slow syncs, limited by the histogram's coarse buckets. */
   readonly slowSyncs?: number;
   readonly leaderChanges?: number;
   readonly failedWrites?: number;

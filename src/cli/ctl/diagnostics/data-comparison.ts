@@ -29,8 +29,8 @@ type HashResult =
 
 const timeoutMsMin = 5_000;
 const pauseMs = 50;
-/** Hashes are comparable only at the same compaction revision. Members converge quickly, so a few attempts suffice. */
-const attempts = 5;
+/** Hashes are comparable only at the same compaction revision. A few retries let members converge. */
+const attemptsMax = 5;
 
 export async function compareData(session: Session, members: readonly MemberInfo[]): Promise<Comparison> {
   const [own = []] = clustersOf(members);
@@ -38,7 +38,7 @@ export async function compareData(session: Session, members: readonly MemberInfo
   if (up.length < 2) return { groups: [up], unknown: [] };
   const timeoutMs = Math.max(timeoutMsMin, session.durationMs('command-timeout'));
   let results: readonly HashResult[] = [];
-  for (let i = 0; i < attempts && !isComparable(results); i++) results = await hashAll(session, up, timeoutMs);
+  for (let i = 0; i < attemptsMax && !isComparable(results); i++) results = await hashAll(session, up, timeoutMs);
   const compacted = Math.max(...compactionsOf(results));
   const groups = groupedBy(up, (_, i) => groupKey(results[i] as HashResult, compacted));
   const unknown = results.flatMap((data, i) =>
@@ -98,13 +98,13 @@ interface CallTarget {
   readonly timeoutMs: number;
 }
 
-interface Target {
+interface SyncPoint {
   readonly revision: number;
   /** A log index that covers all changes up to `revision`. */
   readonly committed: number;
 }
 
-async function hashAt(calls: MemberCalls, via: CallTarget, { revision, committed }: Target): Promise<HashResult> {
+async function hashAt(calls: MemberCalls, via: CallTarget, { revision, committed }: SyncPoint): Promise<HashResult> {
   const deadlineMs = performance.now() + via.timeoutMs;
   while ((await calls.call(maintenanceService.status, {}, via)).raftAppliedIndex < committed) {
     if (performance.now() > deadlineMs) return { state: 'unknown', error: 'the member did not catch up in time' };

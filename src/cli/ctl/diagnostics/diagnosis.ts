@@ -4,7 +4,7 @@ import { idToHex } from '../../../base/ids.js';
 import { withoutCredentials } from '../../../base/text/redact.js';
 import { visibleText } from '../../../base/text/visible-text.js';
 import { joinableVersionMin } from '../../../base/version.js';
-import { keptVersion } from '../../../cluster/version.js';
+import { unfinalizedVersion } from '../../../cluster/version.js';
 import { diagnose as applyRules } from '../../../diagnosis/diagnose.js';
 import type { ClusterState, MemberState } from '../../../diagnosis/state.js';
 import { isReplica } from '../../../diagnosis/vitals.js';
@@ -34,10 +34,10 @@ export interface ClusterObservations {
 }
 
 /** Returns the findings, sanitized for the terminal because names, URLs and versions come from the members. */
-export function diagnose(observations: ClusterObservations, address?: AddConnectionFlags): readonly Finding[] {
+export function diagnose(observations: ClusterObservations, addFlags?: AddConnectionFlags): readonly Finding[] {
   const sanitize = (line: string) => visibleText(withoutCredentials(line));
   return applyRules(stateOf(observations))
-    .map((found) => formatFinding(found, address))
+    .map((found) => formatFinding(found, addFlags))
     .map(({ level, text, remedy }) => ({ level, text: sanitize(text), remedy: remedy.map(sanitize) }));
 }
 
@@ -46,7 +46,7 @@ export function stateOf(observations: ClusterObservations): ClusterState {
   const idOf = ({ id }: MemberInfo) => idToHex(id);
   const own = withoutForeign(members);
   const downgrade = own.find(({ status }) => status?.downgradeInfo?.enabled)?.status?.downgradeInfo;
-  const growthOf = (counter: 'leaderChanges' | 'failedWrites') =>
+  const increaseOf = (counter: 'leaderChanges' | 'failedWrites') =>
     members.map(({ id, counters }) => {
       const first = earlier
         .map((observation) => memberIn(observation, id)?.counters?.[counter])
@@ -65,8 +65,8 @@ export function stateOf(observations: ClusterObservations): ClusterState {
       unknown: data.unknown.map(({ member, error: fault }) => ({ member: idOf(member), fault })),
     },
     // A replica counts a leader change whenever it reconnects.
-    leaderChanges: Math.max(0, ...growthOf('leaderChanges').filter((_, i) => !isReplica(members[i] ?? null))),
-    failedWrites: growthOf('failedWrites').reduce((sum, count) => sum + count, 0),
+    leaderChanges: Math.max(0, ...increaseOf('leaderChanges').filter((_, i) => !isReplica(members[i] ?? null))),
+    failedWrites: increaseOf('failedWrites').reduce((sum, count) => sum + count, 0),
     hasAuth: observations.hasAuth,
     downgradeTo: downgrade?.targetVersion,
     keptVersion: keptVersionOf(own),
@@ -112,8 +112,8 @@ export function entriesBehind({ status, clusterId }: MemberInfo, members: readon
 function keptVersionOf(members: readonly MemberInfo[]): string | undefined {
   const statuses = members.flatMap(({ status }) => status ?? []);
   const [kept, ...others] = statuses.map(({ version, storageVersion, downgradeInfo }) =>
-    keptVersion(version, undefined) === undefined
-      ? keptVersion(storageVersion || joinableVersionMin, downgradeInfo)
+    unfinalizedVersion(version, undefined) === undefined
+      ? unfinalizedVersion(storageVersion || joinableVersionMin, downgradeInfo)
       : undefined,
   );
   // A new cluster has no version until all members have responded.

@@ -31,7 +31,7 @@ import { SupportBundle } from './support-bundle.js';
 import { heavyClientLines, quotaLines, readUsage, watcherLines } from './usage-text.js';
 
 const timeoutMsMin = 2_000;
-/** How long `/readyz` may wait before it fails: the default request timeout, for the leader and then for a read. */
+/** Twice the default request timeout, because `/readyz` waits first for a leader and then for a read. */
 const readyzMs = 14_000;
 const resampleMs = 1_000;
 
@@ -49,7 +49,7 @@ It exits with 1 if something is broken.`,
     if (session.isGiven('bundle')) requireNewFile(session.text('bundle'));
     session.configure();
     const observed = await examine(session).catch(async (cause: unknown) => {
-      // An outage is when a report is needed most.
+      // Save the bundle even if the cluster is unreachable, because that is when it is needed most.
       const isUsageError = cause instanceof Failure && cause.exitCode === exitCode.badArguments;
       if (session.isGiven('bundle') && isExpected(cause) && !isUsageError)
         await saveBundle(session, undefined, [{ level: 'broken', text: goErrorText(cause), remedy: [] }]);
@@ -61,7 +61,7 @@ It exits with 1 if something is broken.`,
       session.print([colored(level === 'broken' ? 'red' : 'yellow', text), '\n']);
       session.print(remedy.map((line) => `    ${line}\n`));
     }
-    if (findings.length === 0) session.print(colored('green', `All is well with ${nameOf(members.length)}.\n`));
+    if (findings.length === 0) session.print(colored('green', `All is well with ${membersText(members.length)}.\n`));
     session.print(replicaLine(members));
     session.print(releaseLine(members));
     const backups = backupAgesOf(stateOf(observed));
@@ -93,7 +93,7 @@ function requireNewFile(path: string): void {
   accessSync(dirname(path), constants.W_OK);
 }
 
-/** `members` is undefined if no member could list them. */
+/** Writes the support bundle. `members` is undefined if the member list could not be fetched. */
 async function saveBundle(session: Session, members: readonly MemberInfo[] | undefined, findings: readonly Finding[]) {
   const path = session.text('bundle');
   const lines = findings.flatMap(({ level, text, remedy }) => [
@@ -169,4 +169,4 @@ async function examine(session: Session): Promise<ClusterObservations> {
   };
 }
 
-const nameOf = (count: number): string => (count === 1 ? 'the only member' : `all ${count} members`);
+const membersText = (count: number): string => (count === 1 ? 'the only member' : `all ${count} members`);

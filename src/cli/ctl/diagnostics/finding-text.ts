@@ -17,13 +17,13 @@ export interface Finding {
 const duration = (seconds: number): string => durationParts(seconds).join(' ');
 const line = (...parts: (string | undefined)[]): string => parts.filter(Boolean).join(' ');
 
-/** Without `address`, the commands name no cluster, and the caller must complete them before it prints them. */
-export function formatFinding(found: Found, address: AddConnectionFlags = (command) => command): Finding {
+/** Formats a finding. Without `addFlags`, the caller must add the connection flags to its commands. */
+export function formatFinding(found: Found, addFlags: AddConnectionFlags = (command) => command): Finding {
   const doctor = 'quoratectl doctor';
   const say = (template: string, values: Values) =>
-    fillTemplate(template.replace(doctor, '{doctor}'), { ...values, doctor: address(doctor) });
+    fillTemplate(template.replace(doctor, '{doctor}'), { ...values, doctor: addFlags(doctor) });
   const { title, text, steps } = wordingOf(found, { say, size: printBytes, duration });
-  const remedy = steps.map(({ text, command }) => line(text, command && address(command)));
+  const remedy = steps.map(({ text, command }) => line(text, command && addFlags(command)));
   return { level: found.level, text: line(title, text), remedy };
 }
 

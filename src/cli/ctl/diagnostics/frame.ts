@@ -62,7 +62,7 @@ const threadColumns: Columns = [
   ...['thread', ...workClasses].map((name) => ({ head: name.toUpperCase(), width: Math.max(6, name.length) })),
 ];
 
-const headOf = (columns: Columns): Line => ({
+const headerLine = (columns: Columns): Line => ({
   text: row(
     columns.map(({ head }) => head),
     columns,
@@ -83,13 +83,13 @@ const row = (cells: readonly string[], columns = statusColumns): string =>
 const widthMin = 20;
 
 /** Renders the last sample. Earlier samples are used to compute rates. */
-export function renderFrame(samples: readonly Sample[], width = 80, address?: AddConnectionFlags): readonly Line[] {
+export function renderFrame(samples: readonly Sample[], width = 80, addFlags?: AddConnectionFlags): readonly Line[] {
   const now = samples.at(-1) as Sample;
   const before = samples.at(-2);
   const { members } = now;
   const data = compareRevisions(before?.members ?? [], members);
   const observed = { members, data, earlier: samples.slice(0, -1), ownCertificates: now.ownCertificates ?? {} };
-  const findings = diagnose(observed, address);
+  const findings = diagnose(observed, addFlags);
   const backups = backupAgesOf(stateOf(observed));
   const names = shortNames(
     members.map(({ name }) => visibleText(name)),
@@ -99,7 +99,7 @@ export function renderFrame(samples: readonly Sample[], width = 80, address?: Ad
   const lines: readonly Line[] = [
     { text: summary(samples) },
     { text: '' },
-    headOf(statusColumns),
+    headerLine(statusColumns),
     ...shown.members.map((member) => memberLine(member, now, before)),
     { text: '' },
     ...(findings.length === 0 ? [{ text: 'All is well.', color: 'green' } as const] : findings.flatMap(findingLines)),
@@ -203,10 +203,10 @@ function resourceLines(now: Sample, before: Sample | undefined): Line[] {
       text: row([name, cpu, size(vitals.residentBytes), size(vitals.memoryLimitBytes), freeDisk], resourceColumns),
     };
   });
-  return rows.length === 0 ? [] : [{ text: '' }, headOf(resourceColumns), ...rows];
+  return rows.length === 0 ? [] : [{ text: '' }, headerLine(resourceColumns), ...rows];
 }
 
-/** Formats the use of each member's thread, in all and by class of work. Empty if no member reports it. */
+/** Formats each member's thread utilization, in total and by work class. Empty if no member reports it. */
 function threadLines({ members }: Sample): Line[] {
   const rows = members.flatMap(({ name, vitals }) => {
     const use = threadUseOf(vitals);
@@ -216,7 +216,7 @@ function threadLines({ members }: Sample): Line[] {
       text: row([name, ...[use.share, ...shares].map((share) => `${Math.round(100 * share)}%`)], threadColumns),
     };
   });
-  return rows.length === 0 ? [] : [{ text: '' }, headOf(threadColumns), ...rows];
+  return rows.length === 0 ? [] : [{ text: '' }, headerLine(threadColumns), ...rows];
 }
 
 const findingLines = ({ level, text, remedy }: Finding): Line[] => [

@@ -23,7 +23,7 @@ import {
 } from '../../../gen/api.js';
 import { fetchCluster } from '../../../net/running-cluster.js';
 import { SecureDialing } from '../../../net/tls/secure-dialing.js';
-import { listBehindProxy } from '../../../proxy/grpc/member-list.js';
+import { upstreamMemberList } from '../../../proxy/grpc/member-list.js';
 import { hostOf } from '../cluster/endpoints.js';
 import { endpointsOf, securityOf } from '../connect.js';
 import { exitCode, Failure, goErrorText, isNoResponse } from '../failure.js';
@@ -46,7 +46,7 @@ export interface MemberInfo {
   /** Undefined if the member did not respond. */
   readonly status: StatusResponse | undefined;
   readonly tookMs: number;
-  /** The connection error, or empty after a success or a timeout. The support bundle has this field name. */
+  /** The connection error, or empty after a success or a timeout. The name is part of the support bundle format. */
   readonly fault: string;
   /** Set if the member is reachable but the login timed out, so its status is unknown. */
   readonly isLoginSlow?: boolean;
@@ -54,21 +54,21 @@ export interface MemberInfo {
   readonly clusterId: bigint | undefined;
   /** The fields from here on are filled in by `MetricsCollector`. */
   readonly repair?: RepairProgress | undefined;
-  /** Such as `Quorate 0.5.0` or `etcd 3.6.4`. Only the metrics tell the two programs apart. */
+  /** The product and version, such as `Quorate 0.5.0` or `etcd 3.6.4`. Only the metrics reveal the product. */
   readonly release?: string;
   readonly vitals?: Vitals;
   readonly counters?: CounterSample;
 }
 
-const loginMsDefault = 30_000;
+const defaultLoginTimeoutMs = 30_000;
 
 const loginMsOf = (session: Session): number =>
   Math.max(
     session.durationMs('dial-timeout'),
-    session.isGiven('command-timeout') ? session.durationMs('command-timeout') : loginMsDefault,
+    session.isGiven('command-timeout') ? session.durationMs('command-timeout') : defaultLoginTimeoutMs,
   );
 
-function requireUser(cause: unknown): void {
+function throwIfNeedsLogin(cause: unknown): void {
   if (cause instanceof EtcdError && cause.is('userEmpty'))
     throw new Failure(`${cause.text}: the cluster has auth enabled, so log in with --user=root`, exitCode.error);
 }
@@ -92,7 +92,7 @@ export async function findMembers(session: Session, timeoutMs: number): Promise<
   session.configure();
   const first = await listAt(session, { timeoutMs: session.durationMs('command-timeout') }).catch(
     async (cause: unknown) => {
-      requireUser(cause);
+      throwIfNeedsLogin(cause);
       throw isNoResponse(cause) ? new Failure(await explainConnectFailure(session, timeoutMs), exitCode.error) : cause;
     },
   );
@@ -133,7 +133,7 @@ async function longestList(
 }
 
 async function proxyFailure(session: Session, timeoutMs: number): Promise<Failure> {
-  const members = await listAt(session, { timeoutMs }, listBehindProxy).catch(() => []);
+  const members = await listAt(session, { timeoutMs }, upstreamMemberList).catch(() => []);
   const urls = members.flatMap(({ clientURLs }) => clientURLs.slice(0, 1));
   const advice =
     urls.length === 0
@@ -159,13 +159,13 @@ export async function fetchMemberInfo(
     ),
   );
   if (!isRepeated) requireOneCluster(session, all);
-  // Behind a shared load balancer, members respond in place of each other. Another cluster at one of the user's
-  // endpoints indicates a split cluster, which the diagnosis reports.
+  // Not foreign: a listed member that responds for another behind a load balancer, or a cluster at one of the user's
+  // endpoints, which the diagnosis reports as a split.
   const isForeign = (each: MemberInfo) =>
     isOtherMember(each) &&
     !members.some(({ ID }) => ID === each.status?.header?.memberId) &&
     !session.endpointsByCluster.has(each.clusterId ?? 0n);
-  // A few foreign members are reported as such. If they were the majority, they would pass for this cluster.
+  // Keep a foreign minority for the diagnosis. Mark a foreign majority as down, or it would pass for this cluster.
   if (2 * all.filter(isForeign).length < all.filter(({ status }) => status !== undefined).length) return all;
   const fault = 'a member of another cluster answers at its client URL';
   return all.map((each) => (isForeign(each) ? { ...each, status: undefined, clusterId: undefined, fault } : each));
@@ -185,8 +185,8 @@ function requireOneCluster({ endpointsByCluster }: Session, members: readonly Me
 const isOtherMember = ({ id, status }: MemberInfo): boolean => status !== undefined && status.header?.memberId !== id;
 
 /**
- * Queries a member, trying the user's endpoints if its advertised URL, such as localhost, reaches another member. All
- * single-member clusters with default settings have the same IDs, so for them the user's endpoint decides.
+ * Queries a member, trying the user's endpoints if its advertised URL, such as localhost, reaches another member. For a
+ * single member, prefer the user's endpoint, because all default single-member clusters share the same IDs.
  */
 async function findMember(session: Session, member: Member, isAlone: boolean, timeoutMs: number): Promise<MemberInfo> {
   const advertised = await queryMember(session, member, timeoutMs);
@@ -227,7 +227,7 @@ async function queryMember(session: Session, member: Member, timeoutMs: number):
     const status = tookMs() > thresholds.responseMs ? await query().catch(() => first) : first;
     return { ...known, status, tookMs: tookMs(), fault: '', clusterId: status.header?.clusterId };
   } catch (cause) {
-    requireUser(cause);
+    throwIfNeedsLogin(cause);
     const isLoginSlow = cause instanceof SlowLogin;
     return { ...down, tookMs: tookMs(), isLoginSlow, fault: isLoginSlow ? 'slow login' : reasonOf(cause, endpoint) };
   }

@@ -9,9 +9,9 @@ import { presentedExpirations } from './expirations.js';
 import type { MemberInfo } from './member-info.js';
 
 /** Rate-limits the handshakes of `top`, because a member may log each one that it rejects. */
-const handshakeEveryMs = 15_000;
+const handshakeIntervalMs = 15_000;
 const shortTimeoutMs = 500;
-/** On a new TLS connection, the metrics take about this many round trips, because TCP starts slowly. */
+/** Fetching the metrics over a new TLS connection takes about this many round trips, due to TCP slow start. */
 const roundTrips = 10;
 
 export class MetricsCollector {
@@ -24,7 +24,7 @@ export class MetricsCollector {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** A member that serves none on its client port is returned without them. */
+  /** Returns the members with metrics added, if their client ports serve metrics. */
   collect(members: readonly MemberInfo[]): Promise<readonly MemberInfo[]> {
     return Promise.all(members.map((member) => this.#collectOne(member)));
   }
@@ -36,8 +36,8 @@ export class MetricsCollector {
     const getMetrics = (timeoutMs = defaultMs) =>
       fetchPage(this.#session, endpoint, '/metrics', timeoutMs).catch(() => undefined);
     if (status === undefined) {
-      // A member that repairs itself serves only HTTP, and so does one of version 0.4.0 that waits for space. The timeout
-      // is short if the status request has timed out already.
+      // A member serves HTTP but not gRPC during a repair or, in 0.4.0, while it waits for disk space. Use a short
+      // timeout if the status request has already timed out.
       const timeoutMs = fault === '' ? shortTimeoutMs : undefined;
       const [repair, page] = await Promise.all([getRepair(timeoutMs), getMetrics(timeoutMs)]);
       const vitals = vitalsOf(parseSamples(page ?? ''));
@@ -62,7 +62,7 @@ export class MetricsCollector {
   /** Reads expiry times from TLS handshakes: etcd has no such metric, and an expired certificate blocks metrics. */
   #probeExpiry({ id, endpoint, peerUrls: [peerUrl] }: MemberInfo): Promise<Expirations> {
     const [atMs, known] = [performance.now(), this.#expiryCache.get(id)];
-    if (known !== undefined && atMs - known.atMs < handshakeEveryMs) return known.found;
+    if (known !== undefined && atMs - known.atMs < handshakeIntervalMs) return known.found;
     const found = presentedExpirations(this.#session, { client: endpoint, peer: peerUrl }, this.#timeoutMs);
     this.#expiryCache.set(id, { atMs, found });
     return found;

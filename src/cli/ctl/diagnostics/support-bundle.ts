@@ -1,7 +1,7 @@
 /**
  * `quoratectl doctor --bundle`: one archive for a bug report.
  *
- * Invariant: it has no keys, values or secrets. Of a slow request, only fields that are known to be harmless are kept.
+ * Invariant: the archive has no keys, values or secrets. Slow requests keep only an allowlist of fields.
  */
 import { writeFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
@@ -22,13 +22,13 @@ const harmlessDetails = ['req_size', 'revision', 'response_count', 'response_rev
 /** Settings that are not passwords, but that may grant access or reveal key names. Paths of files are kept. */
 const privateSetting = /token|prefix|kms|^discovery$/;
 
-const safeSetting = ({ flag, value, origin }: Setting) => ({
+const redactSetting = ({ flag, value, origin }: Setting) => ({
   flag,
   value: origin === 'default' ? value : privateSetting.test(flag) ? redacted : redactValue(flag, value),
   origin,
 });
 
-const safeRequest = ({ endedMs, operation, tookMs, steps, details }: SlowRequest) => ({
+const redactRequest = ({ endedMs, operation, tookMs, steps, details }: SlowRequest) => ({
   ended: new Date(endedMs).toISOString(),
   operation,
   tookMs,
@@ -47,7 +47,7 @@ export class SupportBundle {
   readonly #members: readonly MemberInfo[] | undefined;
   readonly #timeoutMs: number;
 
-  /** Without `members`, it collects only what the session's endpoints serve without a quorum. */
+  /** If `members` is undefined, the bundle has only the metrics of the session's endpoints, which need no quorum. */
   constructor(session: Session, members: readonly MemberInfo[] | undefined, timeoutMs: number) {
     this.#session = session;
     this.#members = members;
@@ -73,8 +73,8 @@ export class SupportBundle {
   async #addMembers(members: readonly MemberInfo[]): Promise<void> {
     await Promise.all([
       ...members.map((member) => this.#addMetrics(member.name, member.endpoint, folderOf(member))),
-      this.#addReports(members, 'configuration', 'settings', safeSetting),
-      this.#addReports(members, 'slow', 'slow-requests', safeRequest),
+      this.#addReports(members, 'configuration', 'settings', redactSetting),
+      this.#addReports(members, 'slow', 'slow-requests', redactRequest),
     ]);
   }
 
@@ -93,13 +93,13 @@ export class SupportBundle {
     else this.missing.push(`metrics of ${name}: ${typeof reply === 'string' ? reply : `status ${reply.status}`}`);
   }
 
-  async #addReports<T>(members: readonly MemberInfo[], route: string, name: string, safe: (item: T) => object) {
+  async #addReports<T>(members: readonly MemberInfo[], route: string, name: string, redact: (item: T) => object) {
     const api = new QuorateApi(this.#session, name, responsiveEndpoints(members));
     try {
       const reports: MemberReports<T> = Object(await api.fetch('GET', `/quorate/${route}`, this.#timeoutMs));
       for (const member of members) {
         const items = reports.members.find(({ id }) => id === idToHex(member.id))?.told;
-        if (items) this.#files.set(`${folderOf(member)}/${name}.json`, jsonOf(items.map(safe)));
+        if (items) this.#files.set(`${folderOf(member)}/${name}.json`, jsonOf(items.map(redact)));
         else this.missing.push(`${name} of ${member.name}: it runs etcd, or did not respond`);
       }
     } catch (cause) {
@@ -108,7 +108,7 @@ export class SupportBundle {
   }
 }
 
-/** A name may have any character, so it is reduced to safe ones. The ID keeps the folders apart. */
+/** Returns a member's folder in the archive: its sanitized name, plus its ID for uniqueness. */
 const folderOf = ({ name, id }: MemberInfo): string =>
   `${name
     .replace(/[^\w-]+/g, '_')

@@ -2,7 +2,7 @@
 
 const blockBytes = 512;
 
-/** Paths must be ASCII, and shorter than 100 characters. */
+/** Builds the archive. Paths must be ASCII and shorter than 100 characters. */
 export function tarOf(files: ReadonlyMap<string, string>, timeMs: number): Buffer {
   const parts = [...files].flatMap(([path, text]) => {
     const content = Buffer.from(text);
@@ -15,7 +15,7 @@ function headerOf(path: string, sizeBytes: number, timeMs: number): Buffer {
   const octal = (value: number, digits: number) => `${Math.floor(value).toString(8).padStart(digits, '0')}\0`;
   const header = Buffer.alloc(blockBytes);
   header.write(path);
-  // Mode, user, group, size and time. The checksum counts as spaces, and type 0 is a plain file.
+  // Mode, uid, gid, size, mtime, checksum (spaces until it is computed) and type (0 for a regular file).
   header.write(
     `${octal(0o644, 7)}${octal(0, 7)}${octal(0, 7)}${octal(sizeBytes, 11)}${octal(timeMs / 1000, 11)}        0`,
     100,

@@ -55,7 +55,7 @@ class Poller {
   #ownCertificates: Sample['ownCertificates'];
   #api: QuorateApi | undefined;
   #usage: Sample['usage'];
-  #usageDueMs = 0;
+  #nextUsagePollMs = 0;
   readonly #lastResponseMs = new Map<bigint, number>();
   /** The samples of the last minute. */
   readonly samples: Sample[] = [];
@@ -70,7 +70,7 @@ class Poller {
     const known = this.#members;
     void this.#refreshMembers();
     const isRepeated = this.samples.length > 0;
-    // The first poll also has to connect.
+    // Double the timeout for the first poll, which also has to connect.
     const found = await fetchMemberInfo(this.#session, known, isRepeated ? intervalMs : 2 * intervalMs, { isRepeated });
     const usage = this.#readUsage(found);
     const members = await this.#collector.collect(found);
@@ -91,12 +91,12 @@ class Poller {
 
   /** Refreshes the usage statistics. It backs off after an error, because each denied request triggers a costly login. */
   async #readUsage(members: readonly MemberInfo[]): Promise<void> {
-    if (performance.now() < this.#usageDueMs) return;
-    this.#usageDueMs = Infinity;
+    if (performance.now() < this.#nextUsagePollMs) return;
+    this.#nextUsagePollMs = Infinity;
     if (this.#api === undefined || typeof this.#usage === 'string')
       this.#api = new QuorateApi(this.#session, 'usage statistics', responsiveEndpoints(members));
     this.#usage = await readUsage(this.#api, 2 * intervalMs);
-    this.#usageDueMs = typeof this.#usage === 'string' ? performance.now() + 10 * intervalMs : 0;
+    this.#nextUsagePollMs = typeof this.#usage === 'string' ? performance.now() + 10 * intervalMs : 0;
   }
 
   async #refreshMembers(): Promise<void> {

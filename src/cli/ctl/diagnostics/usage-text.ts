@@ -25,7 +25,7 @@ export const readUsage = (api: QuorateApi, timeoutMs: number): Promise<ClusterUs
 
 const count = (value: number): string => (value > 0 && value < 10 ? value.toFixed(1) : String(Math.round(value)));
 const size = (bytes: number): string => printBytes(Math.round(bytes));
-const work = ({ workMs }: Rates): string => `${Math.round(workMs / 10)}%`;
+const cpuPercent = ({ workMs }: Rates): string => `${Math.round(workMs / 10)}%`;
 
 export function usageLines(usage: ClusterUsage | string): Line[] {
   if (typeof usage === 'string') return [{ text: '' }, { text: `Clients are not shown: ${usage}` }];
@@ -33,7 +33,7 @@ export function usageLines(usage: ClusterUsage | string): Line[] {
   return [
     ...tableOf(['CLIENT', 'REQ/S', 'IN/S', 'OUT/S', 'WORK', 'WATCHES', 'REFUSED/S'], clients, (rates) => [
       ...[count(rates.requests), size(rates.receivedBytes), size(rates.sentBytes)],
-      ...[work(rates), String(rates.watchers), count(rates.refused)],
+      ...[cpuPercent(rates), String(rates.watchers), count(rates.refused)],
     ]),
     ...tableOf(['PREFIX', 'REQ/S', 'IN/S'], prefixes, ({ requests, receivedBytes }) => [
       count(requests),
@@ -59,7 +59,7 @@ function tableOf(headers: readonly string[], rows: readonly Rates[], cellsOf: (r
 export function heavyClientLines(usage: ClusterUsage | string, topCommand: string): string[] {
   return (typeof usage === 'string' ? [] : heavyClients(usage)).slice(0, 3).map((rates) => {
     const rejected = rates.refused > 0 ? `, of which ${count(rates.refused)} are refused,` : '';
-    const load = `sends ${count(rates.requests)} requests a second${rejected} and uses ${work(rates)} of a core`;
+    const load = `sends ${count(rates.requests)} requests a second${rejected} and uses ${cpuPercent(rates)} of a core`;
     return `Busy client: ${visibleText(rates.name)} ${load}. See ${topCommand}\n`;
   });
 }
@@ -72,7 +72,7 @@ export function watcherLines(usage: ClusterUsage | string): string[] {
     .map(({ name, watchers }) => `Watches of ${visibleText(name)}: ${watchers}\n`);
 }
 
-/** The fullest tenants that the caller may see. Root also learns why a quotas file is unusable. */
+/** Lists the tenants closest to their quotas, if visible to the caller. Root also sees errors in the quotas file. */
 export async function quotaLines(api: QuorateApi, timeoutMs: number): Promise<string[]> {
   const reply = await api.fetch('GET', '/quorate/quotas', timeoutMs).catch(() => undefined);
   const { members = [] }: Partial<MemberReports<QuotaReport>> = Object(reply);

@@ -7,7 +7,7 @@ import { argumentBytes } from '../argument-bytes.js';
 import { invalidInput } from '../failure.js';
 import { unquote } from './words.js';
 
-const results: Readonly<Record<string, CompareCompareResult>> = {
+const operators: Readonly<Record<string, CompareCompareResult>> = {
   '=': CompareCompareResult.EQUAL,
   '!=': CompareCompareResult.NOT_EQUAL,
   '<': CompareCompareResult.LESS,
@@ -15,20 +15,20 @@ const results: Readonly<Record<string, CompareCompareResult>> = {
 };
 
 const quoted = '"(?:[^"\\\\]|\\\\.)*"';
-const form = new RegExp(`^\\s*(?:(${quoted})(?:\\)\\s*(?:(\\S+)(?:\\s+(${quoted}))?)?)?)?`);
+const comparisonPattern = new RegExp(`^\\s*(?:(${quoted})(?:\\)\\s*(?:(\\S+)(?:\\s+(${quoted}))?)?)?)?`);
 
 export function comparisonOf(line: string): Init<Compare> {
   const open = line.indexOf('(');
   if (open < 0) throw invalidInput(`malformed comparison: ${line}`);
   const target = line.slice(0, open);
-  const parts = form.exec(line.slice(open + 1)) ?? [];
+  const parts = comparisonPattern.exec(line.slice(open + 1)) ?? [];
   const [key, value] = [parts[1], parts[3]].map((part) => (part === undefined ? undefined : unquote(part)));
   const operator = parts[2] ?? '';
   if (key === undefined || value === undefined) {
     const got = `${target}(${quote(key ?? '')}) ${operator} ${quote(value ?? '')}`;
     throw invalidInput(`malformed comparison: ${line}; got ${got}`);
   }
-  const result = Object.hasOwn(results, operator) ? results[operator] : undefined;
+  const result = Object.hasOwn(operators, operator) ? operators[operator] : undefined;
   if (result === undefined) throw invalidInput(`malformed comparison: ${line} (unknown operator ${operator})`);
   return { key: argumentBytes(key), result, ...operandOf(line, target, value) };
 }

@@ -99,8 +99,8 @@ export function getRequest(args: readonly string[], flags: FlagValues): Init<Ran
     minModRevision: revision('min-mod-rev'),
     maxModRevision: revision('max-mod-rev'),
   };
-  checkOrder('CreateRev', request.minCreateRevision, request.maxCreateRevision);
-  checkOrder('ModRev', request.minModRevision, request.maxModRevision);
+  checkBounds('CreateRev', request.minCreateRevision, request.maxCreateRevision);
+  checkBounds('ModRev', request.minModRevision, request.maxModRevision);
   return request;
 }
 
@@ -111,11 +111,11 @@ function sorting(flags: FlagValues): Pick<RangeRequest, 'sortOrder' | 'sortTarge
   if (sortOrder === undefined) throw badFeature(`bad sort order ${order}`);
   if (sortTarget === undefined) throw badFeature(`bad sort target ${target}`);
   // Ascending key order is the default. Requesting it explicitly makes servers read the full range before the limit.
-  const isNatural = sortTarget === RangeRequestSortTarget.KEY && sortOrder === RangeRequestSortOrder.ASCEND;
-  return { sortTarget, sortOrder: isNatural ? RangeRequestSortOrder.NONE : sortOrder };
+  const isDefault = sortTarget === RangeRequestSortTarget.KEY && sortOrder === RangeRequestSortOrder.ASCEND;
+  return { sortTarget, sortOrder: isDefault ? RangeRequestSortOrder.NONE : sortOrder };
 }
 
-function checkOrder(name: string, min: number, max: number): void {
+function checkBounds(name: string, min: number, max: number): void {
   if (max > 0 && min > max) throw badFeature(`getMin${name}(=${min}) > getMax${name}(=${max})`);
 }
 

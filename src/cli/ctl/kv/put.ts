@@ -44,7 +44,7 @@ $ quoratectl put <key> -- -1
   }),
 };
 
-/** Builds the request for `put`, either as a command or inside `txn`, where the input is the rest of the transaction. */
+/** Builds the request for `put`, either as a command or inside `txn`, where the value cannot come from stdin. */
 export async function putRequest(
   args: readonly string[],
   flags: FlagValues,
@@ -52,7 +52,7 @@ export async function putRequest(
 ): Promise<Init<PutRequest>> {
   const isOn = (name: string) => flags.get(name) === 'true';
   const [key, value] = args;
-  if (key === undefined || (isInTxn && value === undefined && !isOn('ignore-value'))) throw badArguments(missing);
+  if (key === undefined || (isInTxn && value === undefined && !isOn('ignore-value'))) throw badArguments(noValueError);
   if (isOn('ignore-value') && value !== undefined)
     throw badArguments("put command needs only 1 argument when 'ignore-value' is set");
   return {
@@ -65,11 +65,11 @@ export async function putRequest(
   };
 }
 
-const missing = 'put command needs 1 argument and input from stdin or 2 arguments';
+const noValueError = 'put command needs 1 argument and input from stdin or 2 arguments';
 
 async function valueFromInput(): Promise<Bytes> {
   const input = await readInput();
-  if (input.length === 0) throw badArguments(missing);
+  if (input.length === 0) throw badArguments(noValueError);
   return plainBytes(input);
 }
 

@@ -49,7 +49,7 @@ Conditions compare create, mod, ver, val or lease of a key by =, !=, < or >.`,
     const prompt = (text: string) => session.isOn('interactive') && session.print(`${text}\n`);
     if (process.stdin.isTTY) await session.identity();
     prompt('compares:');
-    // etcdctl reads a missing password before the transaction. Scripts for 0.4.0 send it afterwards.
+    // Like etcdctl, read the password first, unless stdin starts with the transaction, as in scripts written for 0.4.0.
     if (!/^\s*($|\w+\(\s*")/.test(await peekLine())) await session.identity();
     const compare = await readPart<Compare>(async (line) => comparisonOf(line));
     const operation = (line: string) => operationOf(line, session.output);

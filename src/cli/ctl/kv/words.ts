@@ -3,8 +3,8 @@ import { invalidInput } from '../failure.js';
 
 /** As in Go, only ASCII spaces separate words. */
 const word = /"(?:[^"\\]|\\.)*"|'[^']*'|[^'" \t\n\f\r][^ \t\n\f\r]*/g;
-const escapeForm = /\\(?:x([0-9a-fA-F]{2})|([0-7]{3})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|(.))/gs;
-const letters: Readonly<Record<string, string>> = {
+const escapePattern = /\\(?:x([0-9a-fA-F]{2})|([0-7]{3})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|(.))/gs;
+const letterEscapes: Readonly<Record<string, string>> = {
   a: '\u0007',
   b: '\b',
   f: '\f',
@@ -20,22 +20,22 @@ export function wordsOf(line: string): string[] {
   return Array.from(line.matchAll(word), ([text]) => {
     if (text.startsWith("'")) return text.slice(1, -1);
     if (!text.startsWith('"')) return text;
-    const read = unquote(text);
-    if (read === undefined) throw invalidInput('bad verb');
-    return read;
+    const unquoted = unquote(text);
+    if (unquoted === undefined) throw invalidInput('bad verb');
+    return unquoted;
   });
 }
 
 /** Like Go's `strconv.Unquote`. Non-ASCII byte escapes become placeholders that `argumentBytes` decodes. */
 export function unquote(text: string): string | undefined {
   let isValid = true;
-  const read = text.slice(1, -1).replace(escapeForm, (_match, hex, octal, short, long, letter) => {
+  const unquoted = text.slice(1, -1).replace(escapePattern, (_match, hex, octal, short, long, letter) => {
     const code = Number.parseInt(hex ?? octal ?? short ?? long, octal === undefined ? 16 : 8);
-    const char = letter !== undefined ? letters[letter] : (hex ?? octal) ? escapedByte(code) : characterOf(code);
+    const char = letter !== undefined ? letterEscapes[letter] : (hex ?? octal) ? escapedByte(code) : characterOf(code);
     isValid &&= char !== undefined;
     return char ?? '';
   });
-  return isValid ? read : undefined;
+  return isValid ? unquoted : undefined;
 }
 
 const escapedByte = (byte: number): string | undefined =>

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { timerMsMax } from '../../../base/timers/timer-limit.js';
 import type { Channel } from '../../../client/channel/channel.js';
 import { EtcdError } from '../../../client/errors.js';
-import { intervalMsOf, Renewer } from '../../../client/lease/renewer.js';
+import { Renewer, renewalIntervalMs } from '../../../client/lease/renewer.js';
 import { isTimeout } from '../../../client/responses.js';
 import type { LeaseKeepAliveResponse } from '../../../gen/api.js';
 
@@ -12,7 +12,7 @@ const retryDelayMs = 200;
 export class KeepAlive implements Disposable {
   readonly #channel: Channel;
   readonly #id: bigint;
-  /** `--command-timeout`. 0 means none. */
+  /** The value of `--command-timeout`, or 0 for no timeout. */
   readonly #timeoutMs: number;
   readonly #renewer: Renewer;
   #onError: (error: EtcdError) => void = () => {};
@@ -25,7 +25,7 @@ export class KeepAlive implements Disposable {
     this.#renewer = new Renewer(channel, (error) => error && this.#onError(error));
   }
 
-  /** Sends the first renewal. Each endpoint gets one timeout, but with `noRetry` they all share one. */
+  /** Sends the first renewal. Each endpoint gets one timeout, but with `isOnce` they all share one. */
   first(isOnce: boolean): Promise<LeaseKeepAliveResponse> {
     const timeouts = isOnce ? 1 : this.#channel.endpoints.length;
     const timedOut = new Set<string | undefined>();
@@ -34,11 +34,11 @@ export class KeepAlive implements Disposable {
     return this.#renew(timeouts * this.#timeoutMs || timerMsMax, undefined, isFatal);
   }
 
-  /** Waits until the next renewal is due, and then tries for as long as the lease can last. */
+  /** Waits until the next renewal is due, then retries it for as long as the lease may be alive. */
   async next(ttlSeconds: number): Promise<LeaseKeepAliveResponse> {
-    // A new leader starts the TTL again, so the lease may outlive it.
+    // Retry beyond the TTL, because a leader change resets it.
     const endMs = performance.now() + ttlSeconds * 1000 + this.#timeoutMs;
-    await sleep(Math.max(0, this.#sentMs + intervalMsOf(ttlSeconds) - performance.now()));
+    await sleep(Math.max(0, this.#sentMs + renewalIntervalMs(ttlSeconds) - performance.now()));
     // Try once even if the process was paused past `endMs`, because the lease may still be alive.
     for (
       let leftMs = Math.max(endMs - performance.now(), this.#timeoutMs || ttlSeconds * 1000);

@@ -56,7 +56,7 @@ function formatRenewal(response: LeaseKeepAliveResponse, isHex: boolean): Printa
 }
 
 /** Wraps an error in etcdctl's format: `failed to grant lease (...)`. */
-async function attempt<T>(what: string, call: Promise<T>): Promise<T> {
+async function wrapError<T>(what: string, call: Promise<T>): Promise<T> {
   try {
     return await call;
   } catch (cause) {
@@ -70,7 +70,7 @@ const grantCommand: Command = {
   flags: [],
   run: inSession(async (session) => {
     const TTL = ttlOf(session.onlyArgument('lease grant command needs TTL argument'));
-    const response = await attempt('grant', session.call(leaseService.leaseGrant, { TTL }));
+    const response = await wrapError('grant', session.call(leaseService.leaseGrant, { TTL }));
     const { header, ID, error } = response;
     session.show({
       simple: () => `lease ${hex16(ID)} granted with TTL(${response.TTL}s)\n`,
@@ -91,7 +91,7 @@ const revokeCommand: Command = {
   flags: [],
   run: inSession(async (session) => {
     const ID = leaseId(session.onlyArgument('lease revoke command needs 1 argument'));
-    const response = await attempt('revoke', session.call(leaseService.leaseRevoke, { ID }));
+    const response = await wrapError('revoke', session.call(leaseService.leaseRevoke, { ID }));
     session.show(
       formatConfirmation(leaseService.leaseRevoke.response, response, `lease ${hex16(ID)} revoked`, session.isHex),
     );

@@ -42,7 +42,7 @@ export async function replicasOf(statefulSet: string, { isPreStop = false } = {}
 
 /** Reads the settings that decide how a rollout treats unready pods. An unreadable field is undefined. */
 export async function rolloutConfigOf(statefulSet: string): Promise<RolloutConfig> {
-  // The Role of older charts forbids the first request.
+  // Ignore errors, because the RBAC Role of older charts does not allow reading the StatefulSet.
   const [found, server] = await Promise.all(
     [read('apis/apps/v1', `statefulsets/${encodeURIComponent(statefulSet)}`), read('', 'version')].map((response) =>
       response.catch(() => undefined),
@@ -61,7 +61,7 @@ export async function configMapData(name: string): Promise<KubernetesObject['dat
   return (await read('api/v1', `configmaps/${encodeURIComponent(name)}`))?.data;
 }
 
-/** With an empty `api`, the resource belongs to the server instead of this pod's namespace. */
+/** Gets a resource in this pod's namespace, with retries. An empty `api` selects a root path such as `/version`. */
 async function read(api: string, resource: string, timeoutsMs = jobTimeoutsMs): Promise<KubernetesObject | undefined> {
   const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = process.env;
   if (!host || !port)

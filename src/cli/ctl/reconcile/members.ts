@@ -28,13 +28,13 @@ export async function reconcileMembers(session: Session): Promise<void> {
   if (replicas === Infinity) return;
   let desired = replicas;
   const isSurplus = (host: string) => (ordinalOf(host, statefulSet) ?? -1) >= desired;
-  const reread = async () => {
-    // A Job can wait minutes for a quorum that only a scale-up brings back. Pods in their preStop hook stop regardless.
+  const refresh = async () => {
+    // The user may scale up again while the Job waits for a quorum. A pod in its preStop hook stops regardless.
     if (!isPreStop) desired = Math.max(replicas, await read());
   };
   if (isPreStop && !isSurplus(hostname())) return replicas < 3 ? undefined : waitUntilSafeToStop(session);
   await retryUntilDone(session, async (etcd) => {
-    for await (const removed of removeSurplus(etcd, isSurplus, reread))
+    for await (const removed of removeSurplus(etcd, isSurplus, refresh))
       session.print(`Member ${idToHex(removed.id as MemberId)} (${visibleText(hostOf(removed))}) removed\n`);
   });
 }
@@ -47,16 +47,16 @@ export function podsToKeep(statefulSet: string, replicas: number | undefined, ar
 }
 
 /**
- * Yields each member that it removes, and ends once the member list, read again, has no surplus host. `reread` brings
- * `isSurplus` up to date just before each removal.
+ * Removes and yields surplus members until the member list has none left. Calls `refresh` just before each removal, so
+ * that `isSurplus` is not stale.
  */
 export async function* removeSurplus(
   etcd: Etcd,
   isSurplus: (host: string) => boolean,
-  reread = async () => {},
+  refresh = async () => {},
 ): AsyncGenerator<Member> {
   for (;;) {
-    const removed = await removeOne(etcd, (member) => isSurplus(hostOf(member)), reread);
+    const removed = await removeOne(etcd, (member) => isSurplus(hostOf(member)), refresh);
     if (removed === undefined) return;
     yield removed;
   }
@@ -97,7 +97,7 @@ const hostOf = ({ peerUrls: [url = ''] }: Member): string => /^\w+:\/\/([^:/]+)/
 async function removeOne(
   etcd: Etcd,
   isSurplus: (member: Member) => boolean,
-  reread: () => Promise<void>,
+  refresh: () => Promise<void>,
 ): Promise<Member | undefined> {
   const members = await etcd.cluster.members();
   const surplus = members.filter(isSurplus);
@@ -111,8 +111,8 @@ async function removeOne(
   // stops its container and this program with it.
   const rank = (member: Member) => (member.name === hostname() ? 2 : statuses[surplus.indexOf(member)] ? 1 : 0);
   const next = surplus.reduce((best, member) => (rank(member) < rank(best) ? member : best));
-  await reread();
-  if (!isSurplus(next)) return removeOne(etcd, isSurplus, reread);
+  await refresh();
+  if (!isSurplus(next)) return removeOne(etcd, isSurplus, refresh);
   await etcd.cluster.remove(next.id);
   return next;
 }

@@ -4,7 +4,7 @@ import { bool, duration, text, uint } from '../../flags.js';
 import { groups } from '../groups.js';
 import { inSession } from '../session.js';
 
-const shared = [
+const sharedFlags = [
   text('root-password-file', 'Log in as root with the password in this file, if auth is enabled'),
   duration('timeout', 'How long to retry while the cluster is unavailable', '4m0s'),
 ];
@@ -20,7 +20,7 @@ Pods are recognized by the first label of their peer host, and other members are
   flags: [
     bool('if-leaving', 'Remove members only if a scale-down removes this pod; otherwise wait until it can stop safely'),
     bool('read-replicas', 'The StatefulSet runs read replicas, so scaling it to zero removes them all'),
-    ...shared,
+    ...sharedFlags,
   ],
   run: inSession(async (session) => (await import('./members.js')).reconcileMembers(session)),
 };
@@ -49,7 +49,7 @@ const usersCommand: Command = {
 
 Afterwards, they have exactly these permissions, roles and passwords. Other roles and users are left alone.`,
   isExtension: true,
-  flags: shared,
+  flags: sharedFlags,
   run: inSession(async (session) => (await import('./users.js')).reconcileUsers(session)),
 };
 

@@ -19,8 +19,8 @@ export async function retryUntilDone(
   const path = session.text('root-password-file');
   const root = path === '' ? undefined : { user: 'root', password: readPasswordFile(session, path) };
   const deadlineMs = performance.now() + session.durationMs('timeout');
-  for (let last = ''; ; await sleep(pauseMs)) {
-    // Behind a Service, a new connection may reach another member.
+  for (let lastError = ''; ; await sleep(pauseMs)) {
+    // Reconnect for each attempt, so that a Service can route it to another member.
     const channel = await openChannel(session, root, endpoints);
     try {
       return await attempt(new Etcd(channel), channel);
@@ -30,8 +30,8 @@ export async function retryUntilDone(
         throw new Failure(`${cause.text}: --root-password-file must contain the current root password`, exitCode.error);
       if (cause.is('passwordTooLong', 'nameTooLong') || performance.now() > deadlineMs)
         throw new Failure(cause.message, exitCode.error);
-      if (cause.text !== last) session.warn('trying again', { error: cause.message });
-      last = cause.text;
+      if (cause.text !== lastError) session.warn('trying again', { error: cause.message });
+      lastError = cause.text;
     } finally {
       channel.close();
     }

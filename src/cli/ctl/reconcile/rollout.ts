@@ -1,16 +1,16 @@
 /**
- * `quoratectl reconcile check`. With the pod management policy `Parallel`, Kubernetes replaces a StatefulSet's pods from
- * the highest ordinal down. It waits for each, but ignores the lower ones and the disruption budget.
+ * `quoratectl reconcile check`. With the pod management policy `Parallel`, Kubernetes replaces a StatefulSet's pods
+ * from the highest ordinal down. It waits for each new pod, but ignores lower ordinals and the disruption budget.
  *
- * With the feature gate MaxUnavailableStatefulSet, it stops a ready pod only while all others are ready. The gate is on
- * from 1.37, which replaces unready pods first, and in 1.35.0 to 1.35.3, which wait for them.
+ * With the MaxUnavailableStatefulSet feature gate, Kubernetes stops a ready pod only if all others are ready. The gate
+ * is on in 1.35.0 to 1.35.3 (which wait for unready pods) and from 1.37 (which replaces them first).
  */
 import { quorumOf } from '../../../cluster/readiness.js';
 import { exitCode, Failure } from '../failure.js';
 import type { Session } from '../session.js';
 import { configMapData, isPodReady, type RolloutConfig, replicasOf, rolloutConfigOf } from './api-server.js';
 
-/** A check that takes longer is repeated once, because pods may have failed meanwhile. */
+/** A check that takes longer than this is repeated once, because its result may be stale. */
 const checkAgeMsMax = 4000;
 
 export async function checkRollout(session: Session): Promise<void> {
@@ -38,7 +38,7 @@ export async function checkRollout(session: Session): Promise<void> {
  * Returns the unready pods if a rollout would break the quorum. `desired` is the new replica count, or 0 to keep it.
  */
 async function blockingPods(statefulSet: string, desired: number): Promise<readonly string[] | undefined> {
-  // Argo CD also runs this before the first installation.
+  // The StatefulSet may not exist yet, because Argo CD also runs this hook before the first install.
   const pods = Array.from({ length: (await replicasOf(statefulSet)) ?? 0 }, (_, i) => `${statefulSet}-${i}`);
   const ready = await Promise.all(pods.map(isPodReady));
   const replicas = desired || pods.length;
@@ -49,8 +49,8 @@ async function blockingPods(statefulSet: string, desired: number): Promise<reado
 }
 
 /**
- * Whether a rollout stops no ready pod while another is not ready. The API server fills in `maxUnavailable` if the
- * feature gate is on, but keeps it when the gate is turned off again, as it was from 1.35.4 to 1.36.
+ * Whether Kubernetes enforces `maxUnavailable: 1` during a rollout. The field alone does not prove that, because it
+ * stays set after the feature gate is turned off, as it was from 1.35.4 to 1.36.
  */
 export function limitsUnavailablePods({ maxUnavailable, version = '' }: RolloutConfig): boolean {
   const [, minor, patch] = (/^v1\.(\d+)\.(\d+)/.exec(version) ?? []).map(Number);
@@ -60,7 +60,7 @@ export function limitsUnavailablePods({ maxUnavailable, version = '' }: RolloutC
 
 /**
  * Whether a rollout preserves the quorum. `ready` is indexed by pod ordinal, and `replicas` is the count after the
- * rollout. `isLimited`: Kubernetes stops no ready pod while another is not ready.
+ * rollout. `isLimited` is true if Kubernetes enforces `maxUnavailable: 1`.
  */
 export function keepsQuorum(ready: readonly boolean[], replicas: number, isLimited = false): boolean {
   const count = (pods: readonly boolean[]) => pods.filter(Boolean).length;

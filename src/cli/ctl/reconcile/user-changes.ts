@@ -1,4 +1,4 @@
-/** Decides which changes make a cluster's roles and users match a file. There are none if they match already. */
+/** Computes the changes that make a cluster's roles and users match a file. */
 import { type Bytes, concatBytes, equalBytes, noBytes } from '../../../base/bytes.js';
 import { PermissionType } from '../../../gen/api.js';
 
@@ -11,7 +11,7 @@ export interface Grant {
 
 export interface DesiredRole {
   readonly name: string;
-  /** One for each range. */
+  /** At most one grant per key range. */
   readonly grants: readonly Grant[];
 }
 
@@ -22,16 +22,16 @@ export interface DesiredUser {
   readonly password: string | undefined;
 }
 
-export interface Desired {
+export interface DesiredState {
   readonly roles: readonly DesiredRole[];
   readonly users: readonly DesiredUser[];
 }
 
-/** What a login shows of a user's password. It shows nothing while auth is disabled. */
+/** The result of testing a user's password with a login. It is `unknown` while auth is disabled. */
 export type PasswordState = 'matches' | 'differs' | 'absent' | 'unknown';
 
-/** The current state of those roles and users in the file that exist. */
-export interface Observed {
+/** The cluster's current state, limited to the roles and users that the file names. */
+export interface ObservedState {
   readonly isEnabled: boolean;
   readonly roles: ReadonlyMap<string, readonly Grant[]>;
   readonly users: ReadonlyMap<string, { readonly roles: readonly string[]; readonly password: PasswordState }>;
@@ -49,8 +49,8 @@ export type Change =
 export const isSameRange = (a: Grant, b: Grant): boolean =>
   equalBytes(a.key, b.key) && equalBytes(a.rangeEnd, b.rangeEnd);
 
-/** Returns the existing users who would gain or lose a password. Only a user's creation decides if it has one. */
-export function unchangeableUsers({ users }: Desired, observed: Observed): readonly DesiredUser[] {
+/** Returns the existing users who would gain or lose a password, which is only possible by recreating them. */
+export function unchangeableUsers({ users }: DesiredState, observed: ObservedState): readonly DesiredUser[] {
   return users.filter(
     ({ name, password }) => observed.users.get(name)?.password === (password === undefined ? 'differs' : 'absent'),
   );
@@ -60,7 +60,7 @@ export function unchangeableUsers({ users }: Desired, observed: Observed): reado
  * Orders the changes so that no user temporarily gains access: a user leaves a role before the role gains a permission,
  * and joins it after it has lost its old ones. Otherwise grants come first, so clients keep their access.
  */
-export function changesFor({ roles, users }: Desired, observed: Observed): Change[] {
+export function changesFor({ roles, users }: DesiredState, observed: ObservedState): Change[] {
   const missing = ['root', ...roles.map(({ name }) => name)].filter((role) => !observed.roles.has(role));
   const edits = roles.map((role) => roleEdit(role, observed.roles.get(role.name) ?? []));
   const userEdits = users.flatMap((user) => userChanges(user, observed));
@@ -89,19 +89,17 @@ export function changesFor({ roles, users }: Desired, observed: Observed): Chang
 
 /** Returns the changes to one role. A swap changes the permission type of a range, and so removes some access. */
 function roleEdit({ name: role, grants }: DesiredRole, current: readonly Grant[]) {
-  const isSwap = (grant: Grant) =>
+  const isTypeChange = (grant: Grant) =>
     grant.permType !== PermissionType.READWRITE && current.some((each) => isSameRange(each, grant));
-  const granting = (grant: Grant): Change[] => {
+  const changesToGrant = (grant: Grant): Change[] => {
     const [same, ...copies] = current.filter((each) => isSameRange(each, grant));
     if (copies.length === 0 && same?.permType === grant.permType) return [];
-    // etcd replaces only the first of the permissions that start at one key. For any other, it adds a second entry.
+    // A grant updates only the first permission with that start key. For later ones, etcd adds a duplicate.
     const isReplaced = copies.length === 0 && same === current.find(({ key }) => equalBytes(key, grant.key));
     const all = (kind: 'grant' | 'revoke', some: readonly Grant[]) => some.map((each) => ({ kind, role, grant: each }));
     if (same === undefined || isReplaced) return all('grant', [grant]);
-    const bridge = splitRange(grant).filter(
-      (piece) => ![...current, ...grants].some((each) => isSameRange(each, piece)),
-    );
-    return [...all('grant', bridge), ...all('revoke', [grant]), ...all('grant', [grant]), ...all('revoke', bridge)];
+    const temp = splitRange(grant).filter((piece) => ![...current, ...grants].some((each) => isSameRange(each, piece)));
+    return [...all('grant', temp), ...all('revoke', [grant]), ...all('grant', [grant]), ...all('revoke', temp)];
   };
   // One revocation removes all entries of a range.
   const surplus = current.filter(
@@ -109,8 +107,8 @@ function roleEdit({ name: role, grants }: DesiredRole, current: readonly Grant[]
   );
   return {
     role,
-    gains: grants.filter((grant) => !isSwap(grant)).flatMap(granting),
-    swaps: grants.filter(isSwap).flatMap(granting),
+    gains: grants.filter((grant) => !isTypeChange(grant)).flatMap(changesToGrant),
+    swaps: grants.filter(isTypeChange).flatMap(changesToGrant),
     losses: surplus.map((grant): Change => ({ kind: 'revoke', role, grant })),
   };
 }
@@ -128,10 +126,10 @@ function splitRange(grant: Grant): readonly Grant[] {
       ];
 }
 
-function userChanges({ name: user, roles, password }: DesiredUser, observed: Observed): Change[] {
+function userChanges({ name: user, roles, password }: DesiredUser, observed: ObservedState): Change[] {
   const found = observed.users.get(user);
-  // A new password has no effect on a user who was created without one, and root would then be locked out. Nobody logs
-  // in while auth is disabled, so the user is created anew.
+  // While auth is disabled, recreate the user, which is safe because nobody logs in. Setting a password has no effect
+  // on a user created without one, and could leave root locked out.
   const existing = found?.password === 'unknown' ? undefined : found;
   const desired = new Set(user === 'root' ? [...roles, ...(found?.roles ?? [])] : roles);
   const current = existing?.roles ?? [];

@@ -10,9 +10,9 @@ import { PermissionType } from '../../../gen/api.js';
 import { keyBytesMax } from '../../../wire/bolt/format.js';
 import { badArguments } from '../failure.js';
 import { type HasOutput, readPasswordFile } from '../passwords.js';
-import { type Desired, type DesiredRole, type DesiredUser, type Grant, isSameRange } from './user-changes.js';
+import { type DesiredRole, type DesiredState, type DesiredUser, type Grant, isSameRange } from './user-changes.js';
 
-export function readUsersFile(session: HasOutput, path: string): Desired {
+export function readUsersFile(session: HasOutput, path: string): DesiredState {
   try {
     const text = decodeTextFile(readFileSync(path));
     if (!text.ok) throw new Error(text.why);
@@ -58,7 +58,7 @@ function roleOf(value: unknown): DesiredRole {
         ? { ...grant, permType: PermissionType.READWRITE }
         : grant,
     );
-  return { name: nameOf(name, 'the name of a role'), grants };
+  return { name: requireText(name, 'the name of a role'), grants };
 }
 
 const types = { read: PermissionType.READ, write: PermissionType.WRITE, readwrite: PermissionType.READWRITE } as const;
@@ -68,7 +68,7 @@ function grantOf(value: unknown): Grant {
   if (access !== 'read' && access !== 'write' && access !== 'readwrite')
     throw new Error('access must be "read", "write" or "readwrite"');
   const permType = types[access];
-  if (prefix === undefined && key !== undefined) return { permType, ...spanOf(nameOf(key, 'a key'), noBytes) };
+  if (prefix === undefined && key !== undefined) return { permType, ...spanOf(requireText(key, 'a key'), noBytes) };
   if (key === undefined && typeof prefix === 'string') return { permType, ...spanOf({ prefix }, noBytes) };
   throw new Error('a permission needs either a key or a prefix');
 }
@@ -76,12 +76,12 @@ function grantOf(value: unknown): Grant {
 function userOf(session: HasOutput, value: unknown, folder: string): DesiredUser {
   const { name, roles, passwordFile } = fieldsOf(value, 'a user', ['name', 'roles', 'passwordFile']);
   return {
-    name: nameOf(name, 'the name of a user'),
-    roles: listOf(roles, 'the roles of a user').map((role) => nameOf(role, 'a role of a user')),
+    name: requireText(name, 'the name of a user'),
+    roles: listOf(roles, 'the roles of a user').map((role) => requireText(role, 'a role of a user')),
     password:
       passwordFile === undefined
         ? undefined
-        : readNewPassword(session, resolve(folder, nameOf(passwordFile, 'passwordFile'))),
+        : readNewPassword(session, resolve(folder, requireText(passwordFile, 'passwordFile'))),
   };
 }
 
@@ -98,8 +98,8 @@ function listOf(value: unknown, what: string): readonly unknown[] {
   throw new Error(`${what} must be a list`);
 }
 
-function nameOf(value: unknown, what: string): string {
-  // The server would store another name, which then never matches the file.
+function requireText(value: unknown, what: string): string {
+  // Reject lone surrogates, because UTF-8 encoding replaces them and the stored name would never match the file.
   if (typeof value === 'string' && /\p{Surrogate}/u.test(value)) throw new Error(`${what} must be valid Unicode`);
   if (typeof value === 'string' && value !== '') return value;
   throw new Error(`${what} must be a non-empty string`);

@@ -1,6 +1,6 @@
 /**
- * `quoratectl reconcile users`. It applies only the differences, because setting a password logs the user out. It reports
- * success only after it has read the cluster and found none.
+ * `quoratectl reconcile users`. It applies only the differences, because setting a password logs the user out. It
+ * succeeds only once a fresh read of the cluster matches the file.
  */
 import { randomUUID } from 'node:crypto';
 import { visibleText } from '../../../base/text/visible-text.js';
@@ -15,16 +15,16 @@ import { retryUntilDone } from './retry.js';
 import {
   type Change,
   changesFor,
-  type Desired,
+  type DesiredState,
   type DesiredUser,
   type Grant,
-  type Observed,
+  type ObservedState,
   type PasswordState,
   unchangeableUsers,
 } from './user-changes.js';
 import { readNewPassword, readUsersFile } from './users-file.js';
 
-/** A grant can reorder a role's permissions, so that one round of changes is not always enough. */
+/** Reconciling may take several rounds, because a grant can reorder a role's permissions. */
 const roundsMax = 5;
 
 export async function reconcileUsers(session: Session): Promise<void> {
@@ -63,7 +63,7 @@ const unchangeableText = ({ name, password }: DesiredUser): string =>
     ? `user ${name} has a password, which cannot be removed: give it a passwordFile, or delete the user first`
     : `user ${name} was created without a password, so none can be set: delete the user first`;
 
-async function observe(session: Session, caller: Caller, desired: Desired): Promise<Observed> {
+async function observe(session: Session, caller: Caller, desired: DesiredState): Promise<ObservedState> {
   const auth = new Auth(caller);
   const [isEnabled, knownRoles, knownUsers] = [await auth.isEnabled(), await auth.roles(), await auth.users()];
   const roles = new Map<string, readonly Grant[]>(knownRoles.includes('root') ? [['root', []]] : []);
@@ -77,7 +77,7 @@ async function observe(session: Session, caller: Caller, desired: Desired): Prom
   return { isEnabled, roles, users };
 }
 
-/** Tests a password by logging in. If the user should have none, the error for a random one shows if it has any. */
+/** Tests a password by logging in. For a passwordless user, tries a random one to detect whether any is set. */
 async function passwordStateOf(
   session: Session,
   { name, password = randomUUID() }: DesiredUser,

@@ -13,7 +13,7 @@ import type { KeyValue, WatchCreateRequest, WatchResponse } from '../../../gen/a
 export const cancellationOf = ({ compactRevision, cancelReason }: WatchResponse): EtcdError =>
   compactRevision > 0 ? EtcdError.of('compacted') : (cancelErrorOf(cancelReason) ?? EtcdError.of('watchCanceled'));
 
-/** How much is read ahead of a slow reader, so that a compaction does not end its watch. */
+/** The buffer limit for a slow consumer. Buffering keeps the watch from falling behind a compaction. */
 export const readAheadBytes = 128 << 20;
 const pairBytes = (kv: KeyValue | undefined): number => (kv === undefined ? 0 : 500 + kv.key.length + kv.value.length);
 
@@ -28,10 +28,10 @@ export class ResponseWatch implements StreamWatch {
   #position: Position | undefined;
   #stream: WatchStream<ResponseWatch>;
   #retry: NodeJS.Timeout | undefined;
-  /** A stream passes on a progress request only once it has a watch. */
+  /** `wantsProgress` defers a progress request, which the stream only forwards once the watch is created. */
   #state: 'creating' | 'wantsProgress' | 'created' = 'creating';
 
-  /** The memory of the unread responses, roughly. */
+  /** The estimated memory use of the buffered responses. */
   #unreadBytes = 0;
 
   constructor(caller: Caller, request: Init<WatchCreateRequest>) {

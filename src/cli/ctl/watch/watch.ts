@@ -66,7 +66,7 @@ async function printResponses(session: Session, watch: ResponseWatch, program: r
       if (canceled) session.output.err(`watch was canceled (${reasonOf(response)})\n`);
       else if (events.length === 0) session.print(`progress notify: ${header?.revision}\n`);
       session.show(formatWatch(response, style));
-      if (program.length > 0) await runForEach(session, response, program);
+      if (program.length > 0) await execPerEvent(session, response, program);
     }
   } finally {
     watch.close();
@@ -77,7 +77,7 @@ function reasonOf({ compactRevision, cancelReason }: WatchResponse): string {
   return compactRevision > 0 ? errors.compacted.text : cancelReason || errors.futureRevision.text;
 }
 
-async function runForEach(session: Session, { events, header }: WatchResponse, program: readonly string[]) {
+async function execPerEvent(session: Session, { events, header }: WatchResponse, program: readonly string[]) {
   for (const event of events) {
     const failure = await runChild(program, {
       ETCD_WATCH_REVISION: String(header?.revision ?? 0),

@@ -40,7 +40,7 @@ export type FileResult =
       /** Any further errors. etcd reports only the first. */
       readonly more: readonly FileError[];
       /** The settings that are valid. Undefined if the file is not valid YAML. */
-      readonly readable?: FileSettings;
+      readonly partial?: FileSettings;
     });
 
 /** The Go type of each nested section, for error messages. */
@@ -79,10 +79,10 @@ export function readConfigFile(content: string, path: string): FileResult {
     ...oldOptions.flatMap((old) => old.fileKeys.flatMap((key) => readOld(root.value, old, key, given, path) ?? [])),
   ];
   notes.push(...unknownKeys(root.value, '').map(unrecognized));
-  const readable = { given, keys: new Set(Object.keys(root.value)), notes };
+  const partial = { given, keys: new Set(Object.keys(root.value)), notes };
   // Deduplicate, because a malformed section yields the same error for each of its keys.
   const [first, ...more] = new Map(errors.map((cause) => [cause.why, cause])).values();
-  return first === undefined ? { ok: true, ...readable } : { ...first, more, readable };
+  return first === undefined ? { ok: true, ...partial } : { ...first, more, partial };
 }
 
 function hiddenSpaceIn(content: string): string | undefined {
@@ -165,19 +165,19 @@ function lookUp(root: Table, path: string): Parsed<unknown> {
   return parsed(value);
 }
 
-type Key = Pick<Option<unknown>, 'flag' | 'fileKey' | 'type'>;
+type OptionInfo = Pick<Option<unknown>, 'flag' | 'fileKey' | 'type'>;
 
 /** Formats an invalid value as etcd does. For a type mismatch, `cause.why` is only the type, such as `string`. */
-function valueError(option: Key, value: unknown, cause: FileError): FileError {
+function valueError(option: OptionInfo, value: unknown, cause: FileError): FileError {
   const { fileKey: key = '', type } = option;
   if (type.textInFile && typeof value === 'string') return textError(option, cause);
   const goType = type.goType.replace('[]', Array.isArray(value) ? '' : '[]');
-  const why = `${unmarshalErrorPrefix} ${cause.why} into Go struct field ${ownerOf(option)}.${key} of type ${goType}`;
+  const why = `${unmarshalErrorPrefix} ${cause.why} into Go struct field ${goStructPath(option)}.${key} of type ${goType}`;
   return { ok: false, why, hint: hintForFile(option.flag, type, value) };
 }
 
 /** Returns the path of the Go struct that holds the key, for error messages. */
-function ownerOf({ fileKey: key = '', flag, type }: Key): string {
+function goStructPath({ fileKey: key = '', flag, type }: OptionInfo): string {
   const group = groupTypes[key.slice(0, Math.max(key.lastIndexOf('.'), 0))];
   // Unlike the other URL lists, `listen-metrics-urls` is a field of etcd's main struct.
   const isText = type.textInFile && flag !== 'listen-metrics-urls';
@@ -186,7 +186,7 @@ function ownerOf({ fileKey: key = '', flag, type }: Key): string {
   return `${struct}.${struct === 'securityConfig' ? 'configJSON' : 'Config'}`;
 }
 
-function textError({ flag }: Key, cause: FileError): FileError {
+function textError({ flag }: OptionInfo, cause: FileError): FileError {
   if (flag === 'feature-gates') return cause;
   if (flag === 'cors') {
     return { ok: false, why: `panic: new UniqueURLs should never fail: ${cause.why}`, stderrOnly: true, exitCode: 2 };

@@ -23,7 +23,7 @@ const toleratedErrors: Readonly<Record<string, string>> = {
 /** YAML 1.2 errors that Go's library does not raise, and that do not affect any value. */
 const ignoredErrors = /^(?:Comments must be separated from other tokens|Unresolved tag)/;
 
-/** Go's library accepts unindented continuation lines in quoted strings and flow collections. */
+/** The most continuation lines to re-indent. Go accepts them unindented in quoted strings and flow collections. */
 const unindentedLinesMax = 200;
 const indentation = ' '.repeat(32);
 const documentMarker = /^(?:---|\.\.\.)(?:[ \t\n\u2028\u2029]|$)/;
@@ -45,19 +45,19 @@ export function readYamlTable(content: string, notes: Note[]): Parsed<Table> {
     );
   if (source[firstKey] === '.' && documentMarker.test(source.slice(firstKey)))
     return parseFailure(`${notYaml} line ${lineAt(source, firstKey)}: "..." ends the document before its first key`);
-  const { document, text, brokenAt } = parseLeniently(yaml, source);
+  const { document, text, unclosedAt } = parseLeniently(yaml, source);
   for (const { code, message, linePos } of document.errors) {
     if (ignoredErrors.test(message)) continue;
     const msg = toleratedErrors[code];
     if (msg === undefined) return parseFailure(`${notYaml} ${firstLine(message)}`);
     notes.push({ level: 'warn', msg, fields: { line: linePos?.[0].line } });
   }
-  // The parser takes an escaped quote at the end of a line for the closing one, and reports no error.
-  if (brokenAt !== undefined)
-    return parseFailure(`${notYaml} line ${lineAt(source, brokenAt - 1)}: missing closing quote`);
+  // The parser misses this error, because it mistakes an escaped quote at the end of a line for a closing quote.
+  if (unclosedAt !== undefined)
+    return parseFailure(`${notYaml} line ${lineAt(source, unclosedAt - 1)}: missing closing quote`);
   let value: unknown;
   try {
-    value = new YamlValues(yaml, document, text).of(document.contents) ?? {};
+    value = new YamlValues(yaml, document, text).convert(document.contents) ?? {};
   } catch (cause) {
     return parseFailure(`${notYaml} ${cause instanceof Error ? cause.message : String(cause)}`);
   }
@@ -67,9 +67,9 @@ export function readYamlTable(content: string, notes: Note[]): Parsed<Table> {
 
 /** Parses YAML, indenting continuation lines that only Go's library accepts. If that fails, returns the original errors. */
 function parseLeniently(yaml: typeof Yaml, source: string) {
-  const parse = (text: string, brokenAt?: number) => ({
+  const parse = (text: string, unclosedAt?: number) => ({
     text,
-    brokenAt,
+    unclosedAt,
     document: yaml.parseDocument(withLineFeeds(text), { schema: 'failsafe', resolveKnownTags: false }),
   });
   let text = source;
@@ -92,8 +92,8 @@ function parseLeniently(yaml: typeof Yaml, source: string) {
 const withLineFeeds = (text: string): string => text.replace(/[\u2028\u2029]/g, '\n');
 
 /**
- * Returns the offset of the line before which a quoted string or flow collection of the first document breaks off. It
- * uses only the lexer, because parsing a broken file again for each line takes seconds.
+ * Returns the offset of the first unindented line that cuts off a quoted string or flow collection in the first
+ * document. Uses only the lexer, because reparsing a broken file for each line takes seconds.
  */
 function firstUnindentedLine({ Lexer, CST }: typeof Yaml, text: string): number | undefined {
   let [offset, previous, hasContent] = [0, '', false];
@@ -116,7 +116,7 @@ function firstUnindentedLine({ Lexer, CST }: typeof Yaml, text: string): number 
  * the `yaml` package can forget the indentation, and add the following lines to the value.
  */
 function withoutCommentsBeforeValues(yaml: typeof Yaml, source: string): string {
-  // One at a time, because what follows such a comment may be lexed wrongly.
+  // Lex again after each fix, because the tokens after such a comment may be wrong.
   for (let text = source; ; ) {
     const gap = firstCommentedGap(yaml, withLineFeeds(text));
     if (gap === undefined) return text;

@@ -10,15 +10,15 @@ export const isTable = (value: unknown): value is Table =>
 
 /** Limits alias expansion, which can blow up a small file exponentially. */
 const valuesMax = 100_000;
-/** The library copies the path to each node that it visits, which takes seconds at thousands of levels. */
-const pathLengthMax = 1000;
+/** Limits nesting, because `yaml.visit` copies the path at each node, which takes seconds at thousands of levels. */
+const depthMax = 1000;
 const standardTag = 'tag:yaml.org,2002:';
 
 export class YamlValues {
   readonly #yaml: typeof Yaml;
   /** The source text with its original line separators. Node offsets index into it. */
   readonly #text: string;
-  readonly #anchored = new Map<Yaml.Alias, Yaml.Node | undefined>();
+  readonly #aliasTargets = new Map<Yaml.Alias, Yaml.Node | undefined>();
   /** The aliases currently being expanded, for detecting cycles. */
   readonly #expanding = new Set<Yaml.Alias>();
   #count = 0;
@@ -29,8 +29,8 @@ export class YamlValues {
     const anchors = new Map<string, Yaml.Node>();
     yaml.visit(document, {
       Node: (_, node, path) => {
-        if (path.length > pathLengthMax) throw this.#error(node, 'values are nested too deeply');
-        if (yaml.isAlias(node)) this.#anchored.set(node, anchors.get(node.source));
+        if (path.length > depthMax) throw this.#error(node, 'values are nested too deeply');
+        if (yaml.isAlias(node)) this.#aliasTargets.set(node, anchors.get(node.source));
         else if (node.anchor !== undefined) anchors.set(node.anchor, node);
         if (/[^\w-]/.test((yaml.isAlias(node) ? node.source : node.anchor) ?? ''))
           throw this.#error(node, 'an anchor name may contain only letters, digits, "_" and "-"');
@@ -39,13 +39,13 @@ export class YamlValues {
   }
 
   /** Converts a node. Throws if it is invalid, or if Go's library would parse it differently. */
-  of(node: unknown): unknown {
+  convert(node: unknown): unknown {
     const { isAlias, isCollection, isMap, isScalar, isSeq } = this.#yaml;
     if (++this.#count > valuesMax) throw new Error('document contains excessive aliasing');
     if (isAlias(node)) return this.#expand(node);
     if (isScalar(node)) return this.#scalar(node);
     if (isCollection(node) && node.flow === true) this.#checkFlow(node);
-    if (isSeq(node)) return node.items.map((item) => this.of(item));
+    if (isSeq(node)) return node.items.map((item) => this.convert(item));
     return isMap(node) ? this.#table(node) : null;
   }
 
@@ -54,10 +54,10 @@ export class YamlValues {
     const { isPair, isScalar } = this.#yaml;
     for (const item of items) {
       if (!isPair(item) || !isScalar(item.key)) continue;
-      // The library takes the rest of such an entry for a tag or an anchor.
+      // The parser would mistake the text after a key without ":" for a tag or an anchor.
       if (item.value === null && /^(?:\s|#.*\n)*[!&]/.test(this.#text.slice(item.key.range?.[1])))
         throw this.#error(item.key, 'a ":" must follow the key');
-      // Otherwise a comment in JSON would become part of the next key, and that setting would be lost.
+      // Reject multi-line keys, or a JSON-style comment would merge into the next key and hide that setting.
       if (item.value !== null && this.#sourceOf(item.key).includes('\n'))
         throw this.#error(item.key, 'a key inside brackets must be on one line; a comment begins with "#"');
     }
@@ -74,11 +74,11 @@ export class YamlValues {
   }
 
   #expand(alias: Yaml.Alias): unknown {
-    const node = this.#anchored.get(alias);
+    const node = this.#aliasTargets.get(alias);
     if (node === undefined) throw this.#error(alias, 'unknown anchor referenced; quote a value that begins with "*"');
     if (this.#expanding.has(alias)) throw this.#error(alias, 'the value of an anchor contains itself');
     this.#expanding.add(alias);
-    const value = this.of(node);
+    const value = this.convert(node);
     this.#expanding.delete(alias);
     return value;
   }
@@ -88,16 +88,16 @@ export class YamlValues {
     const entries: (readonly [string, unknown])[] = [];
     for (const { key, value } of items) {
       if (this.#yaml.isScalar(key) && key.source === '<<' && key.type === 'PLAIN') {
-        for (const table of [this.of(value)].flat().reverse()) {
+        for (const table of [this.convert(value)].flat().reverse()) {
           if (!isTable(table)) throw this.#error(key, 'map merge requires map or sequence of maps as the value');
           for (const entry of Object.entries(table)) entries.push(entry);
         }
         continue;
       }
-      const name = this.of(key);
+      const name = this.convert(key);
       if (typeof name === 'object')
         throw this.#error(key as Yaml.Node, 'invalid map key: it is empty, a table or a list');
-      entries.push([String(name), this.of(value)]);
+      entries.push([String(name), this.convert(value)]);
     }
     return Object.fromEntries(entries);
   }
@@ -109,8 +109,8 @@ export class YamlValues {
       throw this.#error(node, 'a value contains the line separator U+2028 or U+2029; write it as "\\L" or "\\P"');
     if (type === 'QUOTE_DOUBLE' && /\\\n[ \t]*\n/.test(raw))
       throw this.#error(node, 'an empty line follows a backslash; write it as "\\n"');
-    const isCutBlock = type?.startsWith('BLOCK') === true && range?.[1] === this.#text.length;
-    const source = isCutBlock ? lastBlock(node.source ?? '', raw) : (node.source ?? '');
+    const isBlockAtEof = type?.startsWith('BLOCK') === true && range?.[1] === this.#text.length;
+    const source = isBlockAtEof ? trimLastBlock(node.source ?? '', raw) : (node.source ?? '');
     if (tag === undefined) return type === 'PLAIN' ? plainScalar(source) : source;
     const name = tag.replace(standardTag, '');
     if (name === 'binary') return Buffer.from(source, 'base64').toString();
@@ -127,7 +127,7 @@ export class YamlValues {
 }
 
 /** Removes the newline that the `yaml` package adds to a block scalar at the end of a file without a final newline. */
-function lastBlock(value: string, raw: string): string {
+function trimLastBlock(value: string, raw: string): string {
   const lastLine = raw.slice(raw.lastIndexOf('\n') + 1);
   const isPartOfValue = lastLine.trim() !== '' || (lastLine !== '' && /\n[ \t]+\n$/.test(value));
   return isPartOfValue ? value.replace(/\n$/, '') : value;

@@ -6,27 +6,27 @@ import {
   defaultSchedule,
 } from '../../../backup/options.js';
 import { option } from './option.js';
-import { boolean, ownDuration, text, uint, wordOf } from './value-types.js';
+import { boolean, enumOf, text, uint, unitDuration } from './value-types.js';
 
 export const backup = {
   backupTo: option('backup-to', '', text, 'Back up the cluster continuously to this folder or to s3://BUCKET/PREFIX.'),
-  backupIntervalMs: option('backup-interval', defaultSchedule.intervalMs, ownDuration, 'How often changes are saved.'),
+  backupIntervalMs: option('backup-interval', defaultSchedule.intervalMs, unitDuration, 'How often changes are saved.'),
   backupSnapshotIntervalMs: option(
     'backup-snapshot-interval',
     defaultSchedule.snapshotIntervalMs,
-    ownDuration,
+    unitDuration,
     'How often a full snapshot is saved.',
   ),
   backupRetentionMs: option(
     'backup-retention',
     defaultSchedule.retentionMs,
-    ownDuration,
+    unitDuration,
     'How far back a restore can go. 0 keeps everything.',
   ),
   backupVerifyIntervalMs: option(
     'backup-verify-interval',
     defaultSchedule.verifyIntervalMs,
-    ownDuration,
+    unitDuration,
     'How often to verify the backup by restoring it and comparing it with the cluster. 0 disables verification.',
   ),
   backupEncryptionKeyFile: option(
@@ -57,7 +57,7 @@ export const backup = {
   backupS3AddressingStyle: option(
     'backup-s3-addressing-style',
     'auto',
-    wordOf(addressingStyles),
+    enumOf(addressingStyles),
     'S3 addressing style: "path", "virtual" (bucket in the host name) or "auto".',
   ),
   backupS3CaFile: option(

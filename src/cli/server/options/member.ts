@@ -2,7 +2,7 @@
 import { memberDefaults, requestDefaults } from '../../../member/config/options.js';
 import type { FeatureGates } from '../feature-gates.js';
 import { none, option } from './option.js';
-import { boolean, duration, features, int, int64, text, uint, uint32, uint64, urls, wordOf } from './value-types.js';
+import { boolean, duration, enumOf, features, int, int64, text, uint, uint32, uint64, urls } from './value-types.js';
 
 export const member = {
   name: option('name', 'default', text, 'Human-readable name of this member.'),
@@ -181,7 +181,7 @@ export const member = {
   ui: option(
     'ui',
     'read-only',
-    wordOf(['off', 'read-only', 'on']),
+    enumOf(['off', 'read-only', 'on']),
     'Whether to serve the dashboard at /ui/: "off", "read-only" or "on". ' +
       'With "on", users can also make changes, subject to their permissions.',
   ),

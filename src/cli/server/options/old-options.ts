@@ -92,7 +92,7 @@ export interface OldValue {
   readonly name: OptionName;
   readonly value: string;
   readonly reason: string;
-  /** If this is false, the value is validated like any other. */
+  /** Whether the value is safe to ignore. If this returns false, the value is validated like any other. */
   readonly isIgnored?: (config: Config) => boolean;
 }
 
@@ -109,7 +109,7 @@ export const oldValues: readonly OldValue[] = [
     name: 'autoCompactionMode',
     value: '',
     reason: 'an empty mode is accepted only while automatic compaction is off',
-    // etcd 3.5 never compacted in this mode. The default mode would start to discard history.
+    // etcd 3.5 never compacted with an empty mode, so falling back to the default could discard history.
     isIgnored: ({ autoCompactionRetention }) => ['', '0'].includes(autoCompactionRetention),
   },
 ];

@@ -1,7 +1,7 @@
 /** Operational options: metrics, logs, traces, background tasks, and unsafe flags. */
 import { memberDefaults, requestDefaults } from '../../../member/config/options.js';
 import { none, option } from './option.js';
-import { boolean, duration, entryMarks, int, ownDuration, text, uint, uniqueTexts, urls } from './value-types.js';
+import { boolean, duration, entryRefs, int, text, uint, uniqueTexts, unitDuration, urls } from './value-types.js';
 
 export const monitoring = {
   enablePprof: option(
@@ -156,14 +156,14 @@ export const recovery = {
   scrubIntervalMs: option(
     'scrub-interval',
     memberDefaults.scrubIntervalMs,
-    ownDuration,
+    unitDuration,
     'Pause between scrubs. In a scrub, the member rereads all its files in the background to find damage. ' +
       '0 turns scrubs off.',
   ),
   hashCheckMs: option(
     'hash-check-interval',
     memberDefaults.hashCheckMs,
-    ownDuration,
+    unitDuration,
     "How often this member compares its data with its peers' data, to find out whether it needs a repair. " +
       '0 disables the check.',
   ),
@@ -176,7 +176,7 @@ export const recovery = {
   skippedEntries: option(
     'skip-entries',
     none,
-    entryMarks,
+    entryRefs,
     'Committed log entries to skip, for use when applying an entry crashes every member. Give each entry as INDEX:CHECKSUM; a member logs this value when it crashes. Use the same value on all members.',
   ),
 };

@@ -3,12 +3,12 @@ import { parsed } from '../../../base/text/go-text.js';
 import { option } from './option.js';
 import { oneOf, uint, type ValueType } from './value-types.js';
 
-const words = oneOf(['off', 'readonly', 'on']);
-/** In YAML, `on` and `off` are booleans unless they are quoted. */
+const modeNames = oneOf(['off', 'readonly', 'on']);
+/** The type of `--proxy`. It also accepts booleans, because YAML parses unquoted `on` and `off` as such. */
 const mode: ValueType<string> = {
-  ...words,
+  ...modeNames,
   fromFile: (value, fallback) =>
-    typeof value === 'boolean' ? parsed(value ? 'on' : 'off') : words.fromFile(value, fallback),
+    typeof value === 'boolean' ? parsed(value ? 'on' : 'off') : modeNames.fromFile(value, fallback),
 };
 
 export const proxy = {

@@ -22,7 +22,7 @@ import { type FeatureGates, parseFeatureGates, printFeatureGates } from '../feat
 export interface ValueType<T> {
   /** The Go type, as named in errors about the configuration file. */
   readonly goType: string;
-  /** Whether etcd's file holds this value as a string that is parsed like a flag. Errors then name another struct. */
+  /** Whether the file holds this value as a string in flag syntax. It selects the Go struct named in errors. */
   readonly textInFile: boolean;
   /** Whether a flag of this type can be given without a value. */
   readonly boolean: boolean;
@@ -94,7 +94,7 @@ export const uint = integer('uint', 0n, 2n ** 64n - 1n);
 export const uint64 = integer('uint64', 0n, 2n ** 64n - 1n);
 
 const uint32Strict = integer('uint32', 0n, 2n ** 32n - 1n);
-/** The type of the only integer flag whose errors include the message from Go's `strconv`. */
+/** A uint32. Unlike the other integer types, its errors include the message from Go's `strconv`. */
 export const uint32: ValueType<number> = {
   ...uint32Strict,
   parse: (text, fallback) => {
@@ -127,7 +127,7 @@ export const duration: ValueType<number> = {
 };
 
 /** A duration for Quorate's own options, whose error messages list the valid units. */
-export const ownDuration: ValueType<number> = {
+export const unitDuration: ValueType<number> = {
   ...duration,
   textInFile: true,
   parse: (text) => {
@@ -138,7 +138,7 @@ export const ownDuration: ValueType<number> = {
     return parseFailure(`a duration needs one of the units ms, s, m and h, ${example}`);
   },
   fromFile: (value, fallback) =>
-    typeof value === 'string' ? ownDuration.parse(value, fallback) : duration.fromFile(value, fallback),
+    typeof value === 'string' ? unitDuration.parse(value, fallback) : duration.fromFile(value, fallback),
 };
 
 /** A list of URLs. An empty string keeps the previous value. */
@@ -180,11 +180,11 @@ function listOf(parse: (text: string) => readonly string[]): ValueType<readonly 
 export const texts = listOf(splitList);
 export const uniqueTexts = listOf((text) => [...new Set(text.split(','))].sort());
 /** A list of log entries in the `INDEX:CHECKSUM` format of `entry-ref.ts`. */
-export const entryMarks: ValueType<readonly string[]> = textual(
+export const entryRefs: ValueType<readonly string[]> = textual(
   'string',
   true,
   (text) => {
-    const invalid = splitList(text).find((mark) => !isEntryRef(mark));
+    const invalid = splitList(text).find((ref) => !isEntryRef(ref));
     return invalid === undefined
       ? parsed(splitList(text))
       : parseFailure(`${quote(invalid)} is not INDEX:CHECKSUM; copy the value from the crash log`);
@@ -208,7 +208,7 @@ export function oneOf(words: readonly string[]): ValueType<string> {
 }
 
 /** Like `oneOf`, for Quorate's own options. It also validates the configuration file, and its errors list the choices. */
-export const wordOf = <Word extends string>(words: readonly Word[]): ValueType<Word> =>
+export const enumOf = <Word extends string>(words: readonly Word[]): ValueType<Word> =>
   textual(
     'string',
     true,

@@ -15,7 +15,7 @@ type Flags = Pick<Config, 'autoCompactionMode' | 'autoCompactionRetention'>;
 export const isDurationAsRevisions = ({ autoCompactionMode, autoCompactionRetention }: Flags): boolean =>
   autoCompactionMode === 'revision' && (parseDurationMs(autoCompactionRetention) ?? 0) > 0;
 
-/** Returns undefined if automatic compaction is off. */
+/** Returns the auto-compaction settings, or undefined if it is off. */
 export function autoCompactionOf(config: Flags): Parsed<AutoCompaction | undefined> {
   const { autoCompactionMode: mode } = config;
   const text = config.autoCompactionRetention || '0';

@@ -27,9 +27,9 @@ export function readRotation(targets: readonly string[], json: string): Parsed<R
   try {
     config = JSON.parse(json);
   } catch (cause) {
-    return parseFailure(`improperly formatted log rotation config: ${syntaxText(json, cause)}`);
+    return parseFailure(`improperly formatted log rotation config: ${syntaxErrorText(json, cause)}`);
   }
-  const mismatch = mismatchOf(config);
+  const mismatch = findTypeMismatch(config);
   if (mismatch !== undefined) return parseFailure(`invalid log rotation config: json: cannot unmarshal ${mismatch}`);
   return parsed(rotationOf(new Map(entriesOf(config))));
 }
@@ -49,7 +49,7 @@ function rotationOf(values: ReadonlyMap<string, unknown>): Rotation {
 const entriesOf = (config: unknown): (readonly [string, unknown])[] =>
   Object.entries(config ?? {}).map(([key, value]) => [key.toLowerCase(), value]);
 
-function mismatchOf(config: unknown): string | undefined {
+function findTypeMismatch(config: unknown): string | undefined {
   if (typeof config !== 'object' || Array.isArray(config))
     return `${typeName(config)} into Go value of type embed.logRotationConfig`;
   for (const [key, value] of entriesOf(config)) {
@@ -72,7 +72,7 @@ function typeName(value: unknown): string {
 }
 
 /** Approximates Go's JSON syntax error. It matches exactly for truncated input and for input that is not JSON at all. */
-function syntaxText(json: string, cause: unknown): string {
+function syntaxErrorText(json: string, cause: unknown): string {
   const [, position] = /position (\d+)/.exec(cause instanceof Error ? cause.message : '') ?? [];
   const char = json.charAt(Number(position ?? json.search(/\S/)));
   if (char === '') return 'unexpected end of JSON input';

@@ -8,7 +8,7 @@ import { historyWarnings, ruleWarnings } from '../../../quotas/warnings.js';
 import type { Config } from '../options.js';
 import { autoCompactionOf } from './auto-compaction.js';
 
-/** The database's quota and the memory limit are `Infinity` if they are unknown. */
+/** Returns warnings about `rules`. Pass `Infinity` for `quotaBytes` or `memoryLimitBytes` if it is unknown. */
 export function quotaWarnings(
   rules: readonly Rule[],
   config: Config,

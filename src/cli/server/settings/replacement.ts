@@ -6,9 +6,13 @@ import { SecureDialing } from '../../../net/tls/secure-dialing.js';
 import type { TlsSettings } from '../../../net/tls/tls-settings.js';
 import type { Config } from '../options.js';
 
-export function replacementOf(config: Config, own: TlsSettings | undefined, log: Logger): HostOptions['replacement'] {
+export function replacementOf(
+  config: Config,
+  server: TlsSettings | undefined,
+  log: Logger,
+): HostOptions['replacement'] {
   if (!config.replaceLostMember) return undefined;
-  const tls = clientTlsOf(config, own ?? {});
+  const tls = clientTlsOf(config, server ?? {});
   const passwordFile = config.replacePasswordFile || undefined;
   // Read the credentials now, so that a wrong path is found before they are needed.
   if (passwordFile !== undefined) readPassword(passwordFile);
@@ -16,13 +20,13 @@ export function replacementOf(config: Config, own: TlsSettings | undefined, log:
   return { credentials: { tls, user: config.replaceUser, passwordFile }, rejoins: config.rejoinAfterRemoval };
 }
 
-function clientTlsOf(config: Config, own: TlsSettings): TlsSettings {
-  const ca = config.replaceTrustedCaFile || own.ca;
+function clientTlsOf(config: Config, server: TlsSettings): TlsSettings {
+  const ca = config.replaceTrustedCaFile || server.ca;
   return {
-    cert: config.replaceCertFile || (own.clientCert ?? own.cert),
-    key: config.replaceKeyFile || (own.clientKey ?? own.key),
+    cert: config.replaceCertFile || (server.clientCert ?? server.cert),
+    key: config.replaceKeyFile || (server.clientKey ?? server.key),
     ca,
-    // With `--auto-tls`, each member has signed its own certificate.
+    // Skip verification with `--auto-tls`, because each member's certificate is self-signed.
     isSelfSigned: config.autoTls && config.certFile === '' && ca === undefined,
   };
 }

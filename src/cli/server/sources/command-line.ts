@@ -15,7 +15,7 @@ export type CommandLine =
       /** The options that were parsed successfully. */
       readonly given: GivenOptions;
       /** All parse errors, in order. etcd stops at the first. */
-      readonly faults: readonly FlagError[];
+      readonly errors: readonly FlagError[];
       /** The first argument after the flags. The server accepts none. */
       readonly stray: string | undefined;
       /** A suggested correction for `stray`. */
@@ -62,7 +62,7 @@ export function parseCommandLine(argv: readonly string[], given = new GivenOptio
   return {
     kind: 'flags',
     given,
-    faults: errors,
+    errors,
     ...mode,
     stray,
     suggestion: suggestInlineValue(argv, argv.length - args.length),

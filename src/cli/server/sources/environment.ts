@@ -36,21 +36,21 @@ type VariableError = {
   readonly hint?: string | undefined;
 };
 
-type Slot = { readonly flag: string; readonly option: OptionName | undefined };
+type KnownFlag = { readonly flag: string; readonly option: OptionName | undefined };
 
 /** Sorted by name, because Go visits flags in this order. */
-const slots: readonly Slot[] = [
+const knownFlags: readonly KnownFlag[] = [
   ...optionNames.map((option) => ({ flag: anyOption(option).flag, option })),
   ...[...oldFlags.keys(), ...ignoredFlags, 'config-file'].map((flag) => ({ flag, option: undefined })),
 ].sort((a, b) => (a.flag < b.flag ? -1 : 1));
 
 /** Returns a flag's non-empty environment variables. */
-const setVariables = (environment: Environment, flag: string): readonly string[] =>
+const nonEmptyVars = (environment: Environment, flag: string): readonly string[] =>
   environmentNames(flag).filter((variable) => environment[variable]);
 
 /** Returns the path in `ETCD_CONFIG_FILE` or `QUORATE_CONFIG_FILE`, if there is one. */
 export function configFileIn(environment: Environment): string | undefined {
-  const [variable = ''] = setVariables(environment, 'config-file');
+  const [variable = ''] = nonEmptyVars(environment, 'config-file');
   return environment[variable];
 }
 
@@ -62,20 +62,20 @@ export function readEnvironment(environment: Environment, given: GivenOptions): 
   const conflicts: Note[] = [];
   const errors: VariableError[] = [];
   // Ignore the version variables, which images and build scripts set for other purposes.
-  for (const key of setVariables(environment, 'version')) {
+  for (const key of nonEmptyVars(environment, 'version')) {
     const fields = { key, value: environment[key] ?? '' };
     notes.push({ level: 'warn', msg: 'cannot set special environment variable', fields });
     used.add(key);
   }
-  // `member add` prints this variable, and scripts that export its output may set the limit themselves.
+  // Tolerate a conflict here, because scripts export this variable from `member add` and may also set the limit.
   const maxLearners = 'ETCD_MAX_LEARNERS';
-  if (environment[maxLearners] && (flagged.has(maxLearners) || setVariables(environment, 'max-learners').length > 1)) {
+  if (environment[maxLearners] && (flagged.has(maxLearners) || nonEmptyVars(environment, 'max-learners').length > 1)) {
     const fields = { 'environment-variable': `${maxLearners}=${environment[maxLearners]}` };
     notes.push({ level: 'warn', msg: 'ignored an environment variable, because its option is also set', fields });
     used.add(maxLearners);
   }
-  for (const { flag, option } of slots) {
-    const [variable, other] = setVariables(environment, flag).filter((each) => !used.has(each));
+  for (const { flag, option } of knownFlags) {
+    const [variable, other] = nonEmptyVars(environment, flag).filter((each) => !used.has(each));
     if (variable === undefined || flagged.has(variable)) continue;
     if (other !== undefined) {
       conflicts.push(bothSet(variable, other));
@@ -100,7 +100,7 @@ export function readEnvironment(environment: Environment, given: GivenOptions): 
   for (const [variable, value] of Object.entries(environment)) {
     if (used.has(variable)) continue;
     if (flagged.has(variable))
-      conflicts.push({ level: 'fatal', msg: shadowed, fields: { 'environment-variable': variable } });
+      conflicts.push({ level: 'fatal', msg: shadowedMsg, fields: { 'environment-variable': variable } });
     else if (environmentPrefixOf(variable) !== undefined) notes.push(unrecognized(variable, value));
   }
   return { notes, conflicts, errors };
@@ -121,5 +121,5 @@ const bothSet = (...variables: readonly string[]): Note => ({
   fields: { 'environment-variables': variables },
 });
 
-const shadowed =
+const shadowedMsg =
   'conflicting environment variable is shadowed by corresponding command-line flag (either unset environment variable or disable flag))';

@@ -7,14 +7,14 @@ import { anyOption, environmentName, environmentPrefixOf, optionNames } from '..
 
 const flags = optionNames.map((name) => anyOption(name).flag);
 
-/** Until etcd 3.5, this prefix marked options that later got a plain name, or became a feature gate. */
+/** Until etcd 3.5, this prefix marked options that later lost the prefix or became feature gates. */
 const experimental = /^experimental-/;
 
 /** `listen-client-url` -> `--listen-client-urls`. */
 export function suggestFlag(name: string): string | undefined {
-  const plain = name.replace(experimental, '');
-  const gate = plain === name ? undefined : closestName(plain.replace(/^enable-|-enabled$/g, ''), featureNames);
-  const flag = gate === undefined ? closestName(plain, flags) : `feature-gates=${gate}=true`;
+  const base = name.replace(experimental, '');
+  const gate = base === name ? undefined : closestName(base.replace(/^enable-|-enabled$/g, ''), featureNames);
+  const flag = gate === undefined ? closestName(base, flags) : `feature-gates=${gate}=true`;
   return flag && `--${flag}`;
 }
 
@@ -35,7 +35,7 @@ export function hintFor(flag: string, type: ValueType<unknown> | undefined, text
   return /^u?int/.test(type?.goType ?? '') ? valueHint('integer', flag, text) : hiddenSpaceHint(text);
 }
 
-/** The same for a value in the configuration file, where a quoted number is a string. */
+/** Like `hintFor`, for a value in the configuration file, where a quoted number is a string. */
 export function hintForFile(flag: string, type: ValueType<unknown>, value: unknown): string | undefined {
   if (typeof value !== 'string')
     return type.goType === 'string' && typeof value !== 'object' ? 'expected text: put the value in quotes' : undefined;

@@ -1,8 +1,8 @@
 /**
  * The container image's defaults: store data in its volume, and accept clients from outside the container.
  *
- * They apply only to unset options. In the image's `CMD`, the user's arguments would replace them, and in its `ENV`,
- * they would conflict with the user's flags.
+ * They apply only to unset options. They cannot be in the image's `CMD`, which user arguments replace, or its `ENV`,
+ * which would conflict with user flags.
  */
 import type { GivenOptions } from './given-options.js';
 

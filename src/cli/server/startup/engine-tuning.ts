@@ -7,25 +7,25 @@ import { kindOf } from '../../../host/process/garbage-collections.js';
 import { limitGarbage } from '../../../host/process/garbage-limit.js';
 
 /** The minimum number of cores at which parallel scavenging saves more time than it costs. */
-const coresForHelpers = 4;
+const parallelScavengeCoresMin = 4;
 /** The target size of the young generation, counting both semi-spaces. */
 const youngBytesMax = 8 << 20;
-/** Marking starts when the heap has grown by this much. */
-const usualGrowthPercent = 100;
-/** Full collections are frequent if there were this many in this time. V8 runs up to three when a process falls idle. */
-const frequent = { collections: 5, withinMs: 3000 };
-/** More would not help, because V8 also collects after every 64 MiB of new buffers. */
+/** The heap growth that normally triggers a full GC. */
+const baseGrowthPercent = 100;
+/** The rate at which full GCs count as frequent. It exceeds the three that V8 runs when a process goes idle. */
+const frequentGc = { collections: 5, withinMs: 3000 };
+/** Caps heap growth under load. More would not help, because V8 also collects after 64 MiB of new buffers. */
 const busyGrowthBytesMax = 56 << 20;
 
 /**
- * A member's heap holds about 20 MB of code, pages and sessions. By default V8 marks it again after every 2 MB that
- * survive, which is about 2,000 puts, and its helper threads take the cores for 4 ms at a time while clients wait.
+ * Makes full GCs less frequent. By default, V8 re-marks a member's heap (about 20 MB) after every 2 MB of surviving
+ * objects, or about 2,000 puts. Each time, its helper threads occupy the cores for 4 ms while clients wait.
  */
 export function tuneCollector(limitBytes: () => number, cores = availableParallelism()): void {
   spaceOutFullCollections(limitBytes);
-  // This thread has its heap limit already. In threads that start later, the flag would override `resourceLimits`.
+  // Clear the flag, or it would override `resourceLimits` in new workers. This thread keeps its heap limit.
   setFlagsFromString('--max-old-space-size=0');
-  if (cores < coresForHelpers) setFlagsFromString('--no-parallel-scavenge');
+  if (cores < parallelScavengeCoresMin) setFlagsFromString('--no-parallel-scavenge');
   if (!process.execArgv.concat(process.env.NODE_OPTIONS ?? []).some((flag) => /semi.space/.test(flag)))
     limitYoungGeneration();
   limitGarbage(limitBytes);
@@ -33,7 +33,7 @@ export function tuneCollector(limitBytes: () => number, cores = availableParalle
 
 function spaceOutFullCollections(limitBytes: () => number): void {
   const growth = new HeapGrowth();
-  let percent = usualGrowthPercent;
+  let percent = baseGrowthPercent;
   const setFlag = () => setFlagsFromString(`--heap-growing-percent=${percent}`);
   setFlag();
   new PerformanceObserver((list) => {
@@ -55,18 +55,18 @@ function spaceOutFullCollections(limitBytes: () => number): void {
 export class HeapGrowth {
   #collectedAtMs: number[] = [];
 
-  /** Called after each full collection. */
+  /** Records a full GC, and returns the new value for `--heap-growing-percent`. */
   percentAfter(nowMs: number, { heapBytes, limitBytes }: { heapBytes: number; limitBytes: number }): number {
-    this.#collectedAtMs = [...this.#collectedAtMs.filter((atMs) => nowMs - atMs < frequent.withinMs), nowMs];
-    if (this.#collectedAtMs.length < frequent.collections) return usualGrowthPercent;
+    this.#collectedAtMs = [...this.#collectedAtMs.filter((atMs) => nowMs - atMs < frequentGc.withinMs), nowMs];
+    if (this.#collectedAtMs.length < frequentGc.collections) return baseGrowthPercent;
     const growthBytes = Math.min(busyGrowthBytesMax, limitBytes / 32);
-    return Math.max(usualGrowthPercent, Math.floor((100 * growthBytes) / heapBytes));
+    return Math.max(baseGrowthPercent, Math.floor((100 * growthBytes) / heapBytes));
   }
 }
 
 /**
- * Once most objects from one place in the code have survived, V8 allocates all later ones in the old generation. A few
- * thousand long polls are enough for that, and then the garbage of every short request lasts until a full collection.
+ * Disables pretenuring. A few thousand long polls make V8 allocate request objects directly in the old generation,
+ * where the garbage of every short request then survives until a full GC.
  */
 export function keepNewObjectsYoung(): void {
   setFlagsFromString('--no-allocation-site-pretenuring');

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { quotaBytesOf } from '../../../apply/quota.js';
 import type { Fields } from '../../../base/logger.js';
 import { apiVersion, productVersion } from '../../../base/version.js';
-import { initialMembers, printMembers } from '../../../cluster/initial.js';
+import { formatMembers, initialMembers } from '../../../cluster/initial.js';
 import { logFolderOf } from '../../../disk/data-dir/layout.js';
 import { logExists } from '../../../disk/wal/wal.js';
 import { featureEnabled, printFeatureGates } from '../feature-gates.js';
@@ -79,7 +79,7 @@ export function startFields(config: Config, localAddress: string | undefined): F
 
 function initialClusterText({ initialCluster, initialClusterToken }: Config): string {
   const read = initialMembers(initialCluster, initialClusterToken);
-  return read.ok ? printMembers(read.value) : initialCluster;
+  return read.ok ? formatMembers(read.value) : initialCluster;
 }
 
 /** A duration or a number of revisions. etcd prints the latter as nanoseconds. */

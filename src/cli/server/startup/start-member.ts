@@ -56,7 +56,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
   const tracing = tracingOf(config, log);
   const audit = auditFileOf(config, log);
   const quotasFile = config.quotasFile === '' ? undefined : new QuotasFile(config.quotasFile, log);
-  await quotasFile?.follow();
+  await quotasFile?.startPolling();
   const settings: HostOptions = {
     ...pick(config, 'forceNewCluster', 'requireData', 'reusePort', 'maxTxnOps', 'warningUnaryMs'),
     audit: audit?.write,
@@ -84,7 +84,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
     isQuotaDefault: !origins.has('quotaBackendBytes'),
     onQuota: (bytes) => {
       logQuota(config.quotaBackendBytes || (Number.isFinite(bytes) ? 0 : -1), log);
-      quotasFile?.warnWith((rules) => quotaWarnings(rules, config, bytes, limit()));
+      quotasFile?.setWarningCheck((rules) => quotaWarnings(rules, config, bytes, limit()));
     },
     backup: backupOf(config),
     replacement: replacementOf(config, tls.client, log),
@@ -96,7 +96,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
     },
     beforeOpen() {
       log.info('starting an etcd server', startFields(config, localAddress));
-      noteIgnoredToken(config, log);
+      warnIgnoredToken(config, log);
     },
     urls: config,
     tls,
@@ -161,7 +161,7 @@ function auditFileOf({ auditLogPath: path, logRotationConfigJson, logOutputs }: 
   }
 }
 
-/** The inspector is only loaded if it is needed. */
+/** Returns a profiler if pprof is enabled. It is imported lazily, to avoid loading the inspector. */
 async function profilerOf({ enablePprof, logLevel }: Config) {
   if (!enablePprof && logLevel.toLowerCase() !== 'debug') return undefined;
   const { V8Profiler } = await import('../../../host/process/profiler.js');
@@ -190,14 +190,14 @@ function logQuota(configured: number, log: Logger): void {
 }
 
 /** Warns that the discovery token is ignored if the member already has a WAL. */
-function noteIgnoredToken(config: Config, log: Logger): void {
+function warnIgnoredToken(config: Config, log: Logger): void {
   const walDir = logFolderOf(config);
   if (config.discoveryToken === '' || !logExists(walDir)) return;
   const suffix = 'since cluster already initialized; valid logs are found';
   log.warn(`discovery token is ignored ${suffix}`, { 'wal-dir': walDir });
 }
 
-/** As in etcd, a value of 0 keeps grpc-go's own default. */
+/** Returns the gRPC stream and keepalive limits. As in etcd, 0 selects grpc-go's default. */
 function grpcLimits(config: Config) {
   const pings = config.grpcKeepaliveIntervalMs > 0 && config.grpcKeepaliveTimeoutMs > 0;
   return {
@@ -242,7 +242,7 @@ export function memberOptions(config: Config): HostOptions['member'] {
     ...shared,
     clientUrls: config.advertiseClientUrls,
     quotaBytes: quotaBytesOf(config.quotaBackendBytes),
-    // Keep to an explicitly configured commit interval, unless the disk is slow.
+    // Allow commits a larger share of time, so that only a slow disk stretches an explicit commit interval.
     commitShareMax: config.commitIntervalMs ? 0.1 : memberDefaults.commitShareMax,
     // Commit at least as often as snapshots are due, because a snapshot requires a commit.
     commitEntries: Math.min(shared.commitEntries, shared.snapshotCount),

@@ -2,7 +2,7 @@
 import { performance } from 'node:perf_hooks';
 import type { Logger } from '../../../base/logger.js';
 import { ClientCounters } from '../../../base/metrics/counters.js';
-import { lookUpBoth } from '../../../client/srv-endpoints.js';
+import { lookUpBothSchemes } from '../../../client/srv-endpoints.js';
 import { initialMembers } from '../../../cluster/initial.js';
 import { clusterAtUrl } from '../../../host/bootstrap/discovery/by-url.js';
 import { asListenerError } from '../../../host/listener-error.js';
@@ -25,7 +25,7 @@ import { urlDiscoveryOf } from '../settings/discovery.js';
 import { tlsOf } from '../settings/tls.js';
 import { keepNewObjectsYoung } from './engine-tuning.js';
 
-const stopMsMax = 5000;
+const stopTimeoutMs = 5000;
 
 export async function startProxy(config: Config, log: Logger): Promise<RunningMember> {
   log.info('v2 API proxy starting');
@@ -65,7 +65,7 @@ export async function startProxy(config: Config, log: Logger): Promise<RunningMe
   });
   const listener = new Listener({ turn, connections, warnings: tlsWarnings(log, 'client') });
   const stop = async () => {
-    await listener.close(stopMsMax);
+    await listener.close(stopTimeoutMs);
     proxy.close();
     watch.close();
   };
@@ -76,7 +76,7 @@ export async function startProxy(config: Config, log: Logger): Promise<RunningMe
     throw cause;
   }
   await proxy.refresh();
-  // The usual limit allows two encoded bytes per request byte, but a v2 form may need three.
+  // Raise the body limit from 2x to 3x the request size, because URL encoding can triple a v2 form.
   const limits = http1Limits(1.5 * config.maxRequestBytes);
   listener.serve({ http1: new Http1Server(proxy.serve, limits, turn) });
   for (const host of config.listenClientUrls) log.info('v2 proxy started listening on client requests', { host });
@@ -117,7 +117,7 @@ function urlsIn(initialCluster: string): readonly string[] {
 }
 
 async function urlsInDns({ discoverySrv, discoverySrvName }: Config): Promise<readonly string[]> {
-  const { endpoints, failures } = await lookUpBoth('etcd-server', discoverySrv, discoverySrvName);
+  const { endpoints, failures } = await lookUpBothSchemes('etcd-server', discoverySrv, discoverySrvName);
   if (endpoints.length === 0) throw new Error(`error setting up initial cluster: ${failures}`);
   return endpoints.map(({ url }) => url);
 }

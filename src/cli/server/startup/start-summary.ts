@@ -5,15 +5,15 @@ import { isSecure } from '../../../net/address.js';
 import { ctlInvocation } from '../../ctl-invocation.js';
 import type { Config } from '../options.js';
 
-/** `listenUrls` are the client URLs with the ports that the system chose. */
+/** Returns the summary's lines. `listenUrls` are the client URLs with the ports that were actually bound. */
 export function startSummary(config: Config, listenUrls: readonly string[]): readonly string[] {
   const [listenUrl = ''] = listenUrls;
-  // A certificate is made for the advertised name. Without one, the address that is bound is the safer choice.
+  // With TLS, show the advertised URL, which matches the certificate. Otherwise show the bound address.
   const url = withAbsolutePath(
-    (isSecure(listenUrl) && config.advertiseClientUrls.find(isSecure)) || reachable(listenUrl),
+    (isSecure(listenUrl) && config.advertiseClientUrls.find(isSecure)) || dialableUrl(listenUrl),
   );
-  const pageUrl = config.listenClientHttpUrls.map(reachable)[0] ?? url;
-  const hasPage = config.ui !== 'off' && pageUrl.startsWith('http');
+  const uiUrl = config.listenClientHttpUrls.map(dialableUrl)[0] ?? url;
+  const hasUi = config.ui !== 'off' && uiUrl.startsWith('http');
   const needsCertificate = config.clientCertAuth || config.trustedCaFile !== '';
   const tls = isSecure(url) && {
     ...(config.certFile === '' ? { 'insecure-skip-tls-verify': true } : { cacert: config.trustedCaFile || 'ca.crt' }),
@@ -23,14 +23,14 @@ export function startSummary(config: Config, listenUrls: readonly string[]): rea
     'Quorate is ready. Press Ctrl-C to stop it.',
     '',
     `  Clients:    ${url}`,
-    ...(hasPage ? [`  Dashboard:  ${pageUrl}/ui/`] : []),
+    ...(hasUi ? [`  Dashboard:  ${uiUrl}/ui/`] : []),
     '',
     '  Try, in another terminal:',
     `  ${shellCommand(ctlInvocation(), { endpoints: url, ...tls })} endpoint status`,
   ];
 }
 
-const reachable = (url: string): string => url.replace(/\/\/(0\.0\.0\.0|\[::\])?:/, '//localhost:');
+const dialableUrl = (url: string): string => url.replace(/\/\/(0\.0\.0\.0|\[::\])?:/, '//localhost:');
 
 /** Another terminal has another working directory. */
 const withAbsolutePath = (url: string): string => url.replace(/(?<=^unixs?:\/\/).+/, (path) => resolve(path));

@@ -20,9 +20,9 @@ export function raiseRaftTimeouts(config: Config, notes: Note[]): Config {
  *
  * `defaultHost` is the address of the default route, or undefined if there is none.
  */
-export function derive(config: Config, defaultHost: string | undefined, notes: Note[]): Config {
-  const advertised = advertise(config, defaultHost, notes);
-  const named = { ...nameInitialCluster(advertised), electionMs: roundedElectionMs(config) };
+export function deriveDefaults(config: Config, defaultHost: string | undefined, notes: Note[]): Config {
+  const advertised = withAdvertisedHost(config, defaultHost, notes);
+  const named = { ...withDefaultCluster(advertised), electionMs: roundedElectionMs(config) };
   if (named.dataDir !== '') return named;
   const dataDir = `${named.name}.etcd`;
   notes.push({ level: 'warn', msg: "'data-dir' was empty; using default", fields: { 'data-dir': dataDir } });
@@ -33,7 +33,7 @@ export function derive(config: Config, defaultHost: string | undefined, notes: N
 const roundedElectionMs = ({ electionMs, heartbeatMs }: Config): number => electionMs - (electionMs % heartbeatMs);
 
 /** Replaces `localhost`, which other machines cannot use, in the advertised URLs if we listen on all addresses. */
-function advertise(config: Config, host: string | undefined, notes: Note[]): Config {
+function withAdvertisedHost(config: Config, host: string | undefined, notes: Note[]): Config {
   if (host === undefined) return config;
   const defaults = defaultConfig();
   const replace = (urls: readonly string[], fallback: readonly string[], listening: readonly string[]) => {
@@ -59,7 +59,7 @@ function portIfAnyAddress(url: string | undefined): string | undefined {
 }
 
 /** Defaults the initial cluster to just this member, if the member has a custom name. */
-function nameInitialCluster(config: Config): Config {
+function withDefaultCluster(config: Config): Config {
   const defaults = defaultConfig();
   if (config.name === defaults.name || config.initialCluster !== defaults.initialCluster) return config;
   const name = config.name === '' ? defaults.name : config.name;

@@ -1,8 +1,8 @@
 /**
  * Reads the command line, the environment and the configuration file, and finds everything that is wrong with them.
  *
- * etcd stops at its first error. This module goes on, and lists the problems in etcd's order, so the first one is etcd's.
- * It is pure: the caller passes in everything that it reads.
+ * etcd stops at its first error. This module collects all of them in etcd's order, so that the first error matches
+ * etcd's. It is pure: the caller passes in everything that it reads.
  */
 import { quote } from '../../../base/text/go-text.js';
 import type { LogSettings } from '../../../host/logging/open-logger.js';
@@ -14,7 +14,7 @@ import { configFileIn, type Environment, readEnvironment } from '../sources/envi
 import type { GivenOptions } from '../sources/given-options.js';
 import { addImageDefaults, type ImageDefaults } from '../sources/image-defaults.js';
 import { oldOptionsWarning, type Translation, translate } from '../sources/translate.js';
-import { derive, raiseRaftTimeouts } from './derive.js';
+import { deriveDefaults, raiseRaftTimeouts } from './derive.js';
 import { type Note, noteText } from './note.js';
 import { disableUnsupportedOptions, type Runtime, unsupportedOptionError } from './runtime-limits.js';
 import { validationErrors } from './validate.js';
@@ -70,11 +70,11 @@ export class Resolution {
   }
 }
 
-type Line = Exclude<CommandLine, { readonly kind: 'help' }>;
+type ParsedFlags = Exclude<CommandLine, { readonly kind: 'help' }>;
 
-export function resolveConfig(inputs: Inputs, line: Line): Resolution {
+export function resolveConfig(inputs: Inputs, line: ParsedFlags): Resolution {
   const result = new Resolution();
-  const configFile = readToEnd(line, inputs.argv.length - 1, result);
+  const configFile = collectFlagErrors(line, inputs.argv.length - 1, result);
   const path = configFile || configFileIn(inputs.environment);
   if (path) resolveFile(inputs, path, result);
   else resolveFlags(inputs, line.given, result);
@@ -82,15 +82,15 @@ export function resolveConfig(inputs: Inputs, line: Line): Resolution {
 }
 
 /** Collects errors past stray arguments, where Go's parser would stop. Returns the value of `--config-file`. */
-function readToEnd(first: Line, argumentCount: number, result: Resolution): string {
+function collectFlagErrors(first: ParsedFlags, argumentCount: number, result: Resolution): string {
   let configFile = '';
   for (let line: CommandLine = first; line.kind !== 'help'; line = parseCommandLine(line.rest, first.given)) {
     configFile = line.configFile || configFile;
-    for (const { message, ...advice } of line.faults)
+    for (const { message, ...advice } of line.errors)
       result.problems.push({ report: 'usage', why: message, ...advice });
     if (line.stray === undefined) break;
     // A stray argument may be part of an unquoted password, so print it only if etcd would or if it is a boolean.
-    if ((line === first && line.faults.length === 0) || line.suggestion !== undefined)
+    if ((line === first && line.errors.length === 0) || line.suggestion !== undefined)
       result.reject(`${quote(line.stray)} is not a valid flag`, line.suggestion);
     else result.reject(`argument ${argumentCount - line.rest.length} is not a valid flag`);
   }
@@ -113,7 +113,7 @@ function resolveFlags(inputs: Inputs, given: GivenOptions, result: Resolution): 
       given.has('listenClientUrls') && !given.has('advertiseClientUrls') ? [] : read.advertiseClientUrls,
     initialCluster: isDiscovering && !given.has('initialCluster') ? '' : read.initialCluster,
   };
-  checkConfig(inputs, config, { given, keys, loaded: [] }, result);
+  checkConfig(inputs, config, { given, keys, fileNotes: [] }, result);
 }
 
 function resolveFile(inputs: Inputs, path: string, result: Resolution): void {
@@ -121,9 +121,9 @@ function resolveFile(inputs: Inputs, path: string, result: Resolution): void {
   if (!content.ok) return result.reject(content.why);
   const file = readConfigFile(content.content, path);
   if (!file.ok) result.problems.push(...[file, ...file.more].map(fileProblem));
-  const readable = file.ok ? file : file.readable;
-  if (readable === undefined) return;
-  const { given, keys, notes } = readable;
+  const partial = file.ok ? file : file.partial;
+  if (partial === undefined) return;
+  const { given, keys, notes } = partial;
   if (inputs.imageDefaults !== undefined) addImageDefaults(given, inputs.imageDefaults);
   const read = translateConfig(given, result);
   const defaults = defaultConfig();
@@ -133,8 +133,8 @@ function resolveFile(inputs: Inputs, path: string, result: Resolution): void {
     initialClusterState: read.initialClusterState || defaults.initialClusterState,
     selfSignedCertValidity: read.selfSignedCertValidity || defaults.selfSignedCertValidity,
   };
-  const loaded: Note[] = [...notes, { level: 'info', msg: fileLoaded, fields: { path } }];
-  checkConfig(inputs, config, { given, keys, loaded }, result);
+  const fileNotes: Note[] = [...notes, { level: 'info', msg: fileLoadedMsg, fields: { path } }];
+  checkConfig(inputs, config, { given, keys, fileNotes }, result);
 }
 
 const fileProblem = ({ why, suggestion, hint, stderrOnly, exitCode = 1 }: FileError): Problem =>
@@ -161,10 +161,10 @@ type Source = {
   /** Names of the flags or file keys that were set, for the warnings about deprecated ones. */
   readonly keys: ReadonlySet<string>;
   /** The notes of the configuration file, if there is one. They are logged only if the options are valid. */
-  readonly loaded: readonly Note[];
+  readonly fileNotes: readonly Note[];
 };
 
-function checkConfig(inputs: Inputs, config: Config, { given, keys, loaded }: Source, result: Resolution): void {
+function checkConfig(inputs: Inputs, config: Config, { given, keys, fileNotes }: Source, result: Resolution): void {
   result.config = config;
   const log = readLogSettings(config);
   if (log.kind === 'panic') result.problems.push({ report: 'stderr', why: log.message, exitCode: 2 });
@@ -172,17 +172,17 @@ function checkConfig(inputs: Inputs, config: Config, { given, keys, loaded }: So
   else if (result.problems.length === 0) result.logging = log.settings;
   const isFirst = result.problems.length === 0;
   checkRelations(config, given, result);
-  result.note('late', [...loaded, ...oldOptionsWarning(result.translations)]);
+  result.note('late', [...fileNotes, ...oldOptionsWarning(result.translations)]);
   const deprecated = deprecations(keys);
   // etcd warns about deprecated flags even if their values are invalid.
-  if (isFirst && loaded.length === 0 && result.problems.length > 0) result.late.push(...deprecated);
+  if (isFirst && fileNotes.length === 0 && result.problems.length > 0) result.late.push(...deprecated);
   result.note('late', deprecated);
   const unsupported = unsupportedOptionError(config, given.origins);
   if (unsupported !== undefined) result.problems.push({ report: 'impossible', why: unsupported });
   const derived: Note[] = [];
   const supported = disableUnsupportedOptions(config, inputs, derived);
   if (result.problems.length === 0) {
-    const resolved = derive(supported, inputs.defaultHost, derived);
+    const resolved = deriveDefaults(supported, inputs.defaultHost, derived);
     const warningUnaryMs = resolved.warningUnaryMs || 300;
     result.resolved = { config: { ...resolved, warningUnaryMs }, origins: given.origins, derived };
   }
@@ -206,5 +206,5 @@ function deprecations(keys: ReadonlySet<string>): readonly Note[] {
     .map(([, msg]) => ({ level: 'warn', msg }));
 }
 
-const fileLoaded =
+const fileLoadedMsg =
   'loaded server configuration, other configuration command line flags and environment variables will be ignored if provided';

@@ -24,7 +24,7 @@ export function disableUnsupportedOptions(
   { nodeVersion, platform = 'linux' }: Runtime,
   notes: Note[],
 ): Config {
-  const isSupported = reusingPlatforms.includes(platform);
+  const isSupported = reusePortPlatforms.includes(platform);
   if (!config.reusePort || (isSupported && canReusePorts(nodeVersion))) return config;
   const reason = isSupported
     ? `it needs Node 22.12 or newer, and this is Node ${nodeVersion}`
@@ -33,7 +33,7 @@ export function disableUnsupportedOptions(
   return { ...config, reusePort: false };
 }
 
-const reusingPlatforms: readonly string[] = ['linux', 'freebsd', 'sunos', 'aix'];
+const reusePortPlatforms: readonly string[] = ['linux', 'freebsd', 'sunos', 'aix'];
 
 /** Since Node 22.12 and 23.1, `listen` has the option `reusePort`. */
 function canReusePorts(nodeVersion: string): boolean {

@@ -25,7 +25,7 @@ import { unsetAdvertiseClientUrls } from './validate.js';
 export type { FileContent, Inputs } from './resolve-config.js';
 
 /** `early` lines are logged with the default settings. `late` lines use `logging`, if it was parsed. */
-type Lines = {
+type Notes = {
   readonly early: readonly Note[];
   readonly late: readonly Note[];
   readonly logging: LogSettings | undefined;
@@ -34,15 +34,15 @@ type Lines = {
 export type Start = Print | StartDecision;
 type Print = { readonly kind: 'print'; readonly stdout: string; readonly stderr: string; readonly exitCode: number };
 export type StartDecision =
-  | ({ readonly kind: 'refused'; readonly exitCode: number } & Lines)
+  | ({ readonly kind: 'refused'; readonly exitCode: number } & Notes)
   | ({
       readonly kind: 'run';
       readonly config: Config;
       /** What set each option: a flag, a variable or the path of the configuration file. */
       readonly origins: ReadonlyMap<OptionName, string>;
-    } & Lines);
+    } & Notes);
 
-const printed = (stdout: string, stderr: string, exitCode: number): Print => ({
+const printResult = (stdout: string, stderr: string, exitCode: number): Print => ({
   kind: 'print',
   stdout,
   stderr,
@@ -53,14 +53,14 @@ const joinLines = (lines: readonly string[]): string => lines.map((line) => `${l
 
 export function startOf(inputs: Inputs): Start {
   const line = parseCommandLine(inputs.argv.slice(1));
-  if (line.kind === 'help') return printed(help, usage, 0);
-  if (line.version && line.faults.length === 0 && line.stray === undefined) return printed(versionText, '', 0);
+  if (line.kind === 'help') return printResult(help, usage, 0);
+  if (line.version && line.errors.length === 0 && line.stray === undefined) return printResult(versionText, '', 0);
   const result = resolveConfig(inputs, line);
   if (line.checkConfig) return checkConfigOutput(inputs, result);
   const { early, late, logging, resolved, problems } = result;
   if (resolved === undefined) return reportProblems(inputs, problems[0] as Problem, result);
   const { config, origins, derived } = resolved;
-  return { kind: 'run', config, origins, early, late: [...late, running(inputs), ...derived], logging };
+  return { kind: 'run', config, origins, early, late: [...late, runningNote(inputs), ...derived], logging };
 }
 
 /** Returns the output of `--check-config`: the effective configuration, or its errors. */
@@ -70,8 +70,8 @@ function checkConfigOutput(inputs: Inputs, result: Resolution): Print {
   const problems = [...optionErrors, ...errors];
   const prefix = result.problems[0]?.report === 'failedToVerify' ? `${failedToVerify}: ` : '';
   const stderr = prefix + joinLines([...problems, ...notes, ...warnings]);
-  if (result.resolved === undefined || problems.length > 0) return printed('', stderr, 1);
-  return printed(configText(result.resolved.config, result.resolved.origins), stderr, 0);
+  if (result.resolved === undefined || problems.length > 0) return printResult('', stderr, 1);
+  return printResult(configText(result.resolved.config, result.resolved.origins), stderr, 0);
 }
 
 /** Validates `--quotas-file`. An invalid file fails only `--check-config`: a member starts without the rules. */
@@ -84,7 +84,7 @@ function checkQuotas(
   if (!file.ok) return { errors: [`--quotas-file: ${file.why}`] };
   const rules = finish(parseRules(file.content));
   if (!rules.ok) return { errors: [`--quotas-file: ${config.quotasFile}: ${visibleText(rules.why)}`] };
-  // Without the flag, only the data says whether the database has a quota.
+  // Without the flag, the quota depends on the data directory, which this check does not read.
   const quotaBytes = resolved?.origins.has('quotaBackendBytes') ? quotaBytesOf(config.quotaBackendBytes) : Infinity;
   const memoryLimitBytes = config.memoryLimitBytes > 0 ? config.memoryLimitBytes : Infinity;
   const warnings = quotaWarnings(rules.value, config, quotaBytes, memoryLimitBytes);
@@ -98,10 +98,10 @@ function reportProblems(inputs: Inputs, first: Problem, result: Resolution): Sta
   const { why, suggestion, hint } = first;
   const others = reportOf(result).problems.slice(1);
   const more = others.length === 0 ? {} : { 'other-errors': others };
-  const rejected = (lines: Partial<Lines>): Start => ({ kind: 'refused', exitCode: 1, early, late, logging, ...lines });
+  const rejected = (lines: Partial<Notes>): Start => ({ kind: 'refused', exitCode: 1, early, late, logging, ...lines });
   switch (first.report) {
     case 'usage':
-      return printed(
+      return printResult(
         '',
         joinLines([
           why,
@@ -112,25 +112,25 @@ function reportProblems(inputs: Inputs, first: Problem, result: Resolution): Sta
         2,
       );
     case 'stderr':
-      return printed('', joinLines([why, ...others]), first.exitCode);
+      return printResult('', joinLines([why, ...others]), first.exitCode);
     case 'fatal':
       return rejected({ early: [...early, { ...first.note, fields: { ...first.note.fields, ...more } }] });
     case 'impossible':
-      return rejected({ late: [...late, running(inputs), { level: 'fatal', msg: why, fields: more }] });
+      return rejected({ late: [...late, runningNote(inputs), { level: 'fatal', msg: why, fields: more }] });
     case 'failedToVerify': {
       const notes: Note[] = [
         { level: 'warn', msg: failedToVerify, fields: { error: why, 'did-you-mean': suggestion, hint, ...more } },
       ];
       if (why === unsetAdvertiseClientUrls)
         notes.push({ level: 'warn', msg: 'advertise client URLs are not set', fields: { error: why } });
-      return rejected({ late: [...late, running(inputs), ...notes] });
+      return rejected({ late: [...late, runningNote(inputs), ...notes] });
     }
   }
 }
 
 export const failedToVerify = 'failed to verify flags';
 
-const running = ({ argv }: Inputs): Note => ({
+const runningNote = ({ argv }: Inputs): Note => ({
   level: 'info',
   msg: 'Running: ',
   fields: { args: redactArguments(argv) },

@@ -12,13 +12,13 @@ export function startupErrors(config: Config): readonly string[] {
   const compaction = autoCompactionOf(config);
   const errors = [
     checkCipherSuites(config.cipherSuites),
-    sharedAddress(config),
+    checkAddressClash(config),
     compaction.ok ? undefined : compaction.why,
   ];
   return errors.filter((error) => error !== undefined);
 }
 
-function sharedAddress({ listenClientUrls, listenClientHttpUrls }: Config): string | undefined {
+function checkAddressClash({ listenClientUrls, listenClientHttpUrls }: Config): string | undefined {
   const addresses = listenClientUrls.map(addressOf);
   const shared = listenClientHttpUrls.find((url) => addresses.includes(addressOf(url)));
   if (shared === undefined) return undefined;

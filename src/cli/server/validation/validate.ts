@@ -17,7 +17,7 @@ import type { Note } from './note.js';
 
 const electionTimeoutMsMax = 50000;
 const heartbeatsPerElectionMin = 5;
-const samplesMax = 1_000_000;
+const samplingRateMax = 1_000_000;
 
 export const unsetAdvertiseClientUrls =
   '--advertise-client-urls is required when --listen-client-urls is set explicitly';
@@ -35,7 +35,7 @@ export function* validationErrors(config: Config, notes: Note[]): Errors {
   yield* checkCompaction(config, notes);
   if (config.enableDistributedTracing) yield* checkTracing(config);
   yield* checkFeatures(config, notes);
-  if (config.name === 'default') notes.push({ level: 'warn', msg: defaultName, fields: { name: config.name } });
+  if (config.name === 'default') notes.push({ level: 'warn', msg: defaultNameMsg, fields: { name: config.name } });
   yield* checkTls(config);
   yield* validateBackupFlags(config);
   yield* validateReplacement(config);
@@ -46,7 +46,7 @@ export function* validationErrors(config: Config, notes: Note[]): Errors {
 
 function* checkBind(config: Config, notes: Note[]): Errors {
   yield* checkBindUrls([...config.listenPeerUrls, ...config.listenClientUrls, ...config.listenClientHttpUrls]);
-  if (config.listenClientHttpUrls.length === 0) notes.push(singlePort);
+  if (config.listenClientHttpUrls.length === 0) notes.push(singlePortNote);
   yield* checkBindUrls(config.listenMetricsUrls);
 }
 
@@ -104,7 +104,7 @@ function* checkCompaction(config: Config, notes: Note[]): Errors {
 function* checkTracing({ distributedTracingSamplingRate: rate, distributedTracingAddress: address }: Config): Errors {
   const invalid = (reason: string) => `distributed tracing configurition is not valid: (${reason})`;
   if (rate < 0) yield invalid('tracing sampling rate must be positive');
-  if (rate > samplesMax) yield invalid(`tracing sampling rate must be less than ${samplesMax}`);
+  if (rate > samplingRateMax) yield invalid(`tracing sampling rate must be less than ${samplingRateMax}`);
   if (!/^\d+$/.test(splitHostPort(address)?.port ?? ''))
     yield `--distributed-tracing-address ${quote(address)} must be "host:port"`;
 }
@@ -112,7 +112,7 @@ function* checkTracing({ distributedTracingSamplingRate: rate, distributedTracin
 function* checkFeatures(config: Config, notes: Note[]): Errors {
   const checkpoints = featureEnabled(config.featureGates, 'LeaseCheckpoint');
   const persisted = featureEnabled(config.featureGates, 'LeaseCheckpointPersist');
-  if (checkpoints && !persisted) notes.push({ level: 'warn', msg: unpersisted });
+  if (checkpoints && !persisted) notes.push({ level: 'warn', msg: unpersistedMsg });
   if (persisted && !checkpoints)
     yield 'enabling feature gate LeaseCheckpointPersist requires enabling feature gate LeaseCheckpoint';
   if (config.compactHashCheckMs <= 0)
@@ -148,12 +148,12 @@ function checkHostUrls(urls: readonly string[]): string | undefined {
   return nameless === undefined ? undefined : `unexpected empty host (${nameless})`;
 }
 
-const singlePort: Note = {
+const singlePortNote: Note = {
   level: 'warn',
   msg: 'Running http and grpc server on single port. This is not recommended for production.',
 };
-const unpersisted =
+const unpersistedMsg =
   'Detected that checkpointing is enabled without persistence. Consider enabling feature gate LeaseCheckpointPersist';
-const defaultName =
+const defaultNameMsg =
   "it isn't recommended to use default name, please set a value for --name. " +
   'Note that etcd might run into issue when multiple members have the same default name';

@@ -6,10 +6,10 @@ import { parsePointFlags, pointFlags } from '../../backup-flags.js';
 import { findPoint, stateText, withPoint } from '../../backup-reading.js';
 import type { Output } from '../../command-tree.js';
 import { colored } from '../../ctl/color.js';
-import { briefText } from '../../ctl/data/plain-text.js';
+import { previewText } from '../../ctl/data/plain-text.js';
 import { text } from '../../flags.js';
 import { joinByKey } from '../../join-by-key.js';
-import { BadArguments, backupSubcommand, required } from './subcommand.js';
+import { BadArguments, backupSubcommand, orThrow } from './subcommand.js';
 
 export const diffCommand = backupSubcommand(
   {
@@ -26,7 +26,7 @@ A restore to that point would undo these changes.`,
   },
   async ({ repository, flags, given, output, choice }) => {
     if (choice.target.kind === 'latest') throw new BadArguments('backup diff requires --revision or --time');
-    const later = required(parsePointFlags(flags, given, 'to-'));
+    const later = orThrow(parsePointFlags(flags, given, 'to-'));
     const { point: from } = await findPoint(repository, choice);
     const { point: to } = await findPoint(repository, later);
     await withPoint(repository, from, { output }, (before) =>
@@ -51,7 +51,7 @@ async function printKeys(before: RestoredState, after: RestoredState, prefix: By
   output.out(`keys: ${counts.deleted} deleted, ${counts.changed} changed, ${counts.created} created\n`);
 }
 
-const lineOf = ({ key, value }: StoredPair): string => `${visibleText(key)}  ${briefText(value)}\n`;
+const lineOf = ({ key, value }: StoredPair): string => `${visibleText(key)}  ${previewText(value)}\n`;
 
 function otherChanges({ parts: old }: RestoredState, { parts: newer }: RestoredState): string {
   const lines = [

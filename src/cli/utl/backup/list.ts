@@ -9,7 +9,7 @@ import { printBytes } from '../../../base/text/go-text.js';
 import { visibleJson, visibleLines, visibleText } from '../../../base/text/visible-text.js';
 import { bool } from '../../flags.js';
 import { table } from '../../table.js';
-import { exitCode, failed } from '../failure.js';
+import { exitCode, fail } from '../failure.js';
 import { backupSubcommand } from './subcommand.js';
 
 interface ListedChain {
@@ -29,7 +29,7 @@ export const listCommand = backupSubcommand(
   async ({ repository, flags, output, choice }) => {
     const format = flags.get('write-out');
     if (format !== 'simple' && format !== 'json' && format !== 'table')
-      return failed(output, exitCode.badFeature, 'backup list supports the output formats simple, table and json');
+      return fail(output, exitCode.badFeature, 'backup list supports the output formats simple, table and json');
     const foreign: string[] = [];
     const chains: ListedChain[] = [];
     const options = {

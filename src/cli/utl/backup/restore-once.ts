@@ -18,9 +18,9 @@ import { isRelativeTime } from '../../backup-time.js';
 import { text } from '../../flags.js';
 import { restoreFlags, restoreTarget } from '../restore-flags.js';
 import { restoreMember } from './restore.js';
-import { BadArguments, backupSubcommand, type Invocation, required } from './subcommand.js';
+import { BadArguments, backupSubcommand, type Invocation, orThrow } from './subcommand.js';
 
-const emptyStartFiles = ['pid', '.touch', restoreMarkerName, `${restoreMarkerName}.tmp`];
+const nonDataFiles = ['pid', '.touch', restoreMarkerName, `${restoreMarkerName}.tmp`];
 
 export const restoreOnceCommand = backupSubcommand(
   {
@@ -29,7 +29,7 @@ export const restoreOnceCommand = backupSubcommand(
     long: `Restores a member before its first start, and does nothing on later starts. The Helm chart runs it in an init container.
 
 It records the restore in the backup location, and does not repeat it for a member that loses its data. It fails if the directory holds data that predates the restore.`,
-    // This keeps abbreviations of `restore` unambiguous.
+    // Marked as an extension, so that abbreviations of `restore` stay unambiguous.
     isExtension: true,
     flags: [
       text('deployment', 'Name shared by all members that are restored together'),
@@ -42,13 +42,13 @@ It records the restore in the backup location, and does not repeat it for a memb
 
 async function restoreOnce(invocation: Invocation): Promise<number> {
   const { repository, flags, output, choice } = invocation;
-  const request = requestOf(invocation);
-  const target = required(await restoreTarget(flags));
+  const request = requestIdOf(invocation);
+  const target = orThrow(await restoreTarget(flags));
   const { dataDir, own } = target;
   const marker = restoreMarkerIn(dataDir);
   const hasMarker = existsSync(marker) && readFileSync(marker, 'utf8') === request;
   const decision = decideFromVolume({
-    hasData: hasFiles(join(dataDir, 'member'), emptyStartFiles),
+    hasData: hasFiles(join(dataDir, 'member'), nonDataFiles),
     isMarked: hasMarker,
   });
   if (decision === 'refuse')
@@ -84,7 +84,7 @@ async function restoreOnce(invocation: Invocation): Promise<number> {
       await store.put(`${folder}${encodeURIComponent(own.name)}.json`, [bytes], bytes.length);
     },
     install() {
-      for (const name of emptyStartFiles) rmSync(join(dataDir, 'member', name), { force: true });
+      for (const name of nonDataFiles) rmSync(join(dataDir, 'member', name), { force: true });
       if (existsSync(join(dataDir, 'member'))) removeEmptyMemberDir(dataDir);
       renameNow(join(staging, 'member'), join(dataDir, 'member'));
       syncFolderNow(dataDir);
@@ -107,7 +107,7 @@ If that cluster is lost, choose a newer restore point. To repeat this restore, d
 }
 
 /** Returns a stable ID for this restore request. Different spellings of the same time give the same ID. */
-function requestOf({ flags, choice: { target, chain } }: Invocation): string {
+function requestIdOf({ flags, choice: { target, chain } }: Invocation): string {
   const deployment = flags.get('deployment') ?? '';
   if (!/^\w[\w.-]*$/.test(deployment))
     throw new BadArguments('--deployment requires a name made of letters, digits, dots and hyphens');

@@ -56,7 +56,7 @@ export async function restoreMember(
 ): Promise<{ chain: string; bumpRevision: number }> {
   const { dataDir, founders } = target;
   const { point, chains } = await findPoint(repository, choice);
-  // A killed restore may have unpacked in the parent, and then created the directory.
+  // Clean the parent too: a killed restore may have left its temp folder there before it created `dataDir`.
   removeAbandonedFolders(dirname(resolve(dataDir)));
   // Unpack next to the data directory, because the system's temp directory is often in memory.
   return withTempDirectory(nearestFolder(dataDir), async (scratchIn) => {

@@ -11,7 +11,7 @@ import { parsePointFlags, sourceFlags, sourceOf } from '../../backup-flags.js';
 import { withRepository } from '../../backup-reading.js';
 import { localTimeNote } from '../../backup-time.js';
 import type { Command, FlagValues, Output } from '../../command-tree.js';
-import { exitCode, failed } from '../failure.js';
+import { exitCode, fail } from '../failure.js';
 
 export interface Invocation {
   readonly repository: Repository;
@@ -28,7 +28,7 @@ export interface Invocation {
 
 export class BadArguments extends Error {}
 
-export function required<T>(read: Parsed<T>): T {
+export function orThrow<T>(read: Parsed<T>): T {
   if (read.ok) return read.value;
   throw new BadArguments(read.why);
 }
@@ -43,15 +43,15 @@ export function backupSubcommand(
   return {
     ...spec,
     flags: [...spec.flags, ...sourceFlags.filter(({ name }) => !declares(name))],
-    async run([place, ...args], flags, output, { given }) {
+    async run([location, ...args], flags, output, { given }) {
       try {
-        if (place === undefined || args.length !== names.length - 1)
+        if (location === undefined || args.length !== names.length - 1)
           throw new BadArguments(
             `backup ${spec.use.split(' ')[0]} requires ${names.join(' and ')}; a location is a directory or s3://BUCKET/PREFIX`,
           );
-        const choice = required(parsePointFlags(flags, given));
+        const choice = orThrow(parsePointFlags(flags, given));
         output.err(localTimeNote(flags.get('time')));
-        const source = required(sourceOf(place, flags));
+        const source = orThrow(sourceOf(location, flags));
         // Repeated flags are joined by commas, but a file name may contain commas too, so try it as a path first.
         const isList = declares('encryption-key-file') && !existsSync(source.keyFile);
         const [keyFile = '', ...more] = isList ? source.keyFile.split(',') : [source.keyFile];
@@ -69,7 +69,7 @@ export function backupSubcommand(
         );
       } catch (cause) {
         const code = cause instanceof BadArguments ? exitCode.badArguments : exitCode.failed;
-        return failed(output, code, visibleLines(errorText(cause)));
+        return fail(output, code, visibleLines(errorText(cause)));
       }
     },
   };

@@ -14,7 +14,7 @@ import { visibleText } from '../../../base/text/visible-text.js';
 import { stateText, withPoint } from '../../backup-reading.js';
 import type { Output } from '../../command-tree.js';
 import { texts } from '../../flags.js';
-import { exitCode, failed } from '../failure.js';
+import { exitCode, fail } from '../failure.js';
 import { unknownFilesWarning } from './list.js';
 import { backupSubcommand } from './subcommand.js';
 
@@ -37,23 +37,19 @@ export const verifyCommand = backupSubcommand(
     const problems = new Set<string>();
     const keyOf = ({ info }: Chain) => keys.find(({ id }) => id === info?.keyId);
     const hasKey = (chain: Chain) => (keys.length === 0 ? chain.info?.keyId === '' : keyOf(chain) !== undefined);
-    const lastOfKey = chains.findLastIndex(hasKey);
+    const lastWithKey = chains.findLastIndex(hasKey);
     for (const [at, chain] of chains.entries()) {
       const { name, info } = chain;
-      if (info === undefined || hasKey(chain) || lastOfKey < 0)
+      if (info === undefined || hasKey(chain) || lastWithKey < 0)
         await verifyChain(new Repository(repository.store, keyOf(chain) ?? repository.key), chain, problems, output);
-      else if (info.keyId === '' && at < lastOfKey) {
+      else if (info.keyId === '' && at < lastWithKey) {
         // Only older chains may be unencrypted. A newer one would mean that encryption has lapsed.
         output.err(`Warning: chain ${name} predates encryption, so it is checked without the key\n`);
         await verifyChain(new Repository(repository.store, undefined), chain, problems, output);
       } else problems.add(otherKeyText(name, info.keyId));
     }
     if (problems.size === 0) return 0;
-    return failed(
-      output,
-      exitCode.failed,
-      `the backup has problems:\n  ${[...problems].map(visibleText).join('\n  ')}`,
-    );
+    return fail(output, exitCode.failed, `the backup has problems:\n  ${[...problems].map(visibleText).join('\n  ')}`);
   },
 );
 
@@ -66,7 +62,7 @@ function otherKeyText(chain: string, keyId: string): string {
 async function verifyChain(repository: Repository, chain: Chain, problems: Set<string>, output: Output): Promise<void> {
   const { name, info, snapshots, tail, unreadable } = chain;
   if (unreadable !== undefined) return void problems.add(unreadable);
-  const passes = async (check: () => unknown) => {
+  const runCheck = async (check: () => unknown) => {
     try {
       await check();
       return true;
@@ -77,12 +73,12 @@ async function verifyChain(repository: Repository, chain: Chain, problems: Set<s
       return false;
     }
   };
-  if (!(await passes(() => requireReadable(repository, { chain })))) return;
+  if (!(await runCheck(() => requireReadable(repository, { chain })))) return;
   if (info === undefined) problems.add(`${infoPath(name)} is missing or damaged`);
-  for (const snapshot of snapshots) await passes(() => drain(repository.readSnapshot(snapshot)));
+  for (const snapshot of snapshots) await runCheck(() => drain(repository.readSnapshot(snapshot)));
   const batch: StoredChanges[] = [];
   const foreign: string[] = [];
-  const flush = () => Promise.all(batch.splice(0).map((file) => passes(() => repository.readChanges(file))));
+  const flush = () => Promise.all(batch.splice(0).map((file) => runCheck(() => repository.readChanges(file))));
   const { ranges, files } = await inventoryOf(repository, chain, {
     filesMax: Infinity,
     onForeign: (path) => foreign.push(path),
@@ -96,7 +92,7 @@ async function verifyChain(repository: Repository, chain: Chain, problems: Set<s
   if (ranges.at(-1)?.fork !== undefined) return;
   const point = tail && (await pointAt(repository, chain, { kind: 'index', index: tail.end.index }));
   if (point === undefined) return void problems.add(`chain ${name} has no snapshot`);
-  await passes(() =>
+  await runCheck(() =>
     withPoint(repository, point, { output }, async (state) => {
       const { hash } = await fingerprintOf(state.parts);
       const read = `read ${countText(snapshots.length + files, 'file')}`;

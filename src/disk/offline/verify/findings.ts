@@ -1,7 +1,7 @@
 /** The findings and the progress of verifying a stopped member's files. */
 
 /**
- * `damage` prevents startup or loses data. A `harmless` finding is repaired at the next start without loss, because the
+ * Damage prevents startup or loses data. A harmless finding is repaired at the next start without loss, because the
  * data can be rebuilt or was never acknowledged.
  */
 export type Severity = 'damage' | 'harmless';
@@ -31,11 +31,11 @@ export class Findings {
     this.#progress = progress;
   }
 
-  damage(part: Part, path: string, what: string): void {
+  addDamage(part: Part, path: string, what: string): void {
     this.all.push({ severity: 'damage', part, path, what });
   }
 
-  harmless(part: Part, path: string, what: string): void {
+  addHarmless(part: Part, path: string, what: string): void {
     this.all.push({ severity: 'harmless', part, path, what });
   }
 

@@ -14,7 +14,7 @@ import {
   recordType,
   segmentName,
 } from '../../../wire/wal/format.js';
-import type { OpenWal } from '../../../wire/wal/open.js';
+import type { OpenedWal } from '../../../wire/wal/open.js';
 import { decodeMetadata, decodePosition } from '../../../wire/wal/records.js';
 import { withoutPayloads } from '../../../wire/wal/replay.js';
 import { lastWritten, SegmentReader } from '../../../wire/wal/segment-reader.js';
@@ -37,10 +37,10 @@ export interface VerifyLogOptions {
 export function verifyLog(
   { directory, newest, segmentBytes = defaultSegmentBytes }: VerifyLogOptions,
   findings: Findings,
-): OpenWal | undefined {
+): OpenedWal | undefined {
   const { segments } = listSegments(disk.list(directory) ?? []);
   if (segments.length === 0) {
-    findings.damage('log', directory, 'there is no log (if the member had a --wal-dir, pass it here too)');
+    findings.addDamage('log', directory, 'there is no log (if the member had a --wal-dir, pass it here too)');
     return undefined;
   }
   const before = findings.all.length;
@@ -49,7 +49,7 @@ export function verifyLog(
   if (typeof log !== 'string') return log;
   // Prefer the findings for individual segments, which are more specific.
   if (findings.all.slice(before).every(({ severity }) => severity === 'harmless'))
-    findings.damage('log', directory, log);
+    findings.addDamage('log', directory, log);
   return undefined;
 }
 
@@ -60,21 +60,21 @@ function verifySegments(
 ): void {
   const reader = new SegmentReader(checksum);
   /** The final checksum of the previous segment, if it was fully readable. */
-  let sum: number | undefined;
+  let previousCrc: number | undefined;
   const sequence = new EntrySequence();
   for (const [i, segment] of segments.entries()) {
     const path = join(directory, segment.name);
     const previous = segments[i - 1];
     if (previous !== undefined && previous.sequence + 1 !== segment.sequence) {
-      sum = undefined;
+      previousCrc = undefined;
       const missing = segmentName(previous.sequence + 1, 0).slice(0, 16);
-      findings.damage('log', path, `the previous log file is missing: ${missing}-*.wal`);
+      findings.addDamage('log', path, `the previous log file is missing: ${missing}-*.wal`);
     }
     const file = disk.read(path, reader.bytes);
     reader.crc = 0;
     reader.open(file.bytes, file.length, i === segments.length - 1);
-    const isIntact = new SegmentCheck({ reader, sequence, segmentBytes }, path, findings).run(sum);
-    sum = isIntact ? reader.crc : undefined;
+    const isIntact = new SegmentCheck({ reader, sequence, segmentBytes }, path, findings).run(previousCrc);
+    previousCrc = isIntact ? reader.crc : undefined;
     if (!isIntact) sequence.last = undefined;
     findings.advance(file.length);
   }
@@ -85,7 +85,7 @@ function verifySegments(
  * otherwise go unnoticed.
  */
 export class EntrySequence {
-  /** Undefined before the first entry, and after a part of the log that could not be read. */
+  /** The index of the last entry seen. Undefined at the start, and after an unreadable part of the log. */
   last: number | undefined;
   #commit = 0;
   #snapshot = 0;
@@ -112,7 +112,7 @@ export class EntrySequence {
     return undefined;
   }
 
-  /** Called after the last record. */
+  /** Checks that the log reaches its commit index. Call this after the last record. */
   checkEnd(): string | undefined {
     if (this.last === undefined || this.#commit <= Math.max(this.last, this.#snapshot)) return undefined;
     return `entries up to ${this.#commit} were committed, but the last one is ${this.last}`;
@@ -152,40 +152,40 @@ class SegmentCheck {
     this.#findings = findings;
   }
 
-  /** `sumBefore` is the checksum with which the segment must begin. Returns false if it is damaged. */
-  run(sumBefore: number | undefined): boolean {
+  /** Returns whether the segment is intact. Its checksum chain must start from `previousCrc`. */
+  run(previousCrc: number | undefined): boolean {
     const reader = this.#reader;
     for (let at = 0, isFirst = true; reader.next(); at = reader.offset, isFirst = false) {
-      if (isFirst && reader.type === recordType.crc && sumBefore !== undefined && reader.crc !== sumBefore) {
-        return this.#damaged(at, 'its checksum does not continue from the previous log file, which is truncated');
+      if (isFirst && reader.type === recordType.crc && previousCrc !== undefined && reader.crc !== previousCrc) {
+        return this.#reportDamage(at, 'its checksum does not continue from the previous log file, which is truncated');
       }
       const problem = checkRecord(reader, this.#sequence);
-      if (problem !== undefined) return this.#damaged(at, problem);
+      if (problem !== undefined) return this.#reportDamage(at, problem);
     }
     const { end } = reader;
     if (end === undefined) return true;
-    if (end.kind === 'damaged') return this.#damaged(end.offset, end.reason);
+    if (end.kind === 'damaged') return this.#reportDamage(end.offset, end.reason);
     if (end.kind === 'torn') {
       const what = `bytes ${end.offset} to ${end.writtenTo}: an incomplete write that was never acknowledged`;
-      this.#findings.harmless('log', this.#path, what);
+      this.#findings.addHarmless('log', this.#path, what);
     }
     const problem = reader.last ? this.#sequence.checkEnd() : undefined;
-    if (problem !== undefined) return this.#damaged(reader.offset, problem);
+    if (problem !== undefined) return this.#reportDamage(reader.offset, problem);
     // Segments are preallocated to their full size.
     if (reader.last && reader.length + frameHeaderBytes < this.#segmentBytes) {
-      return this.#damaged(reader.length, `the file is truncated: expected at least ${this.#segmentBytes} bytes`);
+      return this.#reportDamage(reader.length, `the file is truncated: expected at least ${this.#segmentBytes} bytes`);
     }
     return true;
   }
 
-  #damaged(offset: number, what: string): false {
-    this.#findings.damage('log', this.#path, `at byte ${offset}: ${what}`);
+  #reportDamage(offset: number, what: string): false {
+    this.#findings.addDamage('log', this.#path, `at byte ${offset}: ${what}`);
     return false;
   }
 }
 
 /** Describes the log's owner, such as `8e9e05c52164694d of cluster cdf818194e3a8c32`. */
-export function ownerOf({ tail }: OpenWal): string {
+export function describeOwner({ tail }: OpenedWal): string {
   const identity = decodeMetadata(tail.metadata);
   return identity === undefined ? 'unknown' : `${idToHex(identity.memberId)} of cluster ${idToHex(identity.clusterId)}`;
 }

@@ -19,7 +19,7 @@ import { verifyValues } from './verify-values.js';
 const disk = new ReadOnlyDisk();
 const sliceBytes = 4 << 20;
 
-/** Returns the newest snapshot that can be read. */
+/** Verifies the snapshot files in `folder`, and returns the newest readable snapshot. */
 export function verifySnapshots(folder: string, findings: Findings): Snapshot | undefined {
   let newest: Snapshot | undefined;
   for (const name of [...(disk.list(folder) ?? [])].sort()) {
@@ -34,7 +34,7 @@ export function verifySnapshots(folder: string, findings: Findings): Snapshot | 
     const problem = read.ok ? checkName(read.snapshot, name) : read.text;
     // The log has the same information, so the member can start without this file.
     if (problem !== undefined)
-      findings.harmless('snapshots', path, `${problem}; the next start renames it to ${name}.broken`);
+      findings.addHarmless('snapshots', path, `${problem}; the next start renames it to ${name}.broken`);
     else if (read.ok) newest = read.snapshot;
   }
   return newest;
@@ -49,31 +49,31 @@ function checkName({ metadata }: Snapshot, name: string): string | undefined {
  * Checks that the snapshot recorded in the log has a file. The file is written before the record, and is purged only
  * when a newer one exists.
  */
-export function verifyRecorded(
+export function verifySnapshotExists(
   folder: string,
-  recorded: number,
+  snapshotIndex: number,
   newest: Snapshot | undefined,
   findings: Findings,
 ): void {
-  if (recorded === 0 || (newest?.metadata.index ?? 0) >= recorded) return;
-  findings.harmless(
+  if (snapshotIndex === 0 || (newest?.metadata.index ?? 0) >= snapshotIndex) return;
+  findings.addHarmless(
     'snapshots',
     folder,
-    `the snapshot file for entry ${recorded} is missing; the member can start without it`,
+    `the snapshot file for entry ${snapshotIndex} is missing; the member can start without it`,
   );
 }
 
 /** Reads an entire database in etcd's format. `index` is the highest applied index that it may have. */
 export function verifyDatabase(path: string, index: number, part: Part, findings: Findings): void {
-  if (!existsSync(path)) return findings.damage(part, path, 'the file is missing');
+  if (!existsSync(path)) return findings.addDamage(part, path, 'the file is missing');
   const source = new DatabaseFile(path);
   try {
     const checker = new DatabaseChecker(index);
     const importer = new DatabaseImport(new BoltFile(source), checker);
     while (!importer.step(sliceBytes) && checker.error === undefined) findings.advance(0);
-    if (checker.error !== undefined) findings.damage(part, path, checker.error);
+    if (checker.error !== undefined) findings.addDamage(part, path, checker.error);
   } catch (cause) {
-    findings.damage(part, path, errorText(cause));
+    findings.addDamage(part, path, errorText(cause));
   } finally {
     findings.advance(source.sizeBytes);
     source.close();

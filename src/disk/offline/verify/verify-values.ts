@@ -10,7 +10,7 @@ import { checksum } from '../../checksum.js';
 import { DamagedFile } from '../../damage.js';
 import { catalogIn } from '../../values/catalog-entries.js';
 import { type ListedBlock, listedBlocks } from '../../values/listed-blocks.js';
-import { savedIndexIn } from '../../values/saved-index.js';
+import { savedIndexPath } from '../../values/saved-index.js';
 import { type ListedFile, StoppedCatalog } from '../../values/stopped-catalog.js';
 import { valueFileName } from '../../values/value-file.js';
 import type { Findings } from './findings.js';
@@ -22,15 +22,14 @@ export interface ValuesSummary {
   readonly revision: number;
 }
 
-/** The minimum size of a read. */
-const readBytes = 1 << 20;
+const readBufferBytes = 1 << 20;
 const anyIndex = Number.MAX_SAFE_INTEGER;
 
 /** Verifies the value store. Returns undefined if the catalog is unreadable, because the other checks need it. */
 export function verifyValues(folder: string, findings: Findings): ValuesSummary | undefined {
   const path = catalogIn(folder);
   if (!existsSync(path)) {
-    findings.damage('values', path, 'the file is missing');
+    findings.addDamage('values', path, 'the file is missing');
     return undefined;
   }
   try {
@@ -42,7 +41,7 @@ export function verifyValues(folder: string, findings: Findings): ValuesSummary 
       catalog.close();
     }
   } catch (cause) {
-    findings.damage('values', path, cause instanceof DamagedFile ? cause.what : errorText(cause));
+    findings.addDamage('values', path, cause instanceof DamagedFile ? cause.what : errorText(cause));
     return undefined;
   }
 }
@@ -55,9 +54,9 @@ function verifyStore(folder: string, catalog: StoppedCatalog, findings: Findings
     if (bucket === buckets.meta && equalBytes(key, appliedKey)) applied = uint64Of(value);
     if (bucket !== buckets.local) checker.setRecord(bucket, key, value);
   });
-  if (checker.error !== undefined) findings.damage('values', path, checker.error);
+  if (checker.error !== undefined) findings.addDamage('values', path, checker.error);
   const stale = checker.membershipError;
-  if (stale !== undefined) findings.harmless('values', path, `${stale}; the next start repairs that`);
+  if (stale !== undefined) findings.addHarmless('values', path, `${stale}; the next start repairs that`);
   let revisions = 0;
   let revision = 1;
   for (const file of files) {
@@ -66,9 +65,9 @@ function verifyStore(folder: string, catalog: StoppedCatalog, findings: Findings
     revisions += check.rows - file.dropped.length;
     revision = Math.max(revision, check.lastMain);
   }
-  const index = savedIndexIn(folder);
+  const index = savedIndexPath(folder);
   if (existsSync(index) && !endsWithChecksum(index))
-    findings.harmless('values', index, 'the saved index is damaged; the next start rebuilds it from the values');
+    findings.addHarmless('values', index, 'the saved index is damaged; the next start rebuilds it from the values');
   return { applied, revisions, revision };
 }
 
@@ -81,7 +80,7 @@ class ValueFileCheck {
   lastMain = 0;
   #lastSub = -1;
   /** The current run of adjacent damaged blocks, which is reported as one finding. */
-  #damaged: { readonly from: number; readonly to: number } | undefined;
+  #damagedRange: { readonly from: number; readonly to: number } | undefined;
 
   constructor(folder: string, file: ListedFile, findings: Findings) {
     this.#file = file;
@@ -93,10 +92,10 @@ class ValueFileCheck {
     const { index, length, rows, dropLists, dropListsFound, dropped } = this.#file;
     if (!existsSync(this.#path)) return this.#report(`the file is missing; it held ${length} bytes of values`);
     if (index.count === 0 && length > 0) this.#report('its blocks are missing from the catalog');
-    const badCopy = (from: number, to: number) =>
+    const onBadDictionaryCopy = (from: number, to: number) =>
       this.#report(`bytes ${from} to ${to}, a copy of its dictionary, are damaged`);
-    for (const block of listedBlocks(this.#path, this.#file, badCopy)) this.#check(block);
-    this.#reportDamaged();
+    for (const block of listedBlocks(this.#path, this.#file, onBadDictionaryCopy)) this.#check(block);
+    this.#flushDamagedRange();
     if (dropLists !== dropListsFound)
       this.#report(`the catalog has ${dropListsFound} of ${dropLists} lists of its dropped revisions`);
     if (dropped.some((row) => row >= rows))
@@ -106,8 +105,8 @@ class ValueFileCheck {
   #check({ offset, end, rowsBefore, block }: ListedBlock): void {
     this.#findings.advance(end - offset);
     if (block === undefined) {
-      if (this.#damaged?.to !== offset) this.#reportDamaged();
-      this.#damaged = { from: this.#damaged?.from ?? offset, to: end };
+      if (this.#damagedRange?.to !== offset) this.#flushDamagedRange();
+      this.#damagedRange = { from: this.#damagedRange?.from ?? offset, to: end };
       return;
     }
     let problem: string | undefined;
@@ -125,9 +124,9 @@ class ValueFileCheck {
     this.rows = rowsBefore + block.position;
   }
 
-  #reportDamaged(): void {
-    const damaged = this.#damaged;
-    this.#damaged = undefined;
+  #flushDamagedRange(): void {
+    const damaged = this.#damagedRange;
+    this.#damagedRange = undefined;
     if (damaged === undefined) return;
     const { from, to } = damaged;
     const { size } = statSync(this.#path);
@@ -137,7 +136,7 @@ class ValueFileCheck {
   }
 
   #report(what: string): void {
-    this.#findings.damage('values', this.#path, what);
+    this.#findings.addDamage('values', this.#path, what);
   }
 }
 
@@ -146,7 +145,7 @@ function endsWithChecksum(path: string): boolean {
   const descriptor = openSync(path, 'r');
   try {
     const end = fstatSync(descriptor).size - stored.length;
-    const bytes = new Uint8Array(readBytes);
+    const bytes = new Uint8Array(readBufferBytes);
     let found = 0;
     for (let at = 0; at < end; ) {
       const read = readSync(descriptor, bytes, 0, Math.min(bytes.length, end - at), at);

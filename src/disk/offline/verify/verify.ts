@@ -6,8 +6,8 @@ import { databaseIn, isGoDataDir } from '../../data-dir/go-data-dir.js';
 import { logFolderOf, snapFolderOf } from '../../data-dir/layout.js';
 import { folderInUse } from '../../values/replacement.js';
 import { type Finding, Findings, type Progress } from './findings.js';
-import { ownerOf, verifyLog } from './verify-log.js';
-import { verifyDatabase, verifyRecorded, verifySnapshots } from './verify-snapshots.js';
+import { describeOwner, verifyLog } from './verify-log.js';
+import { verifyDatabase, verifySnapshotExists, verifySnapshots } from './verify-snapshots.js';
 import { type ValuesSummary, verifyValues } from './verify-values.js';
 
 export interface VerifyOptions {
@@ -25,7 +25,7 @@ export interface VerifyReport {
   readonly owner: string | undefined;
   readonly firstEntry: number | undefined;
   readonly lastEntry: number | undefined;
-  /** Undefined if the values cannot be read, or are those of a Go etcd. */
+  /** Undefined if the values cannot be read, or the directory belongs to a Go etcd. */
   readonly values: ValuesSummary | undefined;
   readonly isGo: boolean;
 }
@@ -40,14 +40,14 @@ export function verify(options: VerifyOptions): VerifyReport {
   const newest = verifySnapshots(snap, findings);
   const log = verifyLog({ directory: wal, newest, segmentBytes }, findings);
   const recorded = log?.snapshots.findLast(({ index }) => index <= log.hardState.commit);
-  if (recorded !== undefined) verifyRecorded(snap, recorded.index, newest, findings);
+  if (recorded !== undefined) verifySnapshotExists(snap, recorded.index, newest, findings);
   const last = log === undefined ? undefined : Math.max(log.entries.at(-1)?.index ?? 0, log.snapshot.index);
   if (isGo) verifyDatabase(databaseIn(dataDir), last ?? Number.MAX_SAFE_INTEGER, 'database', findings);
   const values = isGo ? undefined : verifyValues(folderInUse(join(snap, 'values')), findings);
   if (log !== undefined && last !== undefined && values !== undefined) {
     comparePositions({ first: log.snapshot.index, last, applied: values.applied }, { snap, wal }, findings);
   }
-  const owner = log === undefined ? undefined : ownerOf(log);
+  const owner = log === undefined ? undefined : describeOwner(log);
   return { findings: findings.all, owner, firstEntry: log?.entries[0]?.index, lastEntry: last, values, isGo };
 }
 
@@ -66,10 +66,10 @@ function comparePositions(
   findings: Findings,
 ): void {
   if (applied > last)
-    findings.damage('log', wal, `it is truncated after entry ${last}, but the value store is at entry ${applied}`);
+    findings.addDamage('log', wal, `it is truncated after entry ${last}, but the value store is at entry ${applied}`);
   // A received database that is not installed yet covers the gap.
   if (applied < first && !existsSync(join(snap, snapDbName(first))))
-    findings.damage(
+    findings.addDamage(
       'values',
       join(snap, 'values'),
       `the value store ends at entry ${applied}, but the log begins after entry ${first}`,

@@ -62,7 +62,7 @@ export async function membersBySrv(
   const error = errors.join('\n');
   if (error !== '') log.warn('failed to resolve during SRV discovery', { error });
   if (search.members.length === 0) return fail(error);
-  // etcd skips hosts that it cannot resolve, and so may create a second cluster.
+  // Fail on a transient DNS error. etcd skips such hosts, and so may create a second cluster.
   if (search.transientError !== undefined) return fail(search.transientError);
   for (const node of search.members) log.info('got bootstrap from DNS for etcd-server', { node });
   if (search.members.some((member) => member.startsWith(`${own.name}=`))) return search.members.join();
@@ -73,7 +73,7 @@ function fail(reason: string): never {
   throw new Error(`error setting up initial cluster: ${reason}`);
 }
 
-/** Returns this member's URLs by address and port. */
+/** Returns this member's peer URLs, keyed by resolved address and port. */
 async function ownAddresses({ advertisePeerUrls }: LocalPeer, lookups: Lookups): Promise<ReadonlyMap<string, string>> {
   const addresses = new Map<string, string>();
   for (const url of advertisePeerUrls) {
@@ -98,7 +98,7 @@ class SrvSearch {
   readonly members: string[] = [];
   /** The first lookup error other than "no such host". The listed host may still exist. */
   transientError: string | undefined;
-  #nextName = 0;
+  #nextNumber = 0;
 
   constructor(
     readonly ownName: string,
@@ -132,7 +132,7 @@ class SrvSearch {
   }
 
   #generateName(): string {
-    const number = String(this.#nextName++);
+    const number = String(this.#nextNumber++);
     return number === this.ownName ? this.#generateName() : number;
   }
 }

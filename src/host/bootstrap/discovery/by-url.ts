@@ -2,7 +2,7 @@
 
 import type { Logger } from '../../../base/logger.js';
 import { withoutPassword } from '../../../base/text/redact.js';
-import { hasFoundedAlone, isValid, registrantOf, sizeOf } from '../../../cluster/discovery.js';
+import { hasFoundedAlone, isValid, parseClusterSize, registrantOf } from '../../../cluster/discovery.js';
 import type { LocalPeer } from './by-srv.js';
 import { DiscoveryFailed, joinCluster, type LogEvent, RegistryJoin, withRetries } from './joining.js';
 import { RegistryError } from './registry.js';
@@ -29,17 +29,17 @@ export async function clusterAtUrl(discovery: UrlDiscovery, log: Logger): Promis
   try {
     const registry = new UrlRegistry(discovery, log);
     let cluster: string | undefined;
-    while (cluster === undefined) cluster = await withRetries(() => completeCluster(registry), logEvent);
+    while (cluster === undefined) cluster = await withRetries(() => pollCompleteCluster(registry), logEvent);
     return cluster;
   } catch (cause) {
     throw new DiscoveryFailed(cause);
   }
 }
 
-/** If members are missing, waits for a change and resolves to undefined. */
-async function completeCluster(registry: UrlRegistry): Promise<string | undefined> {
+/** Returns the member list once all have registered. Otherwise waits for a change, and returns undefined. */
+async function pollCompleteCluster(registry: UrlRegistry): Promise<string | undefined> {
   const { size: text, registrants, revision } = await registry.read();
-  const size = sizeOf(text);
+  const size = parseClusterSize(text);
   if (!size.ok) throw new RegistryError(`discovery: ${size.why}`);
   const members = registrants.filter(isValid).slice(0, size.value);
   if (members.length === size.value) return members.map(({ urls }) => urls).join();

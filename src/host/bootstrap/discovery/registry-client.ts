@@ -27,7 +27,7 @@ export interface RegistryAccess
 }
 
 /** Rethrows an error with the server's own message, for logs and the command line. */
-function rethrow(cause: unknown): never {
+function rethrowWithServerText(cause: unknown): never {
   if (!(cause instanceof EtcdError)) throw cause;
   // Retrying with the same password cannot succeed.
   throw cause.is('authFailed') ? new RegistryError(cause.text, { cause }) : new Error(cause.text, { cause });
@@ -54,7 +54,7 @@ export class RegistryClient implements JoinableRegistry {
   }
 
   async login(): Promise<void> {
-    await this.#channel.logIn(this.#dialTimeoutMs).catch(rethrow);
+    await this.#channel.logIn(this.#dialTimeoutMs).catch(rethrowWithServerText);
   }
 
   async read(): Promise<RegistryAtRevision> {
@@ -79,7 +79,7 @@ export class RegistryClient implements JoinableRegistry {
 
   /** Resolves when a member may have registered, or changed its entry, since the given revision. */
   async waitForChange(since: number): Promise<void> {
-    await nextChange(this.#channel, this.#keyRange, since).catch(rethrow);
+    await nextChange(this.#channel, this.#keyRange, since).catch(rethrowWithServerText);
   }
 
   [Symbol.dispose](): void {
@@ -87,10 +87,10 @@ export class RegistryClient implements JoinableRegistry {
   }
 
   async #put(key: string, value: string): Promise<void> {
-    await this.#channel.call(kvService.put, { key: utf8(key), value: utf8(value) }).catch(rethrow);
+    await this.#channel.call(kvService.put, { key: utf8(key), value: utf8(value) }).catch(rethrowWithServerText);
   }
 
   #range(range: { readonly key: Bytes; readonly rangeEnd?: Bytes }) {
-    return this.#channel.call(kvService.range, range).catch(rethrow);
+    return this.#channel.call(kvService.range, range).catch(rethrowWithServerText);
   }
 }

@@ -45,10 +45,10 @@ export class UrlRegistry implements JoinableRegistry {
 
   /** Throws if a URL is invalid. */
   constructor({ url, proxy = '', requestTimeoutMs = requestTimeoutMsDefault }: UrlDiscovery, log: Logger) {
-    this.#url = webUrl(url, 'discovery URL');
+    this.#url = parseHttpUrl(url, 'discovery URL');
     this.#url.pathname = this.#url.pathname.replace(/\/+$/, '');
     const proxyUrl =
-      proxy === '' ? undefined : webUrl(proxy.includes('://') ? proxy : `http://${proxy}`, 'proxy address');
+      proxy === '' ? undefined : parseHttpUrl(proxy.includes('://') ? proxy : `http://${proxy}`, 'proxy address');
     if (proxyUrl?.protocol === 'https:')
       throw new RegistryError(`invalid proxy address ${quote(withoutPassword(proxy))}: use http`);
     this.#proxy = (proxyUrl && parseProxy(proxyUrl.href, 'http')) ?? 'none';
@@ -70,7 +70,7 @@ export class UrlRegistry implements JoinableRegistry {
     };
   }
 
-  /** Registers this member unless its entry exists. The next `read` shows whether that is from an earlier start. */
+  /** Registers this member unless its entry exists. The next `read` shows if an earlier start wrote the entry. */
   async register({ id, urls }: Registrant): Promise<void> {
     const response = await this.#request(`/${id}?prevExist=false`, {
       method: 'PUT',
@@ -111,12 +111,12 @@ export class UrlRegistry implements JoinableRegistry {
       if (status < 300 || status >= 400 || headers.location === undefined || redirects === redirectsMax)
         return response;
       // As in etcd, every kind of redirect keeps the method and the body.
-      url = webUrl(new URL(headers.location, url).href, 'redirect');
+      url = parseHttpUrl(new URL(headers.location, url).href, 'redirect');
     }
   }
 }
 
-function webUrl(text: string, what: string): URL {
+function parseHttpUrl(text: string, what: string): URL {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url?.protocol !== 'http:' && url?.protocol !== 'https:')
     throw new RegistryError(`invalid ${what} ${quote(withoutPassword(text))}`);
@@ -126,7 +126,7 @@ function webUrl(text: string, what: string): URL {
 const objectOf = (value: unknown): Readonly<Record<string, unknown>> =>
   typeof value === 'object' && value !== null ? { ...value } : {};
 
-/** Only a directory and its children are read. */
+/** Parses a v2 node and its direct children. Deeper levels are ignored. */
 export function nodeOf(value: unknown, isChild = false): Node {
   const { key, value: text, createdIndex, nodes } = objectOf(value);
   return {

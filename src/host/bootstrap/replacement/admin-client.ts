@@ -19,7 +19,7 @@ export interface Credentials {
 
 /** The membership operations that a replacement needs. */
 export interface AdminClient extends Disposable {
-  /** A linearizable list, so it also proves that the cluster has a quorum. */
+  /** Lists the members. The read is linearizable, so success also proves that the cluster has a quorum. */
   list(): Promise<readonly Member[]>;
   remove(id: MemberId): Promise<void>;
   add(peerUrls: readonly string[], isLearner: boolean): Promise<MemberId>;

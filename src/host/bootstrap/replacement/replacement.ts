@@ -5,8 +5,8 @@
  *
  * A read replica leaves out the last step.
  *
- * The next step follows from the cluster's current list of members, and nothing else is stored. So any step can safely
- * be interrupted by a crash or a lost response. The old member is removed only if the learner can then be added.
+ * Each step is derived from the cluster's current member list, and no progress is stored. So any step can safely be
+ * interrupted by a crash or a lost response. The old member is removed only if the learner can then be added.
  *
  * Invariant: no step reduces fault tolerance further than the lost disk already has. The old member could not vote any
  * more, a learner does not count for the quorum, and the new member raises the quorum only when it runs.
@@ -18,7 +18,7 @@ import { idToHex, type MemberId } from '../../../base/ids.js';
 import type { Logger } from '../../../base/logger.js';
 import type { ServerCounters } from '../../../base/metrics/counters.js';
 import { EtcdError } from '../../../client/errors.js';
-import { findOwn, hasRun, lostMajority, type PeerState, sharesUrl } from '../../../cluster/first-start.js';
+import { findLostMajority, findOwn, hasRun, type PeerState, sharesUrl } from '../../../cluster/first-start.js';
 import type { RunningCluster } from '../../../cluster/joining.js';
 import type { Member } from '../../../cluster/member.js';
 import { quorumOf } from '../../../cluster/readiness.js';
@@ -28,7 +28,7 @@ import { type AdminClient, asAuthError, NotAuthorized } from './admin-client.js'
 const retryMs = 500;
 /** A repeated error is logged once per this many attempts. */
 const attemptsPerLog = 20;
-/** How long polls are still served before a failure: over `retryMs`, so that other empty members get a response. */
+/** The delay before a fatal error. It exceeds `retryMs`, so that other empty members can still poll this one. */
 const lingerMs = 3000;
 
 export interface ReplacementDeps {
@@ -64,7 +64,7 @@ type Role = 'learner' | 'voter';
 /** A permanent failure, which is not retried. */
 class FatalError extends Error {}
 
-/** Throws unless this member can be added as a learner beside `others`. */
+/** Throws unless this member can be added as a learner to a cluster of `others`. */
 function checkCanAdd({ own, learnersMax }: JoinRequest, others: readonly Member[]): void {
   if (learnersMax < 1)
     throw new FatalError('this member must join as a learner, but --max-learners is 0; nothing was changed');
@@ -79,7 +79,7 @@ function checkCanAdd({ own, learnersMax }: JoinRequest, others: readonly Member[
 const limitAdvice = (learners: readonly Member[]): string =>
   `set --max-learners to ${learners.length + 1} or more on all members, or promote or remove ${learners.map(describe).join(' or ')} unless it is a replica`;
 
-/** A new replica stays a learner, so it must leave one learner slot free for replacing a voter. */
+/** Throws unless a learner slot stays free for replacing a voter. A new replica takes its slot permanently. */
 async function checkReplicaFits(request: JoinRequest, members: readonly Member[]): Promise<void> {
   const reported = await Promise.all(
     members.map(async (member) => [member, await request.learnersMaxOf(member)] as const),
@@ -131,8 +131,8 @@ const describe = ({ id, name, peerUrls }: Member): string => `member ${idToHex(i
 
 export class Replacement {
   readonly #deps: ReplacementDeps;
-  #added: MemberId | undefined;
-  /** Set once the old member is being removed. */
+  #addedId: MemberId | undefined;
+  /** The role to join as. It is fixed just before the old member is removed. */
   #role: Role | undefined;
   #failure = { error: '', attempts: 0 };
 
@@ -140,7 +140,7 @@ export class Replacement {
     this.#deps = deps;
   }
 
-  /** Resolves when the cluster has an unused entry for this member. Waits while it has no quorum. */
+  /** Changes the membership until it lists this member under an unused ID. Retries while there is no quorum. */
   async join(request: JoinRequest): Promise<JoinResult> {
     let { cluster } = request;
     this.#deps.counters.replacing = 1;
@@ -156,7 +156,7 @@ export class Replacement {
         const cause = asAuthError(thrown);
         if (isBug(cause) || cause instanceof NotAuthorized || cause instanceof FatalError) throw cause;
         cluster = await this.#refreshMembers({ ...request, cluster });
-        this.#report('cannot change the cluster membership yet; trying again', cause);
+        this.#logRetry('cannot change the cluster membership yet; trying again', cause);
       }
     }
   }
@@ -167,13 +167,13 @@ export class Replacement {
     const { log } = this.#deps;
     const old = findOwn(own, cluster.members, true);
     if (old === undefined) {
-      // Raft allows one membership change at a time, so a doomed request could block another learner's promotion.
+      // Check first: Raft allows one membership change at a time, so a doomed add could block another's promotion.
       checkCanAdd(request, cluster.members);
       // After a removal, the other members' limits have been checked already.
       if (this.#role === undefined && request.readReplica === true) await checkReplicaFits(request, cluster.members);
       const role = this.#role ?? (await chooseRole(request, cluster.members));
-      this.#added = await admin.add(own.peerUrls, role === 'learner');
-      log.info(`added this member to its cluster as a ${role}`, { 'local-member-id': idToHex(this.#added) });
+      this.#addedId = await admin.add(own.peerUrls, role === 'learner');
+      log.info(`added this member to its cluster as a ${role}`, { 'local-member-id': idToHex(this.#addedId) });
       return undefined;
     }
     if (request.readReplica === true && !old.isLearner)
@@ -181,7 +181,7 @@ export class Replacement {
         `${describe(old)} is a voter: start it without --replica, or remove it first; nothing was changed`,
       );
     // The leader remembers what a learner has acknowledged, so reuse an entry only if it is known never to have run.
-    if (old.isLearner ? old.id === this.#added || old.id === loggedId : !hasRun(old)) return old;
+    if (old.isLearner ? old.id === this.#addedId || old.id === loggedId : !hasRun(old)) return old;
     const label = describe(old);
     if (old.name !== '' && old.name !== own.name)
       throw new FatalError(`${label} has this member's peer URL, but is not named ${own.name}; nothing was changed`);
@@ -207,7 +207,7 @@ export class Replacement {
       typeof state === 'string' ? undefined : state,
     );
     const empty = others.filter((_, i) => states[i]?.kind === 'empty');
-    const lost = lostMajority(cluster.members, [old ?? own, ...empty]);
+    const lost = findLostMajority(cluster.members, [old ?? own, ...empty]);
     if (lost !== undefined) {
       await this.#pause(lingerMs);
       throw new FatalError(
@@ -246,12 +246,12 @@ export class Replacement {
     } catch (cause) {
       if (isBug(cause)) throw cause;
       if (cause instanceof EtcdError && cause.is('memberNotLearner')) return true;
-      this.#report('cannot promote this member yet; trying again', asAuthError(cause));
+      this.#logRetry('cannot promote this member yet; trying again', asAuthError(cause));
       return false;
     }
   }
 
-  #report(message: string, cause: unknown): void {
+  #logRetry(message: string, cause: unknown): void {
     const error = errorText(cause);
     const attempts = this.#failure.attempts + 1;
     if (error !== this.#failure.error || attempts % attemptsPerLog === 0) this.#deps.log.warn(message, { error });

@@ -10,14 +10,14 @@ const reservedBits = 0x70;
 const maskBit = 0x80;
 const maskBytes = 4;
 const controlBytesMax = 125;
-/** Payload lengths from here on are escapes: two or eight bytes with the real length follow. */
-const shortLengths = 126;
+/** A length field of 126 or 127 means that the real length follows in two or eight bytes. */
+const extendedLengthMin = 126;
 
 export interface FrameSink {
   /** A complete message, of any number of frames. The bytes are valid during this call. */
   message(bytes: Bytes, start: number, end: number): void;
   ping(payload: Bytes): void;
-  /** The client closes the connection, or has violated the protocol. Nothing follows. */
+  /** Called last, when the client closes the connection or violates the protocol. */
   closed(code: number, reason: string): void;
 }
 
@@ -45,25 +45,25 @@ export class FrameReader {
     input.at -= at;
   }
 
-  /** Handles the frame at `at`. Returns its length, or 0 if it is incomplete or nothing more is read. */
+  /** Handles the frame at `at`. Returns its length, or 0 if it is incomplete or the reader is closed. */
   #frame(at: number): number {
     const { bytes, at: end } = this.#input;
     if (this.#isClosed || end - at < 2) return 0;
     const [first, second] = [bytes[at] as number, bytes[at + 1] as number];
-    const short = second & ~maskBit;
-    const extraBytes = short < shortLengths ? 0 : short === shortLengths ? 2 : 8;
+    const shortLength = second & ~maskBit;
+    const extraBytes = shortLength < extendedLengthMin ? 0 : shortLength === extendedLengthMin ? 2 : 8;
     const reason = this.#validate(first, second);
     if (reason !== undefined) return this.#close(closeCode.protocolError, reason);
-    const content = at + 2 + extraBytes + maskBytes;
-    if (end < content) return 0;
-    const length = extraBytes === 0 ? short : bigEndian(bytes, at + 2, extraBytes);
+    const payloadAt = at + 2 + extraBytes + maskBytes;
+    if (end < payloadAt) return 0;
+    const length = extraBytes === 0 ? shortLength : bigEndian(bytes, at + 2, extraBytes);
     if (this.#message.at + length > this.#messageBytesMax) return this.#close(closeCode.tooLarge, '');
-    if (end < content + length) return 0;
+    if (end < payloadAt + length) return 0;
     for (let i = 0; i < length; i++) {
-      bytes[content + i] = (bytes[content + i] as number) ^ (bytes[content - maskBytes + (i & 3)] as number);
+      bytes[payloadAt + i] = (bytes[payloadAt + i] as number) ^ (bytes[payloadAt - maskBytes + (i & 3)] as number);
     }
-    this.#take(first, bytes, content, content + length);
-    return content + length - at;
+    this.#dispatch(first, bytes, payloadAt, payloadAt + length);
+    return payloadAt + length - at;
   }
 
   /** Returns a protocol error in Gorilla's words, which etcd sends as the close reason. */
@@ -79,7 +79,7 @@ export class FrameReader {
     return (second & maskBit) === 0 ? 'bad MASK' : undefined;
   }
 
-  #take(first: number, bytes: Bytes, start: number, end: number): void {
+  #dispatch(first: number, bytes: Bytes, start: number, end: number): void {
     switch (first & 0xf) {
       case opcode.ping:
         return this.#sink.ping(bytes.slice(start, end));
@@ -110,12 +110,12 @@ function bigEndian(bytes: Bytes, start: number, count: number): number {
   return value;
 }
 
-/** A frame of the server, which has no mask. If `length` is above that of `payload`, the rest has to follow. */
+/** Encodes an unmasked server frame. If `length` exceeds that of `payload`, the caller must write the rest. */
 export function frameOf(code: number, isFinal: boolean, payload: Bytes, length = payload.length): Bytes {
-  const extraBytes = length < shortLengths ? 0 : length < 0x1_0000 ? 2 : 8;
+  const extraBytes = length < extendedLengthMin ? 0 : length < 0x1_0000 ? 2 : 8;
   const frame = new Uint8Array(2 + extraBytes + payload.length);
   frame[0] = code | (isFinal ? finalBit : 0);
-  frame[1] = extraBytes === 0 ? length : extraBytes === 2 ? shortLengths : shortLengths + 1;
+  frame[1] = extraBytes === 0 ? length : extraBytes === 2 ? extendedLengthMin : extendedLengthMin + 1;
   for (let i = 0, rest = length; i < extraBytes; i++, rest = Math.floor(rest / 256))
     frame[1 + extraBytes - i] = rest % 256;
   frame.set(payload, 2 + extraBytes);

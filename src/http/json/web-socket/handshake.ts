@@ -8,10 +8,10 @@ import { writeBase64 } from '../base64.js';
 type Headers = HttpHead['headers'];
 
 /** Every server appends this to the client's key. */
-const suffix = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11';
+const acceptGuid = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11';
 /** The base64 form of 16 bytes. */
 const validKey = /^[A-Za-z0-9+/]{22}==$/;
-const version = { 'Sec-Websocket-Version': '13' };
+const versionHeader = { 'Sec-Websocket-Version': '13' };
 
 const hasToken = (header: string | undefined, token: string) =>
   (header ?? '').split(',').some((each) => each.trim().toLowerCase() === token);
@@ -22,14 +22,14 @@ export function isWebSocketUpgrade({ connection, upgrade }: Headers): boolean {
 
 /** Returns an error response if the request is not a valid handshake. */
 export function checkHandshake({ method, headers }: HttpHead): HttpResponse | undefined {
-  if (method !== 'GET') return errorResponse(405, 'Method Not Allowed', version);
+  if (method !== 'GET') return errorResponse(405, 'Method Not Allowed', versionHeader);
   const isValid = hasToken(headers['sec-websocket-version'], '13') && validKey.test(headers['sec-websocket-key'] ?? '');
-  return isValid ? undefined : errorResponse(400, 'Bad Request', version);
+  return isValid ? undefined : errorResponse(400, 'Bad Request', versionHeader);
 }
 
 export function handshakeHeaders(headers: Headers): Record<string, string> {
   const encoded = new Writer(28);
-  const digest = sha1(utf8(`${headers['sec-websocket-key']}${suffix}`));
+  const digest = sha1(utf8(`${headers['sec-websocket-key']}${acceptGuid}`));
   writeBase64(encoded, digest, 0, digest.length);
   return {
     Upgrade: 'websocket',

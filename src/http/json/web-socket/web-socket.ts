@@ -11,7 +11,7 @@ import { authorizationOf, checkHandshake, handshakeHeaders } from './handshake.j
 
 const lineEnd = 0x0a;
 
-export function overWebSocket(exchange: Exchange, serve: Serve): Receiver {
+export function serveWebSocket(exchange: Exchange, serve: Serve): Receiver {
   const error = checkHandshake(exchange.head);
   if (error !== undefined) return { received: () => exchange.respond(error) };
   exchange.begin(101, handshakeHeaders(exchange.head.headers));
@@ -37,8 +37,8 @@ class WebSocketReceiver implements Receiver, FrameSink {
     this.#frames.add(bytes, start, end);
   }
 
-  /** The gateway ends calls that wait. A client that has not sent its request yet could keep the server from stopping. */
-  stopping(): void {
+  /** Closes the socket if no request has arrived, so it cannot block shutdown. The gateway ends calls in flight. */
+  onShutdown(): void {
     if (!this.#hasRequest) this.closed(closeCode.goingAway, '');
   }
 
@@ -55,7 +55,7 @@ class WebSocketReceiver implements Receiver, FrameSink {
     if (this.#exchange.ended) return;
     this.#hasRequest = true;
     this.#inner.data?.(bytes, start, end);
-    // A request of one message is complete. In etcd, it would wait until the client closes the connection.
+    // A unary request is complete after one message. etcd would wait until the client closes the connection.
     if (this.#inner.isLongLived !== true) this.#inner.received?.();
   }
 
@@ -70,15 +70,15 @@ class WebSocketReceiver implements Receiver, FrameSink {
   }
 }
 
-/** The response, as messages. */
+/** An `Exchange` that sends the response as WebSocket messages. */
 class MessageExchange extends Exchange {
   readonly #outer: Exchange;
   #isInMessage = false;
   #isClosed = false;
-  /** The unwritten bytes of the frame that `beginChunk` began. No other frame may come between them. */
+  /** Bytes left to write of the frame that `beginChunk` began. No other frame may be interleaved. */
   #frameBytesLeft = 0;
   /** The pong for the last ping that arrived during that frame, or while the connection was not writable. */
-  #pong: Bytes | undefined;
+  #pendingPong: Bytes | undefined;
 
   constructor(outer: Exchange) {
     const { head, bodyBytesMax } = outer;
@@ -96,10 +96,10 @@ class MessageExchange extends Exchange {
     return !this.ended && this.#outer.writable;
   }
 
-  /** There is no status and no header in a message. */
+  /** Does nothing, because a WebSocket message has no status or headers. */
   protected writeHead(): void {}
 
-  /** The chunk is one line. It becomes one frame, as in etcd, because some clients parse each frame alone. */
+  /** Starts a single frame for one response line, as etcd does, because some clients parse each frame alone. */
   override beginChunk(lengthBytes: number): void {
     if (this.ended) return;
     this.#frameBytesLeft = lengthBytes - 1;
@@ -133,14 +133,14 @@ class MessageExchange extends Exchange {
   }
 
   pong(payload: Bytes): void {
-    this.#pong = payload;
+    this.#pendingPong = payload;
     if (this.writable) this.sendPong();
   }
 
   sendPong(): void {
-    if (this.#pong === undefined || this.#frameBytesLeft > 0 || this.ended) return;
-    this.#outer.write(frameOf(opcode.pong, true, this.#pong));
-    this.#pong = undefined;
+    if (this.#pendingPong === undefined || this.#frameBytesLeft > 0 || this.ended) return;
+    this.#outer.write(frameOf(opcode.pong, true, this.#pendingPong));
+    this.#pendingPong = undefined;
   }
 
   close(code: number, reason: string): void {
@@ -151,7 +151,7 @@ class MessageExchange extends Exchange {
     this.#outer.end();
   }
 
-  /** A response of one line may be written in any number of parts. */
+  /** Sends one frame of a message. A response line may span any number of frames. */
   #send(payload: Bytes, isFinal: boolean): void {
     if (this.ended) return;
     this.#outer.write(frameOf(this.#isInMessage ? opcode.continuation : opcode.text, isFinal, payload));

@@ -4,10 +4,10 @@ import { test } from 'node:test';
 import { utf8 } from '../../../base/bytes.js';
 import { forSeeds } from '../../../base/fixtures/seeds.js';
 import type { Random } from '../../../base/random.js';
-import { literalPattern, patternOf } from './pattern.js';
+import { compilePattern, literalPattern } from './pattern.js';
 
 function compiled(text: string) {
-  const found = patternOf(text);
+  const found = compilePattern(text);
   if (!found.ok) throw new Error(`${text}: ${found.error}`);
   return found.pattern;
 }
@@ -18,7 +18,7 @@ const isIn = (pattern: string, key: string) => compiled(pattern).matches(utf8(ke
 test('any pattern finds the same as in JavaScript', () => {
   forSeeds(2000, (random) => {
     const text = somePattern(random, 3);
-    const found = patternOf(text);
+    const found = compilePattern(text);
     // Deeply nested repetitions can exceed the size limit.
     if (!found.ok) return equal(found.error, 'it is too long');
     // In Node 26, `$` misses a match that ends with a surrogate pair.
@@ -131,7 +131,7 @@ test('a pattern that is not a supported escape says why', () => {
     ['((a{999}){999}){999}', /too long/],
   ];
   for (const [text, error] of invalid) {
-    const found = patternOf(text);
+    const found = compilePattern(text);
     match(found.ok ? 'no fault' : found.error, error, text);
   }
 });

@@ -7,8 +7,8 @@
  */
 import { type Bytes, equalBytes } from '../../../base/bytes.js';
 import { matchStep, type Program, programOf, type Step } from './program.js';
-import { runeBytes, strayOffset, symbolCount } from './runes.js';
-import { literal, readPattern } from './syntax.js';
+import { invalidByteOffset, runeLength, symbolCount } from './runes.js';
+import { literal, parsePattern } from './syntax.js';
 
 interface State {
   readonly steps: readonly number[];
@@ -43,8 +43,8 @@ export type CompileResult =
   | { readonly ok: false; readonly error: string };
 
 /** Compiles a regular expression, or returns the error. */
-export function patternOf(text: string): CompileResult {
-  const read = readPattern(text);
+export function compilePattern(text: string): CompileResult {
+  const read = parsePattern(text);
   if (!read.ok) return read;
   const program = programOf(read.node);
   return program === undefined ? tooLong : { ok: true, pattern: new Pattern(program) };
@@ -77,17 +77,17 @@ class Pattern {
   matches(key: Bytes, budget: StepBudget): boolean | undefined {
     const paused = this.#paused;
     this.#paused = undefined;
-    const isSame = paused !== undefined && equalBytes(paused.key, key);
-    let state = isSame ? paused.state : this.#start;
-    let runeEnd = isSame ? paused.runeEnd : 0;
-    for (let at = isSame ? paused.at : 0; at < key.length && !state.isMatch; at++) {
+    const isResuming = paused !== undefined && equalBytes(paused.key, key);
+    let state = isResuming ? paused.state : this.#start;
+    let runeEnd = isResuming ? paused.runeEnd : 0;
+    for (let at = isResuming ? paused.at : 0; at < key.length && !state.isMatch; at++) {
       const byte = key[at] as number;
-      if (byte >= 0x80 && at >= runeEnd) runeEnd = at + runeBytes(key, at);
-      const symbol = byte >= 0x80 && at >= runeEnd ? byte + strayOffset : byte;
+      if (byte >= 0x80 && at >= runeEnd) runeEnd = at + runeLength(key, at);
+      const symbol = byte >= 0x80 && at >= runeEnd ? byte + invalidByteOffset : byte;
       const next = state.next[symbol];
       if (next === undefined || at % bytesPerStep === bytesPerStep - 1) {
         if (budget.left <= 0) {
-          this.#paused = { key: isSame ? paused.key : key.slice(), at, runeEnd, state };
+          this.#paused = { key: isResuming ? paused.key : key.slice(), at, runeEnd, state };
           return undefined;
         }
         budget.left -= next === undefined ? this.#program.steps.length : 1;

@@ -26,18 +26,18 @@ export const matchStep = 0;
 
 /** Compiles a syntax tree. Returns undefined if the pattern is too long. */
 export function programOf(node: Node): Program | undefined {
-  if (stepsOf(node) > stepsMax) return undefined;
+  if (countSteps(node) > stepsMax) return undefined;
   const steps: Step[] = [{ kind: 'found' }];
   return { first: add(steps, node, matchStep), steps };
 }
 
-function stepsOf(node: Node): number {
+function countSteps(node: Node): number {
   switch (node.kind) {
     case 'row':
     case 'either':
-      return node.parts.reduce((sum, part) => sum + stepsOf(part) + 1, 0);
+      return node.parts.reduce((sum, part) => sum + countSteps(part) + 1, 0);
     case 'repeat':
-      return (stepsOf(node.part) + 1) * Math.max(1, Number.isFinite(node.max) ? node.max : node.min + 1);
+      return (countSteps(node.part) + 1) * Math.max(1, Number.isFinite(node.max) ? node.max : node.min + 1);
     default:
       return 1;
   }

@@ -8,14 +8,14 @@
 import { type Bytes, utf8 } from '../../../base/bytes.js';
 
 export const symbolCount = 0x180;
-export const strayOffset = 0x80;
+export const invalidByteOffset = 0x80;
 
 /** Numbers from `first` to `last`: code points, bytes or symbols. */
 export type Range = readonly [first: number, last: number];
 
 const runeMax = 0x10ffff;
 /** Code point ranges, grouped by UTF-8 length. Surrogates have no encoding. */
-const sameLength: readonly Range[] = [
+const rangesByUtf8Length: readonly Range[] = [
   [0, 0x7f],
   [0x80, 0x7ff],
   [0x800, 0xd7ff],
@@ -24,7 +24,7 @@ const sameLength: readonly Range[] = [
 ];
 
 /** The length of the multi-byte character at `at`, or 0 if the byte there is stray. */
-export function runeBytes(key: Bytes, at: number): number {
+export function runeLength(key: Bytes, at: number): number {
   const first = key[at] as number;
   const length = first < 0xc2 || first > 0xf4 ? 0 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
   // The second byte rules out overlong forms, surrogates, and code points above U+10FFFF.
@@ -48,7 +48,7 @@ export function complementOf(ranges: readonly Range[]): Range[] {
 
 /** The encodings of a range of code points. Each is a sequence, with a range for each of its bytes. */
 export function encodingsOf([first, last]: Range): Range[][] {
-  return sameLength.flatMap(([low, high]) => sequences(Math.max(first, low), Math.min(last, high)));
+  return rangesByUtf8Length.flatMap(([low, high]) => sequences(Math.max(first, low), Math.min(last, high)));
 }
 
 /** Splits the range until each part is the cross product of one byte range per position. */

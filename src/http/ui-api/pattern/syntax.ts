@@ -8,7 +8,7 @@
  *     a|b  (ab)  (?:ab)  ^  $              alternation, a group, the beginning and the end of the key
  */
 import { type Bytes, utf8 } from '../../../base/bytes.js';
-import { complementOf, encodingsOf, type Range, strayOffset, symbolCount } from './runes.js';
+import { complementOf, encodingsOf, invalidByteOffset, type Range, symbolCount } from './runes.js';
 
 /** 1 for each symbol in the set. */
 export type ByteSet = Uint8Array;
@@ -31,41 +31,45 @@ function symbols(ranges: readonly Range[]): Node {
 }
 
 /** The symbols for a range of non-ASCII bytes, both stray and within a character. */
-const anywhere = (bytes: Range): Range[] => [bytes, [bytes[0] + strayOffset, bytes[1] + strayOffset]];
-const strays: Range = [0x80 + strayOffset, symbolCount - 1];
+const symbolsOfBytes = (bytes: Range): Range[] => [bytes, [bytes[0] + invalidByteOffset, bytes[1] + invalidByteOffset]];
+const invalidBytes: Range = [0x80 + invalidByteOffset, symbolCount - 1];
 
 export const literal = (text: Bytes): Node =>
-  concat(Array.from(text, (byte) => symbols(byte < 0x80 ? [[byte, byte]] : anywhere([byte, byte]))));
+  concat(Array.from(text, (byte) => symbols(byte < 0x80 ? [[byte, byte]] : symbolsOfBytes([byte, byte]))));
 
 /** A character class, written as an escape or in brackets. */
-interface Class {
-  /** Code points. */
-  readonly letters: readonly Range[];
-  /** Symbols from 0x80 on. */
+interface CharClass {
+  readonly codePoints: readonly Range[];
+  /** Ranges of raw non-ASCII bytes, as symbols (see `runes.ts`). */
   readonly bytes: readonly Range[];
 }
 
-const negated = (letters: readonly Range[]): Class => ({ letters: complementOf(letters), bytes: [strays] });
+const negated = (codePoints: readonly Range[]): CharClass => ({
+  codePoints: complementOf(codePoints),
+  bytes: [invalidBytes],
+});
 
-function nodeOf({ letters, bytes }: Class): Node {
-  const encodings = letters.flatMap(encodingsOf);
+function nodeOf({ codePoints, bytes }: CharClass): Node {
+  const encodings = codePoints.flatMap(encodingsOf);
   const single = symbols([...encodings.filter(({ length }) => length === 1).flat(), ...bytes]);
-  const longer = encodings.filter(({ length }) => length > 1).map((each) => concat(each.map((one) => symbols([one]))));
+  const multiByte = encodings
+    .filter(({ length }) => length > 1)
+    .map((each) => concat(each.map((one) => symbols([one]))));
   // Stray bytes have their own symbols, so "any non-ASCII character" need not list the valid encodings.
-  const isAnyLonger = letters.some(([first, last]) => first <= 0x80 && last === 0x10ffff);
-  return longer.length === 0 ? single : either([single, ...(isAnyLonger ? anyLonger : longer)]);
+  const isAnyMultiByte = codePoints.some(([first, last]) => first <= 0x80 && last === 0x10ffff);
+  return multiByte.length === 0 ? single : either([single, ...(isAnyMultiByte ? anyMultiByte : multiByte)]);
 }
 
-const tailByte = symbols([[0x80, 0xbf]]);
-const anyLonger = [
-  concat([symbols([[0xc0, 0xdf]]), tailByte]),
-  concat([symbols([[0xe0, 0xef]]), tailByte, tailByte]),
-  concat([symbols([[0xf0, 0xff]]), tailByte, tailByte, tailByte]),
+const continuationByte = symbols([[0x80, 0xbf]]);
+const anyMultiByte = [
+  concat([symbols([[0xc0, 0xdf]]), continuationByte]),
+  concat([symbols([[0xe0, 0xef]]), continuationByte, continuationByte]),
+  concat([symbols([[0xf0, 0xff]]), continuationByte, continuationByte, continuationByte]),
 ];
 
 /** Reads each pair of characters as the bounds of a range. */
-const rangesIn = (ends: string): Range[] =>
-  Array.from({ length: ends.length / 2 }, (_, i) => [ends.charCodeAt(2 * i), ends.charCodeAt(2 * i + 1)]);
+const rangesIn = (bounds: string): Range[] =>
+  Array.from({ length: bounds.length / 2 }, (_, i) => [bounds.charCodeAt(2 * i), bounds.charCodeAt(2 * i + 1)]);
 
 const shortClasses = new Map(Object.entries({ d: '09', w: '09AZ__az', s: '\t\n\f\r  ' }));
 const namedClasses = new Map(
@@ -88,17 +92,17 @@ const namedClasses = new Map(
 );
 const controls = new Map(Object.entries({ t: 0x09, n: 0x0a, v: 0x0b, f: 0x0c, r: 0x0d, 0: 0 }));
 
-function classOf(ends: string, isNot: boolean): Class {
-  return isNot ? negated(rangesIn(ends)) : { letters: rangesIn(ends), bytes: [] };
+function classOf(bounds: string, isNegated: boolean): CharClass {
+  return isNegated ? negated(rangesIn(bounds)) : { codePoints: rangesIn(bounds), bytes: [] };
 }
 
 /** A character or a non-ASCII byte. Either can be a bound of a range. */
-interface Single {
+interface CharOrByte {
   readonly code: number;
   readonly isByte: boolean;
 }
 
-const singleOf = (letter: string): Single => ({ code: letter.codePointAt(0) ?? 0, isByte: false });
+const charOf = (char: string): CharOrByte => ({ code: char.codePointAt(0) ?? 0, isByte: false });
 
 /** Groups are parsed recursively, so their depth must be limited. */
 const groupDepthMax = 100;
@@ -113,7 +117,7 @@ const countMax = 1000;
 /** A syntax error. It never escapes this file. */
 class ParseError extends Error {}
 
-export function readPattern(text: string): ParseResult {
+export function parsePattern(text: string): ParseResult {
   try {
     const reader = new PatternReader(text);
     return { ok: true, node: reader.parse() };
@@ -134,14 +138,14 @@ class PatternReader {
 
   parse(): Node {
     const node = this.#alternatives();
-    if (this.#next() !== undefined) throw new ParseError('unmatched )');
+    if (this.#peek() !== undefined) throw new ParseError('unmatched )');
     return node;
   }
 
-  #next = (): string | undefined => this.#text[this.#at];
+  #peek = (): string | undefined => this.#text[this.#at];
 
-  #accept(letter: string): boolean {
-    if (this.#next() !== letter) return false;
+  #accept(char: string): boolean {
+    if (this.#peek() !== char) return false;
     this.#at++;
     return true;
   }
@@ -156,9 +160,9 @@ class PatternReader {
 
   #take(expected: string): string {
     if (this.#at > charactersMax) throw new ParseError('it is too long');
-    const letter = this.#acceptMatch(/./suy)?.[0];
-    if (letter === undefined) throw new ParseError(`it ends unexpectedly: expected ${expected}`);
-    return letter;
+    const char = this.#acceptMatch(/./suy)?.[0];
+    if (char === undefined) throw new ParseError(`it ends unexpectedly: expected ${expected}`);
+    return char;
   }
 
   #alternatives(): Node {
@@ -169,20 +173,20 @@ class PatternReader {
 
   #concat(): Node {
     const parts: Node[] = [];
-    for (let next = this.#next(); next !== undefined && next !== '|' && next !== ')'; next = this.#next()) {
+    for (let next = this.#peek(); next !== undefined && next !== '|' && next !== ')'; next = this.#peek()) {
       const start = this.#at;
-      if (this.#count() !== undefined)
+      if (this.#quantifier() !== undefined)
         throw new ParseError(`there is nothing before ${this.#text.slice(start, this.#at)} to repeat`);
       const part = this.#atom();
-      const count = this.#count();
+      const count = this.#quantifier();
       parts.push(count === undefined ? part : { kind: 'repeat', part, ...count });
     }
     return concat(parts);
   }
 
   #atom(): Node {
-    const letter = this.#take('a letter');
-    switch (letter) {
+    const char = this.#take('a letter');
+    switch (char) {
       case '(':
         return this.#group();
       case '[':
@@ -198,7 +202,7 @@ class PatternReader {
         return nodeOf('code' in escaped ? rangeOf(escaped, escaped, '') : escaped);
       }
       default:
-        return literal(utf8(letter));
+        return literal(utf8(char));
     }
   }
 
@@ -211,49 +215,49 @@ class PatternReader {
     return inside;
   }
 
-  #escaped(): Single | Class {
-    const letter = this.#take('a letter after \\');
-    const ends = shortClasses.get(letter.toLowerCase());
-    if (ends !== undefined) return classOf(ends, !shortClasses.has(letter));
-    if (letter === 'x') {
+  #escaped(): CharOrByte | CharClass {
+    const char = this.#take('a letter after \\');
+    const bounds = shortClasses.get(char.toLowerCase());
+    if (bounds !== undefined) return classOf(bounds, !shortClasses.has(char));
+    if (char === 'x') {
       const hex = this.#take('a hexadecimal digit') + this.#take('a hexadecimal digit');
       if (!/^[\da-f]{2}$/i.test(hex)) throw new ParseError(`\\x${hex} is not a byte`);
       const code = Number.parseInt(hex, 16);
       return { code, isByte: code >= 0x80 };
     }
-    const octal = letter === '0' ? this.#acceptMatch(/[0-7]{1,2}/y)?.[0] : undefined;
-    const code = octal === undefined ? controls.get(letter) : Number.parseInt(octal, 8);
+    const octal = char === '0' ? this.#acceptMatch(/[0-7]{1,2}/y)?.[0] : undefined;
+    const code = octal === undefined ? controls.get(char) : Number.parseInt(octal, 8);
     if (code !== undefined) return { code, isByte: false };
-    if (/[a-z\d]/i.test(letter)) throw new ParseError(`\\${letter} is not a supported escape`);
-    return singleOf(letter);
+    if (/[a-z\d]/i.test(char)) throw new ParseError(`\\${char} is not a supported escape`);
+    return charOf(char);
   }
 
   /** Parses a bracketed class, such as `[a-z_]` or `[^/]`. */
-  #bracketClass(): Class {
-    const isNot = this.#accept('^');
+  #bracketClass(): CharClass {
+    const isNegated = this.#accept('^');
     const parts = [this.#classItem()];
     while (!this.#accept(']')) parts.push(this.#classItem());
-    const [letters, bytes] = [parts.flatMap((part) => part.letters), parts.flatMap((part) => part.bytes)];
-    if (!isNot) return { letters, bytes };
-    if (bytes.length === 0) return negated(letters);
-    const others = complementOf(letters);
-    if (bytes.every((range) => range === strays)) return { letters: others, bytes: [] };
+    const [codePoints, bytes] = [parts.flatMap((part) => part.codePoints), parts.flatMap((part) => part.bytes)];
+    if (!isNegated) return { codePoints, bytes };
+    if (bytes.length === 0) return negated(codePoints);
+    const others = complementOf(codePoints);
+    if (bytes.every((range) => range === invalidBytes)) return { codePoints: others, bytes: [] };
     // A class that contains raw bytes matches single bytes only.
-    if (letters.some(([, last]) => last >= 0x80))
+    if (codePoints.some(([, last]) => last >= 0x80))
       throw new ParseError('[^ ] cannot have both bytes and non-ASCII characters');
     const otherAscii = others.map(([first, last]): Range => [first, Math.min(last, 0x7f)]);
     const otherBytes = complementOf([[0, 0x7f], ...bytes, [symbolCount, 0x10ffff]]);
-    return { letters: otherAscii, bytes: otherBytes };
+    return { codePoints: otherAscii, bytes: otherBytes };
   }
 
   /** Parses one character, range or class inside brackets. */
-  #classItem(): Class {
+  #classItem(): CharClass {
     const start = this.#at;
     const [all, not, name = ''] = this.#acceptMatch(/\[:(\^?)(.*?):\]/sy) ?? [];
     if (all !== undefined) {
-      const ends = namedClasses.get(name);
-      if (ends === undefined) throw new ParseError(`${all} is not a supported character class`);
-      return classOf(ends, not === '^');
+      const bounds = namedClasses.get(name);
+      if (bounds === undefined) throw new ParseError(`${all} is not a supported character class`);
+      return classOf(bounds, not === '^');
     }
     const first = this.#rangeEnd();
     if (!('code' in first)) return first;
@@ -261,13 +265,13 @@ class PatternReader {
     return rangeOf(first, last, this.#text.slice(start, this.#at));
   }
 
-  #rangeEnd(): Single | Class {
-    const letter = this.#take(']');
-    return letter === '\\' ? this.#escaped() : singleOf(letter);
+  #rangeEnd(): CharOrByte | CharClass {
+    const char = this.#take(']');
+    return char === '\\' ? this.#escaped() : charOf(char);
   }
 
   /** Parses `*`, `+`, `?` or a count in braces. As in Go, other braces are literals. */
-  #count(): { readonly min: number; readonly max: number } | undefined {
+  #quantifier(): { readonly min: number; readonly max: number } | undefined {
     const [all, sign, from, comma, to] = this.#acceptMatch(/(?:([*+?])|\{(0|[1-9]\d*)(,(0|[1-9]\d*)?)?\})\??/y) ?? [];
     if (all === undefined) return undefined;
     if (sign !== undefined) return { min: sign === '+' ? 1 : 0, max: sign === '?' ? 1 : Number.POSITIVE_INFINITY };
@@ -280,12 +284,12 @@ class PatternReader {
 }
 
 /** Builds the class for a range. `source` is its source text, for error messages. */
-function rangeOf(first: Single, last: Single | Class, source: string): Class {
+function rangeOf(first: CharOrByte, last: CharOrByte | CharClass, source: string): CharClass {
   if (!('code' in last) || last.code < first.code || (first.code >= 0x80 && first.isByte !== last.isByte))
     throw new ParseError(`${source} is not a range`);
-  if (!last.isByte) return { letters: [[first.code, last.code]], bytes: [] };
+  if (!last.isByte) return { codePoints: [[first.code, last.code]], bytes: [] };
   return {
-    letters: first.isByte ? [] : [[first.code, 0x7f]],
-    bytes: anywhere([Math.max(first.code, 0x80), last.code]),
+    codePoints: first.isByte ? [] : [[first.code, 0x7f]],
+    bytes: symbolsOfBytes([Math.max(first.code, 0x80), last.code]),
   };
 }

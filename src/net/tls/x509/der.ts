@@ -17,17 +17,17 @@ export const tag = {
   set: 0x31,
 } as const;
 
-/** The tag of the field `[number]`, if it holds a plain value. */
-export const field = (number: number): number => 0x80 | number;
-/** The tag of the field `[number]`, if it holds further elements. */
-export const nestedField = (number: number): number => 0xa0 | number;
+/** Returns the primitive context-specific tag `[number]`. */
+export const contextTag = (number: number): number => 0x80 | number;
+/** Returns the constructed context-specific tag `[number]`. */
+export const constructedTag = (number: number): number => 0xa0 | number;
 
 export interface Element {
   readonly tag: number;
   readonly content: Buffer;
 }
 
-/** Each method takes the next element, and throws `x509: malformed <what>` if it is not of the expected kind. */
+/** A cursor over DER. Each method consumes one element, and throws `x509: malformed <what>` on a wrong type. */
 export class DerReader {
   readonly #bytes: Buffer;
   #at = 0;
@@ -52,25 +52,25 @@ export class DerReader {
   }
 
   next(expected?: number): Element {
-    const found = this.#byte();
-    if ((found & 0x1f) === 0x1f || found !== (expected ?? found)) throw this.malformed();
+    const actual = this.#byte();
+    if ((actual & 0x1f) === 0x1f || actual !== (expected ?? actual)) throw this.malformed();
     const length = this.#length();
     const start = this.#at;
     this.#at += length;
     if (this.#at > this.#bytes.length) throw this.malformed();
-    return { tag: found, content: this.#bytes.subarray(start, this.#at) };
+    return { tag: actual, content: this.#bytes.subarray(start, this.#at) };
   }
 
-  /** Takes the next element, and returns its full encoding, including the tag and length. */
-  encoded(): Buffer {
+  /** Consumes the next element, and returns its full encoding, including the tag and length. */
+  nextEncoded(): Buffer {
     const start = this.#at;
     this.next();
     return this.#bytes.subarray(start, this.#at);
   }
 
-  /** Like `encoded`, but does not take the element. */
+  /** Like `encoded`, but does not consume the element. */
   peekEncoded(): Buffer {
-    const encoded = this.encoded();
+    const encoded = this.nextEncoded();
     this.#at -= encoded.length;
     return encoded;
   }
@@ -98,14 +98,14 @@ export class DerReader {
   }
 
   /** Calls `read` until no element is left. */
-  all<T>(read: (reader: DerReader) => T): T[] {
+  readAll<T>(read: (reader: DerReader) => T): T[] {
     const values: T[] = [];
     while (!this.isEmpty) values.push(read(this));
     return values;
   }
 
   /** Reads a boolean that is left out if it is false. */
-  flag(): boolean {
+  optionalBoolean(): boolean {
     if (!this.has(tag.boolean)) return false;
     const { content } = this.next();
     if (content.length !== 1 || (content[0] !== 0 && content[0] !== 0xff)) throw this.malformed();
@@ -121,7 +121,7 @@ export class DerReader {
   }
 
   /** Reads an integer of at most 64 bits. */
-  count(expected: number = tag.integer): number {
+  int64(expected: number = tag.integer): number {
     const value = this.integer(expected);
     if (value !== BigInt.asIntN(64, value)) throw this.malformed();
     return Number(value);
@@ -150,16 +150,16 @@ export class DerReader {
     return { bytes, unusedBits };
   }
 
-  /** Returns milliseconds since 1970. */
+  /** Reads a UTCTime or GeneralizedTime, in Unix milliseconds. */
   time(): number {
     const isShort = this.has(tag.utcTime);
     let text = this.next(isShort ? tag.utcTime : tag.generalizedTime).content.toString('latin1');
-    // Two digits stand for the years 1950 to 2049, and seconds may then be missing.
+    // UTCTime has a two-digit year, from 1950 to 2049, and may omit the seconds.
     if (isShort) text = (text < '50' ? '20' : '19') + text.replace(/^\d{10}(?=\D)/, '$&00');
     const [, year, month, day, hour, minute, second, zone = ''] = timeText.exec(text) ?? [];
     const local = `${year}-${month}-${day}T${hour}:${minute}:${second}`;
     const ms = Date.parse(local + zone.replace(/\d\d$/, ':$&'));
-    // `Date` reads February 30 as a day in March.
+    // Reject dates such as February 30, which `Date` rolls over into March.
     if (Number.isNaN(ms) || !new Date(`${local}Z`).toISOString().startsWith(local)) throw this.malformed();
     return ms;
   }

@@ -1,6 +1,6 @@
-/** The extensions of a certificate that Go knows. Source: RFC 5280, section 4.2. */
+/** Parses the certificate extensions that Go supports. Source: RFC 5280, section 4.2. */
 import { quote } from '../../../base/text/go-text.js';
-import { type DerReader, field, nestedField, tag } from './der.js';
+import { constructedTag, contextTag, type DerReader, tag } from './der.js';
 import { type NameConstraints, readNameConstraints } from './name-constraints.js';
 import { type GeneralNames, readAlternativeNames } from './names.js';
 
@@ -29,7 +29,7 @@ export function readExtensions(list: DerReader): Extensions {
   const seen = new Set<string>();
   while (!list.isEmpty) {
     const extension = list.enter();
-    const [id, isCritical] = [extension.objectId(), extension.flag()];
+    const [id, isCritical] = [extension.objectId(), extension.optionalBoolean()];
     if (seen.has(id)) throw new Error(`x509: certificate contains duplicate extension with OID ${quote(id)}`);
     seen.add(id);
     const { name, read, isNeverCritical } = parsers[id] ?? { name: 'extension', read: readUnknown };
@@ -47,7 +47,7 @@ interface ExtensionParser {
 
 const readUnknown: ExtensionParser['read'] = (_, isCritical) => (isCritical ? { hasUnknownCritical: true } : {});
 const hex = (value: DerReader, expected: number): string => value.next(expected).content.toString('hex');
-/** The ids of policies may have numbers of any size, so they are kept in hex. */
+/** Policy OIDs stay in hex, because their arcs can be arbitrarily large. */
 const policyId = (value: DerReader): string => hex(value, tag.objectId);
 
 const parsers: Readonly<Record<string, ExtensionParser>> = {
@@ -75,8 +75,8 @@ const parsers: Readonly<Record<string, ExtensionParser>> = {
     name: 'basic constraints',
     read(value) {
       const fields = value.enter();
-      const isCa = fields.flag();
-      const intermediatesMax = fields.has(tag.integer) ? fields.count() : Number.POSITIVE_INFINITY;
+      const isCa = fields.optionalBoolean();
+      const intermediatesMax = fields.has(tag.integer) ? fields.int64() : Number.POSITIVE_INFINITY;
       if (intermediatesMax < 0) throw value.malformed();
       return { basicConstraints: { isCa, intermediatesMax } };
     },
@@ -85,21 +85,21 @@ const parsers: Readonly<Record<string, ExtensionParser>> = {
     name: 'name constraints',
     read(value, isCritical) {
       const nameConstraints = readNameConstraints(value);
-      return { nameConstraints, ...(!nameConstraints.isUnderstood && readUnknown(value, isCritical)) };
+      return { nameConstraints, ...(!nameConstraints.isSupported && readUnknown(value, isCritical)) };
     },
   },
   '2.5.29.31': {
     name: 'CRL distribution points',
     read(value) {
-      for (const point of value.enter().all((points) => points.enter()))
-        if (point.has(nestedField(0))) point.enter(nestedField(0)).enter(nestedField(0));
+      for (const point of value.enter().readAll((points) => points.enter()))
+        if (point.has(constructedTag(0))) point.enter(constructedTag(0)).enter(constructedTag(0));
       return {};
     },
   },
   '2.5.29.32': {
     name: 'certificate policies',
     read(value) {
-      const policies = value.enter().all((each) => policyId(each.enter()));
+      const policies = value.enter().readAll((each) => policyId(each.enter()));
       if (new Set(policies).size < policies.length || policies.includes('')) throw value.malformed();
       return { policies };
     },
@@ -107,7 +107,7 @@ const parsers: Readonly<Record<string, ExtensionParser>> = {
   '2.5.29.33': {
     name: 'policy mappings',
     read(value) {
-      const pairs = value.enter().all((each) => each.enter());
+      const pairs = value.enter().readAll((each) => each.enter());
       return { policyMappings: pairs.map((pair) => [policyId(pair), policyId(pair)]) };
     },
   },
@@ -116,7 +116,7 @@ const parsers: Readonly<Record<string, ExtensionParser>> = {
     isNeverCritical: true,
     read(value) {
       const fields = value.enter();
-      return fields.has(field(0)) ? { issuerKeyId: hex(fields, field(0)) } : {};
+      return fields.has(contextTag(0)) ? { issuerKeyId: hex(fields, contextTag(0)) } : {};
     },
   },
   '2.5.29.36': {
@@ -124,21 +124,21 @@ const parsers: Readonly<Record<string, ExtensionParser>> = {
     read(value) {
       const fields = value.enter();
       return {
-        ...(fields.has(field(0)) && { requireExplicitPolicy: fields.count(field(0)) }),
-        ...(fields.has(field(1)) && { inhibitPolicyMapping: fields.count(field(1)) }),
+        ...(fields.has(contextTag(0)) && { requireExplicitPolicy: fields.int64(contextTag(0)) }),
+        ...(fields.has(contextTag(1)) && { inhibitPolicyMapping: fields.int64(contextTag(1)) }),
       };
     },
   },
   '2.5.29.37': {
     name: 'extended key usages',
-    read: (value) => ({ purposes: value.enter().all((each) => each.objectId()) }),
+    read: (value) => ({ purposes: value.enter().readAll((each) => each.objectId()) }),
   },
-  '2.5.29.54': { name: 'inhibit any policy', read: (value) => ({ inhibitAnyPolicy: value.count() }) },
+  '2.5.29.54': { name: 'inhibit any policy', read: (value) => ({ inhibitAnyPolicy: value.int64() }) },
   '1.3.6.1.5.5.7.1.1': {
     name: 'authority info access',
     isNeverCritical: true,
     read(value) {
-      value.enter().all((each) => each.enter().objectId());
+      value.enter().readAll((each) => each.enter().objectId());
       return {};
     },
   },

@@ -35,8 +35,8 @@ const lowerCase = (text: string): string => text.replace(/[A-Z]/g, (letter) => l
 const isHostName = (name: string): boolean => name.split('.').every((label) => /^\w[\w-]*$/.test(label));
 
 /** Matches a host against a pattern. A wildcard covers only the first label. Invalid host names must match exactly. */
-function matches(anyCase: string, host: string): boolean {
-  const [pattern, target] = [lowerCase(anyCase), lowerCase(host)];
+function matches(rawPattern: string, host: string): boolean {
+  const [pattern, target] = [lowerCase(rawPattern), lowerCase(host)];
   const name = target.replace(/\.$/, '');
   if (!isHostName(name) || !isHostName(pattern.replace(/^\*\./, '')))
     return pattern === target && pattern !== '' && pattern !== '.';

@@ -4,7 +4,7 @@
  */
 import { isIP } from 'node:net';
 import { quote } from '../../../base/text/go-text.js';
-import { type DerReader, nestedField } from './der.js';
+import { constructedTag, type DerReader } from './der.js';
 import { addressText } from './hosts.js';
 import { type GeneralNames, generalNames, hostOfUri, isDomain } from './names.js';
 
@@ -12,21 +12,23 @@ export interface NameConstraints {
   readonly permitted: GeneralNames;
   readonly excluded: GeneralNames;
   /** False if a constraint applies to an unsupported type of name. */
-  readonly isUnderstood: boolean;
+  readonly isSupported: boolean;
 }
 
 export function readNameConstraints(reader: DerReader): NameConstraints {
-  const both = reader.enter();
+  const fields = reader.enter();
   const subtrees = (number: number) =>
-    both.has(nestedField(number)) ? both.enter(nestedField(number)).all((each) => each.enter().next()) : [];
+    fields.has(constructedTag(number))
+      ? fields.enter(constructedTag(number)).readAll((each) => each.enter().next())
+      : [];
   const [first, second] = [subtrees(0), subtrees(1)];
   const [permitted, excluded, count] = [generalNames(first), generalNames(second), first.length + second.length];
-  if (!reader.isEmpty || !both.isEmpty || count === 0) throw reader.malformed();
-  if (!areConstraints(permitted) || !areConstraints(excluded)) throw reader.malformed();
-  return { permitted, excluded, isUnderstood: permitted.knownCount + excluded.knownCount === count };
+  if (!reader.isEmpty || !fields.isEmpty || count === 0) throw reader.malformed();
+  if (!areValidConstraints(permitted) || !areValidConstraints(excluded)) throw reader.malformed();
+  return { permitted, excluded, isSupported: permitted.knownCount + excluded.knownCount === count };
 }
 
-function areConstraints({ domains, emails, uris, addresses }: GeneralNames): boolean {
+function areValidConstraints({ domains, emails, uris, addresses }: GeneralNames): boolean {
   const isSuffix = (name: string) => name !== '.' && isDomain(name.replace(/^\./, ''));
   return (
     domains.every(isSuffix) &&
@@ -36,7 +38,7 @@ function areConstraints({ domains, emails, uris, addresses }: GeneralNames): boo
   );
 }
 
-/** A network is an address, followed by its mask. */
+/** Whether `network` is an IP address followed by a contiguous mask. */
 function isNetwork(network: Buffer): boolean {
   if (network.length !== 8 && network.length !== 32) return false;
   const bits = [...network.subarray(network.length / 2)].map((byte) => byte.toString(2).padStart(8, '0'));
@@ -49,22 +51,22 @@ export function checkNameConstraints(
   { permitted, excluded }: NameConstraints,
 ): string | undefined {
   if (permitted.knownCount + excluded.knownCount === 0) return undefined;
-  const checkKind = <T>(kind: Kind<T>) => {
+  const checkKind = <T>(kind: NameKind<T>) => {
     const [allowed, forbidden] = [kind.of(permitted), kind.of(excluded)];
     for (const name of kind.of(names)) {
-      const shown = `${kind.title} ${quote(kind.text(name))}`;
-      if (!kind.isComparable(name)) return `${shown} cannot be matched against constraints`;
+      const label = `${kind.title} ${quote(kind.text(name))}`;
+      if (!kind.isComparable(name)) return `${label} cannot be matched against constraints`;
       if (allowed.length > 0 && !allowed.some((each) => kind.matches(name, each, false)))
-        return `${shown} is not permitted by any constraint`;
+        return `${label} is not permitted by any constraint`;
       const found = forbidden.find((each) => kind.matches(name, each, true));
-      if (found !== undefined) return `${shown} is excluded by constraint ${quote(kind.text(found))}`;
+      if (found !== undefined) return `${label} is excluded by constraint ${quote(kind.text(found))}`;
     }
     return undefined;
   };
   return checkKind(address) ?? checkKind(domain) ?? checkKind(uri) ?? checkKind(email);
 }
 
-interface Kind<T> {
+interface NameKind<T> {
   readonly title: string;
   of(names: GeneralNames): readonly T[];
   text(name: T): string;
@@ -72,7 +74,7 @@ interface Kind<T> {
   matches(name: T, constraint: T, isExclusion: boolean): boolean;
 }
 
-const address: Kind<Buffer> = {
+const address: NameKind<Buffer> = {
   title: 'IP address',
   of: ({ addresses }) => addresses,
   text(bytes) {
@@ -85,12 +87,12 @@ const address: Kind<Buffer> = {
     if (network.length !== name.length * 2) return false;
     const [base, mask] = [network.subarray(0, name.length), network.subarray(name.length)];
     if (!name.every((byte, at) => ((byte ^ base.readUInt8(at)) & mask.readUInt8(at)) === 0)) return false;
-    // An IPv4 address in 16 bytes is not in an IPv6 network.
+    // An IPv6 network does not permit an IPv4-mapped address.
     return isExclusion || isIP(addressText(name)) === isIP(addressText(base));
   },
 };
 
-const domain: Kind<string> = {
+const domain: NameKind<string> = {
   title: 'DNS name',
   of: ({ domains }) => domains,
   text: String,
@@ -98,7 +100,7 @@ const domain: Kind<string> = {
   matches: isWithin,
 };
 
-const uri: Kind<string> = {
+const uri: NameKind<string> = {
   title: 'URI',
   of: ({ uris }) => uris,
   text: String,
@@ -109,7 +111,7 @@ const uri: Kind<string> = {
   matches: (name, constraint, isExclusion) => isWithin(bareHost(name), constraint, isExclusion),
 };
 
-const email: Kind<string> = {
+const email: NameKind<string> = {
   title: 'email address',
   of: ({ emails }) => emails,
   text: String,
@@ -124,21 +126,21 @@ const email: Kind<string> = {
 const bareHost = (name: string): string => (hostOfUri(name) ?? '').replace(/:\d*$/, '');
 
 /** `example.com` covers itself and its subdomains, and `.example.com` only the subdomains. */
-function isWithin(anyCase: string, constraint: string, isExclusion: boolean): boolean {
-  const [name, suffix] = [anyCase.toLowerCase(), constraint.toLowerCase()];
+function isWithin(rawName: string, constraint: string, isExclusion: boolean): boolean {
+  const [name, suffix] = [rawName.toLowerCase(), constraint.toLowerCase()];
   if (suffix === '' || name === suffix || name.endsWith(suffix.startsWith('.') ? suffix : `.${suffix}`)) return true;
-  // A wildcard is excluded if one of the names that it stands for is.
+  // A wildcard is excluded if it could match an excluded name.
   const parent = (each: string) => each.replace(/^[^.]*/, '');
   return isExclusion && name.startsWith('*') && parent(name) !== '' && parent(name) === parent(suffix);
 }
 
 const mailbox = /^(?:"((?:[ !#-[\]-~]|\\[ -~])*)"|((?:[\w!#$%&'*+/=?^`{|}~.-]|\\[ -~])+))@(.*)$/;
 
-/** Source: RFC 2821, section 4.1.2. */
+/** Parses an email address. Source: RFC 2821, section 4.1.2. */
 function mailboxOf(text: string): { readonly local: string; readonly domain: string } | undefined {
-  const [, quoted, plain, host] = mailbox.exec(text) ?? [];
+  const [, quoted, unquoted, host] = mailbox.exec(text) ?? [];
   if (host === undefined || !isDomain(host)) return undefined;
-  const local = (quoted ?? plain ?? '').replace(/\\(.)/g, '$1');
-  if (plain !== undefined && local.split('.').includes('')) return undefined;
+  const local = (quoted ?? unquoted ?? '').replace(/\\(.)/g, '$1');
+  if (unquoted !== undefined && local.split('.').includes('')) return undefined;
   return { local, domain: host.toLowerCase() };
 }

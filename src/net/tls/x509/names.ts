@@ -1,7 +1,7 @@
 /** Parses a certificate's subject, issuer and alternative names. Source: RFC 5280, section 4. */
 import { isUtf8 } from 'node:buffer';
 import { quote } from '../../../base/text/go-text.js';
-import { type DerReader, type Element, field, tag } from './der.js';
+import { contextTag, type DerReader, type Element, tag } from './der.js';
 
 export interface Name {
   /** The encoded name. Two names are the same only if all their bytes are. */
@@ -13,8 +13,8 @@ export interface Name {
 export function readName(reader: DerReader): Name {
   const id = reader.peekEncoded().toString('latin1');
   let commonName = '';
-  for (const set of reader.enter().all((sets) => sets.enter(tag.set))) {
-    for (const attribute of set.all((attributes) => attributes.enter())) {
+  for (const set of reader.enter().readAll((sets) => sets.enter(tag.set))) {
+    for (const attribute of set.readAll((attributes) => attributes.enter())) {
       const [type, value] = [attribute.objectId(), decodeString(attribute.next())];
       if (value === undefined) throw new Error('x509: invalid RDNSequence: invalid attribute value');
       if (type === '2.5.4.3') commonName = value;
@@ -30,12 +30,12 @@ const alphabets: Readonly<Record<number, RegExp>> = { 18: /^[\d ]*$/, 19: /^[A-Z
 
 function decodeString({ tag: type, content }: Element): string | undefined {
   if (type === utf8String) return isUtf8(content) ? content.toString() : undefined;
-  if (type === bmpString) return content.length % 2 === 0 ? wideText(content) : undefined;
+  if (type === bmpString) return content.length % 2 === 0 ? decodeBmpString(content) : undefined;
   const text = content.toString('latin1');
   return alphabets[type]?.test(text) ? text : undefined;
 }
 
-function wideText(content: Buffer): string | undefined {
+function decodeBmpString(content: Buffer): string | undefined {
   const text = Buffer.from(content).swap16().toString('utf16le');
   if (/[\ud800-\udfff\ufdd0-\ufdef\ufffe\uffff]/.test(text)) return undefined;
   return text.endsWith('\0') ? text.slice(0, -1) : text;
@@ -52,17 +52,17 @@ export interface GeneralNames {
 }
 
 export function generalNames(elements: readonly Element[]): GeneralNames {
-  const of = (kind: number) => elements.filter((each) => each.tag === field(kind)).map(({ content }) => content);
+  const of = (kind: number) => elements.filter((each) => each.tag === contextTag(kind)).map(({ content }) => content);
   const texts = (kind: number) => of(kind).map((content) => content.toString('latin1'));
   const [emails, domains, uris, addresses] = [texts(1), texts(2), texts(6), of(7)];
   const all = [...emails, ...domains, ...uris];
-  const wrong = all.find((text) => !ascii.test(text));
-  if (wrong !== undefined) throw new Error(`x509: the name ${quote(wrong)} is not in ASCII`);
+  const nonAscii = all.find((text) => !ascii.test(text));
+  if (nonAscii !== undefined) throw new Error(`x509: the name ${quote(nonAscii)} is not in ASCII`);
   return { domains, emails, uris, addresses, knownCount: all.length + addresses.length };
 }
 
 export function readAlternativeNames(reader: DerReader): GeneralNames {
-  const names = generalNames(reader.enter().all((each) => each.next()));
+  const names = generalNames(reader.enter().readAll((each) => each.next()));
   for (const { length } of names.addresses)
     if (length !== 4 && length !== 16) throw new Error(`x509: cannot parse IP address of length ${length}`);
   for (const uri of names.uris) {
@@ -72,7 +72,7 @@ export function readAlternativeNames(reader: DerReader): GeneralNames {
   return names;
 }
 
-/** The empty name counts as a domain. */
+/** Whether `name` is empty, or consists of non-empty labels of printable ASCII. */
 export const isDomain = (name: string): boolean =>
   name === '' || name.split('.').every((label) => /^[!-~]+$/.test(label));
 

@@ -1,5 +1,5 @@
 /** Reads an X.509 certificate, and rejects those that Go cannot read. Source: RFC 5280, section 4.1. */
-import { DerReader, field, nestedField, tag } from './der.js';
+import { constructedTag, contextTag, DerReader, tag } from './der.js';
 import { type Extensions, readExtensions } from './extensions.js';
 import { type Name, readName } from './names.js';
 import { PublicKey, readSignatureAlgorithm, type Signature } from './public-key.js';
@@ -24,10 +24,10 @@ export function parseCertificate(raw: Buffer): Certificate {
   if (!input.isEmpty) throw new Error('x509: trailing data');
   const signed = outer.peekEncoded();
   const fields = outer.enter();
-  const version = 1 + (fields.has(nestedField(0)) ? readVersion(fields.enter(nestedField(0), 'version')) : 0);
+  const version = 1 + (fields.has(constructedTag(0)) ? readVersion(fields.enter(constructedTag(0), 'version')) : 0);
   const serial = fields.integer();
   if (serial < 0n) throw new Error('x509: negative serial number');
-  if (!fields.peekEncoded().equals(outer.encoded()))
+  if (!fields.peekEncoded().equals(outer.nextEncoded()))
     throw new Error("x509: inner and outer signature algorithm identifiers don't match");
   const algorithm = readSignatureAlgorithm(fields.enter());
   const issuer = readName(fields);
@@ -35,16 +35,16 @@ export function parseCertificate(raw: Buffer): Certificate {
   const [notBeforeMs, notAfterMs] = [validity.time(), validity.time()];
   const subject = readName(fields);
   const key = new PublicKey(fields);
-  for (const uniqueId of [field(1), field(2)]) if (fields.has(uniqueId)) fields.next();
-  const hasExtensions = version === 3 && fields.has(nestedField(3));
-  const extensions = hasExtensions ? readExtensions(fields.enter(nestedField(3), 'extensions').enter()) : {};
+  for (const uniqueId of [contextTag(1), contextTag(2)]) if (fields.has(uniqueId)) fields.next();
+  const hasExtensions = version === 3 && fields.has(constructedTag(3));
+  const extensions = hasExtensions ? readExtensions(fields.enter(constructedTag(3), 'extensions').enter()) : {};
   const { bytes, unusedBits } = outer.bitString();
   const signature = { algorithm: unusedBits === 0 ? algorithm : undefined, signed, value: bytes };
   return { raw, version, serial, issuer, subject, notBeforeMs, notAfterMs, key, signature, ...extensions };
 }
 
 function readVersion(reader: DerReader): number {
-  const number = reader.count();
+  const number = reader.int64();
   if (number < 0 || number > 2 || !reader.isEmpty) throw reader.malformed();
   return number;
 }

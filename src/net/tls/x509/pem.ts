@@ -1,6 +1,6 @@
 /**
- * Reads PEM files as editors, shells and secret stores leave them: in UTF-8 or UTF-16, with any line ends or none,
- * indented, in quotes, with text between the blocks, or joined without a line break.
+ * A lenient PEM parser. It accepts what editors, shells and secret stores produce: UTF-8 or UTF-16, any line endings,
+ * indentation, quotes, text between blocks, and missing line breaks.
  */
 
 export interface PemBlock {
@@ -28,11 +28,11 @@ export function readPem(file: Uint8Array): PemFile {
   const [, ...parts] = pemText(file)
     .replace(/\r\n?|(?:\\r)?\\n/g, '\n')
     .split(blockStart);
-  const blocks = parts.flatMap((part) => blockIn(part) ?? []);
+  const blocks = parts.flatMap((part) => parseBlock(part) ?? []);
   return { blocks, isComplete: blocks.length === parts.length };
 }
 
-function blockIn(part: string): PemBlock | undefined {
+function parseBlock(part: string): PemBlock | undefined {
   const [, label, body] = block.exec(part) ?? [];
   if (label === undefined || body === undefined) return undefined;
   const base64 = body.replace(header, '').replace(/\s/g, '');

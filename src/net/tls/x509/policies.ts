@@ -11,36 +11,36 @@ const anyPolicy = '551d2000';
 /** Maps each policy that is valid so far to the policies expected in the next certificate. */
 type Level = Map<string, readonly string[]>;
 
-/** `chain` begins with the leaf and ends with the trust anchor, whose policies are ignored. */
+/** Validates the policies of `chain`, which runs from the leaf to the trust anchor. The anchor's are ignored. */
 export function hasValidPolicies(chain: readonly Certificate[]): boolean {
   const [leaf, ...intermediates] = chain.slice(0, -1);
   if (leaf === undefined) return true;
   let level: Level | undefined = new Map([[anyPolicy, [anyPolicy]]]);
-  // How many more certificates may come until a policy is required, mapping ends, and `anyPolicy` no longer counts.
+  // The RFC's explicit_policy, policy_mapping and inhibit_anyPolicy: certificates left until each constraint applies.
   let [untilRequired, untilNoMapping, untilNoAny] = [chain.length, chain.length, chain.length];
   for (const certificate of intermediates.reverse()) {
     const isSelfIssued = certificate.subject.id === certificate.issuer.id;
     level = nextLevel(level, certificate, untilNoAny > 0 || isSelfIssued);
     if (level !== undefined && !applyMappings(level, certificate, untilNoMapping > 0)) return false;
-    const lowered = (count: number, limit = -1) =>
+    const decrement = (count: number, limit = -1) =>
       Math.min(isSelfIssued ? count : Math.max(0, count - 1), limit < 0 ? count : limit);
-    untilRequired = lowered(untilRequired, certificate.requireExplicitPolicy);
-    untilNoMapping = lowered(untilNoMapping, certificate.inhibitPolicyMapping);
-    untilNoAny = lowered(untilNoAny, certificate.inhibitAnyPolicy);
+    untilRequired = decrement(untilRequired, certificate.requireExplicitPolicy);
+    untilNoMapping = decrement(untilNoMapping, certificate.inhibitPolicyMapping);
+    untilNoAny = decrement(untilNoAny, certificate.inhibitAnyPolicy);
   }
   const isRequired = untilRequired <= 1 || leaf.requireExplicitPolicy === 0;
   return !isRequired || (nextLevel(level, leaf, untilNoAny > 0)?.size ?? 0) > 0;
 }
 
-function nextLevel(above: Level | undefined, { policies = [] }: Certificate, countsAny: boolean): Level | undefined {
-  if (above === undefined || policies.length === 0) return undefined;
-  const expected = new Set([...above.values()].flat());
-  const valid = policies.filter((policy) => policy !== anyPolicy && (expected.has(policy) || above.has(anyPolicy)));
-  const inherited = countsAny && policies.includes(anyPolicy) ? expected : [];
+function nextLevel(parent: Level | undefined, { policies = [] }: Certificate, allowsAny: boolean): Level | undefined {
+  if (parent === undefined || policies.length === 0) return undefined;
+  const expected = new Set([...parent.values()].flat());
+  const valid = policies.filter((policy) => policy !== anyPolicy && (expected.has(policy) || parent.has(anyPolicy)));
+  const inherited = allowsAny && policies.includes(anyPolicy) ? expected : [];
   return new Map([...valid, ...inherited].map((policy) => [policy, [policy]]));
 }
 
-/** Returns false if a mapping is invalid. */
+/** Applies a certificate's policy mappings to `level`. Returns false if one is invalid. */
 function applyMappings(level: Level, { policyMappings = [] }: Certificate, mayMap: boolean): boolean {
   const mapped: Level = new Map();
   for (const [from, to] of policyMappings) {

@@ -1,6 +1,6 @@
 /** The keys and signature algorithms that Go accepts in certificates. `node:crypto` verifies the signatures. */
 import { constants, createPublicKey, ECDH, type KeyObject, verify } from 'node:crypto';
-import { DerReader, nestedField, tag } from './der.js';
+import { constructedTag, DerReader, tag } from './der.js';
 
 export const rsaBitsMin = 1024;
 /** Larger keys take too long to verify. */
@@ -40,7 +40,7 @@ export class PublicKey {
     if (this.type === 'RSA') {
       if (algorithm.isEmpty || !isNull(algorithm)) throw new Error('x509: RSA key missing NULL parameters');
       const numbers = new DerReader(bytes, 'RSA public key').enter();
-      const [modulus, exponent] = [numbers.integer(), numbers.count()];
+      const [modulus, exponent] = [numbers.integer(), numbers.int64()];
       if (modulus <= 0n || exponent <= 0) throw numbers.malformed();
       this.rsaBits = modulus.toString(2).length;
       this.#hasUsableExponent = exponent > 1 && exponent < 2 ** 31 && exponent % 2 === 1;
@@ -133,15 +133,15 @@ export function readSignatureAlgorithm(fields: DerReader): SignatureAlgorithm | 
   }
 }
 
-/** Source: RFC 4055, section 3.1. */
+/** Parses RSA-PSS parameters. Source: RFC 4055, section 3.1. */
 function pssAlgorithm(parameters: DerReader): SignatureAlgorithm | undefined {
-  const hash = hashId(parameters.enter(nestedField(0)));
-  const mask = parameters.enter(nestedField(1)).enter();
-  const saltLength = parameters.enter(nestedField(2)).count();
-  const trailer = parameters.isEmpty ? 1 : parameters.enter(nestedField(3)).count();
+  const hash = hashId(parameters.enter(constructedTag(0)));
+  const mask = parameters.enter(constructedTag(1)).enter();
+  const saltLength = parameters.enter(constructedTag(2)).int64();
+  const trailer = parameters.isEmpty ? 1 : parameters.enter(constructedTag(3)).int64();
   const algorithm = pssAlgorithms[hash];
-  const isUsual = mask.objectId() === mgf1 && hashId(mask) === hash && trailer === 1;
-  return isUsual && saltLength === algorithm?.saltLength ? algorithm : undefined;
+  const isSupported = mask.objectId() === mgf1 && hashId(mask) === hash && trailer === 1;
+  return isSupported && saltLength === algorithm?.saltLength ? algorithm : undefined;
 }
 
 function hashId(reader: DerReader): string {
@@ -150,4 +150,4 @@ function hashId(reader: DerReader): string {
   return fields.isEmpty || isNull(fields) ? id : '';
 }
 
-const isNull = (reader: DerReader): boolean => reader.encoded().toString('hex') === '0500';
+const isNull = (reader: DerReader): boolean => reader.nextEncoded().toString('hex') === '0500';

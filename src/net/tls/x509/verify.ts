@@ -1,8 +1,8 @@
 /**
  * Verifies a certificate by the rules of Go's `crypto/x509`, which are those of etcd.
  *
- * OpenSSL's rules differ in both directions. It tries only one issuer of a name, and looks at the key usage and the
- * Netscape type of the leaf. But it accepts CAs without basic constraints, and keys that Go does not know.
+ * OpenSSL is both stricter and laxer. It tries only one issuer per name, and checks the key usage and the Netscape type
+ * of the leaf. But it accepts CAs without basic constraints, and keys that Go does not know.
  *
  * Here, every path from the leaf to a trusted certificate is tried, and one path that meets all rules is enough.
  * `tests/differential/certificates.test.js` compares the results with Go's.
@@ -18,20 +18,20 @@ export class CertificatePool {
 
   constructor(certificates: Iterable<Certificate>) {
     for (const each of certificates)
-      if (!this.has(each)) this.#bySubject.set(each.subject.id, [...this.#named(each.subject.id), each]);
+      if (!this.has(each)) this.#bySubject.set(each.subject.id, [...this.#withSubject(each.subject.id), each]);
   }
 
   has({ subject, raw }: Certificate): boolean {
-    return this.#named(subject.id).some((each) => each.raw.equals(raw));
+    return this.#withSubject(subject.id).some((each) => each.raw.equals(raw));
   }
 
   /** Returns the certificates whose subject matches the issuer's name. Key identifiers affect only the order. */
   issuersOf({ issuer, issuerKeyId = '' }: Certificate): readonly Certificate[] {
     const rank = ({ keyId = '' }: Certificate) => (keyId === issuerKeyId ? 0 : keyId && issuerKeyId ? 2 : 1);
-    return this.#named(issuer.id).toSorted((a, b) => rank(a) - rank(b));
+    return this.#withSubject(issuer.id).toSorted((a, b) => rank(a) - rank(b));
   }
 
-  #named(id: string): readonly Certificate[] {
+  #withSubject(id: string): readonly Certificate[] {
     return this.#bySubject.get(id) ?? [];
   }
 }
@@ -129,9 +129,9 @@ function checkCertificate(certificate: Certificate, nowMs: number): ChainError |
   const { hasUnknownCritical, notBeforeMs, notAfterMs } = certificate;
   if (hasUnknownCritical) return invalid('unhandled critical extension');
   if (nowMs >= notBeforeMs && nowMs <= notAfterMs) return undefined;
-  const shown = (ms: number) => new Date(ms).toISOString().replace(/\.\d+/, '');
-  const limit = nowMs < notBeforeMs ? `before ${shown(notBeforeMs)}` : `after ${shown(notAfterMs)}`;
-  const error = `x509: certificate has expired or is not yet valid: current time ${shown(nowMs)} is ${limit}`;
+  const formatTime = (ms: number) => new Date(ms).toISOString().replace(/\.\d+/, '');
+  const limit = nowMs < notBeforeMs ? `before ${formatTime(notBeforeMs)}` : `after ${formatTime(notAfterMs)}`;
+  const error = `x509: certificate has expired or is not yet valid: current time ${formatTime(nowMs)} is ${limit}`;
   return { kind: 'expired', error };
 }
 
@@ -145,9 +145,9 @@ function checkCa(issuer: Certificate, intermediatesBelow: number, isTrusted: boo
 /** Checks the rules that apply to the entire path. */
 function checkPath(path: readonly Certificate[], { purpose }: VerifyOptions): ChainError | undefined {
   if (!hasValidPolicies(path)) return invalid('no valid chains built: 1 candidate chains with invalid policies');
-  const serves = ({ purposes = [] }: Certificate) =>
+  const allowsPurpose = ({ purposes = [] }: Certificate) =>
     purposes.length === 0 || purposes.includes(anyPurpose) || purposes.includes(purposeIds[purpose]);
-  if (!path.every(serves)) return invalid('certificate specifies an incompatible key usage');
+  if (!path.every(allowsPurpose)) return invalid('certificate specifies an incompatible key usage');
   for (const [at, { nameConstraints }] of path.entries()) {
     if (nameConstraints === undefined) continue;
     for (const { alternativeNames } of path.slice(0, at)) {

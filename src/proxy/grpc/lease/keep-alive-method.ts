@@ -8,16 +8,16 @@ import type { Call, Method } from '../../../wire/grpc/service.js';
 import { LeaseKeepAliveRequest } from '../../../wire/messages/lease-keep-alive.js';
 import { decodeFailure, streamDecodeError } from '../../../wire/proto/failure.js';
 import { encode } from '../../../wire/proto/table-codec.js';
-import { ByToken, type Shared } from '../by-token.js';
+import { PerTokenPool, type TokenState } from '../by-token.js';
 import { tokenOf } from '../identity.js';
 
 /**
- * A client is paused while it waits for this many leases or responses. Go's client resends all its pending requests in
- * rounds, so duplicates can be merged only if a full round is read.
+ * A client is paused at this many pending leases or requests. Go's client resends all its pending requests in rounds,
+ * so duplicates can be merged only if a full round is read.
  */
 const leasesMax = 25_000;
 const requestsMax = 8 * leasesMax;
-/** A lease is renewed three times per TTL, so two in flight keep it alive if responses take half the TTL. */
+/** Renewals in flight per lease. At three renewals per TTL, two suffice even if responses take half the TTL. */
 const inFlightMax = 2;
 
 /** The pending requests of one client for one lease. */
@@ -35,7 +35,7 @@ class KeepAliveClient implements RenewalWaiter {
   readonly #requests = new Map<bigint, Requests>();
   /** The leases to renew at the end of this turn. */
   readonly #due = new Map<bigint, Requests>();
-  #waiting = 0;
+  #pendingRequests = 0;
   #isHalfClosed = false;
   readonly #call: Call;
   readonly #shared: SharedRenewals;
@@ -51,7 +51,7 @@ class KeepAliveClient implements RenewalWaiter {
   }
 
   get #isFull(): boolean {
-    return this.#requests.size >= leasesMax || this.#waiting >= requestsMax;
+    return this.#requests.size >= leasesMax || this.#pendingRequests >= requestsMax;
   }
 
   renew(id: bigint): void {
@@ -60,7 +60,7 @@ class KeepAliveClient implements RenewalWaiter {
       this.#requests.set(id, requests);
       this.#schedule(id, requests);
     }
-    this.#waiting++;
+    this.#pendingRequests++;
     if (this.#isFull) this.#call.pause();
   }
 
@@ -86,13 +86,13 @@ class KeepAliveClient implements RenewalWaiter {
     const { sent, unsent } = requests;
     const bytes = encode(LeaseKeepAliveResponse, response);
     for (; sent[0] !== undefined && sent[0].atMs <= sentMs; sent.shift()) {
-      this.#waiting -= sent[0].count;
+      this.#pendingRequests -= sent[0].count;
       for (let left = sent[0].count; left > 0 && !this.isCanceled; left--)
         this.#call.send(bytes, 0, bytes.length, true);
     }
     if (unsent > 0) this.#schedule(response.ID, requests);
     else if (sent.length === 0) this.#requests.delete(response.ID);
-    this.advance();
+    this.updateFlow();
   }
 
   failed({ code, text }: EtcdError): void {
@@ -102,25 +102,25 @@ class KeepAliveClient implements RenewalWaiter {
   fail(code: EtcdError['code'], text: string): void {
     if (this.#call.ended) return;
     this.#call.fail(code, text);
-    this.leave();
+    this.releaseShared();
   }
 
   halfClose(): void {
     this.#isHalfClosed = true;
-    this.advance();
+    this.updateFlow();
   }
 
   /** Applies backpressure: a client that does not read its responses is paused. */
-  advance(): void {
+  updateFlow(): void {
     if (this.#call.ended) return;
-    if (this.#isHalfClosed && this.#waiting === 0) {
+    if (this.#isHalfClosed && this.#pendingRequests === 0) {
       this.#call.end();
-      this.leave();
+      this.releaseShared();
     } else if (!this.#call.writable) this.#call.pause();
     else if (!this.#isFull) this.#call.resume();
   }
 
-  leave(): void {
+  releaseShared(): void {
     this.#shared.clients--;
   }
 }
@@ -128,11 +128,11 @@ class KeepAliveClient implements RenewalWaiter {
 export class KeepAliveProxy implements Method {
   readonly kind = 'bidi';
   readonly isLongLived = true;
-  readonly #shared: ByToken<SharedRenewals>;
+  readonly #shared: PerTokenPool<SharedRenewals>;
   readonly #request = new LeaseKeepAliveRequest();
 
   constructor(caller: Caller) {
-    this.#shared = new ByToken(caller, (asUser) => new SharedRenewals(asUser));
+    this.#shared = new PerTokenPool(caller, (asUser) => new SharedRenewals(asUser));
   }
 
   open(call: Call): void {
@@ -153,11 +153,11 @@ export class KeepAliveProxy implements Method {
   }
 
   canceled(call: Call): void {
-    if (call.state instanceof KeepAliveClient) call.state.leave();
+    if (call.state instanceof KeepAliveClient) call.state.releaseShared();
   }
 
   drained(call: Call): void {
-    if (call.state instanceof KeepAliveClient) call.state.advance();
+    if (call.state instanceof KeepAliveClient) call.state.updateFlow();
   }
 
   tick(nowMs: number): void {
@@ -177,7 +177,7 @@ const idleMs = 30_000;
  * Spreads the renewals for one token over a small pool of streams. Each stream costs the cluster resources, but on a
  * single stream one slow renewal would delay all the others.
  */
-class SharedRenewals implements Shared {
+class SharedRenewals implements TokenState {
   readonly #streams: readonly Renewer[];
   /** Number of streams that clients have open. */
   clients = 0;

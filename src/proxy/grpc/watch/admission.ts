@@ -18,8 +18,8 @@ export class WatchAdmission {
   }
 
   /**
-   * Rejects with `EtcdError` if the client may not read these keys. With `isRecent`, the revision is fetched after this
-   * call starts.
+   * Rejects with `EtcdError` if the client may not read these keys. With `isRecent`, the revision comes from a
+   * linearizable read that starts after this call.
    */
   check(span: Span, isRecent: boolean): Promise<ResponseHeader | undefined> {
     const name = `${isRecent} ${span.name}`;

@@ -32,10 +32,10 @@ export interface WatchSpec extends WatchSelector {
   readonly fragment: boolean;
 }
 
-/** A position in a watch's events: after the first `events` from revision `next` on. */
+/** A position in a watch's event stream: start at revision `next`, and skip `events` events. */
 export interface Position {
   readonly next: number;
-  /** Not 0 between the fragments of a response. */
+  /** Nonzero only between the fragments of a response. */
   readonly events: number;
 }
 
@@ -45,13 +45,13 @@ export class ClientWatcher {
   feed: Feed | undefined = undefined;
   /** The end of what has been queued for the client. While it is live, its feed may have advanced further. */
   position: Position;
-  /** Whether it has just joined its feed, and so gets the cached events in few responses, as at a member. */
+  /** True right after joining a feed. Cached events are then batched into few responses, as a member would do. */
   isResuming = false;
   /** Whether a member has accepted an upstream watch for it. */
   wasServed = false;
   /** When a quota first rejected it, since it was last served. */
   rejectedMs: number | undefined = undefined;
-  /** Its latest upstream watch was requested no earlier than this. */
+  /** A lower bound on the time at which its latest upstream watch was requested. */
   requestedMs: number;
 
   constructor(
@@ -73,13 +73,13 @@ export class ClientWatcher {
     if (next > this.position.next) this.position = { next, events: 0 };
   }
 
-  served(): void {
+  markServed(): void {
     this.wasServed = true;
     this.rejectedMs = undefined;
   }
 }
 
-export const nameOf = ({ span, noPut, noDelete, prevKv }: WatchSelector): string =>
+export const selectorKeyOf = ({ span, noPut, noDelete, prevKv }: WatchSelector): string =>
   `${Number(noPut)}${Number(noDelete)}${Number(prevKv)} ${span.name}`;
 
 export const filtersOf = ({ noPut, noDelete }: Pick<WatchSelector, 'noPut' | 'noDelete'>) => [

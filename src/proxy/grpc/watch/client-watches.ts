@@ -16,15 +16,15 @@ import { Replay } from './replay.js';
 import { stalledMs } from './scheduler.js';
 import type { WatchGroup } from './watch-group.js';
 
-/** The limits of a member's response to a watcher that resumes. */
+/** Size limits of one catch-up response, the same as a member's. */
 const responseLimits = { bytes: 32 << 20, revisions: 1000 };
 /** A client is paused when it has more queued requests than this. */
-const stepsMax = 1_000;
+const queuedRequestsMax = 1_000;
 /** The watch ID in responses that concern no watcher, or the whole stream. */
 const noWatch = -1;
 
 /** A queued request. `respond` is set once it is ready, and called after those of all earlier requests. */
-interface Step {
+interface QueuedRequest {
   respond: (() => void) | undefined;
 }
 
@@ -33,15 +33,15 @@ export class ClientWatches {
   readonly outbox: Outbox;
   isClosed = false;
   /** Whether it is in the scheduler's queue. */
-  isWoken = false;
-  /** Undefined until a watcher needs it. */
+  isScheduled = false;
+  /** Fetches events that are older than the cache. Created on first use. */
   replay: Replay | undefined;
   /** The watchers that are behind, longest waiting first. Some may have changed their state since. */
   readonly #behind = new Fifo<ClientWatcher>();
-  #steps: Step[] = [];
+  #requests: QueuedRequest[] = [];
   #nextId = 0;
   #isPumping = false;
-  #isDue = false;
+  #needsPump = false;
 
   constructor(
     readonly call: Call,
@@ -54,18 +54,18 @@ export class ClientWatches {
   // Requests
 
   create(request: WatchCreateRequest): void {
-    const step = this.#step();
+    const queued = this.#enqueue();
     const { watchId: id, startRevision, noPut, noDelete, prevKv, progressNotify, fragment } = request;
-    if (startRevision < 0) return this.#ready(step, () => this.#reject(errors.compacted.text));
+    if (startRevision < 0) return this.#markReady(queued, () => this.#reject(errors.compacted.text));
     const span = new Span(request.key.slice(), request.rangeEnd.slice());
     const spec = { id, span, startRevision, noPut, noDelete, prevKv, progressNotify, fragment };
     const admitted = (header: ResponseHeader | undefined) => {
-      const ready = () => this.#ready(step, () => this.#startWatcher(spec, header));
-      // A watch from now on starts no earlier than its feed, so that it needs no replay.
+      const ready = () => this.#markReady(queued, () => this.#startWatcher(spec, header));
+      // Without a start revision, wait for the feed to start, so that the watch needs no replay.
       if (startRevision === 0 && !span.isEmpty && !this.isClosed) this.group.afterStart(spec, ready);
       else ready();
     };
-    const denied = (cause: unknown) => this.#ready(step, () => this.#denied(cause));
+    const denied = (cause: unknown) => this.#markReady(queued, () => this.#denied(cause));
     this.group.admission.check(span, startRevision === 0).then(admitted, denied);
   }
 
@@ -80,8 +80,8 @@ export class ClientWatches {
     if (id === undefined) return this.#reject(errors.watchIdDuplicate.text);
     const watcher = new ClientWatcher(this, { ...spec, id }, spec.startRevision || revision + 1);
     this.watchers.set(id, watcher);
-    this.outbox.control({ header, watchId: id, created: true });
-    this.group.place(watcher);
+    this.outbox.sendControl({ header, watchId: id, created: true });
+    this.group.assignUpstream(watcher);
   }
 
   #denied(cause: unknown): void {
@@ -100,63 +100,63 @@ export class ClientWatches {
 
   #reject(cancelReason: string): void {
     const header = this.group.header ?? {};
-    this.outbox.control({ header, watchId: noWatch, created: true, canceled: true, cancelReason });
+    this.outbox.sendControl({ header, watchId: noWatch, created: true, canceled: true, cancelReason });
   }
 
   cancel(id: Int64): void {
-    this.#ready(this.#step(), () => {
+    this.#markReady(this.#enqueue(), () => {
       const watcher = this.watchers.get(id);
       if (watcher !== undefined) this.canceled(watcher, {});
     });
   }
 
   requestProgress(): void {
-    this.#ready(this.#step(), () => {
+    this.#markReady(this.#enqueue(), () => {
       if (this.watchers.size > 0) this.group.progress.add(this);
       if (this.replay?.isEmpty === false) this.replay.stream.requestProgress();
     });
   }
 
-  #step(): Step {
-    const step = { respond: undefined };
-    if (this.#steps.push(step) >= stepsMax) this.call.pause();
-    return step;
+  #enqueue(): QueuedRequest {
+    const queued = { respond: undefined };
+    if (this.#requests.push(queued) >= queuedRequestsMax) this.call.pause();
+    return queued;
   }
 
-  #ready(step: Step, respond: () => void): void {
-    step.respond = respond;
+  #markReady(queued: QueuedRequest, respond: () => void): void {
+    queued.respond = respond;
     this.pump();
   }
 
   // Responses
 
-  /** Sends what is due, as far as the client takes it. */
+  /** Sends pending responses and events until the client's stream is no longer writable. */
   pump(): void {
-    this.#isDue = true;
+    this.#needsPump = true;
     // Sending and resuming can call back into this method.
     if (this.#isPumping) return;
     this.#isPumping = true;
-    while (this.#isDue && !this.isClosed) {
-      this.#isDue = false;
+    while (this.#needsPump && !this.isClosed) {
+      this.#needsPump = false;
       this.#sendDue();
     }
     this.#isPumping = false;
-    this.group.scheduler.pumped(this);
+    this.group.scheduler.updateBlocked(this);
   }
 
   #sendDue(): void {
     const { outbox } = this;
     outbox.flush();
-    // The replay gets a turn even if the other watchers fill the stream again.
+    // Read this before the other watchers refill the stream, so that the replay is not starved.
     const { isDrained } = outbox;
-    while (outbox.isIdle && this.#steps[0]?.respond !== undefined) this.#steps.shift()?.respond?.();
+    while (outbox.isIdle && this.#requests[0]?.respond !== undefined) this.#requests.shift()?.respond?.();
     while (this.#behind.size > 0 && outbox.isIdle) {
       const watcher = this.#behind.shift();
       if (watcher?.state === 'behind') this.#catchUp(watcher);
       outbox.flush();
     }
-    this.replay?.pace(isDrained);
-    if (this.#steps.length < stepsMax && !this.isClosed) this.call.resume();
+    this.replay?.updateFlow(isDrained);
+    if (this.#requests.length < queuedRequestsMax && !this.isClosed) this.call.resume();
   }
 
   /** Queues the watcher's next response from its feed's cache. */
@@ -197,18 +197,18 @@ export class ClientWatches {
   }
 
   /** Sends a progress notification, if the watcher wants one and is at this revision. */
-  notify({ spec, next }: ClientWatcher, revision: number): void {
+  notifyProgress({ spec, next }: ClientWatcher, revision: number): void {
     if (spec.progressNotify && next === revision + 1 && this.outbox.isIdle)
-      this.outbox.control({ header: { ...this.group.header, revision }, watchId: spec.id });
+      this.outbox.sendControl({ header: { ...this.group.header, revision }, watchId: spec.id });
   }
 
-  /** Responds to a progress request, if all watchers are at this revision. */
+  /** Responds to a progress request if all watchers are at this revision. Returns false if it has to wait. */
   progressed(revision: number): boolean {
     this.pump();
     if (this.watchers.size === 0) return true;
     if (!this.outbox.isIdle) return false;
     for (const { next } of this.watchers.values()) if (next !== revision + 1) return false;
-    this.outbox.control({ header: { ...this.group.header, revision }, watchId: noWatch });
+    this.outbox.sendControl({ header: { ...this.group.header, revision }, watchId: noWatch });
     return true;
   }
 
@@ -216,11 +216,12 @@ export class ClientWatches {
     watcher: ClientWatcher,
     details: { readonly cancelReason?: string; readonly compactRevision?: number },
   ): void {
-    // Its response cannot be completed. The client learns the reason when it resumes.
-    if (this.outbox.awaited === watcher) return this.interrupt('a watch has ended while its events were being sent');
+    // The watcher's partly sent response cannot be completed. The client learns the reason when it resumes.
+    if (this.outbox.blockingWatcher === watcher)
+      return this.interrupt('a watch has ended while its events were being sent');
     this.watchers.delete(watcher.spec.id);
     this.group.detach(watcher, 'ended');
-    this.outbox.control({ header: this.group.header ?? {}, watchId: watcher.spec.id, canceled: true, ...details });
+    this.outbox.sendControl({ header: this.group.header ?? {}, watchId: watcher.spec.id, canceled: true, ...details });
   }
 
   /**
@@ -230,20 +231,20 @@ export class ClientWatches {
   release(mayEnd: boolean): void {
     const { isHeldByCall } = this.outbox;
     if (isHeldByCall && !mayEnd) return;
-    // Otherwise clients that read would displace each other as fast as the member can respond.
+    // Delay reopening the replay, or active clients would evict each other in a tight loop.
     if (this.replay?.close()) this.replay.stream.delay(stalledMs);
     const movedBack = this.outbox.discard();
-    const { awaited } = this.outbox;
+    const { blockingWatcher: awaited } = this.outbox;
     if (isHeldByCall || awaited?.state === 'ended') this.interrupt('the client does not read, and memory is short');
     for (const watcher of movedBack) {
       if (watcher.state !== 'live' && watcher.state !== 'behind') continue;
       this.fellBehind(watcher);
       if (watcher === awaited) this.group.replay(watcher);
     }
-    this.group.scheduler.pumped(this);
+    this.group.scheduler.updateBlocked(this);
   }
 
-  // The end
+  // Shutdown
 
   /** Ends the stream like a member that is shutting down, so that the client resumes its watches on a new one. */
   interrupt(reason: string): void {
@@ -263,12 +264,12 @@ export class ClientWatches {
 
   close(): void {
     this.isClosed = true;
-    this.#steps = [];
+    this.#requests = [];
     this.outbox.discard();
     this.replay?.close();
     for (const watcher of this.watchers.values()) this.group.detach(watcher, 'ended');
     this.watchers.clear();
-    this.group.leave(this);
+    this.group.removeClient(this);
   }
 }
 

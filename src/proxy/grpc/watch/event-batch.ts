@@ -19,7 +19,10 @@ const pathToKeys = [[tags.events], [tags.kv, tags.prevKv], [tags.key]];
 /** The size of a member's fragments, by default. */
 export const fragmentBytes = 2 << 20;
 
-/** etcd's time per fragment is quadratic in its events: seconds for small ones, milliseconds at this size. */
+/**
+ * Minimum average event size for requesting fragments. etcd's time per fragment is quadratic in the number of events:
+ * seconds for small events, milliseconds at this size.
+ */
 export const largeEventBytes = 2048;
 
 /** An upstream response. `events` has only the first event, and `batch` has all. */
@@ -65,13 +68,13 @@ export class EventBatch {
     return this.#splitAt((event) => event.revision >= revision)[0];
   }
 
-  /** The complete revisions within its first `bytesMax`, and at least one. */
+  /** Returns the leading revisions that fit entirely in `bytesMax`, but at least one. */
   revisionsWithin(bytesMax: number): EventBatch {
     const firstBeyond = this.#splitAt((event) => event.end > bytesMax)[1].first || this.last + 1;
     return this.before(Math.max(firstBeyond, this.first + 1));
   }
 
-  /** A copy does not keep the rest of the response in memory. */
+  /** Copies the bytes, so that the batch no longer pins the entire response in memory. */
   copy(): EventBatch {
     return new EventBatch(new Uint8Array(this.bytes), new Uint8Array(this.header));
   }
@@ -82,9 +85,9 @@ export class EventBatch {
     return this.#splitAt(() => index++ === count);
   }
 
-  #splitAt(isSecond: (event: EventCursor) => boolean): readonly [EventBatch, EventBatch] {
+  #splitAt(isSplitPoint: (event: EventCursor) => boolean): readonly [EventBatch, EventBatch] {
     const event = new EventCursor(this.bytes);
-    while (event.next() && !isSecond(event));
+    while (event.next() && !isSplitPoint(event));
     return [this.#slice(0, event.start), this.#slice(event.start, this.bytes.length)];
   }
 
@@ -145,7 +148,7 @@ class EventCursor {
   }
 }
 
-/** Decodes all but the events, which keep `bytes` alive. With a namespace, it changes `bytes`. Throws `Undecodable`. */
+/** Decodes a response. Its events alias `bytes`, and lose their namespace in place. Throws `Undecodable`. */
 export function decodeUpstream(bytes: Bytes, namespace?: Namespace): UpstreamResponse {
   const reader = new Reader();
   reader.open(bytes, 0, bytes.length);
@@ -162,11 +165,11 @@ export function decodeUpstream(bytes: Bytes, namespace?: Namespace): UpstreamRes
   // The channel reads the first event's key back to detect a restore, so that key keeps its prefix.
   const response = decode(WatchResponse, namespace ? new Uint8Array(bytes.subarray(0, firstEnd)) : bytes, 0, firstEnd);
   const events = bytes.subarray(start);
-  return { ...response, batch: new EventBatch(namespace ? withoutPrefix(events, namespace) : events, header) };
+  return { ...response, batch: new EventBatch(namespace ? stripPrefixInPlace(events, namespace) : events, header) };
 }
 
-/** Overwrites the events, which only get shorter. It must not allocate, because no garbage is collected meanwhile. */
-function withoutPrefix(events: Bytes, namespace: Namespace): Bytes {
+/** Strips the namespace prefix from all keys. Must not allocate, because no garbage is collected meanwhile. */
+function stripPrefixInPlace(events: Bytes, namespace: Namespace): Bytes {
   const [reader, writer] = [new Reader(), new Writer(0)];
   reader.open(events, 0, events.length);
   writer.bytes = events;

@@ -18,9 +18,9 @@ export class Feed implements StreamWatch {
   next = 0;
   /** Whether the member has accepted the watch on the current stream. */
   isConfirmed = false;
-  /** Called once it has started, or has been closed. */
+  /** Callbacks to run once the feed has started or closed. */
   readonly awaitingStart: (() => void)[] = [];
-  /** Only the clients know whether their watches can wait. */
+  /** A feed never waits out a quota rejection, because only the clients know whether their watches can wait. */
   readonly waitsForRoom = false;
   readonly #batches: EventBatch[] = [];
 
@@ -52,10 +52,10 @@ export class Feed implements StreamWatch {
     this.isConfirmed = true;
     if (this.hasStarted) return;
     // etcd may start the watch before the revision in its `created` response, but never after.
-    this.group.started(this, (header?.revision ?? 0) + 1);
+    this.group.onFeedStarted(this, (header?.revision ?? 0) + 1);
   }
 
-  /** A feed that resumes is created before its stream's first progress request. */
+  /** Advances `next`. This is safe for a resumed feed, which is created before its stream's first progress request. */
   progressed(revision: number): void {
     if (this.isConfirmed) this.next = Math.max(this.next, revision + 1);
   }
@@ -65,7 +65,8 @@ export class Feed implements StreamWatch {
     this.group.header = header;
     if (received === undefined) {
       this.progressed(header?.revision ?? 0);
-      for (const watcher of this.watchers) if (watcher.state === 'live') watcher.client.notify(watcher, this.next - 1);
+      for (const watcher of this.watchers)
+        if (watcher.state === 'live') watcher.client.notifyProgress(watcher, this.next - 1);
       return;
     }
     const batch = received.since(this.next);

@@ -1,19 +1,19 @@
 /** A queue for the hot path. A `Set` would allocate a table in the old generation whenever it runs empty. */
 export class Fifo<Item> {
-  #added: Item[] = [];
+  #pushStack: Item[] = [];
   /** The oldest item is last. */
-  #next: Item[] = [];
+  #popStack: Item[] = [];
 
   get size(): number {
-    return this.#added.length + this.#next.length;
+    return this.#pushStack.length + this.#popStack.length;
   }
 
   push(item: Item): void {
-    this.#added.push(item);
+    this.#pushStack.push(item);
   }
 
   shift(): Item | undefined {
-    if (this.#next.length === 0) [this.#next, this.#added] = [this.#added.reverse(), this.#next];
-    return this.#next.pop();
+    if (this.#popStack.length === 0) [this.#popStack, this.#pushStack] = [this.#pushStack.reverse(), this.#popStack];
+    return this.#popStack.pop();
   }
 }

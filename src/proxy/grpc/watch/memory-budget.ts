@@ -1,17 +1,17 @@
 /**
  * The memory of all watches: the cache of recent events, and the responses that are held for clients.
  *
- * The cache gets what the clients leave, and drops its oldest events first. It keeps a quarter of the budget in any case,
- * so that stalled clients cannot push out the events that the others are about to read. Likewise, gRPC clients keep a
- * quarter, because what is held for JSON clients cannot be discarded.
+ * The cache gets the memory that held responses do not use, and evicts oldest first. It keeps a quarter of the budget
+ * in any case, so that stalled clients cannot push out the events that the others are about to read. Likewise, gRPC
+ * clients keep a quarter, because what is held for JSON clients cannot be discarded.
  */
 import type { EventBatch } from './event-batch.js';
 
-/** What a batch takes beside its bytes: its objects, its header and its entries in the indexes. A test measures it. */
+/** Memory overhead of a batch: its objects, its header and its index entries. A test measures it. */
 const batchOverheadBytes = 640;
 const budgetBytesMax = 128 << 20;
 
-/** The rest of the limit is for Node, the connections, garbage, and a response that exceeds the budget. */
+/** The watch budget. The rest is for Node, the connections, garbage, and a response that exceeds the budget. */
 export const budgetOf = (memoryLimitBytes: number): number => Math.min(memoryLimitBytes / 8, budgetBytesMax);
 
 /** Counts the entire buffer, because a slice of a response keeps all of it in memory. */
@@ -26,8 +26,8 @@ class HeldResponses {
   sizeBytes = 0;
   readonly #holders = new Map<ArrayBufferLike, number>();
 
-  /** One response may exceed the limit, because it could not be delivered otherwise. */
-  exceed(bytesMax: number): boolean {
+  /** True if over `bytesMax` even without the largest response, which is exempt so that it can be delivered. */
+  exceeds(bytesMax: number): boolean {
     const excessBytes = this.sizeBytes - bytesMax;
     return excessBytes > 0 && [...this.#holders.keys()].every((buffer) => sizeOf(buffer) < excessBytes);
   }
@@ -47,7 +47,7 @@ class HeldResponses {
 
 export class MemoryBudget {
   cachedBytes = 0;
-  /** What waits in the streams of stalled clients, and cannot be taken back. */
+  /** Bytes already written to the streams of stalled clients. They cannot be freed. */
   queuedBytes = 0;
   readonly #bytesMax: () => number;
   /** Oldest first. */
@@ -74,11 +74,11 @@ export class MemoryBudget {
   }
 
   get isExceeded(): boolean {
-    return this.#held.exceed(this.#bytesMax());
+    return this.#held.exceeds(this.#bytesMax());
   }
 
   get isGrpcShareExceeded(): boolean {
-    return this.#heldForGrpc.exceed(this.#bytesMax() / 4);
+    return this.#heldForGrpc.exceeds(this.#bytesMax() / 4);
   }
 
   hold(batch: EventBatch, isGrpc: boolean): void {
@@ -91,7 +91,7 @@ export class MemoryBudget {
     if (isGrpc) this.#heldForGrpc.release(batch);
   }
 
-  /** Returns the memory that the batch takes. */
+  /** Adds the batch to the cache, and returns the memory that it takes. */
   cache(batch: EventBatch, owner: CacheOwner): number {
     this.#cached.set(batch, owner);
     this.cachedBytes += sizeOf(batch.bytes.buffer);
@@ -102,8 +102,8 @@ export class MemoryBudget {
     if (this.#cached.delete(batch)) this.cachedBytes -= sizeOf(batch.bytes.buffer);
   }
 
-  /** The size to which `trim` reduces the cache. It drops many batches at once, because it shifts arrays. */
-  get trimmedBytes(): number {
+  /** The size to which `trim` reduces the cache. Evicting in bulk amortizes the array shifts. */
+  get trimTargetBytes(): number {
     return this.cacheBytesMax * (15 / 16);
   }
 
@@ -111,7 +111,7 @@ export class MemoryBudget {
     if (this.cachedBytes <= this.cacheBytesMax) return;
     const counts = new Map<CacheOwner, number>();
     for (const [batch, owner] of this.#cached) {
-      if (this.cachedBytes <= this.trimmedBytes) break;
+      if (this.cachedBytes <= this.trimTargetBytes) break;
       this.uncache(batch);
       counts.set(owner, (counts.get(owner) ?? 0) + 1);
     }

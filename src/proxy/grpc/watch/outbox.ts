@@ -53,7 +53,7 @@ export class Outbox {
   readonly #call: Call;
   readonly #budget: MemoryBudget;
   #messages: Message[] = [];
-  /** Responses without events, which wait for the messages. */
+  /** Responses without events, queued until `#messages` have been sent. */
   readonly #controls: Bytes[] = [];
   /** The watcher whose last message is a fragment. */
   #fragmenting: ClientWatcher | undefined;
@@ -64,7 +64,7 @@ export class Outbox {
   }
 
   /** The watcher that must fetch more events before anything else can be sent. */
-  get awaited(): ClientWatcher | undefined {
+  get blockingWatcher(): ClientWatcher | undefined {
     return this.#incomplete?.watcher ?? this.#fragmenting;
   }
 
@@ -83,7 +83,7 @@ export class Outbox {
 
   /** Whether any response could be sent now. */
   get isIdle(): boolean {
-    return this.isDrained && this.awaited === undefined;
+    return this.isDrained && this.blockingWatcher === undefined;
   }
 
   get isInMessage(): boolean {
@@ -95,7 +95,7 @@ export class Outbox {
     return this.#call.refuseStream !== undefined;
   }
 
-  /** A JSON call takes an entire message, and holds it until its client has read it. */
+  /** True while a JSON call buffers the current message, which it holds in full until the client has read it. */
   get isHeldByCall(): boolean {
     return !this.isGrpc && this.#messages.length > 0 && this.#messages[0]?.head === undefined;
   }
@@ -113,7 +113,7 @@ export class Outbox {
     return message?.watcher === watcher && message.sizeBytes > largeEventBytes * message.count;
   }
 
-  control(response: Init<ClientResponse>): void {
+  sendControl(response: Init<ClientResponse>): void {
     const bytes = encode(ClientResponse, response);
     if (this.#messages.length > 0 || this.#fragmenting !== undefined) this.#controls.push(bytes.slice());
     else this.#call.send(bytes);
@@ -121,7 +121,7 @@ export class Outbox {
 
   /** Queues the watcher's next events as one message. */
   add(watcher: ClientWatcher, batches: EventBatch[], fragment: boolean): void {
-    // A later start is less likely to be compacted.
+    // Skip to the first event, so that a refetch is less likely to hit a compacted revision.
     if (watcher.position.events === 0) watcher.skipTo(batches[0]?.first ?? 0);
     const from = watcher.position;
     const { header, last } = batches.at(-1) as EventBatch;
@@ -140,8 +140,8 @@ export class Outbox {
   }
 
   /**
-   * Takes the events that a message is missing, and returns the others. Returns undefined if they have changed, as when a
-   * compaction has removed their previous values.
+   * Refills the incomplete message from `batch`, and returns the remaining events. Returns undefined if the refetched
+   * events differ, as when a compaction has removed their previous values.
    */
   refill(batch: EventBatch): EventBatch | undefined {
     const message = this.#incomplete;
@@ -216,11 +216,11 @@ export class Outbox {
   }
 }
 
-/** Less than `chunkBytes`, because a call would put a buffer of that size into its pool. */
+/** The size of a message part. It must be below `chunkBytes`, or the call would recycle the shared buffer. */
 const partBytes = chunkBytes / 2;
 const queuedParts = new WeakMap<EventBatch, Map<number, WeakRef<Bytes>>>();
 
-/** A copy, because a view would keep the entire response in memory. All clients that have it queued share it. */
+/** Returns the part at `start` as a copy, shared by all clients. A view would pin the entire response. */
 function partOf(batch: EventBatch, start: number): Bytes {
   const parts = queuedParts.get(batch) ?? new Map<number, WeakRef<Bytes>>();
   const shared = parts.get(start)?.deref();

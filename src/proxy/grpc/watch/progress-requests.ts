@@ -1,8 +1,8 @@
 /**
  * Decides when to request progress on the shared stream.
  *
- * Clients share requests. One that asks while a request is in flight waits for the next, because the response in flight may
- * predate its last write. The proxy also asks for itself, so that a quiet feed can resume after a compaction.
+ * Clients share requests. A client that asks while a request is in flight waits for the next one, because the response
+ * in flight may predate its last write. The proxy also polls, so that an idle feed can resume after a compaction.
  */
 
 export interface ProgressListener {
@@ -10,9 +10,9 @@ export interface ProgressListener {
   progressed(revision: number): boolean;
 }
 
-/** Shorter than the three election timeouts after which a member without a leader ends the stream. */
-export const progressEveryMs = 2_000;
-/** A member may ignore a request. */
+/** The idle poll interval. It is below the three election timeouts after which a leaderless member ends the stream. */
+export const progressIntervalMs = 2_000;
+/** A progress request is resent after this long, because a member may ignore it. */
 const retryMs = 200;
 
 export class ProgressRequests {
@@ -45,7 +45,7 @@ export class ProgressRequests {
     if (this.#queued.size > 0) this.#request();
   }
 
-  /** Takes a response on a stream that only this listener uses. */
+  /** Handles a progress response on the listener's own replay stream. */
   respondedOnReplay(listener: ProgressListener, revision: number): void {
     const isWaiting = this.#inFlight.has(listener) || this.#queued.has(listener);
     if (isWaiting && listener.progressed(revision)) this.delete(listener);
@@ -53,7 +53,7 @@ export class ProgressRequests {
 
   tick(nowMs: number): void {
     const isAwaited = this.#inFlight.size + this.#queued.size > 0;
-    if (nowMs - this.#sentMs >= (isAwaited ? retryMs : progressEveryMs)) this.#request();
+    if (nowMs - this.#sentMs >= (isAwaited ? retryMs : progressIntervalMs)) this.#request();
   }
 
   #request(): void {

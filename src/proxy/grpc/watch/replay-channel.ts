@@ -1,6 +1,6 @@
 /**
- * A second connection for replays, to the member that the main channel uses. Another one may not know a client's token.
- * If that member fails, replays move on by themselves, because an idle main channel would not notice.
+ * A second connection for replays, to the member that the main channel uses. Another member may not know a client's
+ * token. If that member fails, replays fail over independently, because an idle main channel would not notice.
  *
  * A member limits the streams and the unread responses of each connection. Replays run at their clients' pace, so on the
  * main connection they would use up those limits, and block all other calls.
@@ -14,14 +14,14 @@ const limits = { streamWindowBytes: 65_535, loanBytesMax: 8 << 20 };
 
 export class ReplayChannel implements Caller {
   readonly #main: Channel;
-  readonly #restored: () => void;
-  /** By the endpoint that they prefer. */
+  readonly #onRestore: () => void;
+  /** Forks of the main channel, keyed by preferred endpoint. */
   readonly #forks = new Map<string, Channel>();
 
-  /** `restored` is called when a replay shows that the cluster has been restored from a backup. */
-  constructor(main: Channel, restored: () => void) {
+  /** `onRestore` is called when a replay shows that the cluster has been restored from a backup. */
+  constructor(main: Channel, onRestore: () => void) {
     this.#main = main;
-    this.#restored = restored;
+    this.#onRestore = onRestore;
   }
 
   call<Request, Response>(
@@ -42,7 +42,7 @@ export class ReplayChannel implements Caller {
     let fork = this.#forks.get(endpoint);
     if (fork === undefined) {
       fork = this.#main.fork(endpoint, limits);
-      fork.monitor.on('historyReset', this.#restored);
+      fork.monitor.on('historyReset', this.#onRestore);
       this.#forks.set(endpoint, fork);
     }
     // The main channel follows the member list and DNS.
@@ -50,7 +50,7 @@ export class ReplayChannel implements Caller {
     return fork.open(method, events, options);
   }
 
-  /** The next replay opens a new channel, which remembers no revision. */
+  /** Closes all forks. The next replay opens a new one, which has no record of earlier revisions. */
   close(): void {
     for (const fork of this.#forks.values()) fork.close();
     this.#forks.clear();

@@ -1,31 +1,31 @@
 /**
  * The upstream stream of one client, for its watchers that need older events than their feeds have.
  *
- * The stream is paused while the client has not taken the last response. So these watchers are served as at a member: they
- * delay nobody else, and fetch their history once. Each joins its feed as soon as that has its next revision.
+ * The stream is paused until the client has read the last response. So, as at a member, these watchers delay nobody
+ * else and fetch their history once. Each watcher joins its feed as soon as the feed has its next revision.
  *
- * A member's response can have 32 MiB. When memory is short, a replay keeps only its beginning, and fetches the rest again.
- * If the events are large, it asks for fragments then, and passes on the complete revisions of each.
+ * A member's response can reach 32 MiB. When memory is short, a replay keeps only the start of one and refetches the
+ * rest. If the events are large, it refetches in fragments, and forwards the complete revisions of each fragment.
  */
 import type { StreamWatch } from '../../../client/watch/stream.js';
 import type { WatchResponse } from '../../../gen/api.js';
 import { type ClientWatcher, createRequestOf } from './client-watcher.js';
 import type { ClientWatches } from './client-watches.js';
 import { type EventBatch, fragmentBytes, type UpstreamResponse } from './event-batch.js';
-import { progressEveryMs } from './progress-requests.js';
+import { progressIntervalMs } from './progress-requests.js';
 import { ResumingStream } from './resuming-stream.js';
 
 /** The upstream watch of one watcher. It ends with its stream. */
 class ReplayWatch implements StreamWatch {
   readonly waitsForRoom = false;
   /** The member's revision when it confirmed the watch. Infinite until then. */
-  createdAt = Number.POSITIVE_INFINITY;
+  createdRev = Number.POSITIVE_INFINITY;
   /** Whether a progress request preceded the watch on its stream. */
-  isLate = false;
-  /** The number of events that will arrive although the watcher has them. */
-  repeated = 0;
+  followsRequest = false;
+  /** The number of upcoming events that the watcher has already received. */
+  duplicatesToSkip = 0;
   /** The last revision of a fragment, which the next fragment may continue. */
-  unfinished: EventBatch | undefined;
+  partialRevision: EventBatch | undefined;
 
   constructor(
     readonly watcher: ClientWatcher,
@@ -37,26 +37,26 @@ class ReplayWatch implements StreamWatch {
   }
 
   get hasCaughtUp(): boolean {
-    return this.watcher.next > this.createdAt && this.watcher.client.outbox.awaited !== this.watcher;
+    return this.watcher.next > this.createdRev && this.watcher.client.outbox.blockingWatcher !== this.watcher;
   }
 
   request(watchId: number) {
     const { spec, client } = this.watcher;
     const { next, events } = client.outbox.resumesAt(this.watcher);
-    this.repeated = events;
-    this.isLate = this.replay.stream.hasRequestedProgress;
+    this.duplicatesToSkip = events;
+    this.followsRequest = this.replay.stream.hasRequestedProgress;
     const { progressNotify } = spec;
     const fragment = spec.fragment || this.replay.wantsFragments || client.outbox.needsFragments(this.watcher);
     return { ...createRequestOf(spec), startRevision: next, progressNotify, fragment, watchId };
   }
 
   created({ header }: WatchResponse): void {
-    this.createdAt = header?.revision ?? 0;
-    this.watcher.served();
+    this.createdRev = header?.revision ?? 0;
+    this.watcher.markServed();
   }
 
   receive(response: UpstreamResponse): void {
-    this.replay.received(this, response);
+    this.replay.onResponse(this, response);
   }
 }
 
@@ -67,11 +67,11 @@ export class Replay {
   readonly #watches = new Map<ClientWatcher, ReplayWatch>();
   /** The watchers that have no upstream watch yet. */
   readonly #unsent = new Set<ClientWatcher>();
-  /** The stream is paused only between responses, because one that is arriving keeps the others on the connection waiting. */
-  #isUnread = false;
-  /** The last time that it received a response, or was not waiting for one. */
+  /** Pauses the stream. Set only between responses, because a partly received one would block the connection. */
+  #hasUnread = false;
+  /** The last time that the replay received a response, or was not waiting for one. */
   #activeMs = 0;
-  /** When a watcher was last added, and when it was last checked whether they have caught up. */
+  /** When a watcher was last added, and when `tick` last checked whether the watchers have caught up. */
   #addedMs = 0;
   #checkedMs = 0;
 
@@ -83,7 +83,7 @@ export class Replay {
       rejected: ({ watcher }, cause) => group.rejected(watcher, cause, true),
       lost: () => this.close(),
       leaderless: () => client.lostLeader(),
-      progressed: (revision) => this.#progressed(revision),
+      progressed: (revision) => this.#onProgress(revision),
     });
   }
 
@@ -95,9 +95,11 @@ export class Replay {
     return this.#watches.size;
   }
 
-  /** The watchers that count against a quota. A confirmation may be unread while the stream is paused. */
-  get running(): readonly ClientWatcher[] {
-    const watches = [...this.#watches.values()].filter(({ createdAt }) => this.#isUnread || Number.isFinite(createdAt));
+  /** The confirmed watchers. While the stream is paused, all count, because a confirmation may be unread. */
+  get watchersUsingQuota(): readonly ClientWatcher[] {
+    const watches = [...this.#watches.values()].filter(
+      ({ createdRev }) => this.#hasUnread || Number.isFinite(createdRev),
+    );
     return watches.map(({ watcher }) => watcher);
   }
 
@@ -105,7 +107,7 @@ export class Replay {
     return this.#watches.size + this.#unsent.size === 0;
   }
 
-  /** For how long its client has been ready for events that it cannot get. */
+  /** How long the client has been ready for more events while the replay is behind and receives nothing. */
   get starvedMs(): number {
     const isBehind = this.#unsent.size > 0 || [...this.#watches.values()].some(({ hasCaughtUp }) => !hasCaughtUp);
     return isBehind && this.client.outbox.isDrained ? this.#nowMs - this.#activeMs : 0;
@@ -122,32 +124,32 @@ export class Replay {
     this.#unsent.delete(watcher);
     this.#watches.delete(watcher);
     if (watch === undefined) return;
-    if (Number.isFinite(watch.createdAt)) this.client.group.replayEnded();
+    if (Number.isFinite(watch.createdRev)) this.client.group.replayEnded();
     this.stream.delete(watch);
   }
 
-  /** Closes the stream until its client reads. Returns false if it was closed. */
+  /** Closes the stream until the client reads again. Returns false if it was already closed. */
   close(): boolean {
     const wasOpen = this.#watches.size > 0;
-    if (this.running.length > 0) this.client.group.replayEnded();
+    if (this.watchersUsingQuota.length > 0) this.client.group.replayEnded();
     for (const watcher of this.#watches.keys()) this.#unsent.add(watcher);
     this.#watches.clear();
     this.stream.clear();
     return wasOpen;
   }
 
-  /** `isDrained` says that the client has taken all that was held for it. */
-  pace(isDrained: boolean): void {
-    if (isDrained) this.#isUnread = false;
-    if (this.#isUnread) return this.stream.pause();
+  /** Pauses or resumes the stream. `isDrained` means that the client has read everything buffered for it. */
+  updateFlow(isDrained: boolean): void {
+    if (isDrained) this.#hasUnread = false;
+    if (this.#hasUnread) return this.stream.pause();
     if (isDrained) this.#createWatches();
     this.stream.resume();
   }
 
   #createWatches(): void {
     const { outbox, group } = this.client;
-    for (const watcher of outbox.awaited === undefined ? this.#unsent : [outbox.awaited]) {
-      if (!this.#unsent.has(watcher) || group.join(watcher)) continue;
+    for (const watcher of outbox.blockingWatcher === undefined ? this.#unsent : [outbox.blockingWatcher]) {
+      if (!this.#unsent.has(watcher) || group.tryJoinFeed(watcher)) continue;
       const watch = new ReplayWatch(watcher, this);
       this.#unsent.delete(watcher);
       this.#watches.set(watcher, watch);
@@ -155,36 +157,36 @@ export class Replay {
     }
   }
 
-  received(watch: ReplayWatch, { header, batch, fragment }: UpstreamResponse): void {
+  onResponse(watch: ReplayWatch, { header, batch, fragment }: UpstreamResponse): void {
     const { watcher } = watch;
     const { outbox } = this.client;
     this.#activeMs = this.#nowMs;
     if (batch === undefined) {
-      if (outbox.awaited !== watcher) watcher.skipTo((header?.revision ?? 0) + 1);
-      this.client.notify(watcher, header?.revision ?? 0);
-    } else if ((outbox.awaited ?? watcher) === watcher) this.#forward(watch, batch, fragment);
+      if (outbox.blockingWatcher !== watcher) watcher.skipTo((header?.revision ?? 0) + 1);
+      this.client.notifyProgress(watcher, header?.revision ?? 0);
+    } else if ((outbox.blockingWatcher ?? watcher) === watcher) this.#forward(watch, batch, fragment);
     else this.close();
-    if (watcher.state === 'replaying') this.client.group.join(watcher);
+    if (watcher.state === 'replaying') this.client.group.tryJoinFeed(watcher);
     this.client.pump();
-    this.client.group.scheduler.fitBudget();
+    this.client.group.scheduler.enforceBudget();
   }
 
   #forward(watch: ReplayWatch, batch: EventBatch, isFragment: boolean): void {
     const { outbox, group } = this.client;
-    this.#isUnread = true;
+    this.#hasUnread = true;
     this.stream.pause();
-    const unseen = watch.repeated === 0 ? batch : batch.split(watch.repeated)[1];
-    watch.repeated -= batch.count - unseen.count;
+    const unseen = watch.duplicatesToSkip === 0 ? batch : batch.split(watch.duplicatesToSkip)[1];
+    watch.duplicatesToSkip -= batch.count - unseen.count;
     group.scheduler.deps.changed(unseen.keys());
     const fresh = outbox.refill(unseen);
     if (fresh === undefined) this.client.interrupt('the events have changed while they were being sent');
     else if (fresh.count === 0) return;
     else if (watch.watcher.spec.fragment) outbox.add(watch.watcher, [fresh], isFragment);
-    else if (isFragment || watch.unfinished !== undefined) this.#forwardRevisions(watch, fresh, isFragment);
+    else if (isFragment || watch.partialRevision !== undefined) this.#forwardRevisions(watch, fresh, isFragment);
     else this.#forwardResponse(watch.watcher, fresh);
   }
 
-  /** If memory is short, it keeps only the beginning of a large response, and fetches the rest again. */
+  /** Forwards a response. If memory is short, keeps only the start of a large one, and refetches the rest. */
   #forwardResponse(watcher: ClientWatcher, batch: EventBatch): void {
     const { outbox, group } = this.client;
     const isTooLarge = group.scheduler.budget.isHalfFull && batch.bytes.length > 2 * fragmentBytes;
@@ -196,11 +198,11 @@ export class Replay {
 
   /** Passes on the revisions that a fragment completes, to a client that accepts no fragments. */
   #forwardRevisions(watch: ReplayWatch, batch: EventBatch, isFragment: boolean): void {
-    const { unfinished, watcher } = watch;
+    const { partialRevision, watcher } = watch;
     // A larger revision is fetched in one response, because the connection receives those one at a time.
-    if (isFragment && unfinished?.last === batch.last) return this.#reopen({ wantsFragments: false });
-    watch.unfinished = isFragment ? batch.since(batch.last).copy() : undefined;
-    const parts = [unfinished ?? [], isFragment ? batch.before(batch.last) : batch].flat();
+    if (isFragment && partialRevision?.last === batch.last) return this.#reopen({ wantsFragments: false });
+    watch.partialRevision = isFragment ? batch.since(batch.last).copy() : undefined;
+    const parts = [partialRevision ?? [], isFragment ? batch.before(batch.last) : batch].flat();
     const complete = parts.filter(({ count }) => count > 0);
     if (complete.length > 0) this.client.outbox.add(watcher, complete, false);
     if (isFragment && !batch.hasLargeEvents) this.#reopen({ wantsFragments: false });
@@ -214,35 +216,35 @@ export class Replay {
   }
 
   /**
-   * etcd can confirm a watch before it sends the response to an earlier request, which says nothing about that watch. Such
-   * a response has at most the revision of the confirmation. On a new stream, no request is earlier.
+   * Advances the watchers that a progress response covers. etcd can confirm a watch before it responds to an earlier
+   * progress request. That response does not cover the watch, and its revision is at most the confirmation's.
    */
-  #progressed(revision: number): void {
-    const confirmed = [...this.#watches.values()].filter(({ createdAt }) => Number.isFinite(createdAt));
-    const covered = confirmed.filter(({ isLate, createdAt }) => !isLate || revision > createdAt);
+  #onProgress(revision: number): void {
+    const confirmed = [...this.#watches.values()].filter(({ createdRev }) => Number.isFinite(createdRev));
+    const covered = confirmed.filter(({ followsRequest, createdRev }) => !followsRequest || revision > createdRev);
     const { outbox, group } = this.client;
     this.#activeMs = this.#nowMs;
-    for (const { watcher } of covered) if (outbox.awaited !== watcher) watcher.skipTo(revision + 1);
+    for (const { watcher } of covered) if (outbox.blockingWatcher !== watcher) watcher.skipTo(revision + 1);
     group.progress.respondedOnReplay(this.client, revision);
-    for (const watch of covered) this.#advanced(watch);
+    for (const watch of covered) this.#tryJoinFeed(watch);
     if (covered.length < confirmed.length) this.close();
     this.client.pump();
   }
 
-  #advanced(watch: ReplayWatch): void {
+  #tryJoinFeed(watch: ReplayWatch): void {
     const { watcher } = watch;
     const { group } = this.client;
-    if (this.#watches.get(watcher) !== watch || group.join(watcher)) return;
+    if (this.#watches.get(watcher) !== watch || group.tryJoinFeed(watcher)) return;
     if (watch.hasCaughtUp) group.prepareFeed(watcher);
   }
 
   tick(nowMs: number): void {
     this.stream.tick();
     if (!this.client.outbox.isDrained) this.#activeMs = nowMs;
-    // Only a progress response shows that a quiet watcher has caught up. The checks get rarer, as with a backoff.
-    else if (nowMs - this.#checkedMs >= Math.min((nowMs - this.#addedMs) / 4, progressEveryMs)) {
+    // Only a progress response shows that a quiet watcher has caught up. The polling backs off over time.
+    else if (nowMs - this.#checkedMs >= Math.min((nowMs - this.#addedMs) / 4, progressIntervalMs)) {
       this.#checkedMs = nowMs;
-      for (const watch of this.#watches.values()) this.#advanced(watch);
+      for (const watch of this.#watches.values()) this.#tryJoinFeed(watch);
       this.stream.requestProgress();
     }
     this.client.pump();

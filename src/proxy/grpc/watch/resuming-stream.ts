@@ -16,7 +16,7 @@ export interface ResumingStreamEvents<Watch> {
 }
 
 /** The cluster counts as leaderless after this many consecutive "no leader" errors. */
-const leaderlessMax = 3;
+const noLeaderErrorsMax = 3;
 
 export class ResumingStream<Watch extends StreamWatch> {
   readonly #caller: Caller;
@@ -25,7 +25,7 @@ export class ResumingStream<Watch extends StreamWatch> {
   readonly #backoff = new Backoff();
   #stream: WatchStream<Watch> | undefined;
   #retryAtMs = Number.NEGATIVE_INFINITY;
-  #leaderless = 0;
+  #noLeaderErrors = 0;
   /** Progress can be requested only once the member has accepted a watch, so a request may be `deferred` until then. */
   #progress: 'tooEarly' | 'deferred' | 'possible' | 'requested' = 'tooEarly';
 
@@ -47,14 +47,14 @@ export class ResumingStream<Watch extends StreamWatch> {
 
   delete(watch: Watch): void {
     if (!this.#watches.delete(watch)) return;
-    if (this.#watches.size === 0) this.#end();
+    if (this.#watches.size === 0) this.#closeStream();
     else this.#stream?.cancel(watch);
   }
 
   /** Removes all watches. */
   clear(): void {
     this.#watches.clear();
-    this.#end();
+    this.#closeStream();
   }
 
   /** Keeps the stream from reopening for this long. */
@@ -80,9 +80,9 @@ export class ResumingStream<Watch extends StreamWatch> {
   tick(): void {
     if (this.#stream !== undefined || this.#watches.size === 0 || this.#events.nowMs() < this.#retryAtMs) return;
     const stream = new WatchStream<Watch>(this.#caller, {
-      accepted: () => this.#served(),
-      rejected: (watch, cause) => this.#rejected(watch, cause),
-      lost: (cause) => this.#lost(cause),
+      accepted: () => this.#onAccepted(),
+      rejected: (watch, cause) => this.#onRejected(watch, cause),
+      lost: (cause) => this.#onLost(cause),
       progressed: (revision) => this.#events.progressed(revision),
     });
     this.#stream = stream;
@@ -90,35 +90,35 @@ export class ResumingStream<Watch extends StreamWatch> {
     for (const watch of this.#watches) stream.create(watch);
   }
 
-  #end(): void {
+  #closeStream(): void {
     this.#stream?.close();
     this.#stream = undefined;
     if (this.#progress !== 'deferred') this.#progress = 'tooEarly';
   }
 
-  #served(): void {
+  #onAccepted(): void {
     this.#backoff.succeeded();
-    this.#leaderless = 0;
+    this.#noLeaderErrors = 0;
     if (this.#stream === undefined || this.#progress === 'requested') return;
     const isDeferred = this.#progress === 'deferred';
     this.#progress = 'possible';
     if (isDeferred) this.requestProgress();
   }
 
-  #rejected(watch: Watch, cause: EtcdError): void {
+  #onRejected(watch: Watch, cause: EtcdError): void {
     if (!this.#watches.has(watch)) return;
     this.delete(watch);
     this.#events.rejected(watch, cause);
   }
 
-  #lost(cause: EtcdError | undefined): void {
-    this.#end();
+  #onLost(cause: EtcdError | undefined): void {
+    this.#closeStream();
     const delayMs = resumeDelayMs(cause, this.#backoff);
-    // It is never opened again at once, so that the watches cannot be rejected in a loop.
+    // Never reopen the stream immediately, or rejected watches could cause a busy loop.
     this.delay(Math.max(1, delayMs ?? 0));
     if (cause !== undefined && delayMs === undefined && !isClientClosed(cause))
-      for (const watch of [...this.#watches]) this.#rejected(watch, cause);
+      for (const watch of [...this.#watches]) this.#onRejected(watch, cause);
     this.#events.lost();
-    if (cause?.is('noLeader') && ++this.#leaderless >= leaderlessMax) this.#events.leaderless();
+    if (cause?.is('noLeader') && ++this.#noLeaderErrors >= noLeaderErrorsMax) this.#events.leaderless();
   }
 }

@@ -1,9 +1,9 @@
 /**
  * Shares the proxy's time and memory among the watches of all tokens.
  *
- * The client that has been stalled longest is evicted first. If the budget is exceeded, it loses the events that are
- * held for it and its upstream stream. If another replay is starved, it loses only the stream. It fetches the rest when
- * it reads. gRPC clients within their share are not evicted, because the excess then belongs to JSON clients.
+ * The longest-stalled client is evicted first. If the memory budget is exceeded, it loses its buffered events and its
+ * upstream stream. If another replay is starved, it loses only the stream. It refetches when it reads again. gRPC
+ * clients are not evicted while they are within their share of the budget, because JSON clients then cause the excess.
  */
 import type { Bytes } from '../../../base/bytes.js';
 import type { ClientWatches } from './client-watches.js';
@@ -13,7 +13,7 @@ import { Fifo } from './fifo.js';
 import { MemoryBudget } from './memory-budget.js';
 import type { Replay } from './replay.js';
 
-/** All that the watches depend on, apart from their calls. */
+/** The dependencies of the watch proxy, other than its upstream callers. */
 export interface WatchDeps {
   nowMs(): number;
   /** Calls `callback` in the next turn. */
@@ -23,34 +23,34 @@ export interface WatchDeps {
   changed(keys: Iterable<Bytes>): void;
 }
 
-/** Keeps one event from filling thousands of buffers at once. Matches the size of the connections' buffer pool. */
+/** Limits fan-out, so that one event cannot fill thousands of buffers at once. Matches the buffer pool's size. */
 const clientsPerTurn = 64;
-/** A client that has read nothing for this long loses its upstream stream to a replay that has waited half as long. */
+/** A client that reads nothing for this long loses its upstream stream, if a replay has starved half as long. */
 export const stalledMs = 1_000;
-/** Socket buffers can hide a client's reading for seconds, so a call is ended only after this long. */
+/** How long a client must stall before eviction may end its call. Socket buffers can hide reads for seconds. */
 const abandonedMs = 10_000;
-/** How long a feed without watchers waits for a client to reconnect, unless there are too many. */
-const idleMs = 30_000;
+/** How long a feed without watchers waits for a client to reconnect, unless too many feeds are idle. */
+const feedIdleMsMax = 30_000;
 const idleFeedsMax = 1_000;
 
 export class Scheduler {
   readonly budget: MemoryBudget;
   /** The replays that have watchers. */
   readonly replays = new Set<Replay>();
-  /** Since when each feed has had no watchers, longest first. */
+  /** The feeds without watchers, each with the time when it became idle. Oldest first. */
   readonly idleFeeds = new Map<Feed, number>();
   /** When a replay or an idle feed last ended, and so freed some user's quota. */
-  freedMs = Number.NEGATIVE_INFINITY;
+  quotaFreedMs = Number.NEGATIVE_INFINITY;
   /** The number of client responses that reused an upstream response. */
   joinedResponses = 0;
   /** Clients with something to send, longest waiting first. */
-  readonly #due = new Fifo<ClientWatches>();
-  /** The size of the events that were cached since no client was due. */
-  #dueBytes = 0;
+  readonly #readyClients = new Fifo<ClientWatches>();
+  /** The size of the events cached since the queue of ready clients was last empty. */
+  #undeliveredBytes = 0;
   #isScheduled = false;
-  /** The clients that have been served in this turn because they have read. */
+  /** The clients that `onClientRead` has served in this turn. */
   readonly #readers = new Set<ClientWatches>();
-  /** When each client that cannot take more has last read, and what it had yet to read. Longest stalled first. */
+  /** The clients under backpressure, each with its last read time and unread bytes. Longest stalled first. */
   readonly #blocked = new Map<ClientWatches, { readonly readMs: number; queuedBytes: number }>();
 
   constructor(readonly deps: WatchDeps) {
@@ -59,14 +59,14 @@ export class Scheduler {
 
   cache(batch: EventBatch, feed: Feed): void {
     this.joinedResponses += Math.max(0, feed.watchers.size - 1);
-    this.#dueBytes += this.budget.cache(batch, feed);
+    this.#undeliveredBytes += this.budget.cache(batch, feed);
     if (!this.#isScheduled) this.deliver(clientsPerTurn);
-    this.fitBudget();
+    this.enforceBudget();
   }
 
-  fitBudget(): void {
-    // No event leaves the cache before the clients that are reading have had their turn.
-    if (this.#dueBytes > this.budget.trimmedBytes) this.deliver();
+  enforceBudget(): void {
+    // Deliver to the ready clients first, if trimming the cache would evict events that they still need.
+    if (this.#undeliveredBytes > this.budget.trimTargetBytes) this.deliver();
     for (const [client, { readMs }] of this.#blocked) {
       if (!this.budget.isExceeded) break;
       if (client.outbox.isGrpc && !this.budget.isGrpcShareExceeded) continue;
@@ -77,19 +77,19 @@ export class Scheduler {
 
   /** Gives the client a turn soon. */
   wake(client: ClientWatches): void {
-    if (!client.isWoken) this.#due.push(client);
-    client.isWoken = true;
+    if (!client.isScheduled) this.#readyClients.push(client);
+    client.isScheduled = true;
   }
 
   /** Gives up to `count` clients their turn now, and the others later. */
-  deliver(count = this.#due.size): void {
+  deliver(count = this.#readyClients.size): void {
     for (let left = count; left > 0; left--) {
-      const client = this.#due.shift();
+      const client = this.#readyClients.shift();
       if (client === undefined) break;
-      client.isWoken = false;
+      client.isScheduled = false;
       client.pump();
     }
-    if (this.#due.size === 0) this.#dueBytes = 0;
+    if (this.#readyClients.size === 0) this.#undeliveredBytes = 0;
     else this.#schedule();
   }
 
@@ -103,8 +103,8 @@ export class Scheduler {
     });
   }
 
-  /** Called when a client has read something. Output is written at the end of a turn, so only some get more at once. */
-  hasRead(client: ClientWatches): void {
+  /** Sends the client more data. Only `clientsPerTurn` get it at once, because output is flushed at the turn's end. */
+  onClientRead(client: ClientWatches): void {
     this.#blocked.delete(client);
     if (this.#readers.size < clientsPerTurn) this.#readers.add(client);
     if (this.#readers.has(client)) client.pump();
@@ -112,8 +112,8 @@ export class Scheduler {
     this.#schedule();
   }
 
-  /** Called after each turn of a client. */
-  pumped(client: ClientWatches): void {
+  /** Records whether the client is under backpressure. Called after each `pump`. */
+  updateBlocked(client: ClientWatches): void {
     if (client.isClosed || client.outbox.isDrained) this.#blocked.delete(client);
     else if (!this.#blocked.has(client))
       this.#blocked.set(client, { readMs: this.deps.nowMs(), queuedBytes: client.call.queuedBytes });
@@ -122,7 +122,7 @@ export class Scheduler {
   /** Closes the feeds that nobody uses, because they count against their users' quotas. */
   closeIdleFeeds(): void {
     for (const feed of this.idleFeeds.keys()) {
-      this.freedMs = this.deps.nowMs();
+      this.quotaFreedMs = this.deps.nowMs();
       feed.group.closeFeed(feed);
     }
   }
@@ -130,7 +130,7 @@ export class Scheduler {
   /** `isAnyWaiting` says that a watcher waits for quota. */
   tick(nowMs: number, isAnyWaiting: boolean): void {
     for (const [feed, sinceMs] of this.idleFeeds) {
-      if (nowMs - sinceMs < (this.idleFeeds.size > idleFeedsMax ? stalledMs : idleMs)) break;
+      if (nowMs - sinceMs < (this.idleFeeds.size > idleFeedsMax ? stalledMs : feedIdleMsMax)) break;
       feed.group.closeFeed(feed);
     }
     this.#measureBlocked(nowMs);
@@ -144,8 +144,8 @@ export class Scheduler {
       if (starved === 0 || nowMs - readMs < stalledMs) break;
       if (client.replay?.close()) starved--;
     }
-    this.fitBudget();
-    if (this.#due.size > 0) this.#schedule();
+    this.enforceBudget();
+    if (this.#readyClients.size > 0) this.#schedule();
   }
 
   #measureBlocked(nowMs: number): void {

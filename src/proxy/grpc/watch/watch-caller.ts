@@ -1,4 +1,4 @@
-/** Makes the upstream calls for watches: within the proxy's namespace, and with events that stay encoded. */
+/** Makes the upstream calls for watches. Applies the proxy's namespace to requests, and leaves events encoded. */
 import type { Bytes } from '../../../base/bytes.js';
 import type { Init, Method } from '../../../base/message-table.js';
 import type { Caller, CallOptions, Stream, StreamEvents } from '../../../client/caller.js';
@@ -11,7 +11,7 @@ export class WatchCaller implements Caller {
     readonly namespace?: Namespace,
   ) {}
 
-  /** Only for counts, whose responses have no keys. */
+  /** Only for count-only requests, because the namespace is not stripped from the response. */
   call<Request, Response>(method: Method<Request, Response>, request: Init<Request>, options?: CallOptions) {
     return this.caller.call(method, this.#withNamespace(request), options);
   }

@@ -7,8 +7,8 @@
  * fetches them again.
  *
  * So clients share only what none of them can block: feeds of current events, on one stream that is never paused. A
- * watcher joins the feed for its selector if that still has its next revision. Until then it is in its client's
- * `Replay`.
+ * watcher joins the feed for its selector once the feed has its next revision. Until then, its client's `Replay` serves
+ * it.
  *
  *     feed, from 900           [900 . . . . . 1000]--------->   most clients
  *     replay, from 12     12 . . . 700 ------>                  one client, at its own pace
@@ -23,33 +23,33 @@ import type { EtcdError } from '../../../client/errors.js';
 import { WatchCompactedError } from '../../../client/watch/compacted.js';
 import type { ResponseHeader } from '../../../gen/api.js';
 import { statusText } from '../../../wire/errors.js';
-import type { Shared } from '../by-token.js';
+import type { TokenState } from '../by-token.js';
 import { requiresLogin } from '../identity.js';
 import { WatchAdmission } from './admission.js';
-import { type ClientWatcher, nameOf, type WatchSelector } from './client-watcher.js';
+import { type ClientWatcher, selectorKeyOf, type WatchSelector } from './client-watcher.js';
 import type { ClientWatches } from './client-watches.js';
 import { Feed } from './feed.js';
 import { ProgressRequests } from './progress-requests.js';
 import { ResumingStream } from './resuming-stream.js';
 import type { Scheduler } from './scheduler.js';
 
-/** A member may count an upstream watch this long after its end, because a request on another connection can overtake. */
-const freeingMsMax = 250;
+/** How long a closed watch may still use quota, because a request on another connection can overtake the cancel. */
+const quotaLagMsMax = 250;
 /** How long a watcher waits for other tokens' watches to free quota. They may belong to another user. */
-const foreignWaitMsMax = 5_000;
+const quotaWaitMsMax = 5_000;
 
-export class WatchGroup implements Shared {
+export class WatchGroup implements TokenState {
   readonly admission: WatchAdmission;
   readonly progress: ProgressRequests;
   readonly clients = new Set<ClientWatches>();
-  /** Keyed by `nameOf` their selector. */
+  /** Keyed by `selectorKeyOf` their selector. */
   readonly feeds = new Map<string, Feed>();
   /** The watchers that wait for quota, longest first. */
   readonly waiting = new Set<ClientWatcher>();
   /** The latest response header from the cluster. */
   header: ResponseHeader | undefined;
   /** When a replay of this token last ended. */
-  #freedMs = Number.NEGATIVE_INFINITY;
+  #quotaFreedMs = Number.NEGATIVE_INFINITY;
   readonly #stream: ResumingStream<Feed>;
 
   constructor(
@@ -62,7 +62,7 @@ export class WatchGroup implements Shared {
     this.#stream = new ResumingStream(callers.shared, {
       nowMs,
       rejected: (feed, cause) => this.#feedRejected(feed, cause),
-      lost: () => this.#lost(),
+      lost: () => this.#onStreamLost(),
       leaderless: () => {
         for (const client of this.clients) client.lostLeader();
       },
@@ -79,11 +79,11 @@ export class WatchGroup implements Shared {
 
   // Watchers
 
-  /** Serves the watcher from its position on. Returns true if that needs another upstream watch. */
-  place(watcher: ClientWatcher): boolean {
-    if (this.join(watcher)) return false;
+  /** Assigns the watcher to a feed or to its client's replay. Returns true if that needs another upstream watch. */
+  assignUpstream(watcher: ClientWatcher): boolean {
+    if (this.tryJoinFeed(watcher)) return false;
     const feed = this.feedOf(watcher.spec);
-    const isOld = watcher.next <= (this.header?.revision ?? 0) || watcher.client.outbox.awaited === watcher;
+    const isOld = watcher.next <= (this.header?.revision ?? 0) || watcher.client.outbox.blockingWatcher === watcher;
     if (isOld || feed?.hasStarted) {
       this.replay(watcher);
       return watcher.client.outbox.isDrained;
@@ -93,15 +93,15 @@ export class WatchGroup implements Shared {
     return feed === undefined;
   }
 
-  /** Moves the watcher to its feed, if that has its next revision. */
-  join(watcher: ClientWatcher): boolean {
+  /** Moves the watcher to its feed, if the feed has the watcher's next revision. Returns true if it moved. */
+  tryJoinFeed(watcher: ClientWatcher): boolean {
     const { client, state } = watcher;
     const feed = this.feedOf(watcher.spec);
-    if (!feed?.hasStarted || watcher.next < feed.from || client.outbox.awaited === watcher) return false;
+    if (!feed?.hasStarted || watcher.next < feed.from || client.outbox.blockingWatcher === watcher) return false;
     watcher.isResuming = watcher.next <= feed.lastCached;
     this.detach(watcher, 'live');
     this.#attach(watcher, feed);
-    watcher.served();
+    watcher.markServed();
     if (watcher.isResuming) client.fellBehind(watcher);
     client.pump();
     if (state === 'replaying') this.#retryWaiting();
@@ -113,7 +113,7 @@ export class WatchGroup implements Shared {
     watcher.client.startReplay(watcher);
   }
 
-  /** Called when a watcher's replay has caught up, so that it has a feed to join. */
+  /** Makes sure that the watcher has a feed to join. Called when its replay has caught up. */
   prepareFeed(watcher: ClientWatcher): void {
     if (watcher.feed === undefined) this.#attach(watcher, this.feedOf(watcher.spec) ?? this.#openFeed(watcher.spec));
   }
@@ -139,7 +139,7 @@ export class WatchGroup implements Shared {
   // Feeds
 
   feedOf(selector: WatchSelector): Feed | undefined {
-    return this.feeds.get(nameOf(selector));
+    return this.feeds.get(selectorKeyOf(selector));
   }
 
   /** Calls `callback` once the feed for this selector has started, or has been rejected. */
@@ -151,30 +151,31 @@ export class WatchGroup implements Shared {
 
   #openFeed(selector: WatchSelector): Feed {
     const feed = new Feed(this, selector);
-    this.feeds.set(nameOf(selector), feed);
+    this.feeds.set(selectorKeyOf(selector), feed);
     this.#stream.add(feed);
     return feed;
   }
 
   /** `first` is the first revision that the feed has. */
-  started(feed: Feed, first: number): void {
+  onFeedStarted(feed: Feed, first: number): void {
     const missed = [...feed.watchers].filter(({ next }) => next < first);
-    // They must not advance with the feed.
+    // Watchers that need earlier revisions must not advance with the feed.
     for (const watcher of missed) if (watcher.state === 'live') watcher.state = 'behind';
     feed.from = feed.next = first;
     if (feed.watchers.size === 0) this.scheduler.idleFeeds.set(feed, this.scheduler.deps.nowMs());
     for (const watcher of [...feed.watchers]) {
-      if (watcher.state === 'live') watcher.served();
+      if (watcher.state === 'live') watcher.markServed();
       else if (watcher.state === 'behind') watcher.client.fellBehind(watcher);
-      else if (watcher.state === 'replaying' && !this.join(watcher)) watcher.client.replay?.stream.requestProgress();
+      else if (watcher.state === 'replaying' && !this.tryJoinFeed(watcher))
+        watcher.client.replay?.stream.requestProgress();
     }
     for (const callback of feed.awaitingStart.splice(0)) callback();
     this.scheduler.deliver();
   }
 
-  /** Its watchers must have been detached. */
+  /** The feed's watchers must already be detached. */
   closeFeed(feed: Feed): void {
-    this.feeds.delete(nameOf(feed.selector));
+    this.feeds.delete(selectorKeyOf(feed.selector));
     this.scheduler.idleFeeds.delete(feed);
     this.#stream.delete(feed);
     feed.lost();
@@ -183,7 +184,7 @@ export class WatchGroup implements Shared {
 
   // Failures
 
-  #lost(): void {
+  #onStreamLost(): void {
     this.scheduler.deliver();
     for (const feed of this.feeds.values()) {
       if (this.scheduler.idleFeeds.has(feed)) this.closeFeed(feed);
@@ -191,7 +192,7 @@ export class WatchGroup implements Shared {
     }
   }
 
-  /** A watch survives a restore only if it has seen none of the discarded history, not even its start revision. */
+  /** Handles a cluster restore. Only watches that have not been served and have an explicit start revision survive. */
   restored(): void {
     this.header = undefined;
     this.#stream.clear();
@@ -202,17 +203,17 @@ export class WatchGroup implements Shared {
     }
     for (const feed of [...this.feeds.values()]) {
       if (!feed.hasStarted) this.#stream.add(feed);
-      else for (const watcher of this.#takeWatchers(feed)) this.place(watcher);
+      else for (const watcher of this.#takeWatchers(feed)) this.assignUpstream(watcher);
     }
   }
 
-  /** Closes the feed. Its replaying watchers go on, and the others are returned. */
+  /** Closes the feed, and returns its detached watchers. Watchers that are replaying stay in their replays. */
   #takeWatchers(feed: Feed): readonly ClientWatcher[] {
-    const served = [...feed.watchers].filter(({ state }) => state !== 'replaying');
-    for (const watcher of served) this.detach(watcher, 'waiting');
+    const detached = [...feed.watchers].filter(({ state }) => state !== 'replaying');
+    for (const watcher of detached) this.detach(watcher, 'waiting');
     for (const watcher of feed.watchers) watcher.feed = undefined;
     this.closeFeed(feed);
-    return served;
+    return detached;
   }
 
   #feedRejected(feed: Feed, cause: EtcdError): void {
@@ -222,27 +223,27 @@ export class WatchGroup implements Shared {
     if (isOverQuota) this.scheduler.closeIdleFeeds();
     const live = new Set([...feed.watchers].filter(({ state }) => state === 'live'));
     const joining = [...feed.watchers].filter(({ state }) => state === 'replaying');
-    const served = this.#takeWatchers(feed);
+    const detached = this.#takeWatchers(feed);
     // Replays that have caught up give up their quota to their feed, if it would serve more than one watcher.
-    const name = nameOf(feed.selector);
+    const name = selectorKeyOf(feed.selector);
     const isShared = () =>
-      [...this.waiting, ...this.#replaying()].filter(({ spec }) => nameOf(spec) === name).length > 1;
+      [...this.waiting, ...this.#replaying()].filter(({ spec }) => selectorKeyOf(spec) === name).length > 1;
     if (isOverQuota && joining.length > 0 && isShared())
-      for (const watcher of joining) if (watcher.state === 'replaying') this.#wait(watcher);
-    for (const watcher of served) {
+      for (const watcher of joining) if (watcher.state === 'replaying') this.#waitForQuota(watcher);
+    for (const watcher of detached) {
       if (watcher.state !== 'waiting') continue;
       const isUnaffected = cause instanceof WatchCompactedError && watcher.next >= cause.revision;
-      // A watcher that is behind gets the member's decision on its own position.
+      // Retry a watcher that is behind at its own revision, which the member may accept.
       if (live.has(watcher) && !isUnaffected) this.rejected(watcher, cause, isNew);
-      else this.place(watcher);
+      else this.assignUpstream(watcher);
     }
   }
 
-  /** Called when the member rejects the watcher's upstream watch. With `isNew`, that was at its creation. */
+  /** Called when the member rejects the watcher's upstream watch. `isNew` means that it was rejected at creation. */
   rejected(watcher: ClientWatcher, cause: EtcdError, isNew: boolean): void {
     const { client } = watcher;
-    if (cause.is('quotaExceeded') && this.#expectsCapacity(watcher)) this.#wait(watcher);
-    // The client resumes the watch, and meets the limit as it would at a member.
+    if (cause.is('quotaExceeded') && this.#prepareQuotaRetry(watcher)) this.#waitForQuota(watcher);
+    // End the stream. The client then resumes the watch, and hits the quota as it would at a member.
     else if (cause.is('quotaExceeded') && watcher.wasServed) client.interrupt('a quota has refused to resume a watch');
     // The watch was admitted earlier, so the token has become invalid. Only the client can log in again.
     else if (isNew && requiresLogin(cause))
@@ -255,55 +256,55 @@ export class WatchGroup implements Shared {
   // Quotas
 
   /**
-   * Whether the quota may be full only because of upstream watches that are about to be closed or shared. It considers
-   * all that existed since the request, because the rejection may be read late.
+   * Closes idle feeds, and returns true if a retry may succeed because upstream watches are about to be closed or
+   * shared. Also counts watches closed since the request was sent, because the rejection may have been read late.
    */
-  #expectsCapacity(watcher: ClientWatcher): boolean {
+  #prepareQuotaRetry(watcher: ClientWatcher): boolean {
     const { scheduler } = this;
     const nowMs = scheduler.deps.nowMs();
-    const sinceMs = watcher.requestedMs - freeingMsMax;
+    const sinceMs = watcher.requestedMs - quotaLagMsMax;
     scheduler.closeIdleFeeds();
     watcher.requestedMs = nowMs;
     watcher.rejectedMs ??= nowMs;
-    if (this.#freedMs > sinceMs || this.#canShare([watcher])) return true;
-    if (nowMs - watcher.rejectedMs >= foreignWaitMsMax) return false;
+    if (this.#quotaFreedMs > sinceMs || this.#canShare([watcher])) return true;
+    if (nowMs - watcher.rejectedMs >= quotaWaitMsMax) return false;
     const tokens = new Set([...scheduler.replays].map(({ client }) => client.group));
-    return scheduler.freedMs > sinceMs || [...tokens].some((group) => group.#canShare([]));
+    return scheduler.quotaFreedMs > sinceMs || [...tokens].some((group) => group.#canShare([]));
   }
 
   /** Whether a replay has the same selector as a feed, another replay, or one of `others`. */
   #canShare(others: readonly ClientWatcher[]): boolean {
-    const names = this.#replaying().map(({ spec }) => nameOf(spec));
-    const all = [...names, ...others.map(({ spec }) => nameOf(spec))];
+    const names = this.#replaying().map(({ spec }) => selectorKeyOf(spec));
+    const all = [...names, ...others.map(({ spec }) => selectorKeyOf(spec))];
     return new Set(all).size < all.length || names.some((name) => this.feeds.has(name));
   }
 
   /** The watchers whose replays count against a quota. */
   #replaying(): readonly ClientWatcher[] {
-    return [...this.clients].flatMap(({ replay }) => replay?.running ?? []);
+    return [...this.clients].flatMap(({ replay }) => replay?.watchersUsingQuota ?? []);
   }
 
   replayEnded(): void {
-    this.#freedMs = this.scheduler.freedMs = this.scheduler.deps.nowMs();
+    this.#quotaFreedMs = this.scheduler.quotaFreedMs = this.scheduler.deps.nowMs();
   }
 
-  #wait(watcher: ClientWatcher): void {
+  #waitForQuota(watcher: ClientWatcher): void {
     this.detach(watcher, 'waiting');
     this.waiting.add(watcher);
   }
 
-  /** Tries one more upstream watch. */
+  /** Retries the watchers that wait for quota, stopping at the first that needs a new upstream watch. */
   #retryWaiting(): void {
-    for (const watcher of this.waiting) if (this.place(watcher)) return;
+    for (const watcher of this.waiting) if (this.assignUpstream(watcher)) return;
   }
 
   // Clients
 
   /** The client's watchers must have ended. */
-  leave(client: ClientWatches): void {
+  removeClient(client: ClientWatches): void {
     this.clients.delete(client);
     this.progress.delete(client);
-    this.scheduler.pumped(client);
+    this.scheduler.updateBlocked(client);
   }
 
   tick(nowMs: number): void {

@@ -3,7 +3,7 @@ import type { Bytes } from '../../../base/bytes.js';
 import type { Call, Method } from '../../../wire/grpc/service.js';
 import { WatchRequest } from '../../../wire/messages/watch-request.js';
 import { decodeFailure, streamDecodeError } from '../../../wire/proto/failure.js';
-import { ByToken, TokenCaller } from '../by-token.js';
+import { PerTokenPool, TokenCaller } from '../by-token.js';
 import { tokenOf } from '../identity.js';
 import type { Namespace } from '../namespace.js';
 import { ClientWatches } from './client-watches.js';
@@ -28,12 +28,12 @@ export class WatchProxy implements Method {
   readonly kind = 'bidi';
   readonly isLongLived = true;
   readonly #scheduler: Scheduler;
-  readonly #groups: ByToken<WatchGroup>;
+  readonly #groups: PerTokenPool<WatchGroup>;
   readonly #request = new WatchRequest();
 
   constructor(callers: WatchGroup['callers'], deps: WatchDeps, namespace?: Namespace) {
     this.#scheduler = new Scheduler(deps);
-    this.#groups = new ByToken(new WatchCaller(callers.shared, namespace), (shared, token) => {
+    this.#groups = new PerTokenPool(new WatchCaller(callers.shared, namespace), (shared, token) => {
       const replays = new TokenCaller(new WatchCaller(callers.replays, namespace), token);
       return new WatchGroup({ shared, replays }, this.#scheduler);
     });
@@ -59,7 +59,7 @@ export class WatchProxy implements Method {
   }
 
   drained(call: Call): void {
-    if (call.state instanceof ClientWatches) this.#scheduler.hasRead(call.state);
+    if (call.state instanceof ClientWatches) this.#scheduler.onClientRead(call.state);
   }
 
   /** Called when the cluster has been restored from a backup. */

@@ -8,7 +8,7 @@ import { type ClientScenario, type Route, routes, type Script } from './script.j
 
 const large = 'x'.repeat(100_000);
 
-/** The client uses the faulty member for everything that it can. */
+/** Injects one fault into the member that the client uses, first as a follower and then as the leader. */
 function oneFault(route: Route, name: 'killed' | 'paused' | 'cutOff' | 'diskHung' | 'unreachable'): ClientScenario[] {
   return (['follower', 'leader'] as const).map((role) => ({
     name: `reads, writes, watches and leases outlast a ${role} that is ${name}`,
@@ -20,7 +20,7 @@ function oneFault(route: Route, name: 'killed' | 'paused' | 'cutOff' | 'diskHung
       const during = sleep(600).then(() => script.fault(name, script[role], 9000));
       const changed = () => writer.put('watched', '').then(() => watch.next());
       const calls = [() => etcd.get('a'), () => etcd.put('a', ''), changed];
-      const [reads = 0, writes = 0, events = 0] = await Promise.all(calls.map((call) => script.gapMs(during, call)));
+      const [reads = 0, writes = 0, events = 0] = await Promise.all(calls.map((call) => script.outageMs(during, call)));
       const electionMs = role === 'leader' ? 2000 : 0;
       script.atMost('reads', reads, 2200 + electionMs);
       script.atMost('writes', writes, 2200 + electionMs);
@@ -30,7 +30,7 @@ function oneFault(route: Route, name: 'killed' | 'paused' | 'cutOff' | 'diskHung
   }));
 }
 
-/** The follower is near, and the others are too far away for a timeout of 200 ms. */
+/** Connects a client with a 200 ms timeout. Only the follower is near enough to respond in time. */
 async function nearClient(script: Script) {
   const etcd = script.connect('directly', script.members, { requestTimeoutMs: 200 });
   for (const member of [script.other, script.leader]) script.pathTo(member).roundTripMs = 300;
@@ -49,8 +49,8 @@ const common = (route: Route): ClientScenario[] => [
         await etcd.get('a');
         const during = script.fault(name, script.follower, 6000);
         await script.bystander().put('a', '');
-        void script.gapMs(during, () => etcd.get(`${script.nowMs}`, { serializable: true }));
-        script.atMost('gap', await script.gapMs(during, () => etcd.get('a', options)), 2200);
+        void script.outageMs(during, () => etcd.get(`${script.nowMs}`, { serializable: true }));
+        script.atMost('gap', await script.outageMs(during, () => etcd.get('a', options)), 2200);
       },
     }),
   ),
@@ -60,7 +60,7 @@ const common = (route: Route): ClientScenario[] => [
       const etcd = script.connect(route, [script.follower, script.leader, script.other]);
       await script.warmUp(etcd);
       const during = script.fault('paused', script.leader, 7000);
-      script.atMost('gap', await script.gapMs(during, () => etcd.get('a', { timeoutMs: 500 })), 3000);
+      script.atMost('gap', await script.outageMs(during, () => etcd.get('a', { timeoutMs: 500 })), 3000);
     },
   },
   {
@@ -77,7 +77,7 @@ const common = (route: Route): ClientScenario[] => [
     async run(script) {
       script.follower.override = (method) => (method === 'Authenticate' ? 'hang' : undefined);
       const etcd = script.connect(route, script.members, { requestTimeoutMs: 500 });
-      script.atMost('gap', await script.gapMs(sleep(4000), () => etcd.get('a')), 1500);
+      script.atMost('gap', await script.outageMs(sleep(4000), () => etcd.get('a')), 1500);
     },
   },
   ...[0, 1500].map(
@@ -176,7 +176,7 @@ const clientScenarios: ClientScenario[] = [
       const watch = etcd.watch('a');
       await watch.ready;
       const during = script.fault('diskHung', script.follower, 8000);
-      void script.gapMs(during, () => etcd.watch('b').ready.catch(() => {}));
+      void script.outageMs(during, () => etcd.watch('b').ready.catch(() => {}));
       await script.bystander().put('a', '');
       script.atMost('time', await script.timeMs(watch.next()), 4500);
       await during;
@@ -199,7 +199,7 @@ const clientScenarios: ClientScenario[] = [
   {
     name: 'a client sends few probes while no member has a leader',
     async run(script) {
-      const [etcd, sent] = [script.connect(), script.counter('Range')];
+      const [etcd, sent] = [script.connect(), script.requestCounter('Range')];
       for (const member of script.members) member.override = () => 'noLeader';
       await outcomeOf(etcd.get('a'));
       script.atMost('requests', sent(), 40);
@@ -212,10 +212,10 @@ const clientScenarios: ClientScenario[] = [
       await script.warmUp(etcd);
       const during = script.fault('cutOff', script.follower, 15_000);
       for (const member of [script.other, script.leader]) void script.fault('unreachable', member, 15_000);
-      void script.gapMs(during, () => etcd.get('a'));
+      void script.outageMs(during, () => etcd.get('a'));
       script.atMost(
         'gap',
-        await script.gapMs(during, () => etcd.get('a', { serializable: true, timeoutMs: 500 })),
+        await script.outageMs(during, () => etcd.get('a', { serializable: true, timeoutMs: 500 })),
         1500,
       );
     },
@@ -246,7 +246,7 @@ const clientScenarios: ClientScenario[] = [
       const etcd = script.connect();
       await script.warmUp(etcd);
       script.leader.override = () => 'hang';
-      script.atMost('gap', await script.gapMs(sleep(3000), () => etcd.delete(large)), 2500);
+      script.atMost('gap', await script.outageMs(sleep(3000), () => etcd.delete(large)), 2500);
     },
   },
   {
@@ -254,7 +254,7 @@ const clientScenarios: ClientScenario[] = [
     async run(script) {
       const etcd = await nearClient(script);
       const during = script.fault('paused', script.follower, 3000).then(() => sleep(5000));
-      script.atMost('gap', await script.gapMs(during, () => etcd.get('a')), 3900);
+      script.atMost('gap', await script.outageMs(during, () => etcd.get('a')), 3900);
     },
   },
   {
@@ -262,8 +262,8 @@ const clientScenarios: ClientScenario[] = [
     async run(script) {
       const etcd = await nearClient(script);
       const during = script.fault('paused', script.follower, 7000);
-      void script.gapMs(during, () => etcd.get('a'));
-      script.atMost('gap', await script.gapMs(during, () => etcd.get('a', { timeoutMs: 1000 })), 3000);
+      void script.outageMs(during, () => etcd.get('a'));
+      script.atMost('gap', await script.outageMs(during, () => etcd.get('a', { timeoutMs: 1000 })), 3000);
     },
   },
   {
@@ -271,7 +271,7 @@ const clientScenarios: ClientScenario[] = [
     async run(script) {
       const etcd = script.connect('directly', script.members, { requestTimeoutMs: 200 });
       await script.warmUp(etcd);
-      await script.gapMs(
+      await script.outageMs(
         script.fault('paused', script.leader, 800).then(() => sleep(2000)),
         () => etcd.get('a'),
       );
@@ -283,8 +283,8 @@ const clientScenarios: ClientScenario[] = [
     async run(script) {
       const etcd = script.connect();
       const pause = () => script.fault('paused', script.follower, 3000).then(() => sleep(3000));
-      await etcd.get('a').then(() => script.gapMs(pause(), () => etcd.get('a')));
-      script.atMost('gap', await script.gapMs(pause(), () => etcd.get('a')), 300);
+      await etcd.get('a').then(() => script.outageMs(pause(), () => etcd.get('a')));
+      script.atMost('gap', await script.outageMs(pause(), () => etcd.get('a')), 300);
     },
   },
   {
@@ -325,7 +325,7 @@ const clientScenarios: ClientScenario[] = [
       const etcd = script.connect('directly', script.members, { prefer: script.last });
       await etcd.get('a');
       const during = script.fault('restarted', script.last, 2000).then(() => sleep(7000));
-      script.atMost('gap', await script.gapMs(during, () => etcd.get('a')), 400);
+      script.atMost('gap', await script.outageMs(during, () => etcd.get('a')), 400);
       script.atMost('away', (await script.serverOf(etcd)) !== script.last, 0);
     },
   },
@@ -334,8 +334,8 @@ const clientScenarios: ClientScenario[] = [
     async run(script) {
       const etcd = script.connect();
       await script.warmUp(etcd).then(() => sleep(2000));
-      const [reads, statuses] = [script.counter('Range'), script.counter('Status')];
-      await script.gapMs(sleep(12_000), () => etcd.put('a', ''));
+      const [reads, statuses] = [script.requestCounter('Range'), script.requestCounter('Status')];
+      await script.outageMs(sleep(12_000), () => etcd.put('a', ''));
       script.atMost('requests', reads() + statuses(), 0);
       script.atMost('forwarded', script.deployment.requests.at(-1)?.port !== script.leader, 0);
     },

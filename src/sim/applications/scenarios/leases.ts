@@ -6,7 +6,7 @@ import { faults } from '../faults.js';
 import { sleep } from '../runtime.js';
 import { type ClientScenario, type Route, routes } from './script.js';
 
-const renewal = 'LeaseKeepAlive';
+const renewRpc = 'LeaseKeepAlive';
 
 const slowResponses = (route: Route, size: number, ttlSeconds: number, responseMs: number): ClientScenario => ({
   name: `leases of ${ttlSeconds} s survive answers that take ${responseMs} ms at all ${size} endpoints`,
@@ -14,7 +14,7 @@ const slowResponses = (route: Route, size: number, ttlSeconds: number, responseM
   async run(script) {
     const lost = await script.holdLeases(script.connect(route), 5, ttlSeconds, 500);
     await sleep(ttlSeconds * 400);
-    const sent = script.counter(renewal);
+    const sent = script.requestCounter(renewRpc);
     for (const member of script.members) script.pathTo(member).responses.delayMs = responseMs;
     await sleep(ttlSeconds * 2000);
     script.atMost('lost', lost(), 0);
@@ -32,7 +32,7 @@ const common = (route: Route): ClientScenario[] => [
       const lost = await script.holdLeases(script.connect(route), 5, 3, 1000);
       for (const member of script.members) script.pathTo(member).responses.delayMs = 1300;
       await sleep(10_000);
-      const sent = script.counter(renewal);
+      const sent = script.requestCounter(renewRpc);
       await sleep(20_000);
       script.atMost('lost', lost(), 0);
       script.atMost('renewals', sent(), 1.1 * 5 * 20);
@@ -44,8 +44,8 @@ const common = (route: Route): ClientScenario[] => [
       async run(script) {
         const etcd = script.connect(route);
         const lost = await script.warmUp(etcd).then(() => script.holdLeases(etcd, 3, 5, 1500));
-        script.leader.override = (method) => (method === renewal ? response : undefined);
-        await script.gapMs(sleep(8000), () => etcd.put('a', ''));
+        script.leader.override = (method) => (method === renewRpc ? response : undefined);
+        await script.outageMs(sleep(8000), () => etcd.put('a', ''));
         script.atMost('lost', lost(), 0);
       },
     }),
@@ -57,7 +57,7 @@ const common = (route: Route): ClientScenario[] => [
       const etcd = script.connect(route);
       const lost = await script.warmUp(etcd).then(() => script.holdLeases(etcd, 2, 20));
       for (const member of [script.leader, script.follower])
-        member.override = (method) => (method === renewal ? 'hang' : undefined);
+        member.override = (method) => (method === renewRpc ? 'hang' : undefined);
       await sleep(22_000);
       script.atMost('lost', lost(), 0);
     },
@@ -69,7 +69,7 @@ const common = (route: Route): ClientScenario[] => [
       const lost = await script.warmUp(etcd).then(() => script.holdLeases(etcd, 3, 3, 1000));
       await Promise.all(script.members.map((member) => script.fault('lateResponses', member, 1200)));
       await sleep(3000);
-      const used = script.deployment.requests.findLast(({ method }) => method === renewal)?.port ?? script.leader;
+      const used = script.deployment.requests.findLast(({ method }) => method === renewRpc)?.port ?? script.leader;
       await script.fault('unreachable', used, 5000);
       script.atMost('lost', lost(), 0);
     },
@@ -80,7 +80,7 @@ const common = (route: Route): ClientScenario[] => [
       size,
       async run(script) {
         const lost = await script.holdLeases(script.connect(route), 200, 12);
-        const sent = script.counter(renewal);
+        const sent = script.requestCounter(renewRpc);
         for (const member of script.members) member.requestsPerSecond = 80;
         await sleep(3900);
         await Promise.all(script.members.map((member) => script.fault('lateRequests', member, 4500)));
@@ -204,7 +204,7 @@ const clientScenarios: ClientScenario[] = [
     async run(script) {
       const lost = await script.holdLeases(script.connect(), 10, 20, 5000);
       await sleep(6000);
-      for (const socket of script.pathTo(script.leader).sockets) socket.isOrphaned = true;
+      for (const socket of script.pathTo(script.leader).sockets) socket.isBlackholed = true;
       await sleep(21_000);
       script.atMost('lost', lost(), 0);
     },
@@ -243,7 +243,7 @@ const clientScenarios: ClientScenario[] = [
     async run(script) {
       const etcd = script.connect();
       await Promise.all([etcd.lease(3600), etcd.lease(3)]);
-      script.leader.override = (method) => (method === renewal ? 'hang' : undefined);
+      script.leader.override = (method) => (method === renewRpc ? 'hang' : undefined);
       for (const ms of [2010, 3000]) {
         await sleep(ms).then(() => script.pathTo(script.leader).reset());
         await sleep(500);
@@ -297,7 +297,7 @@ const repeatedRenewals = (stalled: 'proxy' | 'member', copiesMax: number): Clien
     let pending = 0;
     const stream = channel.open(leaseService.leaseKeepAlive, { message: () => pending--, ended() {} });
     await channel.call(leaseService.leaseLeases, {});
-    const sent = script.counter(renewal);
+    const sent = script.requestCounter(renewRpc);
     const slow = stalled === 'proxy' ? path : proxy.paths.get(script.leader);
     slow?.blockUntil(script.nowMs + 4000);
     for (let round = 0; round < 8; round++, await sleep(500)) {

@@ -1,11 +1,11 @@
-/** Scenarios of the contract of the proxy's watches: whatever others do, a watch gets what it would get at a member. */
+/** Tests the proxy's watch contract: whatever other clients do, a watch gets what it would get at a member. */
 import type { Etcd } from '../../../client/index.js';
 import { Applications } from '../applications.js';
 import { CheckedWatch, type WatchSpec } from '../checked-watch.js';
-import { orderAsEtcd } from '../etcd-order.js';
+import { emulateEtcdOrder } from '../etcd-order.js';
 import { Program, sleep } from '../runtime.js';
 import { sharedWatches } from '../workloads/proxy.js';
-import { limit } from './quotas.js';
+import { setQuota } from './quotas.js';
 import type { ClientScenario, Script } from './script.js';
 
 const large = 'x'.repeat(100_000);
@@ -19,7 +19,7 @@ function setUp({ deployment, members, leader }: Script, endpoints = members, win
   return { proxy, etcd, watch, upstreamBytes, writer: deployment.client([leader]).etcd };
 }
 
-const failures = (watches: readonly CheckedWatch[]): number =>
+const countFailed = (watches: readonly CheckedWatch[]): number =>
   watches.filter(({ state, missing }) => state !== 'running' || missing.length > 0).length;
 
 export const proxyWatchScenarios: readonly ClientScenario[] = [
@@ -50,10 +50,10 @@ export const proxyWatchScenarios: readonly ClientScenario[] = [
         await sleep(5000);
         watches[0]?.requestProgress();
         await sleep(100);
-        script.atMost('unanswered requests', watches[0]?.requestedMs !== undefined, 0);
+        script.atMost('unanswered requests', watches[0]?.progressRequestedMs !== undefined, 0);
         await writer.put('quiet', '');
         await sleep(100);
-        script.atMost('failed watches', failures(watches), 0);
+        script.atMost('failed watches', countFailed(watches), 0);
       },
     }),
   ),
@@ -62,7 +62,7 @@ export const proxyWatchScenarios: readonly ClientScenario[] = [
     progressNotifyMs: 1000,
     async run(script) {
       const { watch, writer } = setUp(script);
-      orderAsEtcd(script.deployment);
+      emulateEtcdOrder(script.deployment);
       const specs = [{ key: 'app/quiet' }, { key: 'app/', noPut: true }, { key: 'alone' }, { key: 'app/busy' }];
       watch({ key: 'app/' });
       await sleep(100);
@@ -95,7 +95,7 @@ export const largeProxyWatchScenarios: readonly ClientScenario[] = [
       await sleep(5000);
       const replay = watch({ key: 'old', startRevision: revision });
       await sleep(1000);
-      script.atMost('failed watches', failures([live, replay]), 0);
+      script.atMost('failed watches', countFailed([live, replay]), 0);
     },
   },
   ...(['killed', 'paused'] as const).map(
@@ -107,10 +107,10 @@ export const largeProxyWatchScenarios: readonly ClientScenario[] = [
         // A member sends at most 1,000 revisions at once.
         for (let at = 0; at < 3500; at++) await writer.put('log/old', 'x'.repeat(400));
         const replay = watch({ key: 'log/', startRevision: 1 });
-        while (replay.next === 1) await sleep(1);
+        while (replay.nextRevision === 1) await sleep(1);
         const during = script.fault(fault, follower, 25_000);
         await sleep(fault === 'killed' ? 1000 : 5000);
-        script.atMost('failed watches', failures([replay]), 0);
+        script.atMost('failed watches', countFailed([replay]), 0);
         await during;
       },
     }),
@@ -134,7 +134,7 @@ export const largeProxyWatchScenarios: readonly ClientScenario[] = [
       const creates = requests.filter(({ method, message }) => method === 'Watch' && message[0] === 0x0a);
       script.atMost('watches created at two members', creates.length, 2);
       script.atMost('upstream watches', proxy.watches().feeds, 1);
-      script.atMost('failed watches', failures(watches), 0);
+      script.atMost('failed watches', countFailed(watches), 0);
     },
   },
   {
@@ -150,13 +150,13 @@ export const largeProxyWatchScenarios: readonly ClientScenario[] = [
       await sleep(500);
       await writer.put('log/live', '');
       await sleep(20);
-      script.atMost('late events', failures([live]), 0);
+      script.atMost('late events', countFailed([live]), 0);
       slow.stream.resume();
       await sleep(1000);
       await writer.put('log/live', '');
       await sleep(20);
       script.atMost('percent fetched', (100 * upstreamBytes()) / count / value.length, 110);
-      script.atMost('failed watches', failures([live, slow]), 0);
+      script.atMost('failed watches', countFailed([live, slow]), 0);
       script.atMost('upstream watches', proxy.watches().feeds, 1);
     },
   },
@@ -173,12 +173,12 @@ export const largeProxyWatchScenarios: readonly ClientScenario[] = [
       script.atMost('ms for a put', await script.timeMs(etcd.put('other', '')), 50);
       const late = watch({ key: 'late', startRevision: revision });
       await sleep(1000);
-      script.atMost('late replays', failures([late]), 0);
+      script.atMost('late replays', countFailed([late]), 0);
       script.atMost('MB fetched for each', upstreamBytes() / stalled.length / 1e6, 4);
       for (const { stream } of stalled) stream.resume();
       await sleep(1000);
       script.atMost('percent fetched', upstreamBytes() / stalled.length / 80 / 1000, 110);
-      script.atMost('failed watches', failures(stalled), 0);
+      script.atMost('failed watches', countFailed(stalled), 0);
     },
   },
   {
@@ -193,8 +193,8 @@ export const largeProxyWatchScenarios: readonly ClientScenario[] = [
       slow.stream.resume();
       await sleep(1000);
       script.atMost('percent fetched', upstreamBytes() / count / 1000, 200);
-      script.atMost('failed watches', failures([live, slow]), 0);
-      script.atMost('unanswered requests', slow.requestedMs !== undefined, 0);
+      script.atMost('failed watches', countFailed([live, slow]), 0);
+      script.atMost('unanswered requests', slow.progressRequestedMs !== undefined, 0);
     },
   },
   {
@@ -207,12 +207,12 @@ export const largeProxyWatchScenarios: readonly ClientScenario[] = [
       await sleep(100);
       const reader = watch({ key: 'log/', startRevision: 1 });
       await sleep(5000);
-      script.atMost('late replays', failures([reader]), 0);
+      script.atMost('late replays', countFailed([reader]), 0);
       script.atMost('MB held', proxy.watches().windowBytes / 1e6, 1);
       await script.fault('killed', script.follower, 500);
       for (const { stream } of stalled) stream.resume();
       await sleep(3000);
-      script.atMost('failed watches', failures(stalled), 0);
+      script.atMost('failed watches', countFailed(stalled), 0);
     },
   },
   {
@@ -228,7 +228,7 @@ export const largeProxyWatchScenarios: readonly ClientScenario[] = [
       while (proxy.watches().windowBytes === 0) await sleep(1);
       script.atMost('MB received before one event is complete', upstreamBytes() / 1e6, 25);
       await put.then(() => sleep(3000));
-      script.atMost('failed watches', failures(watches), 0);
+      script.atMost('failed watches', countFailed(watches), 0);
     },
   },
   {
@@ -261,11 +261,11 @@ export const largeProxyWatchScenarios: readonly ClientScenario[] = [
         await Promise.all(clients.map((client) => client.get('login')));
         const { revision: startRevision } = await writer.put('start', '');
         await Promise.all(Array.from({ length: 100 }, (_, at) => writer.put(keyOf(at), '')));
-        await limit(script, { watches: 110 });
+        await setQuota(script, { watches: 110 });
         const resume = (_: unknown, at: number) => watch({ key: keyOf(at), startRevision }, clients[at % logins]);
         const watches = Array.from({ length: 1000 }, resume);
         for (let at = 0; at < 100; at++, await sleep(100)) await writer.put(keyOf(at), '');
-        script.atMost('failed watches', failures(watches), 0);
+        script.atMost('failed watches', countFailed(watches), 0);
         script.atMost('upstream watches', proxy.watches().feeds, 100);
       },
     }),

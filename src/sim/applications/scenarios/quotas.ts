@@ -9,7 +9,7 @@ import { type ClientScenario, type Route, routes, type Script } from './script.j
 
 const withUsers = { hasQuotas: true, tokenLifetimeMs: 300_000 };
 
-export function limit({ deployment }: Script, limits: Partial<typeof noLimits>): Promise<void> {
+export function setQuota({ deployment }: Script, limits: Partial<typeof noLimits>): Promise<void> {
   deployment.quotas.rules = [
     { number: 1, subject: 'user', name: 'root', warnOnly: false, exemptUpdates: [], ...noLimits, ...limits },
   ];
@@ -21,7 +21,7 @@ const resumedWatches = (route: Route): ClientScenario => ({
   name: `a quota refuses a new watch ${route}, and resumed ones wait for room`,
   async run(script) {
     const etcd = script.connect(route, [script.follower]);
-    await limit(script, { watches: 10 });
+    await setQuota(script, { watches: 10 });
     const keys = [...'0123456789'];
     const watches = keys.map((key) => etcd.watch(key));
     await Promise.all(watches.map(({ ready }) => ready));
@@ -30,17 +30,17 @@ const resumedWatches = (route: Route): ClientScenario => ({
       .next()
       .catch((cause: unknown) => cause);
     script.atMost('other errors', !(error instanceof QuotaExceededError), 0);
-    await limit(script, { watches: 4 });
+    await setQuota(script, { watches: 4 });
     script.pathTo(script.follower).reset();
     await sleep(2000);
     let events = 0;
     for (const watch of watches) script.deployment.spawn(() => watch.next().then(() => events++));
     for (const key of keys) await etcd.put(key, '');
-    const sent = script.counter('Watch');
+    const sent = script.requestCounter('Watch');
     await sleep(10_000);
     script.atMost('watches beside the limit', Math.abs(events - 4), 0);
     script.atMost('attempts', sent(), 20);
-    await limit(script, { watches: 10 });
+    await setQuota(script, { watches: 10 });
     await sleep(1500);
     script.atMost('missed events', 10 - events, 0);
   },
@@ -52,7 +52,7 @@ const backgroundWatches = (route: Route, hasStream: boolean): ClientScenario => 
   name: `mirrors and recipes ${route} outlast the refusal of their ${hasStream ? 'watches' : 'stream'}`,
   async run(script) {
     const [etcd, other] = [script.connect(route, [script.follower]), script.bystander()];
-    await limit(script, { watches: 1 });
+    await setQuota(script, { watches: 1 });
     await (hasStream ? etcd : script.bystander(script.follower)).watch('leaked').ready;
     using mirror = etcd.mirror('key');
     let errors = 0;
@@ -78,7 +78,7 @@ const backgroundWatches = (route: Route, hasStream: boolean): ClientScenario => 
     script.atMost('other errors', !(error instanceof QuotaExceededError), 0);
     await other.put('key', '');
     await queue(other, 'queue').add('item');
-    await limit(script, { watches: 100 });
+    await setQuota(script, { watches: 100 });
     await sleep(2000);
     await topic(other, 'topic').publish('news');
     const task = await tasks(other, 'pool').submit('');
@@ -89,8 +89,8 @@ const backgroundWatches = (route: Route, hasStream: boolean): ClientScenario => 
   },
 });
 
-/** With `resumes`, the watches have run, and hit the limit after a reset. Otherwise they hit it from the start. */
-const blockedOthers = (route: Route, resumes: boolean): ClientScenario => ({
+/** With `resumes`, the watches hit the quota when they resume after a reset. Otherwise they hit it at creation. */
+const recipesOverQuota = (route: Route, resumes: boolean): ClientScenario => ({
   ...withUsers,
   name: `locks, queues and tasks ${route} go on while a quota refuses their ${resumes ? 'resumed' : 'new'} watches`,
   async run(script) {
@@ -98,12 +98,12 @@ const blockedOthers = (route: Route, resumes: boolean): ClientScenario => ({
     const timeoutMs = 30_000;
     await script.bystander(script.follower).watch('leaked').ready;
     const first = await other.lock('wanted');
-    if (!resumes) await limit(script, { watches: 1 });
+    if (!resumes) await setQuota(script, { watches: 1 });
     const held = await etcd.lock('held');
     const waits = [etcd.lock('wanted', { timeoutMs }), queue(etcd, 'queue').take({ timeoutMs })];
     const worker = await tasks(etcd, 'pool').work(() => {});
     await sleep(2000);
-    await limit(script, { watches: 1 });
+    await setQuota(script, { watches: 1 });
     if (resumes) script.pathTo(script.follower).reset();
     await sleep(2000);
     await Promise.all([first.release(), other.delete({ prefix: 'held/' }), queue(other, 'queue').add('item')]);
@@ -120,7 +120,7 @@ const unseenClaims: ClientScenario = {
   name: "a worker's slot is freed although its claim came and went between two listings",
   async run(script) {
     await script.bystander(script.follower).watch('leaked').ready;
-    await limit(script, { watches: 1 });
+    await setQuota(script, { watches: 1 });
     const pool = tasks(script.bystander(script.follower), 'pool');
     const worker = await pool.work(() => {});
     const submitted = await Promise.all([...'01234567'].map((input) => pool.submit(input)));
@@ -141,15 +141,15 @@ const proxyScenarios: readonly ClientScenario[] = [
       const keys = [...'0123456789'];
       const events = script.timeMs(Promise.all(keys.map((key) => etcd.watch(key).next())));
       await sleep(500);
-      await limit(script, { watches: 11 });
+      await setQuota(script, { watches: 11 });
       proxy = deployment.proxy([follower]);
       for (const path of paths.values()) path.reset();
       await sleep(2000);
-      const sent = script.counter('Watch');
+      const sent = script.requestCounter('Watch');
       await sleep(10_000);
       script.atMost('attempts', sent(), 100);
       for (const key of keys) await etcd.put(key, '');
-      await limit(script, { watches: 20 });
+      await setQuota(script, { watches: 20 });
       script.atMost('ms until all events', await events, 16_000);
     },
   },
@@ -168,7 +168,7 @@ const proxyScenarios: readonly ClientScenario[] = [
         const proxy = deployment.proxy([script.follower]);
         const { etcd } = deployment.client([proxy]);
         const { revision } = await etcd.put('app/a', '');
-        await limit(script, { watches: 10 });
+        await setQuota(script, { watches: 10 });
         const specOf = (at: number) => ({
           key: `app/${ranges > 1 ? Math.floor(at / ranges) : ''}`,
           startRevision: revision,
@@ -193,7 +193,7 @@ const proxyScenarios: readonly ClientScenario[] = [
         const keys = [...'0123456789'];
         const { revision: startRevision } = await etcd.put('start', '');
         for (const key of keys) await writer.put(key, '');
-        await limit(script, { watches: keys.length });
+        await setQuota(script, { watches: keys.length });
         const resumed = keys.map((key) => new CheckedWatch(deployment, etcd, { key, startRevision }));
         while (resumed.some(({ missing }) => missing.length > 0)) await sleep(1);
         await sleep(laterMs);
@@ -212,7 +212,7 @@ const proxyScenarios: readonly ClientScenario[] = [
       async run(script) {
         const proxy = script.deployment.proxy([script.follower]);
         const clients = Array.from({ length: logins }, () => script.deployment.client([proxy]).etcd);
-        await limit(script, { watches: 5 });
+        await setQuota(script, { watches: 5 });
         let rejected = 0;
         for (let key = 0; key < 20; )
           for (const etcd of clients) {
@@ -230,7 +230,7 @@ const proxyScenarios: readonly ClientScenario[] = [
 export const quotaScenarios: readonly ClientScenario[] = [
   ...routes.map(resumedWatches),
   ...routes.flatMap((route) => [true, false].map((hasStream) => backgroundWatches(route, hasStream))),
-  ...routes.flatMap((route) => [true, false].map((resumes) => blockedOthers(route, resumes))),
+  ...routes.flatMap((route) => [true, false].map((resumes) => recipesOverQuota(route, resumes))),
   unseenClaims,
   ...proxyScenarios,
   {
@@ -239,7 +239,7 @@ export const quotaScenarios: readonly ClientScenario[] = [
     async run(script) {
       const { random, model } = script.deployment;
       const clients = script.members.map((member) => ({ etcd: script.bystander(member), ids: new Set<bigint>() }));
-      await limit(script, { leases: 3 });
+      await setQuota(script, { leases: 3 });
       let wrong = 0;
       for (let step = 0; step < 80; step++, await sleep(200)) {
         const { etcd, ids } = random.pick(clients);

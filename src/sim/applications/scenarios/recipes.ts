@@ -1,4 +1,4 @@
-/** Scenarios of the writes that recipes repeat, and of what their errors say. */
+/** Scenarios that test how recipes retry writes, and whether their errors report the outcome correctly. */
 import type { Init } from '../../../base/message-table.js';
 import {
   type CallRequest,
@@ -21,7 +21,7 @@ const isWrite = ({ method, message }: CallRequest): boolean =>
 const timedOut = () => EtcdError.of('timeout', { isOutcomeUnknown: true });
 
 /** Connects a client whose first write to `keys` is handled by `handle`. */
-function intercepting(script: Script, keys: RegExp, handle: (send: () => Promise<unknown>) => Promise<never>): Etcd {
+function hookedClient(script: Script, keys: RegExp, handle: (send: () => Promise<unknown>) => Promise<never>): Etcd {
   let isFirst = true;
   const interceptor: Interceptor = (next) => (request) => {
     if (!isFirst || !isWrite(request) || !keys.test(request.key ?? '')) return next(request);
@@ -38,7 +38,7 @@ const lateCopy = (what: string, keys: RegExp, use: (etcd: Etcd) => Promise<unkno
   async run(script) {
     const held: (() => Promise<unknown>)[] = [];
     await use(
-      intercepting(script, keys, async (send) => {
+      hookedClient(script, keys, async (send) => {
         held.push(send);
         throw timedOut();
       }),
@@ -138,7 +138,7 @@ export const recipeScenarios: readonly ClientScenario[] = [
     name: 'a priority queue adds an item once if its answer is lost and another producer follows',
     size: 1,
     async run(script) {
-      const etcd = intercepting(script, /go/, async (send) => {
+      const etcd = hookedClient(script, /go/, async (send) => {
         await send().then(() => recipes.goPriorityQueue(script.bystander(), 'go').add('other', 1));
         throw timedOut();
       });
@@ -171,7 +171,7 @@ export const recipeScenarios: readonly ClientScenario[] = [
     name: 'a refusal of a repeated write has an unknown outcome',
     size: 1,
     async run(script) {
-      const etcd = intercepting(script, /queue/, async (send) => {
+      const etcd = hookedClient(script, /queue/, async (send) => {
         await send();
         script.leader.override = () => 'quotaExceeded';
         throw timedOut();
@@ -188,7 +188,7 @@ export const recipeScenarios: readonly ClientScenario[] = [
         await recipes.goQueue(other, 'go').add('');
         await recipes.queue(other, 'queue').add('');
         await recipes.tasks(other, 'tasks').submit('', { id: 'one' });
-        const etcd = intercepting(script, /^(?!queue\/attempts)/, (send) => send().then(() => new Promise(() => {})));
+        const etcd = hookedClient(script, /^(?!queue\/attempts)/, (send) => send().then(() => new Promise(() => {})));
         script.atMost('misreported', (await outcomeOf(write(etcd, { timeoutMs: 500 }))) !== 'unknown', 0);
       },
     }),

@@ -3,7 +3,7 @@ import { check } from '../../../base/check.js';
 import type { Etcd } from '../../../client/index.js';
 import { assert } from '../../checkers/checker.js';
 import { outcomeOf } from '../applications.js';
-import { type ClientOptions, type Connected, Deployment, type DeploymentOptions, type Server } from '../deployment.js';
+import { type ClientOptions, Deployment, type DeploymentOptions, type PathOwner, type Server } from '../deployment.js';
 import { type FaultName, faults } from '../faults.js';
 import type { MemberPort } from '../member-port.js';
 import { sleep } from '../runtime.js';
@@ -43,7 +43,7 @@ export class Script {
   /** All members, with the followers first. */
   readonly members: readonly MemberPort[];
   /** The client or proxy that was last connected to the members. */
-  #user: Connected = { paths: new Map() };
+  #pathOwner: PathOwner = { paths: new Map() };
 
   constructor(
     readonly deployment: Deployment,
@@ -69,7 +69,7 @@ export class Script {
   connect(route: Route = 'directly', members = this.members, options?: ClientOptions): Etcd {
     const proxy = route === 'directly' ? undefined : this.deployment.proxy(members);
     const client = this.deployment.client(proxy ? [proxy] : members, options);
-    this.#user = proxy ?? client;
+    this.#pathOwner = proxy ?? client;
     return client.etcd;
   }
 
@@ -79,13 +79,13 @@ export class Script {
   }
 
   pathTo(server: Server): Path {
-    const path = this.#user.paths.get(server);
+    const path = this.#pathOwner.paths.get(server);
     check(path !== undefined, 'the server is an endpoint');
     return path;
   }
 
   fault(name: FaultName, member: MemberPort, ms: number): Promise<void> {
-    return faults[name]({ deployment: this.deployment, member, users: [this.#user], ms });
+    return faults[name]({ deployment: this.deployment, member, users: [this.#pathOwner], ms });
   }
 
   /** Writes until the client has found the leader. */
@@ -94,7 +94,7 @@ export class Script {
   }
 
   /** Starts a call every 200 ms until `during` settles. Resolves to the longest time without a success. */
-  async gapMs(during: Promise<unknown>, call: () => Promise<unknown>): Promise<number> {
+  async outageMs(during: Promise<unknown>, call: () => Promise<unknown>): Promise<number> {
     let [isOver, servedMs, longestMs] = [false, this.nowMs, 0];
     const served = () => {
       [servedMs, longestMs] = [this.nowMs, Math.max(longestMs, this.nowMs - servedMs)];
@@ -119,7 +119,7 @@ export class Script {
   }
 
   /** Returns a function that counts the requests for a method from now on. */
-  counter(method: string): () => number {
+  requestCounter(method: string): () => number {
     const { requests } = this.deployment;
     const from = requests.length;
     return () => requests.slice(from).filter((request) => request.method === method).length;

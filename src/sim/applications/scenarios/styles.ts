@@ -5,7 +5,7 @@ import type { ClientOptions } from '../deployment.js';
 import { Program, sleep } from '../runtime.js';
 import type { ClientScenario, Script } from './script.js';
 
-const waiterMoves = (style: string, options: ClientOptions, blockMs = 0): ClientScenario => ({
+const lockWaiterFailover = (style: string, options: ClientOptions, blockMs = 0): ClientScenario => ({
   name: `a lock's waiter leaves a member whose disk hangs, in a client that is ${style}`,
   async run(script) {
     const { deployment } = script;
@@ -35,14 +35,14 @@ async function checkProbes(script: Script): Promise<void> {
 }
 
 export const styleScenarios: readonly ClientScenario[] = [
-  waiterMoves(Object.keys(clientStyles).join(', '), Object.assign({}, ...Object.values(clientStyles))),
-  waiterMoves('busy for 1100 ms at a time', {}, 1100),
+  lockWaiterFailover(Object.keys(clientStyles).join(', '), Object.assign({}, ...Object.values(clientStyles))),
+  lockWaiterFailover('busy for 1100 ms at a time', {}, 1100),
   {
     name: 'the probes of an idle client carry its token, and the expiry of that does not make it move',
     tokenLifetimeMs: 6000,
     async run(script) {
       await script.connect().watch('idle').ready;
-      const created = script.counter('Watch');
+      const created = script.requestCounter('Watch');
       await checkProbes(script);
       script.atMost('moves', created(), 0);
     },

@@ -3,7 +3,7 @@ import { text } from '../../../base/bytes.js';
 import { WatchCompactedError } from '../../../client/index.js';
 import { LeaseKeepAliveRequest } from '../../../gen/api.js';
 import { decode } from '../../../wire/proto/table-codec.js';
-import { misreported, type Outcome, outcomeOf, untilApplied, type Workload } from '../applications.js';
+import { findMisreport, type Outcome, outcomeOf, untilApplied, type Workload } from '../applications.js';
 import { busyPrograms } from '../client-styles.js';
 import { leaseTrustChecker } from '../lease-trust.js';
 import { sleep } from '../runtime.js';
@@ -17,7 +17,7 @@ export const leases: Workload = (run) => {
   for (const application of run.all)
     for (const ttlSeconds of [3, 10])
       run.loop(application, 'a lease', async (etcd) => {
-        const [startedMs, isEarly] = [run.nowMs, conditions.faults === 0];
+        const [startedMs, isPreFault] = [run.nowMs, conditions.faults === 0];
         const lease = await etcd.lease(ttlSeconds);
         const { id, signal } = lease;
         while (!signal.aborted && !run.isEnding) {
@@ -26,7 +26,7 @@ export const leases: Workload = (run) => {
           run.check('leaseAborts', !isAwake || !deployment.model.revoked.has(id), `lease ${id} has expired`);
           await sleep(100);
         }
-        const isGuaranteed = isEarly && conditions.kind !== 'mixed' && conditions.leaderlessMsMax < electionMsMax;
+        const isGuaranteed = isPreFault && conditions.kind !== 'mixed' && conditions.leaderlessMsMax < electionMsMax;
         run.check('leaseSurvives', !signal.aborted || ttlSeconds < 10 || !isGuaranteed, `${signal.reason}`);
         const { length } = deployment.requests.filter(
           ({ method, message }) => method === 'LeaseKeepAlive' && decode(LeaseKeepAliveRequest, message).ID === id,
@@ -40,12 +40,12 @@ export const leases: Workload = (run) => {
 export const calls: Workload = (run) => {
   const { conditions, deployment } = run;
   const outcomes: Outcome[] = [];
-  let open = 0;
+  let inFlight = 0;
   async function checkCall(key: string, copies: number, call: Promise<unknown>): Promise<Outcome> {
     const [startedMs, from, { retries }] = [run.nowMs, deployment.requests.length, conditions];
-    open++;
+    inFlight++;
     const outcome = await outcomeOf(call);
-    open--;
+    inFlight--;
     const isGuaranteed = conditions.kind === 'single' && startedMs - conditions.lastUnstableMs >= 3000;
     run.check('callsMove', outcome === 'applied' || !isGuaranteed, `a call made at ${startedMs} ms has failed`);
     const method = copies === 1 ? 'Put' : 'Range';
@@ -64,8 +64,8 @@ export const calls: Workload = (run) => {
       deployment.spawn(() => checkCall(absent, 2, read()));
     }
   });
-  run.eventually('progress', () => open > 0 && `${open} calls are open`);
-  run.eventually('writeOutcome', () => misreported(outcomes, (at) => run.changes(`calls/${at};`).length));
+  run.eventually('progress', () => inFlight > 0 && `${inFlight} calls are open`);
+  run.eventually('writeOutcome', () => findMisreport(outcomes, (at) => run.changes(`calls/${at};`).length));
 };
 
 export const updates: Workload = (run) => {
@@ -73,10 +73,10 @@ export const updates: Workload = (run) => {
   for (const application of run.all.slice(1))
     run.loop(application, 'an update', async (etcd) => {
       const at = outcomes.push('unknown') - 1;
-      outcomes[at] = await outcomeOf(etcd.update('list', (old) => `${old?.text() ?? ''}[${at}]`, run.limits()));
+      outcomes[at] = await outcomeOf(etcd.update('list', (old) => `${old?.text() ?? ''}[${at}]`, run.randomLimits()));
     });
-  const copiesOf = (at: number) => (run.stored('list')[0]?.value ?? '').split(`[${at}]`).length - 1;
-  run.eventually('writeOutcome', () => misreported(outcomes, copiesOf));
+  const copiesOf = (at: number) => (run.keysIn('list')[0]?.value ?? '').split(`[${at}]`).length - 1;
+  run.eventually('writeOutcome', () => findMisreport(outcomes, copiesOf));
 };
 
 export const watches: Workload = (run) => {
@@ -124,7 +124,7 @@ export const watches: Workload = (run) => {
     const mirror = etcd.mirror({ prefix }).on('error', (cause) => run.deployment.fail(cause));
     await untilApplied(() => mirror.ready);
     run.eventually('mirror', () => {
-      const stored = run.stored(prefix);
+      const stored = run.keysIn(prefix);
       const isEqual = stored.length === mirror.size && stored.every((it) => mirror.get(it.key)?.text() === it.value);
       return !isEqual && 'it differs';
     });

@@ -4,30 +4,30 @@ import { BarrierFullError, barrier, doubleBarrier, readWriteLock, semaphore } fr
 import { type Application, type Applications, outcomeOf, untilApplied, type Workload } from '../applications.js';
 import type { Property } from '../properties.js';
 
-interface Contest<Handle> {
+interface LockRecipe<Handle> {
   acquire(etcd: Etcd, options: LockOptions): Promise<Handle>;
   /** Whether these holders may coexist. */
   allows(holders: readonly Handle[]): boolean;
   use?(handle: Handle): Promise<unknown>;
 }
 
-/** The keys are under `name`. Some applications use one lease throughout, so a key that they leave behind stays. */
-function contend<Handle extends LockHandle>(run: Applications, name: Property, contest: Contest<Handle>): void {
+/** Makes all applications contend for the lock `name`. Some reuse one lease, so that a leaked key stays visible. */
+function contend<Handle extends LockHandle>(run: Applications, name: Property, recipe: LockRecipe<Handle>): void {
   const held: { handle: Handle; signal: AbortSignal; application: Application }[] = [];
   for (const application of run.all) {
     const sharesLease = run.random.oneIn(2);
     let lease: Lease | undefined;
     run.loop(application, name, async (etcd) => {
       if (sharesLease && lease?.isAlive !== true) lease = await etcd.lease(10);
-      const handle = await contest.acquire(etcd, { ...run.limits(), ...(lease ? { lease } : { ttlSeconds: 4 }) });
+      const handle = await recipe.acquire(etcd, { ...run.randomLimits(), ...(lease ? { lease } : { ttlSeconds: 4 }) });
       held.push({ handle, signal: handle.signal, application });
       const holders = held.filter((it) => !it.signal.aborted && run.nowMs > it.application.program.pausedUntilMs + 1);
-      run.check(name, contest.allows(holders.map((it) => it.handle)), `${holders.map((it) => it.handle.key)} hold it`);
-      await outcomeOf(contest.use?.(handle) ?? run.pause());
-      await handle.release(run.limits());
+      run.check(name, recipe.allows(holders.map((it) => it.handle)), `${holders.map((it) => it.handle.key)} hold it`);
+      await outcomeOf(recipe.use?.(handle) ?? run.pause());
+      await handle.release(run.randomLimits());
     });
   }
-  run.eventually('cleanUp', () => run.stored(`${name}/`).length > 0 && `${run.stored(`${name}/`)[0]?.key} is left`);
+  run.eventually('cleanUp', () => run.keysIn(`${name}/`).length > 0 && `${run.keysIn(`${name}/`)[0]?.key} is left`);
 }
 
 export const locks: Workload = (run) => {
@@ -73,13 +73,13 @@ export const barriers: Workload = (run) => {
   for (const application of run.all.slice(1))
     run.loop(application, 'a barrier', async (etcd) => {
       const name = `barrier/${count++};`;
-      const outcome = await outcomeOf(barrier(etcd, name).hold(run.limits()));
+      const outcome = await outcomeOf(barrier(etcd, name).hold(run.randomLimits()));
       if (outcome !== 'unknown') released.add(name);
       if (outcome !== 'applied') return;
       const passed = () => run.check('barrier', run.changes(name).length > 1, `a waiter has passed ${name}`);
       await Promise.all([barrier(etcd, name).wait().then(passed), untilApplied(() => barrier(etcd, name).release())]);
     });
-  run.eventually('barrier', () => run.stored('barrier/').some(({ key }) => released.has(key)) && 'one is held again');
+  run.eventually('barrier', () => run.keysIn('barrier/').some(({ key }) => released.has(key)) && 'one is held again');
 };
 
 export const doubleBarriers: Workload = (run) => {
@@ -88,12 +88,12 @@ export const doubleBarriers: Workload = (run) => {
       const entering = doubleBarrier(etcd, 'double', 3).enter({ ttlSeconds: 10, timeoutMs: 12_000 });
       await using entry = await entering.catch((cause) => (cause instanceof BarrierFullError ? null : entering));
       if (entry === null) return;
-      let [present, most] = [0, 0];
+      let [present, presentMax] = [0, 0];
       for (const { version, main } of run.changes('double/waiters/')) {
         present += Number(version === 1) - Number(version === 0);
-        if (main >= entry.fencingToken) most = Math.max(most, present);
+        if (main >= entry.fencingToken) presentMax = Math.max(presentMax, present);
       }
-      run.check('doubleBarrier', most >= 3, `it has opened for ${most}`);
+      run.check('doubleBarrier', presentMax >= 3, `it has opened for ${presentMax}`);
       await entry.leave({ timeoutMs: 12_000 });
     });
 };

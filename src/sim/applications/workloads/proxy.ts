@@ -1,23 +1,23 @@
 /** A workload of watches that overlap behind one proxy. */
 import { outcomeOf, type Workload } from '../applications.js';
 import { CheckedWatch, type WatchSpec } from '../checked-watch.js';
-import { orderAsEtcd } from '../etcd-order.js';
+import { emulateEtcdOrder } from '../etcd-order.js';
 import { sleep } from '../runtime.js';
 
 const keys = ['shared/a/1', 'shared/a/2', 'shared/b', 'shared/quiet'];
 const ranges = ['shared/', 'shared/a/', ...keys];
-const promptMs = 300;
-const responseMs = 1000;
+const eventDelayMsMax = 300;
+const progressDelayMsMax = 1000;
 
 export const sharedWatches: Workload = (run) => {
   const { deployment, random, conditions } = run;
   const { members } = deployment;
-  orderAsEtcd(deployment);
+  emulateEtcdOrder(deployment);
   const voters = members.slice(0, members.length - 1 + (members.length % 2));
-  // One login, because different tokens share nothing.
+  // Use one client, because the proxy shares watches only among clients with the same token.
   const { etcd } = deployment.client([deployment.proxy(voters, { windowBytesMax: random.pick([3000, 1 << 26]) })]);
   const revision = () => deployment.model.store.revision;
-  const drawSpec = (): WatchSpec => ({ key: random.pick(ranges), prevKv: random.oneIn(3), noPut: random.oneIn(6) });
+  const randomSpec = (): WatchSpec => ({ key: random.pick(ranges), prevKv: random.oneIn(3), noPut: random.oneIn(6) });
 
   run.loop(run.all[0], 'a writer', async (writer) => {
     for (let left = random.below(5); left > 0; left--, await sleep(random.below(100))) {
@@ -28,20 +28,20 @@ export const sharedWatches: Workload = (run) => {
   });
 
   /** Runs a live watch from the current revision, which reads every response promptly. */
-  async function follow(spec: WatchSpec): Promise<void> {
+  async function runLiveWatch(spec: WatchSpec): Promise<void> {
     let watch = new CheckedWatch(deployment, etcd, spec);
-    let isLast = false;
-    run.eventually('watchOrder', () => !isLast && `${spec.key} has not caught up`);
-    for (let [due, wasEnding] = [0, false]; !isLast; await sleep(promptMs)) {
-      const { state, next, requestedMs = run.nowMs } = watch;
+    let isDone = false;
+    run.eventually('watchOrder', () => !isDone && `${spec.key} has not caught up`);
+    for (let [dueRevision, wasEnding] = [0, false]; !isDone; await sleep(eventDelayMsMax)) {
+      const { state, nextRevision: next, progressRequestedMs = run.nowMs } = watch;
       const [first] = state === 'running' ? watch.missing : [];
       if (conditions.faults === 0) {
         run.check('watchesApart', state !== 'compacted', `${spec.key} has ended as compacted`);
-        run.check('watchesApart', first === undefined || first.main > due, `${spec.key} lacks ${first?.main}`);
-        run.check('watchesApart', run.nowMs - requestedMs < responseMs, `${spec.key} gets no progress`);
+        run.check('watchesApart', first === undefined || first.main > dueRevision, `${spec.key} lacks ${first?.main}`);
+        run.check('watchesApart', run.nowMs - progressRequestedMs < progressDelayMsMax, `${spec.key} gets no progress`);
       }
-      due = revision();
-      isLast = wasEnding && state === 'running' && first === undefined && watch.requestedMs === undefined;
+      dueRevision = revision();
+      isDone = wasEnding && state === 'running' && first === undefined && watch.progressRequestedMs === undefined;
       wasEnding = run.isEnding && state === 'running';
       if (state === 'running' && (run.isEnding || random.oneIn(3))) watch.requestProgress();
       if (state !== 'ended' && state !== 'compacted') continue;
@@ -51,14 +51,14 @@ export const sharedWatches: Workload = (run) => {
   }
 
   /** Watches from the past or the future, requests progress at once, and may stop reading for a while. */
-  async function disturb(): Promise<void> {
+  async function runNoisyWatches(): Promise<void> {
     for (; !run.isEnding; await sleep(random.below(200))) {
       const from = () => Math.max(1, revision() + random.pick([-1000, -10, -2, -2, 0, 1, 1, 1000]));
-      const watch = new CheckedWatch(deployment, etcd, { ...drawSpec(), startRevision: from() });
+      const watch = new CheckedWatch(deployment, etcd, { ...randomSpec(), startRevision: from() });
       watch.requestProgress();
       for (let more = random.below(3); more > 0; more--) {
         await sleep(random.below(40));
-        new CheckedWatch(deployment, watch, { ...drawSpec(), startRevision: from() }).requestProgress();
+        new CheckedWatch(deployment, watch, { ...randomSpec(), startRevision: from() }).requestProgress();
       }
       if (random.oneIn(4)) watch.stream.pause();
       await sleep(random.below(2000));
@@ -70,7 +70,7 @@ export const sharedWatches: Workload = (run) => {
   }
 
   for (let count = 0; count < 3; count++) {
-    deployment.spawn(() => sleep(random.below(1500)).then(() => follow(drawSpec())));
-    deployment.spawn(disturb);
+    deployment.spawn(() => sleep(random.below(1500)).then(() => runLiveWatch(randomSpec())));
+    deployment.spawn(runNoisyWatches);
   }
 };

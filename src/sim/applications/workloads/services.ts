@@ -1,12 +1,12 @@
 /** Workloads of queues, topics, tasks, schedules and registrations. */
 import * as recipes from '../../../recipes/index.js';
-import { misreported, type Outcome, outcomeOf, untilApplied, type Workload } from '../applications.js';
+import { findMisreport, type Outcome, outcomeOf, untilApplied, type Workload } from '../applications.js';
 
 export const queues: Workload = (run) => {
   const [producer, ...workers] = run.all;
   const outcomes: Outcome[] = [];
   run.loop(producer, 'a producer', async (etcd) => {
-    outcomes.push(await outcomeOf(recipes.queue(etcd, 'queue').add(`${outcomes.length}`, run.limits())));
+    outcomes.push(await outcomeOf(recipes.queue(etcd, 'queue').add(`${outcomes.length}`, run.randomLimits())));
   });
   for (const worker of workers)
     run.start(worker, async (etcd) => {
@@ -15,7 +15,7 @@ export const queues: Workload = (run) => {
         await outcomeOf(item.done(etcd.at(`done/${item.text()};`).put('')));
       }
     });
-  run.eventually('queue', () => misreported(outcomes, (at) => run.changes(`done/${at};`).length, Infinity));
+  run.eventually('queue', () => findMisreport(outcomes, (at) => run.changes(`done/${at};`).length, Infinity));
 };
 
 export const goQueues: Workload = (run) => {
@@ -28,21 +28,21 @@ export const goQueues: Workload = (run) => {
       const at = outcomes.push('unknown') - 1;
       outcomes[at] = await outcomeOf(
         hasPriorities
-          ? recipes.goPriorityQueue(etcd, 'go').add(`${at}`, 1, run.limits())
-          : recipes.goQueue(etcd, 'go').add(`${at}`, run.limits()),
+          ? recipes.goPriorityQueue(etcd, 'go').add(`${at}`, 1, run.randomLimits())
+          : recipes.goQueue(etcd, 'go').add(`${at}`, run.randomLimits()),
       );
     });
   const taken = new Set<string | undefined>();
   let unknownTakes = 0;
   run.loop(taker, 'a taker', async (etcd) => {
-    const taking = recipes.goQueue(etcd, 'go').take({ ttlSeconds: 4, timeoutMs: 9000, ...run.limits() });
+    const taking = recipes.goQueue(etcd, 'go').take({ ttlSeconds: 4, timeoutMs: 9000, ...run.randomLimits() });
     if ((await outcomeOf(taking.then((pair) => taken.add(pair.text())))) === 'unknown') unknownTakes++;
   });
   const keysOf = (at: number) =>
     new Set(run.changes('go/').flatMap(({ key, value }) => (value === `${at}` ? key : [])));
-  run.eventually('goQueue', () => misreported(outcomes, (at) => keysOf(at).size));
+  run.eventually('goQueue', () => findMisreport(outcomes, (at) => keysOf(at).size));
   run.eventually('goQueue', () => {
-    const kept = new Set([...taken, ...run.stored('go/').map(({ value }) => value)]);
+    const kept = new Set([...taken, ...run.keysIn('go/').map(({ value }) => value)]);
     const lost = outcomes.filter((outcome, at) => outcome === 'applied' && !kept.has(`${at}`)).length;
     return lost > unknownTakes && `${lost} items are lost, and ${unknownTakes} takes were in doubt`;
   });
@@ -54,7 +54,7 @@ export const topics: Workload = (run) => {
   const outcomes: Outcome[] = [];
   const received: number[] = [];
   run.loop(publisher, 'a publisher', async () => {
-    outcomes.push(await outcomeOf(topic.publish(outcomes.length, run.limits())));
+    outcomes.push(await outcomeOf(topic.publish(outcomes.length, run.randomLimits())));
   });
   run.start(subscriber, async (etcd) => {
     const messages = await recipes.topic<number>(etcd, 'topic').subscribe({ name: 'reader', after: 0 });
@@ -62,7 +62,7 @@ export const topics: Workload = (run) => {
   });
   const published = () => run.changes('topic/messages/').map(({ value }) => value);
   run.eventually('topic', () => `${received}` !== `${published()}` && `it got ${received} for ${published()}`);
-  run.eventually('topic', () => misreported(outcomes, (at) => received.filter((value) => value === at).length));
+  run.eventually('topic', () => findMisreport(outcomes, (at) => received.filter((value) => value === at).length));
   run.checkMonotonic('topic', 'topic/readers/');
 };
 
@@ -81,13 +81,13 @@ export const tasks: Workload = (run) => {
   const outcomes: Outcome[] = [];
   run.loop(submitter, 'a task', async (etcd) => {
     const at = outcomes.length;
-    const submitted = recipes.tasks<number, number>(etcd, 'tasks').submit(at, { ...run.limits(), id: `${at};` });
+    const submitted = recipes.tasks<number, number>(etcd, 'tasks').submit(at, { ...run.randomLimits(), id: `${at};` });
     outcomes.push(await outcomeOf(submitted));
     const result = await (await submitted).result().catch((cause: Error) => cause.message);
     run.check('tasks', result === at || /cannot be stored|lease not found/.test(`${result}`), `${at} gave ${result}`);
   });
   const copiesOf = (at: number) => run.changes(`tasks/board/tasks/${at};`).filter(({ version }) => version > 0).length;
-  run.eventually('tasks', () => misreported(outcomes, copiesOf));
+  run.eventually('tasks', () => findMisreport(outcomes, copiesOf));
   run.checkMonotonic('tasks', 'tasks/reports/');
 };
 
@@ -127,5 +127,5 @@ export const registrations: Workload = (run) => {
     await heartbeat.leave();
     left.add(`fleet/reports/${id}`);
   });
-  run.eventually('presence', () => run.stored('fleet/').some(({ key }) => left.has(key)) && 'one that left is listed');
+  run.eventually('presence', () => run.keysIn('fleet/').some(({ key }) => left.has(key)) && 'one that left is listed');
 };

@@ -6,10 +6,10 @@ import { concatBytes, text, utf8 } from '../../../../dist/base/bytes.js';
 import * as rpc from '../../../../dist/gen/etcdserverpb/rpc_pb.js';
 import { JsonScanner, skipSpaces } from '../../../../dist/http/json/json-scanner.js';
 import { RequestJson } from '../../../../dist/http/json/request-json.js';
-import { shapeOf } from '../../../../dist/http/json/shape.js';
+import { schemaOf } from '../../../../dist/http/json/shape.js';
 import { FrameReader, frameOf, opcode } from '../../../../dist/http/json/web-socket/frames.js';
 import { authorizationOf } from '../../../../dist/http/json/web-socket/handshake.js';
-import { readTarget } from '../../../../dist/http/message.js';
+import { parseTarget } from '../../../../dist/http/message.js';
 import { prefersGzip } from '../../../../dist/http/metrics/negotiation.js';
 import { Query } from '../../../../dist/http/ui-api/query.js';
 import { readForm } from '../../../../dist/http/v2/form.js';
@@ -17,7 +17,7 @@ import { readKeyRequest } from '../../../../dist/http/v2/key-request.js';
 import { readRole, readUser } from '../../../../dist/http/v2/user-json.js';
 import { CachedHeaders } from '../../../../dist/net/http1/cached-head.js';
 import { Http1Connection } from '../../../../dist/net/http1/connection.js';
-import { ResponseHeads } from '../../../../dist/net/http1/response-head.js';
+import { ResponseHeadCache } from '../../../../dist/net/http1/response-head.js';
 import { http1Limits } from '../../../../dist/net/http1/server.js';
 import { openTunnel } from '../../../../dist/net/tunnel.js';
 import { TurnMemory } from '../../../../dist/net/turn-memory.js';
@@ -50,7 +50,7 @@ function bodyWithLength(random) {
 
 const nothing = () => {};
 const turn = { begin: nothing, markDirty: nothing, memory: new TurnMemory() };
-const serverParts = { limits: http1Limits(1000), turn, nowMs: 0, date: '', responseHeads: new ResponseHeads() };
+const serverParts = { limits: http1Limits(1000), turn, nowMs: 0, date: '', responseHeads: new ResponseHeadCache() };
 const noContent = { status: 204, headers: {}, body: '' };
 const matchKnown = CachedHeaders.prototype.match;
 let usesKnownHeads = true;
@@ -178,7 +178,7 @@ const headers = {
   words: ['%2F', '%e9', '%c3%a9', 'q=', 'token=', 'Bearer,', '&limit='],
   ...anyOf([
     header(['/v2/keys/a%20b?wait=true', 'http://a:1/v3%2Fkv/%c3%a9'], (value) => {
-      const target = readTarget(value);
+      const target = parseTarget(value);
       if (target !== undefined) ok(!/[^\0-\x7f]/.test(target.query), 'a query is ASCII');
       return target !== undefined;
     }),
@@ -291,7 +291,7 @@ const requestJson = (schema) => ({
     const end = sameInChunks(input, scanned);
     const json = text(typeof end === 'number' ? input.subarray(0, end) : input);
     equal(typeof end === 'number', plainJson(json) !== undefined, 'the scanner agrees with JSON.parse');
-    const shape = shapeOf(schema);
+    const shape = schemaOf(schema);
     const quick = converter.quick(shape, input, 0, input.length) ? converter.out.copy() : undefined;
     const isConverted = typeof end === 'number' && converter.convert(shape, input, skipSpaces(input, 0), end);
     if (quick !== undefined) same(isConverted && converter.out.copy(), quick);

@@ -22,7 +22,7 @@ import { LeaseKeepAliveRequest } from '../../../../dist/wire/messages/lease-keep
 import { readInternalTimeToLive, writeInternalTimeToLive } from '../../../../dist/wire/messages/lease-time-to-live.js';
 import { InternalRaftRequest } from '../../../../dist/wire/messages/raft-request.js';
 import { TxnRequest } from '../../../../dist/wire/messages/txn-request.js';
-import { decodeV2Request, plainV2Request, writeV2Request } from '../../../../dist/wire/messages/v2-request.js';
+import { decodeV2Request, defaultV2Request, writeV2Request } from '../../../../dist/wire/messages/v2-request.js';
 import { WatchRequest } from '../../../../dist/wire/messages/watch-request.js';
 import { AppendDecoder, AppendEncoder } from '../../../../dist/wire/peer/append-stream.js';
 import { MessageDecoder, MessageEncoder } from '../../../../dist/wire/peer/message-stream.js';
@@ -236,7 +236,7 @@ const logEntry = {
 
 const context = utf8('{"id":1}');
 const v2Request = {
-  ...plainV2Request,
+  ...defaultV2Request,
   path: '/1/a',
   value: utf8('v'),
   prevIndex: 3n,

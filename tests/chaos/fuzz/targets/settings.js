@@ -24,7 +24,7 @@ import { initialMembers } from '../../../../dist/cluster/initial.js';
 import { memoryLimitBytes } from '../../../../dist/host/process/memory-limit.js';
 import { fdLimit, ProcessWatch } from '../../../../dist/host/process/process-stats.js';
 import { parseRules } from '../../../../dist/host/quotas-file.js';
-import { patternOf } from '../../../../dist/http/ui-api/pattern/pattern.js';
+import { compilePattern } from '../../../../dist/http/ui-api/pattern/pattern.js';
 import { defaultHost } from '../../../../dist/net/default-host.js';
 import { Hosts, namesToTry, parseNsswitch, parseResolvConf } from '../../../../dist/net/dns/config.js';
 import { proxyFor } from '../../../../dist/net/proxy-rules.js';
@@ -129,7 +129,7 @@ const serverFlags = [
 const commandLines = anyOf([
   texts(serverFlags, (content) => {
     const line = parseCommandLine(content.split(' '));
-    return line.kind === 'help' || line.faults.length === 0;
+    return line.kind === 'help' || line.errors.length === 0;
   }),
   texts(
     ['-wjson --endpoints a:1 --dial-timeout=2s --debug -- -a'],
@@ -235,7 +235,7 @@ const patterns = {
   words: ['|', '+', '?', '{3}', '{1001}', '(?:', '\\W', '[a-'],
   valid: (random) => some(random, 3, () => random.pick(patternParts)).join(''),
   parse(input) {
-    const compiled = patternOf(text(input));
+    const compiled = compilePattern(text(input));
     if (!compiled.ok) return false;
     let found;
     for (let steps = 0; found === undefined; steps++) {

@@ -17,7 +17,7 @@ import {
 import { BrokenInvariant } from '../../../../dist/base/check.js';
 import { encodeMember } from '../../../../dist/cluster/member.js';
 import { readOldStore } from '../../../../dist/cluster/old-store.js';
-import { snapshotImage } from '../../../../dist/cluster/snapshot-image.js';
+import { encodeSnapshotImage } from '../../../../dist/cluster/snapshot-image.js';
 import { MembershipStore } from '../../../../dist/cluster/store.js';
 import { checksum } from '../../../../dist/disk/checksum.js';
 import { DamagedFile } from '../../../../dist/disk/damage.js';
@@ -119,7 +119,7 @@ const oldStore = {
     const book = new MembershipStore(1);
     book.load('members', 'a1', member);
     book.load('members_removed', 'b2', utf8(''));
-    const { Root } = JSON.parse(text(snapshotImage(book)));
+    const { Root } = JSON.parse(text(encodeSnapshotImage(book)));
     return JSON.stringify({ Root, CurrentIndex: 3 }, (key, value) =>
       /^(Path|Cre|Mod|Exp)/.test(key) ? undefined : value,
     );

@@ -9,7 +9,7 @@ import { visibleText } from '../../../../base/text/visible-text.js';
 import { shortVersion } from '../../../../cluster/version.js';
 import { openBundle } from '../../../bundle.js';
 import { colored } from '../../color.js';
-import { completeAdvice, connectionFlagsOf } from '../../context/connection-flags.js';
+import { addFlagsToAdvice, connectionFlagsOf } from '../../context/connection-flags.js';
 import { badArguments, badFeature, exitCode, Failure, goErrorText, invalidInput, isExpected } from '../../failure.js';
 import type { Session } from '../../session.js';
 import { readInput } from '../../stdin.js';
@@ -166,10 +166,10 @@ function reportOf(cluster: Cluster | undefined, findings: readonly Finding[]): R
 
 /** Adds connection flags to the suggested commands. A stopped member has no endpoints, so it gets a placeholder. */
 function withConnectionFlags(session: Session, report: Report): Report {
-  const address = session.isGiven('data-dir')
+  const addFlags = session.isGiven('data-dir')
     ? (command: string) => command.replace('quoratectl', '$& --endpoints=URL')
     : connectionFlagsOf(session);
-  const line = (text: string) => completeAdvice(text, address);
+  const line = (text: string) => addFlagsToAdvice(text, addFlags);
   return {
     ...report,
     findings: report.findings.map((finding) => ({ ...finding, remedy: finding.remedy.map(line) })),

@@ -57,7 +57,7 @@ export function isOlder(version: string | undefined, than: string): boolean {
   return a !== undefined && b !== undefined && compareVersions(a, b) < 0;
 }
 
-/** Whether etcd must be upgraded first. An etcd 3.4 member crashes permanently on entries from a later version. */
+/** Whether etcd must be upgraded first. etcd 3.4 crash-loops on log entries from a later version. */
 export const needsUpgrade = ({ version, members }: Cluster): boolean =>
   members.length > 1 && isOlder(version, joinableVersionMin);
 

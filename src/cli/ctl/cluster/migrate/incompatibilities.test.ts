@@ -2,7 +2,7 @@
 import { deepEqual, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, toBinary } from '@bufbuild/protobuf';
-import { olderEtcdFindings as ofDoctor, releaseWith } from '../../../../diagnosis/older-etcd.js';
+import { olderEtcdFindings as ofDoctor, requiredUpgradeFor } from '../../../../diagnosis/older-etcd.js';
 import { InternalRaftRequestSchema } from '../../../../gen/etcdserverpb/raft_internal_pb.js';
 import { entryType } from '../../../../wire/raftpb/types.js';
 import { olderEtcdFindings, unappliedFindings } from './incompatibilities.js';
@@ -12,7 +12,7 @@ const running = (...versions: string[]) => versions.map((version, i) => ({ name:
 test('each minor version has its own first release', () => {
   const versions = ['3.4.37', '3.5.9', '3.5.29', '3.5.30', '3.6.10', '3.6.11', '3.7.0', ''];
   deepEqual(
-    versions.map((version) => releaseWith('txnPermissions', version) ?? 'fine'),
+    versions.map((version) => requiredUpgradeFor('txnPermissions', version) ?? 'fine'),
     ['3.5.30', '3.5.30', '3.5.30', 'fine', '3.6.11', 'fine', 'fine', 'fine'],
   );
 });

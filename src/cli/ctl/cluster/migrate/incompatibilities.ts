@@ -2,7 +2,7 @@
 import { requestField } from '../../../../apply/request-field.js';
 import { isAmbiguousHash } from '../../../../auth/logged-hash.js';
 import { displayName } from '../../../../auth/name-map.js';
-import { membersWithout, releaseWith } from '../../../../diagnosis/older-etcd.js';
+import { membersWithout, requiredUpgradeFor } from '../../../../diagnosis/older-etcd.js';
 import { AuthUserAddRequestSchema, AuthUserChangePasswordRequestSchema } from '../../../../gen/etcdserverpb/rpc_pb.js';
 import { requestIn } from '../../../../member/records/etcd-membership.js';
 import { decodeGenerated, withRawText } from '../../../../wire/messages/generated.js';
@@ -15,7 +15,7 @@ const txnRiskText =
   'permits transactions that Quorate refuses, so with authentication on, a rolling move can leave the members with different data.';
 const stopAdvice = 'Or stop all members, run this check on each with --data-dir, and only then start Quorate on them.';
 
-/** `hasAuth` is undefined if unknown. A single member that migrates in place never shares a cluster with etcd. */
+/** Reports etcd releases that could diverge from Quorate in a mixed cluster. `hasAuth` is undefined if unknown. */
 export function olderEtcdFindings(members: Versions, hasAuth: boolean | undefined): Finding[] {
   const findings: Finding[] = [];
   const txnGap = hasAuth === false ? undefined : membersWithout('txnPermissions', members);
@@ -36,7 +36,7 @@ export function olderEtcdFindings(members: Versions, hasAuth: boolean | undefine
 
 /** Findings for a stopped member of a cluster with auth. Its files do not record etcd's patch version. */
 export function unknownPatchFindings(clusterVersion = '3.5.0'): Finding[] {
-  const release = releaseWith('txnPermissions', clusterVersion);
+  const release = requiredUpgradeFor('txnPermissions', clusterVersion);
   if (release === undefined) return [];
   const remedy = 'Unless all members are stopped, check the others: quoratectl migrate check';
   return [note(`An etcd before ${release} ${txnRiskText}`, remedy)];
@@ -44,7 +44,7 @@ export function unknownPatchFindings(clusterVersion = '3.5.0'): Finding[] {
 
 const nameHint = 'With etcd, add it again under a name in UTF-8, and delete the old one.';
 
-/** `name` is raw text, and undefined if etcd has listed it but it could not be read. */
+/** Reports a user or role name that is not UTF-8. `name` is raw text, or undefined if it could not be decoded. */
 export function invalidNameFinding(kind: 'user' | 'role', name?: string): Finding {
   const who = name === undefined ? `A ${kind}` : `The ${kind} ${displayName(name)}`;
   if (kind === 'user') return obstacle(`${who} has a name that is not UTF-8, so it could not log in.`, nameHint);

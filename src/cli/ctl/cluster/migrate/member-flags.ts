@@ -10,7 +10,7 @@ export interface MemberFlags {
   readonly findings: readonly Finding[];
 }
 
-/** `words` may begin with the program, as they do in a unit file or a manifest. */
+/** Checks a member's flags. `words` may begin with the program name, as in a unit file or a manifest. */
 export function examineFlags(words: readonly string[], environment: NodeJS.ProcessEnv): MemberFlags {
   const args = /^(etcd|quorate)/.test(basename(words[0] ?? '')) && !words[0]?.startsWith('-') ? words.slice(1) : words;
   const { problems, notes, oldOptions, config } = checkOptions({ args, environment });

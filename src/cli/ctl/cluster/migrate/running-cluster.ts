@@ -66,10 +66,10 @@ export async function examineCluster(session: Session, { quotaBytes, etcdVersion
       cluster: undefined,
       findings: [unchecked(`${denied.name} denied the request: ${denied.fault}.`, rootRemedy)],
     };
-  const up = members.filter(({ status }) => status !== undefined);
-  const infos = await Promise.all(up.map((member) => fetchHttpInfo(session, member)));
+  const reachable = members.filter(({ status }) => status !== undefined);
+  const infos = await Promise.all(reachable.map((member) => fetchHttpInfo(session, member)));
   const health = await healthFindings(session, members);
-  const hasQuorum = up.some(({ status }) => status?.leader !== 0n);
+  const hasQuorum = reachable.some(({ status }) => status?.leader !== 0n);
   const listed = session.isGiven('members')
     ? [...membershipFindings(members, session.text('members')), ...lowerQuotaFindings(infos, quotaBytes)]
     : [];
@@ -102,7 +102,7 @@ function otherVersionFindings(infos: readonly HttpInfo[], expected: string): Fin
   ];
 }
 
-/** One member with a lower quota can stop the writes of the entire cluster. */
+/** Reports a planned quota below the current one, because a single member's NOSPACE blocks writes cluster-wide. */
 function lowerQuotaFindings(infos: readonly HttpInfo[], configured = -1): Finding[] {
   const planned = configured || quotaBytesDefault;
   const current = Math.max(...infos.map(({ quotaBytes }) => quotaBytes));

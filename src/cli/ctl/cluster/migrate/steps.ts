@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { shellCommand } from '../../../../base/text/shell-word.js';
 import { apiVersion, joinableVersionMin } from '../../../../base/version.js';
-import { keptVersion, shortVersion } from '../../../../cluster/version.js';
+import { shortVersion, unfinalizedVersion } from '../../../../cluster/version.js';
 import { type Cluster, isOlder, type MigratingMember, needsUpgrade } from './findings.js';
 
 /** An instruction, followed by its commands. */
@@ -11,14 +11,15 @@ export type Step = readonly [text: string, ...commands: string[]];
 
 export function stepsFor(cluster: Cluster): readonly Step[] {
   const pending = cluster.members.filter(({ isMoved }) => !isMoved);
-  if (pending.length === 0) return lastSteps(cluster);
+  if (pending.length === 0) return finalSteps(cluster);
   if (needsUpgrade(cluster) && !cluster.hasV2Data)
     return [[`Upgrade all members to etcd ${shortVersion(joinableVersionMin)}, and run this check again.`]];
-  const moves = cluster.hasV2Data && cluster.members.length > 1 ? throughOneMember(cluster) : inPlace(cluster, pending);
-  return [backup(cluster), ...moves, ...lastSteps(cluster)];
+  const moves =
+    cluster.hasV2Data && cluster.members.length > 1 ? singleMemberSteps(cluster) : inPlaceSteps(cluster, pending);
+  return [backupStep(cluster), ...moves, ...finalSteps(cluster)];
 }
 
-function backup({ stopped, hasV2Data }: Cluster): Step {
+function backupStep({ stopped, hasV2Data }: Cluster): Step {
   const text = hasV2Data ? 'Take a backup. It will not include the v2 keys:' : 'Take a backup:';
   return stopped === undefined
     ? [text, 'quoratectl snapshot save before-move.db']
@@ -27,8 +28,8 @@ function backup({ stopped, hasV2Data }: Cluster): Step {
 
 const healthCommand = 'quoratectl endpoint health --cluster';
 
-/** The leader comes last, so that there is only one election. */
-function inPlace({ stopped, hasV2Data, members }: Cluster, pending: readonly MigratingMember[]): Step[] {
+/** Returns the steps of a rolling in-place migration. The leader goes last, so that there is only one election. */
+function inPlaceSteps({ stopped, hasV2Data, members }: Cluster, pending: readonly MigratingMember[]): Step[] {
   const start = `start quorate with the same flags${hasV2Data ? ', including --enable-v2' : ''}`;
   const rank = ({ name, isLeader, isLearner }: MigratingMember) =>
     name === stopped?.name ? 0 : isLearner ? 1 : isLeader ? 3 : 2;
@@ -45,7 +46,7 @@ function inPlace({ stopped, hasV2Data, members }: Cluster, pending: readonly Mig
     });
 }
 
-function throughOneMember({ members, stopped }: Cluster): Step[] {
+function singleMemberSteps({ members, stopped }: Cluster): Step[] {
   const first = stopped?.name ?? (members.find(({ isLeader }) => isLeader) ?? members[0])?.name;
   const others = members.filter(({ name }) => name !== first).map(({ name }) => name);
   return [
@@ -57,11 +58,11 @@ function throughOneMember({ members, stopped }: Cluster): Step[] {
   ];
 }
 
-function lastSteps({ version, stopped, members, downgradeTo }: Cluster): Step[] {
+function finalSteps({ version, stopped, members, downgradeTo }: Cluster): Step[] {
   const original = stopped === undefined ? 'member/etcd-original' : join(stopped.dataDir, 'member', 'etcd-original');
   const where = members.length > 1 ? ', on every member' : '';
   const cleanup: Step = [`When you no longer need etcd's original files, delete ${original}${where}.`];
-  const heldVersion = downgradeTo === undefined ? keptVersion(version, undefined) : undefined;
+  const heldVersion = downgradeTo === undefined ? unfinalizedVersion(version, undefined) : undefined;
   if (heldVersion === undefined) return [cleanup];
   const rollbackNote = isOlder(version, joinableVersionMin)
     ? `The only way back to etcd ${heldVersion} is its original files, which lack all later writes.`

@@ -26,7 +26,7 @@ import { AlarmType } from '../../../../gen/api.js';
 import { migrateV2Store } from '../../../../member/log/old-v2-store.js';
 import {
   type EtcdHistory,
-  hasOldClientData,
+  hasV2ClientData,
   reconcileMembers,
   replayMembers,
   withoutRejectedLearners,
@@ -35,8 +35,8 @@ import { loadMembers } from '../../../../member/records/recorded-members.js';
 import { appliedKey, buckets, readRecordedNumber } from '../../../../mvcc/buckets.js';
 import { MemoryValues } from '../../../../mvcc/memory-values.js';
 import { BoltFile } from '../../../../wire/bolt/bolt-file.js';
-import { hasRawBytes, rawText } from '../../../../wire/proto/raw-text.js';
-import type { OpenWal } from '../../../../wire/wal/open.js';
+import { decodeRawText, hasRawBytes } from '../../../../wire/proto/raw-text.js';
+import type { OpenedWal } from '../../../../wire/wal/open.js';
 import { dataDirError } from '../../../utl/stopped-directory.js';
 import {
   accountFindings,
@@ -80,21 +80,21 @@ export async function examineMember(member: StoppedMember): Promise<CheckResult>
   if (!logExists(walDir))
     return findingsOnly(obstacle(`There is no log in ${walDir}.`, 'Pass the same --wal-dir that etcd used.'));
   const damage = verify({ ...member, progress() {} }).findings.filter(({ severity }) => severity === 'damage');
-  if (damage.length > 0) return findingsOnly(...damage.map(({ path, what }) => damaged(path, what)));
+  if (damage.length > 0) return findingsOnly(...damage.map(({ path, what }) => damageFinding(path, what)));
   const database = readDatabase(databaseIn(dataDir));
   const payloads = { applied: database.applied, appliedBytesMax: 0, unappliedBytesMax };
   const log = openStoppedLog(walDir, newestSnapshot(snapFolderOf(dataDir)), false, payloads);
-  return typeof log === 'string' ? findingsOnly(damaged(walDir, log)) : examineFiles(member, log, database);
+  return typeof log === 'string' ? findingsOnly(damageFinding(walDir, log)) : examineFiles(member, log, database);
 }
 
-const damaged = (path: string, what: string) =>
+const damageFinding = (path: string, what: string) =>
   obstacle(`${path} is damaged: ${what}.`, 'Replace the member, or restore a backup: see docs/how-to/recovery.md');
 
-function examineFiles({ dataDir, quotaBytes }: StoppedMember, log: OpenWal, database: Database): CheckResult {
+function examineFiles({ dataDir, quotaBytes }: StoppedMember, log: OpenedWal, database: Database): CheckResult {
   const { records, contentBytes, applied } = database;
   const { snapshot, entries, hardState } = log;
   const image = snapshot.index === 0 ? 'fresh' : snapshotAt(snapFolderOf(dataDir), snapshot.index)?.data;
-  const committed: EtcdHistory = { image, entries: entries.filter(({ index }) => index <= hardState.commit) };
+  const committed: EtcdHistory = { snapData: image, entries: entries.filter(({ index }) => index <= hardState.commit) };
   const store = membersOf(records, committed);
   const { memberId } = identityOf(log);
   const name = store.member(memberId)?.name || idToHex(memberId);
@@ -107,7 +107,7 @@ function examineFiles({ dataDir, quotaBytes }: StoppedMember, log: OpenWal, data
       isMoved: false,
     })),
     version: store.version === minClusterVersion ? undefined : store.version,
-    hasV2Data: hasOldClientData({ image, entries }),
+    hasV2Data: hasV2ClientData({ snapData: image, entries }),
     downgradeTo: store.downgrade.enabled ? store.downgrade.targetVersion : undefined,
     stopped: { name, dataDir },
   };
@@ -121,7 +121,7 @@ function examineFiles({ dataDir, quotaBytes }: StoppedMember, log: OpenWal, data
   const findings = [
     ...diskSpaceFindings(dataDir, contentBytes + copiedBytesOf(dataDir, log) + spareBytes),
     ...alarmFindings(records, store),
-    ...(quotaBytes === undefined ? overQuota.map(({ text }) => note(text, unknownQuota)) : overQuota),
+    ...(quotaBytes === undefined ? overQuota.map(({ text }) => note(text, unknownQuotaHint)) : overQuota),
     ...authFindings(records, cluster),
     ...unappliedFindings(entries.filter(({ index }) => index > applied)),
     ...(cluster.hasV2Data ? v2StoreFindings(committed) : []),
@@ -129,7 +129,7 @@ function examineFiles({ dataDir, quotaBytes }: StoppedMember, log: OpenWal, data
   return { cluster, findings };
 }
 
-const unknownQuota = "That is the default quota. To check the member's actual quota, pass its flags after --.";
+const unknownQuotaHint = "That is the default quota. To check the member's actual quota, pass its flags after --.";
 
 type Database = ReturnType<typeof readDatabase>;
 
@@ -164,7 +164,7 @@ function membersOf(records: MemoryValues, history: EtcdHistory): MembershipStore
 }
 
 /** The WAL bytes that the conversion must copy. Segments are hard-linked, except for the last one or across disks. */
-function copiedBytesOf(dataDir: string, { tail }: OpenWal): number {
+function copiedBytesOf(dataDir: string, { tail }: OpenedWal): number {
   const segments = tail.segments.map(({ name }) => statSync(join(tail.directory, name)));
   const copied = statSync(tail.directory).dev === statSync(dataDir).dev ? segments.slice(-1) : segments;
   return copied.reduce((bytes, { size }) => bytes + size, 0);
@@ -203,7 +203,7 @@ function v2StoreFindings(history: EtcdHistory): Finding[] {
   }
 }
 
-/** Loads the users and roles as a start would. */
+/** Loads the users and roles as at startup, and reports any problems. */
 function authFindings(records: MemoryValues, { members, version }: Cluster): Finding[] {
   let auth: AuthStore;
   try {
@@ -223,7 +223,7 @@ function accountsFindings(records: MemoryValues): Finding[] {
   const findings: Finding[] = [];
   for (const kind of ['user', 'role'] as const) {
     records.scanRecords(kind === 'user' ? buckets.authUsers : buckets.authRoles, (key, value) => {
-      if (hasRawBytes(rawText(key))) findings.push(invalidNameFinding(kind, rawText(key)));
+      if (hasRawBytes(decodeRawText(key))) findings.push(invalidNameFinding(kind, decodeRawText(key)));
       findings.push(...accountFindings({ kind, name: text(key), grantedBytes: value.length }));
     });
   }

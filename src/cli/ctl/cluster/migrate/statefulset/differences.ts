@@ -1,6 +1,6 @@
 /**
- * Compares two versions of a Kubernetes object, field by field. Every field counts unless this file says otherwise, so a
- * default that is missing here causes a false alarm, and never hides a difference.
+ * Compares two versions of a Kubernetes object, field by field. Only the defaults listed here are ignored, so an
+ * omission causes a false positive, never a missed difference.
  */
 
 export interface Difference {
@@ -56,7 +56,7 @@ const defaults = new Map<string, unknown>(
 );
 
 /** For these fields, an empty value does not mean the same as none. */
-const emptyMatters = ['storageClassName', 'labelSelector', 'namespaceSelector'];
+const significantWhenEmpty = ['storageClassName', 'labelSelector', 'namespaceSelector'];
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -73,10 +73,10 @@ function normalized(value: unknown, parent: string, field: string): unknown {
     const entries = Object.entries(withDerivedFields(value, field))
       .map(([key, each]) => [key, normalized(each, field, key)] as const)
       .filter(([, each]) => each !== undefined);
-    return entries.length > 0 || emptyMatters.includes(field) ? Object.fromEntries(entries) : undefined;
+    return entries.length > 0 || significantWhenEmpty.includes(field) ? Object.fromEntries(entries) : undefined;
   }
   if (['labels', 'matchLabels', 'annotations', 'nodeSelector'].includes(parent)) return value ?? '';
-  if (value === null || (value === '' && !emptyMatters.includes(field))) return undefined;
+  if (value === null || (value === '' && !significantWhenEmpty.includes(field))) return undefined;
   const fallback = defaults.get(`${parent}.${field}`) ?? defaults.get(field);
   return String(value) === String(fallback) ? undefined : value;
 }
@@ -104,13 +104,13 @@ function* compare(now: unknown, next: unknown, path: string): Generator<Differen
 const isMap = (value: unknown): value is Fields | undefined =>
   value === undefined || (isFields(value) && !Array.isArray(value));
 
-/** Items with names are compared by name, so that one new item does not show as a change of all that follow. */
+/** Matches list items by name where possible, so that an insertion does not show up as a change to every later item. */
 function* compareLists(now: readonly unknown[], next: readonly unknown[], path: string): Generator<Difference> {
   const [a, b] = [byName(now), byName(next)];
   for (const name of new Set([...a.keys(), ...b.keys()]))
     if (a.has(name) && b.has(name)) yield* compare(a.get(name), b.get(name), `${path}[${name}]`);
     else yield { path: `${path}[${name}]`, now: a.get(name), next: b.get(name) };
-  // A variable can refer only to earlier ones, and init containers run in order.
+  // Order matters too: an env variable can refer only to earlier ones, and init containers run in order.
   const [orderNow, orderNext] = [[...a.keys()].filter((key) => b.has(key)), [...b.keys()].filter((key) => a.has(key))];
   if (orderNow.join() !== orderNext.join()) yield { path: `${path}.order`, now: orderNow, next: orderNext };
 }
@@ -133,7 +133,7 @@ function canonicalValue(value: unknown, path: string): string | undefined {
   return /\.resources\.(limits|requests)\.|\.(sizeLimit|divisor)$/.test(path) ? parseQuantity(text) : text;
 }
 
-/** The API server rewrites quantities, such as `0.5` to `500m` and `1024Mi` to `1Gi`. */
+/** Normalizes a quantity, because the API server rewrites `0.5` to `500m` and `1024Mi` to `1Gi`. */
 function parseQuantity(quantity: string): string {
   const [, digits, prefix = '', binary] = /^([\d.]+(?:[eE][+-]?\d+)?)(?:([mkKMGTPE])(i)?)?$/.exec(quantity) ?? [];
   if (digits === undefined) return quantity;

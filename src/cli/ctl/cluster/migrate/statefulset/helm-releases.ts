@@ -5,11 +5,11 @@
 import { gunzipSync } from 'node:zlib';
 import { shellCommand } from '../../../../../base/text/shell-word.js';
 import { type Finding, obstacle } from '../findings.js';
-import { isOurs, objectsIn, printYaml } from './manifest.js';
+import { isQuorateOwned, parseManifest, printYaml } from './manifest.js';
 import type { KubernetesObject, ObjectOf, Objects } from './objects.js';
 import { blocked, type Plan } from './plan.js';
 
-interface Revision {
+interface HelmRevision {
   readonly name: string;
   readonly version: number;
   readonly info: { readonly status: string };
@@ -20,39 +20,39 @@ interface Revision {
 
 const releaseAnnotation = 'meta.helm.sh/release-name';
 
-/** Newest first. */
-function revisionsOf(objects: Objects, release: string): Revision[] {
+/** Returns a release's revisions, newest first. */
+function revisionsOf(objects: Objects, release: string): HelmRevision[] {
   return [...objects.all('Secret'), ...objects.all('ConfigMap')]
     .filter(({ metadata: { labels } }) => labels?.owner === 'helm' && labels.name === release)
     .map(decode)
     .sort((a, b) => b.version - a.version);
 }
 
-/** An upgrade starts from the last revision that was deployed, and the failed ones after it may have changed objects. */
-function revisionsInEffect(objects: Objects, release: string): Revision[] {
+/** Returns the last deployed revision, which upgrades start from, and later failed ones, which may have had effects. */
+function revisionsInEffect(objects: Objects, release: string): HelmRevision[] {
   const revisions = revisionsOf(objects, release);
   if (revisions[0]?.info.status === 'uninstalled') return [];
   const deployed = revisions.findIndex(({ info }) => info.status === 'deployed');
   return revisions.slice(0, deployed < 0 ? undefined : deployed + 1);
 }
 
-function decode({ kind, metadata, data }: ObjectOf<'Secret' | 'ConfigMap'>): Revision {
+function decode({ kind, metadata, data }: ObjectOf<'Secret' | 'ConfigMap'>): HelmRevision {
   const text = kind === 'Secret' ? Buffer.from(data?.release ?? '', 'base64').toString() : (data?.release ?? '');
   try {
-    return JSON.parse(gunzipSync(Buffer.from(text, 'base64')).toString()) as Revision;
+    return JSON.parse(gunzipSync(Buffer.from(text, 'base64')).toString()) as HelmRevision;
   } catch (cause) {
     throw new SyntaxError(`Helm's record ${metadata.name} cannot be read`, { cause });
   }
 }
 
-function hasOldSet({ manifest = '' }: Revision, name: string): boolean {
-  const set = objectsIn(manifest).find('StatefulSet', name);
-  return set !== undefined && !isOurs(set);
+function hasEtcdStatefulSet({ manifest = '' }: HelmRevision, name: string): boolean {
+  const set = parseManifest(manifest).find('StatefulSet', name);
+  return set !== undefined && !isQuorateOwned(set);
 }
 
-function hasNewSet({ manifest = '' }: Pick<Revision, 'manifest'>, name: string): boolean {
-  const set = objectsIn(manifest).find('StatefulSet', name);
-  return set !== undefined && isOurs(set);
+function hasQuorateStatefulSet({ manifest = '' }: Pick<HelmRevision, 'manifest'>, name: string): boolean {
+  const set = parseManifest(manifest).find('StatefulSet', name);
+  return set !== undefined && isQuorateOwned(set);
 }
 
 function releasesIn({ items }: Objects): Set<string> {
@@ -61,8 +61,8 @@ function releasesIn({ items }: Objects): Set<string> {
 }
 
 /**
- * The values of the newest revision, if that is deployed. Otherwise Helm's records do not show what runs: an upgrade
- * that timed out is `failed` even if it was completed, and one that never ran is `superseded` after a failed rollback.
+ * Returns the newest revision's values, if it is deployed. Otherwise Helm's records are unreliable: an upgrade that
+ * timed out is `failed` even if it was completed, and one that never ran is `superseded` after a failed rollback.
  */
 export function oldValues(objects: Objects, name: string, release: string): Plan {
   const [newest] = revisionsOf(objects, release);
@@ -75,7 +75,7 @@ export function oldValues(objects: Objects, name: string, release: string): Plan
         'If it was detaching etcd that failed, keep the values that you have saved, and repeat only that upgrade.',
       ),
     );
-  if (hasOldSet(newest, name)) return { findings: [], valuesFile: printYaml(newest.config ?? {}) };
+  if (hasEtcdStatefulSet(newest, name)) return { findings: [], valuesFile: printYaml(newest.config ?? {}) };
   return blocked(
     obstacle(
       `The release ${release} does not have the StatefulSet ${name}.`,
@@ -84,11 +84,11 @@ export function oldValues(objects: Objects, name: string, release: string): Plan
   );
 }
 
-/** The releases in which Quorate's chart has the StatefulSet. */
-export const newReleases = (objects: Objects, name: string): string[] =>
+/** Returns the releases that manage the StatefulSet with Quorate's chart. */
+export const quorateReleases = (objects: Objects, name: string): string[] =>
   [...releasesIn(objects)].filter((release) => {
     const [newest] = revisionsOf(objects, release);
-    return newest !== undefined && newest.info.status !== 'uninstalled' && hasNewSet(newest, name);
+    return newest !== undefined && newest.info.status !== 'uninstalled' && hasQuorateStatefulSet(newest, name);
   });
 
 /**
@@ -102,10 +102,10 @@ export function objectsOfOldRelease(objects: Objects, old: KubernetesObject, nam
   return revisions.flatMap((revision) => {
     const documents = (revision.manifest ?? '').split(/^---$/m);
     const chartOf = (manifest = '') => /^# Source: (.*?)\/templates\//m.exec(manifest)?.[1];
-    const ours = chartOf(documents.find((manifest) => hasNewSet({ manifest }, name)));
+    const quorateChart = chartOf(documents.find((manifest) => hasQuorateStatefulSet({ manifest }, name)));
     return documents
-      .filter((manifest) => ours === undefined || chartOf(manifest) !== ours)
-      .flatMap((manifest) => objectsIn(manifest).items)
+      .filter((manifest) => quorateChart === undefined || chartOf(manifest) !== quorateChart)
+      .flatMap((manifest) => parseManifest(manifest).items)
       .filter(({ metadata }) => metadata.annotations?.['helm.sh/resource-policy'] !== 'keep');
   });
 }
@@ -113,7 +113,7 @@ export function objectsOfOldRelease(objects: Objects, old: KubernetesObject, nam
 /** Rejects a release name that an unrelated release uses, because the takeover would replace that release. */
 export function* nameFindings(objects: Objects, name: string, release: string): Generator<Finding> {
   const [newest] = revisionsOf(objects, release);
-  if (newest !== undefined && newest.info.status !== 'uninstalled' && !hasNewSet(newest, name))
+  if (newest !== undefined && newest.info.status !== 'uninstalled' && !hasQuorateStatefulSet(newest, name))
     yield obstacle(`There is another release named ${release}.`, 'Choose another name for the new release.');
 }
 
@@ -122,7 +122,7 @@ export function* detachFindings(objects: Objects, name: string): Generator<Findi
   const releases = releasesIn(objects);
   for (const release of releases) {
     const revisions = revisionsInEffect(objects, release);
-    if (revisions.some((each) => hasOldSet(each, name)))
+    if (revisions.some((each) => hasEtcdStatefulSet(each, name)))
       yield obstacle(
         `The release ${release} still has the StatefulSet ${name}.`,
         revisions[0]?.info.status === 'deployed'
@@ -132,7 +132,7 @@ export function* detachFindings(objects: Objects, name: string): Generator<Findi
   }
   const set = objects.find('StatefulSet', name);
   const owner = set?.metadata.annotations?.[releaseAnnotation];
-  if (set !== undefined && owner !== undefined && !isOurs(set) && !releases.has(owner))
+  if (set !== undefined && owner !== undefined && !isQuorateOwned(set) && !releases.has(owner))
     yield obstacle(
       `The StatefulSet ${name} was installed by the release ${owner}, of which the input has no record.`,
       'If that release is gone, or you have detached the StatefulSet from it, remove the annotation:',

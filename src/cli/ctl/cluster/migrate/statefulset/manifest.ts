@@ -25,7 +25,7 @@ const withoutDates = (tags: Yaml.Tags) =>
   tags.filter((tag) => typeof tag === 'string' || !tag.tag.endsWith(':timestamp'));
 
 /** The objects of a rendered chart. Helm accepts some YAML that is not valid, such as repeated keys, so errors are ignored. */
-export function objectsIn(manifest: string): Objects {
+export function parseManifest(manifest: string): Objects {
   const items = yaml()
     .parseAllDocuments(manifest, { version: '1.1', customTags: withoutDates, uniqueKeys: false, logLevel: 'silent' })
     .map((document) => document.toJS({ maxAliasCount: -1 }))
@@ -34,4 +34,5 @@ export function objectsIn(manifest: string): Objects {
 }
 
 /** Whether Quorate's chart has made this StatefulSet in a takeover. */
-export const isOurs = ({ metadata }: KubernetesObject): boolean => metadata.labels?.['quorate-chart'] !== undefined;
+export const isQuorateOwned = ({ metadata }: KubernetesObject): boolean =>
+  metadata.labels?.['quorate-chart'] !== undefined;

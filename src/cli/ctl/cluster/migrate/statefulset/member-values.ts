@@ -1,4 +1,4 @@
-/** The chart's values that follow from etcd's settings. Settings without a value of their own are passed on unchanged. */
+/** Derives the chart's values from etcd's settings. Settings with no matching chart value are forwarded unchanged. */
 import { posix } from 'node:path';
 import type { Config } from '../../../../server/options.js';
 import { autoCompactionOf, isDurationAsRevisions } from '../../../../server/settings/auto-compaction.js';
@@ -8,7 +8,7 @@ import { hasSeparateWal } from './rollback-target.js';
 import type { Setting, Settings } from './settings.js';
 import type { Workload } from './workload.js';
 
-/** The chart sets these itself, or they matter only at a cluster's first start. */
+/** Flags that are not forwarded, because the chart sets them or they matter only at bootstrap. */
 const chartManagedFlag =
   /^(name|(data|wal)-dir|listen-(client|peer|metrics)-urls|advertise-client-urls|initial-(cluster|advertise).*|discovery.*|auto-compaction-.*)$/;
 
@@ -25,15 +25,17 @@ export class MemberValues {
   values() {
     const { config } = this;
     this.#checkSettings();
-    const peers = this.#address('peer', config.advertisePeerUrls, config.listenPeerUrls);
-    const clients = this.#address('client', config.advertiseClientUrls, config.listenClientUrls);
+    const peers = this.#checkUrls('peer', config.advertisePeerUrls, config.listenPeerUrls);
+    const clients = this.#checkUrls('client', config.advertiseClientUrls, config.listenClientUrls);
     if (peers.domain === undefined || config.advertisePeerUrls.length > 1)
-      this.#block(`The peer URL must be the pod's name in its headless Service, but is ${config.advertisePeerUrls}.`);
+      this.#addObstacle(
+        `The peer URL must be the pod's name in its headless Service, but is ${config.advertisePeerUrls}.`,
+      );
     const quotaBytes = Number(config.quotaBackendBytes);
     const forwarded = this.etcdSettings.settings.filter(
       ({ flag }) => !chartManagedFlag.test(flag) && (flag !== 'quota-backend-bytes' || quotaBytes < 0),
     );
-    const tools = clients.isSecure ? this.#toolSettings() : { env: [], isVerified: true };
+    const ctl = clients.isSecure ? this.#ctlSettings() : { env: [], isVerified: true };
     const persistence = this.#persistence();
     const args = forwarded
       .filter(({ entry }) => entry === undefined)
@@ -46,41 +48,41 @@ export class MemberValues {
       quotaBackendBytes: quotaBytes < 0 ? 'auto' : quotaBytes,
       tls: { custom: { clients: clients.isSecure, peers: peers.isSecure } },
       auth: this.#auth(),
-      replaceLostMembers: tools.isVerified,
-      extraArgs: [...this.#logArgs(persistence.path ?? ''), ...args],
-      extraEnv: [...this.#env(forwarded), ...tools.env],
+      replaceLostMembers: ctl.isVerified,
+      extraArgs: [...this.#walDirArgs(persistence.path ?? ''), ...args],
+      extraEnv: [...this.#env(forwarded), ...ctl.env],
       extraVolumeMounts: this.#mounts(forwarded),
     };
   }
 
-  #block(text: string, ...remedy: string[]): void {
+  #addObstacle(text: string, ...remedy: string[]): void {
     this.findings.push(obstacle(text, ...remedy));
   }
 
   #checkSettings(): void {
     const { name, forceNewCluster, listenClientHttpUrls } = this.config;
     if (name !== this.workload.firstPod)
-      this.#block(`Each member must have its pod's name, but the first is named ${name}.`);
+      this.#addObstacle(`Each member must have its pod's name, but the first is named ${name}.`);
     const recovery = this.etcdSettings.variables.get('ETCD_DISASTER_RECOVERY')?.value ?? '';
     if (/^(yes|true|1)$/i.test(recovery) && this.workload.podNames.length > 1)
-      this.#block(
+      this.#addObstacle(
         'Disaster recovery is on, so an old pod that restarts while another member is down may restore a snapshot over its data.',
         "In Bitnami's chart, set disasterRecovery.enabled=false.",
       );
-    if (listenClientHttpUrls.length > 0) this.#block('The chart does not support --listen-client-http-urls.');
+    if (listenClientHttpUrls.length > 0) this.#addObstacle('The chart does not support --listen-client-http-urls.');
     if (forceNewCluster)
-      this.#block('--force-new-cluster is set, so each restart would drop the other members.', 'Remove it.');
+      this.#addObstacle('--force-new-cluster is set, so each restart would drop the other members.', 'Remove it.');
   }
 
-  /** `domain` is what follows the pod's name in its URL. */
-  #address(kind: 'client' | 'peer', advertised: readonly string[], listening: readonly string[]) {
+  /** Checks that the chart supports the URLs. The returned `domain` follows the pod name in the advertised host. */
+  #checkUrls(kind: 'client' | 'peer', advertised: readonly string[], listening: readonly string[]) {
     const port = kind === 'client' ? 2379 : 2380;
     const { firstPod, set } = this.workload;
     const external = listening.filter((url) => !/^unix|\/\/(localhost|127\.0\.0\.1|\[::1\]):/.test(url));
     const scheme = external[0]?.split(':')[0];
     const isSupported = (url: string) => url.startsWith(`${scheme}://`) && url.endsWith(`:${port}`);
     if (external.length === 0 || !external.every(isSupported))
-      this.#block(`The chart serves ${kind}s only on port ${port}, but etcd listens on ${listening}.`);
+      this.#addObstacle(`The chart serves ${kind}s only on port ${port}, but etcd listens on ${listening}.`);
     const own = advertised
       .filter(isSupported)
       .map((url) => url.slice(`${scheme}://`.length, -`:${port}`.length))
@@ -94,7 +96,7 @@ export class MemberValues {
     const location = this.workload.locate(dataDir);
     const template = set.spec.volumeClaimTemplates?.find(({ metadata }) => metadata.name === location?.mount.name);
     if (location === undefined || template === undefined) {
-      this.#block(
+      this.#addObstacle(
         `The data directory "${dataDir}" is not on a volume from a claim template.`,
         'Migrate by a backup: see docs/how-to/moving.md',
       );
@@ -103,7 +105,7 @@ export class MemberValues {
     const isPerPod = this.etcdSettings.settings.some(
       ({ flag, portable }) => flag === 'data-dir' && portable.includes('$(NAME)'),
     );
-    if (location.mount.subPathExpr) this.#block('The chart does not support subPathExpr for the data directory.');
+    if (location.mount.subPathExpr) this.#addObstacle('The chart does not support subPathExpr for the data directory.');
     const claimName = template.metadata.name;
     // The claim may have grown since it was created.
     const claim = objects.find('PersistentVolumeClaim', `${claimName}-${firstPod}`) ?? template;
@@ -116,20 +118,20 @@ export class MemberValues {
     };
   }
 
-  /** `path` locates the data directory on its volume. `quorateutl revert` finds only `wal` and `member/wal` in it. */
-  #logArgs(path: string): string[] {
+  /** `path` is the data directory on its volume. `quorateutl revert` needs the WAL in its `wal` or `member/wal`. */
+  #walDirArgs(path: string): string[] {
     const { dataDir, walDir } = this.config;
     if (walDir === '') return [];
     const isSameMount = this.workload.locate(walDir)?.mount === this.workload.locate(dataDir)?.mount;
     const inner = isSameMount && posix.isAbsolute(walDir) ? posix.relative(dataDir, walDir) : undefined;
     if ((inner === 'wal' || inner === 'member/wal') && hasSeparateWal(this.workload) !== (inner === 'wal'))
-      this.#block(
+      this.#addObstacle(
         'The chart cannot read --wal-dir from the pod template, which going back depends on.',
         `Write --wal-dir=${walDir} in the arguments of etcd's container, and remove ETCD_WAL_DIR, because etcd rejects both.`,
       );
     if (inner === 'member/wal') return [];
     if (inner === 'wal') return [`--wal-dir=${posix.join('/var/lib/quorate', path, inner)}`];
-    this.#block(
+    this.#addObstacle(
       `The chart supports --wal-dir only as ${posix.join(dataDir, 'wal')} on the data volume, but it is ${walDir}.`,
       'Migrate by a backup: see docs/how-to/moving.md',
     );
@@ -138,12 +140,12 @@ export class MemberValues {
 
   #compaction() {
     const parsed = autoCompactionOf(this.config);
-    // etcd never reaches a retention of billions of revisions.
+    // A duration in revision mode means billions of revisions, so etcd effectively never compacts.
     if (!parsed.ok || parsed.value === undefined || isDurationAsRevisions(this.config)) return { mode: 'none' };
     return { mode: parsed.value.mode, retention: this.config.autoCompactionRetention };
   }
 
-  /** Finds root's password where Bitnami's image takes it from. */
+  /** Returns the auth values. Looks for the root password in the variables that Bitnami's image uses. */
   #auth() {
     const { variables } = this.etcdSettings;
     const file = variables.get('ETCD_ROOT_PASSWORD_FILE')?.value;
@@ -161,8 +163,8 @@ export class MemberValues {
     return { existing: true };
   }
 
-  /** How quoratectl reaches the members, in the chart's hooks and Jobs. */
-  #toolSettings() {
+  /** Returns the TLS environment for quoratectl in the chart's hooks and Jobs. */
+  #ctlSettings() {
     const { certFile, keyFile, clientCertFile, clientKeyFile, trustedCaFile } = this.config;
     const siblingCa = posix.join(posix.dirname(certFile), 'ca.crt');
     const ca = trustedCaFile || (this.workload.secretAt(siblingCa) ? siblingCa : '');
@@ -171,7 +173,7 @@ export class MemberValues {
       ETCDCTL_KEY: clientKeyFile || keyFile,
       ETCDCTL_CACERT: ca,
       QUORATE_REPLACE_TRUSTED_CA_FILE: trustedCaFile === '' ? ca : '',
-      // Without a certificate flag, quoratectl would ignore the second variable.
+      // Force TLS, or quoratectl would ignore SKIP_TLS_VERIFY when no certificate flag is set.
       ETCDCTL_INSECURE_TRANSPORT: ca === '' ? 'false' : '',
       ETCDCTL_INSECURE_SKIP_TLS_VERIFY: ca === '' ? 'true' : '',
     };
@@ -208,7 +210,7 @@ export class MemberValues {
         const { mount, volume } = this.workload.locate(path) ?? {};
         if (mount && volume && volume.emptyDir === undefined && !mount.subPathExpr) mounts.add(mount);
         else
-          this.#block(
+          this.#addObstacle(
             `--${flag} names ${path}, which the new pods would not have.`,
             'Mount it from a Secret or a ConfigMap.',
           );

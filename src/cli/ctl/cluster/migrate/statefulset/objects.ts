@@ -35,7 +35,7 @@ export interface Mount extends Named {
   readonly subPathExpr?: string;
 }
 
-export interface Identity {
+export interface SecurityContext {
   readonly runAsUser?: number;
   readonly runAsGroup?: number;
   readonly fsGroup?: number;
@@ -57,7 +57,7 @@ export interface Container extends Named {
   readonly volumeMounts?: readonly Mount[];
   readonly lifecycle?: { readonly preStop?: { readonly sleep?: unknown } };
   readonly resources?: { readonly requests?: Labels; readonly limits?: Labels };
-  readonly securityContext?: Identity;
+  readonly securityContext?: SecurityContext;
 }
 
 type Items = readonly { readonly key: string; readonly path: string }[];
@@ -80,7 +80,7 @@ export interface PodSpec {
   readonly priorityClassName?: string;
   readonly runtimeClassName?: string;
   readonly imagePullSecrets?: readonly Named[];
-  readonly securityContext?: Identity;
+  readonly securityContext?: SecurityContext;
   readonly [field: string]: unknown;
 }
 
@@ -171,7 +171,7 @@ interface Kinds {
 export type Kind = keyof Kinds;
 export type ObjectOf<K extends Kind> = KubernetesObject & Kinds[K];
 
-/** The objects of one namespace, and some that have none. */
+/** The objects of one namespace, plus some cluster-scoped objects. */
 export class Objects {
   constructor(readonly items: readonly KubernetesObject[]) {}
 
@@ -191,14 +191,14 @@ export class Objects {
   }
 }
 
-/** An object as kubectl takes it, such as `service/etcd`. */
+/** Returns a kubectl resource reference, such as `service/etcd`. */
 export const referenceTo = ({ kind, metadata }: KubernetesObject): string => `${kind.toLowerCase()}/${metadata.name}`;
 
 export const isReady = ({ metadata, status }: ObjectOf<'Pod'>): boolean =>
   !metadata.deletionTimestamp &&
   status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') === true;
 
-export function selects({ matchLabels = {}, matchExpressions = [] }: Selector, labels: Labels): boolean {
+export function matchesSelector({ matchLabels = {}, matchExpressions = [] }: Selector, labels: Labels): boolean {
   return (
     Object.entries(matchLabels).every(([key, value]) => labels[key] === value) &&
     matchExpressions.every(({ key, operator, values }) => {

@@ -4,7 +4,7 @@ import { isReady, type PodSpec, referenceTo } from './objects.js';
 import type { Workload } from './workload.js';
 
 export function* workloadFindings(workload: Workload): Generator<Finding> {
-  yield* setFindings(workload);
+  yield* statefulSetFindings(workload);
   yield* podFindings(workload);
   yield* claimFindings(workload);
   yield* networkFindings(workload);
@@ -19,7 +19,7 @@ export function* workloadFindings(workload: Workload): Generator<Finding> {
       yield obstacle(`The ${kind} ${workload.name} has a name that the chart needs.`, 'Rename it.');
 }
 
-function* setFindings({ set: { metadata, spec }, podNames }: Workload): Generator<Finding> {
+function* statefulSetFindings({ set: { metadata, spec }, podNames }: Workload): Generator<Finding> {
   if (![1, 3, 5].includes(podNames.length))
     yield obstacle(`The StatefulSet has ${podNames.length} replicas, but the chart runs 1, 3 or 5.`, 'Scale it first.');
   if (spec.ordinals?.start) yield obstacle('The pods are not numbered from 0.');
@@ -35,7 +35,7 @@ function* setFindings({ set: { metadata, spec }, podNames }: Workload): Generato
     );
 }
 
-/** The chart's pods have no such fields. */
+/** Pod spec fields that the chart does not carry over. */
 const droppedFields = ['hostAliases', 'dnsConfig', 'runtimeClassName', 'shareProcessNamespace'];
 
 function* podFindings({ objects, set, podNames, pod: template, etcd }: Workload): Generator<Finding> {
@@ -44,11 +44,11 @@ function* podFindings({ objects, set, podNames, pod: template, etcd }: Workload)
     const pod = objects.find('Pod', name);
     if (pod !== undefined) specs.push(pod.spec);
     if (pod === undefined || !isReady(pod)) yield obstacle(`The pod ${name} is not ready.`);
-    // All other checks read the template.
+    // Pods must match the current template, because the other checks read only that.
     if (pod !== undefined && pod.metadata.labels?.['controller-revision-hash'] !== set.status?.updateRevision)
       yield obstacle(`The pod ${name} runs an earlier version of the StatefulSet.`, 'Complete the rollout first.');
   }
-  // A pod runs the hook that it was created with, so a changed template is not enough.
+  // Check the running pods as well as the template, because a pod keeps the hook that it was created with.
   const hooks = specs.flatMap(
     ({ containers }) => containers.find(({ name }) => name === etcd.name)?.lifecycle?.preStop ?? [],
   );
@@ -100,7 +100,7 @@ function* networkFindings(workload: Workload): Generator<Finding> {
       `The Service ${name} hides pods that are not ready, so a member could not rejoin its peers.`,
       `kubectl patch service ${name} --namespace=${set.metadata.namespace ?? 'default'} --patch '{"spec":{"publishNotReadyAddresses":true}}'`,
     );
-  const users = [
+  const portUsers = [
     ...services.map((object) => ({ object, ports: object.spec.ports?.map(({ targetPort }) => targetPort) })),
     ...policies.map((object) => ({
       object,
@@ -109,7 +109,7 @@ function* networkFindings(workload: Workload): Generator<Finding> {
   ];
   for (const { name = '', containerPort } of etcd.ports ?? []) {
     if (!Object.values(chartPorts).includes(containerPort) || chartPorts[name] === containerPort) continue;
-    for (const { object } of users.filter(({ ports }) => ports?.includes(name)))
+    for (const { object } of portUsers.filter(({ ports }) => ports?.includes(name)))
       yield obstacle(
         `${referenceTo(object)} refers to the port ${name}, which has another name in the chart.`,
         `Replace that name with the number ${containerPort}.`,

@@ -1,7 +1,7 @@
 /**
- * Decides whether the old chart may take the pods back. It compares the entire StatefulSet that the chart renders with
- * the one that ran, so it does not matter how a difference came about: by `kubectl`, by `--reuse-values`, or by another
- * version of the chart.
+ * Decides whether the old chart can safely adopt the pods again in a rollback. It compares the entire StatefulSet that
+ * the chart renders with the one that ran, so it does not matter how a difference came about: by `kubectl`, by
+ * `--reuse-values`, or by another version of the chart.
  */
 import { shellWord } from '../../../../../base/text/shell-word.js';
 import { type Finding, obstacle } from '../findings.js';
@@ -10,12 +10,12 @@ import { objectsOfOldRelease } from './helm-releases.js';
 import {
   type Container,
   isReady,
+  matchesSelector,
   type ObjectOf,
   type Objects,
   type PodSpec,
   type PodTemplate,
   referenceTo,
-  selects,
 } from './objects.js';
 import { etcdContainerOf } from './workload.js';
 
@@ -38,7 +38,7 @@ export function* rollbackFindings({ live, rendered, saved, accepted }: Rollback,
   if (old?.spec?.template?.spec === undefined)
     return yield obstacle(`The file of --old-statefulset has no StatefulSet ${name}.`);
   const pods = live.all('Pod').filter(({ metadata }) => metadata.name.replace(/-\d+$/, '-') === `${name}-`);
-  // The StatefulSet has been deleted if an earlier attempt has failed.
+  // The StatefulSet may be missing, if an earlier attempt deleted it and then failed.
   const set = live.find('StatefulSet', name);
   if (set === undefined && pods.length === 0)
     return yield obstacle(`The input has neither the StatefulSet ${name} nor its pods.`);
@@ -57,7 +57,7 @@ export function* rollbackFindings({ live, rendered, saved, accepted }: Rollback,
   const specOf = ({ spec }: StatefulSet, template: PodTemplate) => ({
     ...spec,
     replicas: undefined,
-    template: comparable(template),
+    template: withoutVolatileFields(template),
   });
   const found = [
     ...templates.flatMap(({ spec }) => [...keyDifferences(live, rendered, spec)]),
@@ -107,7 +107,7 @@ function runningTemplates(
   return templates;
 }
 
-/** These differences cannot be accepted, because they would leave members behind. */
+/** Reports replica and selector mismatches. `--accept` cannot waive them, because they would orphan members. */
 function* adoptionFindings({ spec }: StatefulSet, pods: readonly ObjectOf<'Pod'>[]): Generator<Finding> {
   const { replicas = 1, selector = {} } = spec;
   if (replicas !== pods.length)
@@ -115,15 +115,15 @@ function* adoptionFindings({ spec }: StatefulSet, pods: readonly ObjectOf<'Pod'>
       `The old chart would run ${replicas} pods, but there are ${pods.length}.`,
       'Set that in the values of the old chart.',
     );
-  if (!pods.every(({ metadata }) => selects(selector, metadata.labels ?? {})))
+  if (!pods.every(({ metadata }) => matchesSelector(selector, metadata.labels ?? {})))
     yield obstacle(
       'The selector of the old chart does not select the running pods.',
       'Use the version of the chart that was installed.',
     );
 }
 
-/** Leaves out what differs between two runs of the same chart with the same values. */
-function comparable({ metadata, spec }: PodTemplate) {
+/** Strips the fields that differ between two renders of the same chart with the same values. */
+function withoutVolatileFields({ metadata, spec }: PodTemplate) {
   const annotations = Object.entries(metadata?.annotations ?? {}).filter(
     ([key]) => !key.startsWith('checksum/') && key !== 'kubectl.kubernetes.io/restartedAt',
   );
@@ -143,7 +143,8 @@ function* applicationDifferences(live: Objects, rendered: Objects, etcd: Statefu
   for (const kind of ['Deployment', 'DaemonSet', 'StatefulSet'] as const)
     for (const next of rendered.all(kind).filter((each) => each !== etcd)) {
       const now = live.find(kind, next.metadata.name)?.spec.template;
-      if (now !== undefined) yield* differences(comparable(now), comparable(next.spec.template), referenceTo(next));
+      if (now !== undefined)
+        yield* differences(withoutVolatileFields(now), withoutVolatileFields(next.spec.template), referenceTo(next));
     }
 }
 
@@ -155,16 +156,16 @@ function differenceFinding({ path, now, next }: Difference): Finding {
   );
 }
 
-/** Some charts generate passwords or certificates at each installation, and the Secret may have the only copy. */
+/** Reports Secret and ConfigMap values that would be lost, since some charts regenerate credentials on install. */
 function* dataFindings(live: Objects, rendered: Objects, spec: PodSpec): Generator<Finding> {
-  // Bitnami's chart looks this key up in the cluster, so it always renders differently. A new one only voids tokens.
+  // Skip the JWT key: Bitnami looks it up live, so it always renders differently. A new key only invalidates tokens.
   const tokens = etcdContainerOf(spec)?.env?.find(({ name }) => name === 'ETCD_AUTH_TOKEN')?.value ?? '';
   const tokenKey = /priv-key=[^,]*\/([^,/]+)/.exec(tokens)?.[1];
   for (const kind of ['Secret', 'ConfigMap'] as const)
     for (const name of new Set(sourcesOf(spec, kind))) {
       const now = live.dataOf(kind, name);
-      const plain = kind === 'Secret' ? rendered.find(kind, name)?.stringData : {};
-      for (const [key, value] of Object.entries({ ...rendered.dataOf(kind, name), ...plain }))
+      const stringData = kind === 'Secret' ? rendered.find(kind, name)?.stringData : {};
+      for (const [key, value] of Object.entries({ ...rendered.dataOf(kind, name), ...stringData }))
         if (key !== tokenKey && (now === undefined || (now[key] ?? value) !== value))
           yield obstacle(
             `The old chart would replace ${key} in the ${kind} ${name}.`,

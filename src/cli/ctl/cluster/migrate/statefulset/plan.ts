@@ -80,11 +80,11 @@ export function planTakeover(items: readonly KubernetesObject[], request: Takeov
   };
   return {
     findings: [...findings, ...flagFindings.filter(isRelevant), ...member.findings],
-    valuesFile: fileOf(workload, values),
+    valuesFile: valuesFileOf(workload, values),
   };
 }
 
-/** The chart always serves HTTP and gRPC on one port, so its user cannot act on etcd's warning about that. */
+/** Drops etcd's warning about HTTP and gRPC on a single port, which the chart gives users no way to change. */
 const isRelevant = ({ text }: Finding): boolean => !text.includes('on single port');
 
 function imageValues(image: string) {
@@ -92,7 +92,7 @@ function imageValues(image: string) {
   return { repository, tag, digest };
 }
 
-function fileOf({ name, retained }: Workload, { takeover, ...values }: { readonly takeover: object }): string {
+function valuesFileOf({ name, retained }: Workload, { takeover, ...values }: { readonly takeover: object }): string {
   return [
     `# Values with which Quorate's chart takes over the StatefulSet ${name}. These objects must outlive the old release:\n`,
     ...retained.map((object) => `# keep ${referenceTo(object)}\n`),

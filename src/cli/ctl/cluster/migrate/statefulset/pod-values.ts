@@ -1,6 +1,6 @@
 /** The chart's values that let its pods take the place of a StatefulSet's pods. */
 import { type Finding, note } from '../findings.js';
-import { type Labels, type Mount, selects } from './objects.js';
+import { type Labels, type Mount, matchesSelector } from './objects.js';
 import type { Workload } from './workload.js';
 
 /** Labels and annotations that would be wrong on the new pods. */
@@ -23,9 +23,9 @@ export function podValues(workload: Workload, mounts: readonly Mount[], findings
     jobLabels: clientLabelsOf(workload),
     service: { existing: true, headlessName: set.spec.serviceName },
     serviceAccount: serviceAccountOf(workload),
-    // Kubernetes cannot evict a pod that has two budgets.
+    // Add a PodDisruptionBudget only if there is none, because Kubernetes cannot evict a pod that has two.
     podDisruptionBudget: { enabled: budgets.length === 0 },
-    podSecurityContext: identityOf(workload, findings),
+    podSecurityContext: securityContextOf(workload, findings),
     resources: resourcesOf(workload, findings),
     podAntiAffinity: 'none',
     affinity: pod.affinity,
@@ -38,12 +38,14 @@ export function podValues(workload: Workload, mounts: readonly Mount[], findings
   };
 }
 
-/** The labels with which network policies admit a client. A Job must not get the members' labels instead. */
+/** Returns the labels that let a client through the network policies. Jobs must use these, not the members' labels. */
 function clientLabelsOf({ policies, labels }: Workload): Labels | undefined {
   return policies
     .flatMap(({ spec }) => spec.ingress?.flatMap(({ from = [] }) => from) ?? [])
-    .find(({ podSelector, namespaceSelector }) => podSelector && !namespaceSelector && !selects(podSelector, labels))
-    ?.podSelector?.matchLabels;
+    .find(
+      ({ podSelector, namespaceSelector }) =>
+        podSelector && !namespaceSelector && !matchesSelector(podSelector, labels),
+    )?.podSelector?.matchLabels;
 }
 
 function serviceAccountOf({ pod, objects, name }: Workload) {
@@ -52,8 +54,8 @@ function serviceAccountOf({ pod, objects, name }: Workload) {
   return existing === undefined ? undefined : { create: false, name: existing };
 }
 
-/** The user who owns etcd's files. It is read from a running pod, because OpenShift assigns it on admission. */
-function identityOf({ objects, firstPod, etcd, pod }: Workload, findings: Finding[]) {
+/** Keeps the user who owns etcd's files. Reads it from a running pod, because OpenShift assigns it on admission. */
+function securityContextOf({ objects, firstPod, etcd, pod }: Workload, findings: Finding[]) {
   const running = objects.find('Pod', firstPod);
   const spec = running?.spec ?? pod;
   const context = {

@@ -3,7 +3,7 @@ import { shellCommand } from '../../../../../base/text/shell-word.js';
 import { type Finding, note, obstacle } from '../findings.js';
 import type { Workload } from './workload.js';
 
-/** `version` is the value of `--etcd-version`, or empty. The chart's check compares the result with the members. */
+/** `version` is `--etcd-version`, or empty to use the image tag. The chart later verifies that the members run it. */
 export function rollbackTarget(workload: Workload, version: string, findings: Finding[]) {
   const { set, etcd, firstPod } = workload;
   const { image = '' } = etcd;
@@ -16,8 +16,8 @@ export function rollbackTarget(workload: Workload, version: string, findings: Fi
         `${shellCommand('kubectl exec', firstPod, { namespace: set.metadata.namespace ?? 'default', container: etcd.name })} -- etcd --version`,
       ),
     );
-  const isFixed = tagged !== undefined || image.includes('@');
-  return { etcdVersion: version || tagged, podTemplate: isFixed ? set.spec.template : pinImage(workload, findings) };
+  const isPinned = tagged !== undefined || image.includes('@');
+  return { etcdVersion: version || tagged, podTemplate: isPinned ? set.spec.template : pinImage(workload, findings) };
 }
 
 /** Whether the chart finds a separate WAL directory in the old pods. `_checks.tpl` has the same pattern. */

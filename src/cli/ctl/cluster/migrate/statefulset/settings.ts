@@ -10,7 +10,7 @@ import type { Workload } from './workload.js';
 interface SettingValue {
   /** The value in the first pod. */
   readonly value: string;
-  /** The value for the chart's pods. It refers to their variable `NAME`, and to variables that have no fixed value. */
+  /** The value for any of the chart's pods, with `$(NAME)` for the pod name and `$(VAR)` for other runtime values. */
   readonly portable: string;
   /** A pod field that the value depends on, and that the template lacks. `value` then has a placeholder. */
   readonly unresolved?: string | undefined;
@@ -51,9 +51,9 @@ export function settingsOf(workload: Workload, userFlags: readonly string[]): Se
   if (userFlags.length > 0) {
     const textOf = (value: string) => ({ value, portable: value.replaceAll(workload.firstPod, '$(NAME)') });
     const flags = settingsIn(userFlags, textOf, findings);
-    // A script passes its variables on to etcd, and one of them may require client certificates.
+    // Keep the variables too: a start script passes them on to etcd, and one may enable client certificate auth.
     const inherited = readsFile ? [] : fromVariables.filter(({ flag }) => !flags.some((each) => each.flag === flag));
-    return { settings: [...inherited, ...flags], variables, findings: [...findings, ...unresolvedIn(inherited)] };
+    return { settings: [...inherited, ...flags], variables, findings: [...findings, ...unresolvedFindings(inherited)] };
   }
   const [first = '-'] = words;
   const isDirect = first.startsWith('-') || posix.basename(first) === 'etcd';
@@ -62,7 +62,7 @@ export function settingsOf(workload: Workload, userFlags: readonly string[]): Se
   const settings = [...fromVariables.toReversed(), ...settingsIn(flags, (text) => expanded(text, variables), findings)];
   if (readsFile)
     findings.push(obstacle('etcd reads a configuration file, so its variables have no effect.', flagsHint));
-  return { settings, variables, findings: [...findings, ...unresolvedIn(settings)] };
+  return { settings, variables, findings: [...findings, ...unresolvedFindings(settings)] };
 }
 
 /** Bitnami's image uses a file at a fixed path, and writes one from the variables that begin with `ETCD_CFG_`. */
@@ -87,11 +87,12 @@ function settingsIn(words: readonly string[], textOf: (text: string) => SettingV
 
 function expanded(text: string, variables: Settings['variables']): SettingValue {
   const reference = /\$\(([\w.-]+)\)/g;
-  const as = (form: 'value' | 'portable') => text.replace(reference, (all, name) => variables.get(name)?.[form] ?? all);
+  const expand = (form: 'value' | 'portable') =>
+    text.replace(reference, (all, name) => variables.get(name)?.[form] ?? all);
   const unresolved = [...text.matchAll(reference)]
     .map(([, name = '']) => variables.get(name)?.unresolved)
     .find(Boolean);
-  return { value: as('value'), portable: as('portable'), unresolved };
+  return { value: expand('value'), portable: expand('portable'), unresolved };
 }
 
 function variablesOf(workload: Workload, findings: Finding[]): Map<string, Variable> {
@@ -119,33 +120,33 @@ function variablesOf(workload: Workload, findings: Finding[]): Map<string, Varia
     const portable = `$(${name})`;
     const key = secretKeyRef ?? configMapKeyRef;
     if (key !== undefined) return { value: dataOf(secretKeyRef !== undefined, key)[key.key] ?? '', portable };
-    return fieldText(workload, fieldRef?.fieldPath ?? 'resources', portable);
+    return resolveFieldRef(workload, fieldRef?.fieldPath ?? 'resources', portable);
   };
   for (const entry of [...imported, ...(workload.etcd.env ?? [])])
     variables.set(entry.name, { entry, ...textOf(entry) });
   return variables;
 }
 
-/** `reference` names the variable that has the field at `path`. */
-function fieldText({ set, firstPod }: Workload, path: string, reference: string): SettingValue {
+/** Resolves the downward API field at `path`. `reference` is the `$(VAR)` of the variable that exposes it. */
+function resolveFieldRef({ set, firstPod }: Workload, path: string, reference: string): SettingValue {
   if (path === 'metadata.name' || path === "metadata.labels['statefulset.kubernetes.io/pod-name']")
     return { value: firstPod, portable: '$(NAME)' };
   if (path === 'metadata.namespace') return { value: set.metadata.namespace ?? '', portable: reference };
   const [, kind, key = ''] = /^metadata\.(labels|annotations)\['(.+)'\]$/.exec(path) ?? [];
   const value = kind === 'labels' || kind === 'annotations' ? set.spec.template.metadata?.[kind]?.[key] : undefined;
-  // The new pods do not keep every label and annotation, so they get the value itself.
+  // The new pods do not keep every label and annotation, so inline the value.
   if (value !== undefined) return { value, portable: value };
   // Other fields are mostly addresses. This placeholder is only for checking the flags, never for the values.
   return { value: '0.0.0.0', portable: reference, unresolved: path };
 }
 
 /** The settings from which the chart's values are derived. All others are passed on as written, or dropped. */
-const needsValue =
+const mustResolveFlag =
   /^(name|(data|wal)-dir|initial-advertise-peer-urls|auto-compaction-.*|quota-backend-bytes|((client-)?(cert|key)|trusted-ca)-file)$/;
 
-const unresolvedIn = (settings: readonly Setting[]): Finding[] =>
+const unresolvedFindings = (settings: readonly Setting[]): Finding[] =>
   settings
-    .filter(({ flag, unresolved }) => unresolved !== undefined && needsValue.test(flag))
+    .filter(({ flag, unresolved }) => unresolved !== undefined && mustResolveFlag.test(flag))
     .map(({ flag, unresolved }) =>
       obstacle(
         `--${flag} depends on the pod's ${unresolved}, which the StatefulSet does not give.`,

@@ -1,7 +1,7 @@
 /** The steps of a takeover that `quoratectl migrate statefulset` takes part in. Each reads objects, and changes nothing. */
 import { type Finding, obstacle } from '../findings.js';
-import { detachFindings, nameFindings, newReleases, oldValues } from './helm-releases.js';
-import { objectsIn } from './manifest.js';
+import { detachFindings, nameFindings, oldValues, quorateReleases } from './helm-releases.js';
+import { parseManifest } from './manifest.js';
 import { type KubernetesObject, Objects } from './objects.js';
 import { rollbackFindings } from './old-chart.js';
 import { blocked, type Plan, planTakeover, type TakeoverRequest } from './plan.js';
@@ -27,11 +27,11 @@ export function runStep(items: readonly KubernetesObject[], name: string, step: 
     if (step.kind === 'return') {
       const input = {
         live: objects,
-        rendered: objectsIn(step.manifest),
-        saved: objectsIn(step.saved),
+        rendered: parseManifest(step.manifest),
+        saved: parseManifest(step.saved),
         accepted: step.accepted,
       };
-      const releases = newReleases(objects, name).map((release) => `${release}\n`);
+      const releases = quorateReleases(objects, name).map((release) => `${release}\n`);
       return { findings: [...rollbackFindings(input, name)], valuesFile: releases.join('') };
     }
     // kubectl prints an empty list if it fails, or if the namespace is wrong.

@@ -1,4 +1,4 @@
-/** A StatefulSet of etcd, and the objects around it. */
+/** An etcd StatefulSet and its related objects. */
 import { posix } from 'node:path';
 import {
   type Container,
@@ -6,10 +6,10 @@ import {
   type KubernetesObject,
   type Labels,
   type Mount,
+  matchesSelector,
   type ObjectOf,
   type Objects,
   type PodSpec,
-  selects,
   type Volume,
 } from './objects.js';
 
@@ -49,21 +49,21 @@ export class Workload {
 
   get services(): ObjectOf<'Service'>[] {
     const isOwn = (matchLabels: Labels = {}) =>
-      Object.keys(matchLabels).length > 0 && selects({ matchLabels }, this.labels);
+      Object.keys(matchLabels).length > 0 && matchesSelector({ matchLabels }, this.labels);
     return this.objects.all('Service').filter(({ spec }) => isOwn(spec.selector));
   }
 
   get budgets(): ObjectOf<'PodDisruptionBudget'>[] {
     return this.objects
       .all('PodDisruptionBudget')
-      .filter(({ spec }) => spec.selector && selects(spec.selector, this.labels));
+      .filter(({ spec }) => spec.selector && matchesSelector(spec.selector, this.labels));
   }
 
   get policies(): ObjectOf<'NetworkPolicy'>[] {
-    return this.objects.all('NetworkPolicy').filter(({ spec }) => selects(spec.podSelector ?? {}, this.labels));
+    return this.objects.all('NetworkPolicy').filter(({ spec }) => matchesSelector(spec.podSelector ?? {}, this.labels));
   }
 
-  /** Returns undefined for a path in the image. */
+  /** Finds the volume that holds `path`. Returns undefined if the path is not under a mount. */
   locate(path: string): VolumePath | undefined {
     const [mount] = (this.etcd.volumeMounts ?? [])
       .filter(({ mountPath }) => posix.isAbsolute(path) && !/^\.\.(\/|$)/.test(posix.relative(mountPath, path)))
@@ -71,8 +71,8 @@ export class Workload {
     if (mount === undefined) return undefined;
     const isClaim = this.set.spec.volumeClaimTemplates?.some(({ metadata }) => metadata.name === mount.name);
     const volume = isClaim ? undefined : this.pod.volumes?.find(({ name }) => name === mount.name);
-    const inner = posix.join(mount.subPath ?? '', posix.relative(mount.mountPath, path));
-    return { mount, volume, path: inner === '.' ? '' : inner };
+    const relativePath = posix.join(mount.subPath ?? '', posix.relative(mount.mountPath, path));
+    return { mount, volume, path: relativePath === '.' ? '' : relativePath };
   }
 
   /** The entry of a Secret that is mounted at `path`. */
@@ -97,7 +97,7 @@ export class Workload {
     const all = [set, ...this.services, ...this.budgets, ...this.policies, ...this.#referenced(), ...jobs];
     return [
       ...[...new Set(all)].filter((object) => releaseOf(set) === undefined || releaseOf(object) === releaseOf(set)),
-      // Others may share these, so they are listed only if they come from the same source.
+      // Cluster-scoped objects may be shared, so list only those from the same release or GitOps source.
       ...this.#clusterWide().filter((object) => sourceOf(set) !== undefined && sourceOf(object) === sourceOf(set)),
     ];
   }
@@ -113,7 +113,7 @@ export class Workload {
     const named = (kind: Kind, names: readonly (string | undefined)[]) =>
       [...new Set(names)].flatMap((name) => (name ? { kind, name } : []));
     const classes = [...templates, ...claims].map(({ spec }) => spec.storageClassName);
-    // A further member, or one that has lost its volume, may need a volume that is not bound yet.
+    // Include all volumes of these storage classes, because a new or replaced member may need an unbound one.
     const spare = objects.all('PersistentVolume').filter(({ spec }) => classes.includes(spec.storageClassName ?? ''));
     return [
       ...named('StorageClass', classes),

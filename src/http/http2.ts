@@ -1,6 +1,6 @@
 /** Adapts non-gRPC HTTP/2 requests to `Exchange`. */
 import type { Bytes } from '../base/bytes.js';
-import type { NonGrpcExchange, NonGrpcHandler } from '../wire/grpc/plain.js';
+import type { NonGrpcExchange, NonGrpcHandler } from '../wire/grpc/non-grpc.js';
 import { Exchange, pendingReceiver, type Receiver, type ResponseHeaders, type Serve } from './exchange.js';
 import { badRequest, type HttpHead, parseTarget } from './message.js';
 

@@ -1,13 +1,13 @@
 /**
  * The HTTP client for single requests: each has its own connection, and its response is buffered in full. Callers that
- * stream bodies or keep connections (peers, S3) use the layer below, `route-agent.ts`.
+ * stream bodies or keep connections (peers, S3) use the layer below, `dialer-agent.ts`.
  */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { anySignal } from '../base/timers/any-signal.js';
 import { timerDelayMs } from '../base/timers/timer-limit.js';
-import { HttpDialer, type HttpDialerOptions } from './http-route.js';
+import type { RequestHead } from './dialer-agent.js';
+import { HttpDialer, type HttpDialerOptions } from './http-dialer.js';
 import { peerAddress } from './peers/peer-url.js';
-import type { RequestHead } from './route-agent.js';
 import { dialErrorText } from './tls/tls-errors.js';
 
 export interface RequestOptions extends HttpDialerOptions, Pick<RequestHead, 'signal'> {
@@ -38,7 +38,7 @@ export async function request(origin: string, options: HttpRequest): Promise<Htt
   const signal = timeout === undefined ? options.signal : anySignal(timeout, options.signal);
   try {
     // Imported lazily, because most runs of quoratectl make no HTTP request.
-    const { DialerAgent } = await import('./route-agent.js');
+    const { DialerAgent } = await import('./dialer-agent.js');
     const dialer = new HttpDialer(peerAddress(origin), options);
     const response = await new Promise<IncomingMessage>((resolve, reject) =>
       new DialerAgent({ dialTimeoutMs })

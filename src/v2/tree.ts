@@ -2,7 +2,7 @@
 import { check } from '../base/check.js';
 import { Budget, cost, finish, type Work } from '../base/tasks/work.js';
 import type { V2Error } from './errors.js';
-import { ExpiryHeap } from './expiries.js';
+import { ExpiryHeap } from './expiry-heap.js';
 import type { Journal } from './journal.js';
 import { emptyString, lengthOf } from './json-bytes.js';
 import { Listings } from './listings.js';

@@ -12,7 +12,7 @@ import { checkMilliseconds } from '../../base/option-checks.js';
 import { timerMsMax } from '../../base/timers/timer-limit.js';
 import { clusterService } from '../../gen/api.js';
 import { type ClientLimits, clientDefaults } from '../../wire/grpc/client.js';
-import { keepaliveDefaults } from '../../wire/http2/pings.js';
+import { keepaliveDefaults } from '../../wire/http2/keepalive.js';
 import { encode } from '../../wire/proto/table-codec.js';
 import type { Caller, CallOptions, Stream, StreamEvents } from '../caller.js';
 import { Dialer } from '../connection.js';

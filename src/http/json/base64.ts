@@ -4,7 +4,7 @@
  */
 import type { Bytes } from '../../base/bytes.js';
 import type { Writer } from '../../wire/proto/writer.js';
-import type { Field } from './shape.js';
+import type { Field } from './message-schema.js';
 
 const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
 const letters = Uint8Array.from(alphabet, (letter) => letter.charCodeAt(0));

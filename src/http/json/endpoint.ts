@@ -7,8 +7,8 @@ import type { TaskQueue } from '../../base/tasks/task-queue.js';
 import type { Method, Services } from '../../wire/grpc/service.js';
 import { type SlowCallOptions, SlowCalls } from '../../wire/grpc/slow-calls.js';
 import type { GatewayCall } from './call.js';
+import { type MessageSchema, schemaOf } from './message-schema.js';
 import { methodPathOf } from './paths.js';
-import { type MessageSchema, schemaOf } from './shape.js';
 
 /** Options shared with the gRPC server, so that gateway calls are limited, counted and logged in the same way. */
 export interface GatewayOptions {

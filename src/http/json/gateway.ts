@@ -17,9 +17,9 @@ import { Endpoint, type GatewayOptions, GatewayState } from './endpoint.js';
 import { sendError } from './error-response.js';
 import { GatewayHead } from './head.js';
 import { validateMetadata } from './metadata.js';
-import { UnaryRequest } from './one-request.js';
 import { gatewayPaths, ownPaths } from './paths.js';
 import { RequestStream } from './request-stream.js';
+import { UnaryRequest } from './unary-request.js';
 import { isWebSocketUpgrade } from './web-socket/handshake.js';
 import { serveWebSocket } from './web-socket/web-socket.js';
 

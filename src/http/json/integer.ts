@@ -2,7 +2,7 @@
  * Reads integers by the rules of Go's `protojson`. A number may have a fraction or an exponent if its value is
  * integral: `1.50e2` is 150.
  */
-import type { FieldKind } from './shape.js';
+import type { FieldKind } from './message-schema.js';
 
 const ranges = {
   int64: { min: -(2n ** 63n), max: 2n ** 63n - 1n },

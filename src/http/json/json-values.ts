@@ -5,7 +5,7 @@ import { type Int64, unsignedOf } from '../../wire/proto/int64.js';
 import type { Reader } from '../../wire/proto/reader.js';
 import type { Writer } from '../../wire/proto/writer.js';
 import { backslash, quote } from './json-tokenizer.js';
-import type { Field } from './shape.js';
+import type { Field } from './message-schema.js';
 
 /** Reads the value of a field that is a number, a boolean or an enum. */
 export function readNumber(reader: Reader, { kind }: Field): Int64 {

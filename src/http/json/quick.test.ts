@@ -8,10 +8,10 @@ import { forSeeds } from '../../base/fixtures/seeds.js';
 import type { Random } from '../../base/random.js';
 import { randomMessage } from '../../server/fixtures/random-message.js';
 import { JsonScanner, skipSpaces } from './json-scanner.js';
+import { type MessageSchema, schemaOf } from './message-schema.js';
 import { gatewayPaths } from './paths.js';
 import { RequestJson } from './request-json.js';
 import { ResponseJson } from './response-json.js';
-import { type MessageSchema, schemaOf } from './shape.js';
 
 const scanner = new JsonScanner();
 const careful = new RequestJson();

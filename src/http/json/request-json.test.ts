@@ -7,9 +7,9 @@ import { utf8 } from '../../base/bytes.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
 import { PutRequestSchema, RangeRequestSchema, TxnRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import { randomMessage } from '../../server/fixtures/random-message.js';
+import { schemaOf } from './message-schema.js';
 import { gatewayPaths } from './paths.js';
 import { RequestJson } from './request-json.js';
-import { schemaOf } from './shape.js';
 
 const converter = new RequestJson();
 

@@ -11,8 +11,8 @@ import { writeBytesField } from './base64.js';
 import { exactDigitsOf, type IntegerKind, parseInteger } from './integer.js';
 import { closeBrace, closeBracket, JsonTokenizer, openBrace, openBracket, quote } from './json-tokenizer.js';
 import { reserveLength, writeLength } from './message-length.js';
-import { RequestFastPath } from './quick-request.js';
-import type { Field, MessageSchema } from './shape.js';
+import type { Field, MessageSchema } from './message-schema.js';
+import { RequestFastPath } from './request-fast-path.js';
 
 const letterF = 0x66;
 const letterN = 0x6e;

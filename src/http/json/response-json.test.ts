@@ -6,9 +6,9 @@ import { concatBytes, text, utf8 } from '../../base/bytes.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
 import { RangeResponseSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import { randomMessage } from '../../server/fixtures/random-message.js';
+import { schemaOf } from './message-schema.js';
 import { gatewayPaths } from './paths.js';
 import { ResponseJson } from './response-json.js';
-import { schemaOf } from './shape.js';
 
 const types = Object.values(gatewayPaths).map(({ output }) => output);
 const json = new ResponseJson();

@@ -18,8 +18,8 @@ import { Writer } from '../../wire/proto/writer.js';
 import { writeBase64 } from './base64.js';
 import { closeBrace, closeBracket, comma, openBrace, openBracket, quote } from './json-tokenizer.js';
 import { readNumber, writeEscaped, writeNumber } from './json-values.js';
-import { ResponseFastPath } from './quick-response.js';
-import type { Field, MessageSchema } from './shape.js';
+import type { Field, MessageSchema } from './message-schema.js';
+import { ResponseFastPath } from './response-fast-path.js';
 
 /** A tag and the varint after it have at most this many bytes. */
 const headBytesMax = 20;

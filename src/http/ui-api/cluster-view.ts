@@ -12,7 +12,7 @@ import type { Meter } from '../../rpc/clients/meter.js';
 import { membersJson, queryMembers } from './all-members.js';
 import { memberView, type SampleCounts, sampleCountsOf } from './member-view.js';
 import type { Recorder } from './recorder.js';
-import { RepairPoller } from './repair-watch.js';
+import { RepairPoller } from './repair-poller.js';
 import type { SlowRequests } from './slow-requests.js';
 import type { ViewDeps } from './view-deps.js';
 import type { Cluster, Setting } from './views.js';

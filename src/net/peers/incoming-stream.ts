@@ -10,7 +10,7 @@ import { AppendOrder } from '../../wire/peer/append-order.js';
 import type { StreamDecoder } from '../../wire/peer/message-stream.js';
 import { type ResponseHead, ResponseReader } from '../../wire/peer/response-reader.js';
 import { messageType } from '../../wire/raftpb/types.js';
-import { HttpDialer } from '../http-route.js';
+import { HttpDialer } from '../http-dialer.js';
 import { dialErrorText } from '../tls/tls-errors.js';
 import { streamErrorText } from './error-responses.js';
 import { featuresHeader, ownFeatures, type PeerDeps, requestHeaders } from './peer-deps.js';

@@ -3,7 +3,7 @@ import type { TLSSocket } from 'node:tls';
 import { silentLogger } from '../../base/logger.js';
 import { timerDelayMs } from '../../base/timers/timer-limit.js';
 import { FileBacked } from '../file-backed.js';
-import { HttpDialer } from '../http-route.js';
+import { HttpDialer } from '../http-dialer.js';
 import { peerAddress } from '../peers/peer-url.js';
 import { readCas, readKeyPair } from './certificate-files.js';
 import { SecureDialing } from './secure-dialing.js';

@@ -22,7 +22,7 @@ import type { V2Store } from '../../v2/store.js';
 import type { ConfState } from '../../wire/raftpb/types.js';
 import type { SimHost } from '../machine/host.js';
 import { stateText } from '../v2/model.js';
-import type { ModelNode } from '../v2/plain-nodes.js';
+import type { ModelNode } from '../v2/model-nodes.js';
 import { type AuthState, protectedKeys, rangeOf } from './auth-model.js';
 import { assert, assertEq } from './checker.js';
 import type { Membership } from './members-model.js';

@@ -13,7 +13,7 @@ import type { InternalRaftRequest } from '../../gen/etcdserverpb/raft_internal_p
 import { memberMarker, storeLease } from '../../v2/marker-leases.js';
 import type { Entry } from '../../wire/raftpb/types.js';
 import type { MembersModel } from '../checkers/members-model.js';
-import { applyWrite, type ModelEvent, type ModelNodes, type ModelWrite, nodeText, removeNode } from './plain-nodes.js';
+import { applyWrite, type ModelEvent, type ModelNodes, type ModelWrite, nodeText, removeNode } from './model-nodes.js';
 
 /** A new store has this index. */
 const firstIndex = 3;

@@ -1,5 +1,5 @@
 /** Reads the JSON of the v2 API, and formats it as the model formats its nodes. */
-import { lineOf } from './plain-nodes.js';
+import { lineOf } from './model-nodes.js';
 
 interface JsonNode {
   readonly key?: string;

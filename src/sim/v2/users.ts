@@ -16,7 +16,7 @@ import { assert, assertEq } from '../checkers/checker.js';
 import { type SimHost, startedWallMs } from '../machine/host.js';
 import type { SimCluster } from '../runs/cluster.js';
 import { stateText, type V2Model } from './model.js';
-import { applyWrite, type ModelWrite } from './plain-nodes.js';
+import { applyWrite, type ModelWrite } from './model-nodes.js';
 import { errorOf, eventOf, listingText } from './responses.js';
 
 export const usesV2 = (seed: number): boolean => seed % 5 === 3;

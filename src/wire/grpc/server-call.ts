@@ -13,7 +13,7 @@ import { copyBytes } from '../http2/sender.js';
 import type { Span } from '../traces/span.js';
 import { MessageStream } from './message-receiver.js';
 import { messagePrefixBytes, sendMessage, writePrefix } from './messages.js';
-import type { NonGrpcExchange } from './plain.js';
+import type { NonGrpcExchange } from './non-grpc.js';
 import { dummyCounters, grpcContentType, type RequestHead } from './request-head.js';
 import type { ServerConnection } from './server-connection.js';
 import { type Call, type CallObserver, type GrpcCode, grpcCode, type Method } from './service.js';

@@ -22,7 +22,7 @@ import { decompress, type Inflate } from './decompression.js';
 import type { InboxPool } from './inbox.js';
 import { MessageReceiver, type MessageSink } from './message-receiver.js';
 import { messagePrefixBytes } from './messages.js';
-import { NonGrpcExchange, type NonGrpcHandler } from './plain.js';
+import { NonGrpcExchange, type NonGrpcHandler } from './non-grpc.js';
 import { type ErrorResponse, grpcContentType, type MethodRegistry } from './request-head.js';
 import type { ConnectionHost, GrpcLimits } from './server.js';
 import { ServerCall, statusOk } from './server-call.js';

@@ -18,7 +18,7 @@ import type { ConnectionDecisions, MemoryLimits } from './backlog.js';
 import type { Inflate } from './decompression.js';
 import { InboxPool } from './inbox.js';
 import type { ReceiverLimits } from './message-receiver.js';
-import type { NonGrpcHandler } from './plain.js';
+import type { NonGrpcHandler } from './non-grpc.js';
 import { MethodRegistry } from './request-head.js';
 import { ServerConnection } from './server-connection.js';
 import type { Services } from './service.js';

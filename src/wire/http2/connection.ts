@@ -9,15 +9,15 @@
  */
 import { type Bytes, readUint32, utf8 } from '../../base/bytes.js';
 import { Drain } from './drain.js';
-import { PeerClosedStreams } from './ended-by-peer.js';
 import { FloodGuard, penalty } from './flood-guard.js';
 import { FrameReader, type FrameSink } from './frame-reader.js';
 import { HeaderError, HeaderReader, type HeaderResult } from './header-reader.js';
 import { contentLength, isRequest, isResponse, isTrailers } from './header-rules.js';
 import type { HeaderBlock } from './hpack-decoder.js';
+import { Keepalive } from './keepalive.js';
 import type { ConnectionLimits } from './limits.js';
 import type { ChunkPool } from './output.js';
-import { Keepalive } from './pings.js';
+import { PeerClosedStreams } from './peer-closed-streams.js';
 import { errorCode, flag, frameHeaderBytes, frameType, preface, readUint31, windowBytesDefault } from './protocol.js';
 import { ReceiveWindow } from './receive-window.js';
 import { Sender } from './sender.js';

@@ -1,5 +1,5 @@
 /** Limits and timeouts of an HTTP/2 connection. */
-import { type KeepaliveLimits, keepaliveDefaults } from './pings.js';
+import { type KeepaliveLimits, keepaliveDefaults } from './keepalive.js';
 import { windowBytesDefault } from './protocol.js';
 
 export interface ConnectionLimits {

@@ -19,7 +19,7 @@ import { processMemory } from '../../../host/process/process-memory.js';
 import { QuotasFile } from '../../../host/quotas-file.js';
 import { fullBuffersBytes, memoryPlanOf, recommendedBytesMin, sizesFor } from '../../../member/config/memory-plan.js';
 import { memberDefaults, requestDefaults } from '../../../member/config/options.js';
-import { keepaliveDefaults } from '../../../wire/http2/pings.js';
+import { keepaliveDefaults } from '../../../wire/http2/keepalive.js';
 import { sourceLine } from '../../bundle-lines.js';
 import { type Origins, settingsOf } from '../config-file/config-text.js';
 import { type FeatureName, featureEnabled, featureGates, featureNames } from '../feature-gates.js';

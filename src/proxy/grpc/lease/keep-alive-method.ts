@@ -8,8 +8,8 @@ import type { Call, Method } from '../../../wire/grpc/service.js';
 import { LeaseKeepAliveRequest } from '../../../wire/messages/lease-keep-alive.js';
 import { decodeFailure, streamDecodeError } from '../../../wire/proto/failure.js';
 import { encode } from '../../../wire/proto/table-codec.js';
-import { PerTokenPool, type TokenState } from '../by-token.js';
 import { tokenOf } from '../identity.js';
+import { PerTokenPool, type TokenState } from '../per-token-pool.js';
 
 /**
  * A client is paused at this many pending leases or requests. Go's client resends all its pending requests in rounds,

@@ -9,7 +9,7 @@ import {
 } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import type { HttpDialer } from './http-route.js';
+import type { HttpDialer } from './http-dialer.js';
 
 export interface RequestHead {
   readonly method: string;

@@ -12,7 +12,7 @@ import { exactDigitsOf, parseInteger } from './integer.js';
 import { isSpace } from './json-scanner.js';
 import { backslash, closeBrace, closeBracket, comma, openBrace, openBracket, quote } from './json-tokenizer.js';
 import { reserveLength, writeLength } from './message-length.js';
-import type { Field, MessageSchema } from './shape.js';
+import type { Field, MessageSchema } from './message-schema.js';
 
 const colon = 0x3a;
 const space = 0x20;

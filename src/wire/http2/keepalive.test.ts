@@ -1,7 +1,7 @@
 // Proves: a peer that falls silent is pinged soon, but a quiet one not more often than it accepts.
 import { deepEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { Keepalive, keepaliveDefaults } from './pings.js';
+import { Keepalive, keepaliveDefaults } from './keepalive.js';
 
 test('the first ping comes after a short silence, the next ones at the interval', () => {
   const pings = new Keepalive({ ...keepaliveDefaults, intervalMs: 10_000, idleMs: 2_000, timeoutMs: 5_000 }, 0);

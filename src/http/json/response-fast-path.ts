@@ -10,7 +10,7 @@ import { Writer } from '../../wire/proto/writer.js';
 import { writeBase64 } from './base64.js';
 import { closeBrace, closeBracket, comma, openBrace, openBracket, quote } from './json-tokenizer.js';
 import { readNumber, writeEscaped, writeNumber } from './json-values.js';
-import type { Field, FieldKind, MessageSchema } from './shape.js';
+import type { Field, FieldKind, MessageSchema } from './message-schema.js';
 
 const depthMax = 8;
 

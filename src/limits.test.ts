@@ -28,7 +28,7 @@ const limits: Readonly<Record<string, number>> = {
   'write request': requestBytes,
   'gRPC message': grpcDefaults.messageBytesMax,
   'JSON body': http.bodyBytesMax,
-  'bytes discarded': constant('src/http/json/one-request', 'discardedBytesMax'),
+  'bytes discarded': constant('src/http/json/unary-request', 'discardedBytesMax'),
   'URL and headers': constant('src/net/http1/connection', 'headBytesMax'),
   'headers of an HTTP/2': grpcDefaults.headerListBytesMax,
   'comparisons in': Number(options.maxTxnOps.fallback),

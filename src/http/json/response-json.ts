@@ -2,10 +2,10 @@
  * Converts a response from protobuf to JSON, by the rules of Go's `protojson`: original field names, 64-bit integers as
  * strings, bytes as base64, and no fields that are zero.
  *
- *     json.begin(shape, lengthBytes)    the message's length is known, as in gRPC
+ *     json.begin(schema, lengthBytes)    the message's length is known, as in gRPC
  *     json.add(bytes, start, end)       any number of parts
  *     json.take()                       returns what they have yielded
- *     json.convert(shape, bytes, start, end)  the same as `begin` and `add` for a response in one part, but faster
+ *     json.convert(schema, bytes, start, end)  the same as `begin` and `add` for a response in one part, but faster
  *
  * A response of a gigabyte is converted part by part. Fields must be in the order of their numbers, and lists in one
  * piece, as all our codecs write them.

@@ -3,7 +3,7 @@
  * counter or a stale copy may show much later, or only under a load that no simulation reaches.
  *
  *     log         snapshot <= durable <= applied <= committed <= last entry; none of them goes back
- *     replica     its term and its leader are raft's; a read replica has no leader that has been silent for long
+ *     raft        its term and its leader are raft's; a read replica has no leader that has been silent for long
  *     store       a reader of compacted revisions has a view that still holds them
  *     leases      only a leader has deadlines, and it has one for every lease
  *     requests    the bytes in flight, in all and by client, are those of the proposals that wait; none outlives its timeout

@@ -83,8 +83,8 @@ export class ResourceMonitor {
 
   /** The current memory limit for watchers. Low enough that their borrowing never causes new keys to be rejected. */
   get watcherBytesMax(): number {
-    const { watcherBytesMax: watcherBytes, reservedWatcherBytes: ownWatcherBytes, stateBytes } = this.budget;
-    return Math.min(watcherBytes, ownWatcherBytes + Math.max(0, lentShareMax * stateBytes - this.#stateBytes));
+    const { watcherBytesMax, reservedWatcherBytes, stateBytes } = this.budget;
+    return Math.min(watcherBytesMax, reservedWatcherBytes + Math.max(0, lentShareMax * stateBytes - this.#stateBytes));
   }
 
   /** What is left of the state's budget after the watchers have borrowed from it. */

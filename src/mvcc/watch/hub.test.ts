@@ -334,7 +334,7 @@ test('missed events come in one response, however far apart they are, unless the
     [3, 1204],
   ]);
   equal(catchUp({ unreadBytesMax: 0 }, 2, 3, 500).length, 1, 'without memory, a full stream gets nothing more');
-  deepEqual(catchUp({ responseBytes: 8 << 20 }, 2), [
+  deepEqual(catchUp({ responseBytesMax: 8 << 20 }, 2), [
     [2, 403],
     [1, 1204],
   ]);

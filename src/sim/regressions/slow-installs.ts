@@ -84,7 +84,7 @@ export const slowInstalls: readonly Scenario[] = [
     name: 'the entries that arrive during an installation leave it the disk space that it needs',
     cluster: snapshotCluster,
     /** Entries received during the install are limited only by memory, not by disk space. */
-    fault: ({ values }) => void Object.assign(values.space ?? {}, { snapshotStored() {} }),
+    fault: ({ values }) => void Object.assign(values.space ?? {}, { onSnapshotStored() {} }),
     violation: /has not caught up|ended itself/,
     async play(cluster) {
       const follower = await LaggingFollower.of(cluster, 'etcd');

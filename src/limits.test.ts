@@ -98,22 +98,16 @@ const [memorySection = ''] = /^## Memory\n.*?(?=^## )/ms.exec(page) ?? [];
 test('each row about memory has the size that the code gives it at 256 MiB', () => {
   const budget = memoryPlanOf({ memoryLimitBytes: 256 << 20 });
   const rows = [...memorySection.matchAll(/^\| (?!what +\||-).*?\|.*?\| (.*?) +\|/gm)];
-  const {
-    stateBytes,
-    watcherBytesMax: watcherBytes,
-    sortedRangeBytesMax: selectionBytes,
-    responseBytes,
-    permissionBytesMax: grantedBytes,
-    unappliedLogBytes,
-  } = budget;
+  const { stateBytes, watcherBytesMax, sortedRangeBytesMax, responseBytes, permissionBytesMax, unappliedLogBytes } =
+    budget;
   const sizes = [
     stateBytes,
-    watcherBytes,
+    watcherBytesMax,
     budget.reservedConnectionBytes,
-    selectionBytes,
+    sortedRangeBytesMax,
     responseBytes,
     responseBytes,
-    grantedBytes,
+    permissionBytesMax,
     unappliedLogBytes,
   ];
   deepEqual(

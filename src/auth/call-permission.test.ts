@@ -17,8 +17,8 @@ test('a call loses its permission with the change that takes it, and may get it 
     get revision() {
       return now.revision;
     },
-    refresh: ({ address: from, username }) =>
-      now.loginEnded ? 'invalidAuthToken' : new Caller(from, username, now.revision),
+    refresh: ({ address, username }) =>
+      now.loginEnded ? 'invalidAuthToken' : new Caller(address, username, now.revision),
   };
   const checked: string[] = [];
   let error: ErrorName | undefined;

@@ -23,8 +23,8 @@ export class CallPermission {
 
   /** The error that ends the call, or undefined if it may continue. */
   get error(): AuthError {
-    const { allowsAll: isOpen, revision } = this.#guard;
-    if (isOpen) return undefined;
+    const { allowsAll, revision } = this.#guard;
+    if (allowsAll) return undefined;
     if (revision !== this.#checkedRevision) {
       this.#checkedRevision = revision;
       const caller = this.#guard.refresh(this.#caller);

@@ -56,9 +56,10 @@ export function callerOf(
   authRevision: number,
   source: NameSource = 'token',
 ): Caller {
-  const { cachedCaller: client } = credentials;
-  const isSame = client instanceof Caller && client.username === username && client.authRevision === authRevision;
-  if (isSame && client.source === source) return client;
+  const { cachedCaller } = credentials;
+  const isSame =
+    cachedCaller instanceof Caller && cachedCaller.username === username && cachedCaller.authRevision === authRevision;
+  if (isSame && cachedCaller.source === source) return cachedCaller;
   const caller = new Caller(credentials.peer, username, authRevision, source);
   credentials.cachedCaller = caller;
   return caller;

@@ -64,11 +64,11 @@ export class UserGuard implements Guard {
   }
 
   refresh(caller: Caller): Caller | ErrorName {
-    const { address: from, username, authRevision, source } = caller;
+    const { address, username, authRevision, source } = caller;
     if (this.allowsAll || isAnonymous(caller) || authRevision >= this.revision) return caller;
     // A certificate does not depend on the user's password.
     if (source === 'token' && !this.#deps.store.isCallValid(username, authRevision)) return 'invalidAuthToken';
-    return Object.assign(new Caller(from, username, this.revision, source), { usage: caller.usage });
+    return Object.assign(new Caller(address, username, this.revision, source), { usage: caller.usage });
   }
 
   /** Runs as root while auth is enabled, because etcd members would otherwise reject revocations of expired leases. */
@@ -106,5 +106,5 @@ export class UserGuard implements Guard {
 const isAnonymous = ({ username, authRevision }: Identity): boolean => username === '' && authRevision === 0;
 
 /** Turns a presumed user's error into `userEmpty`, after which its client can log in and resume the stream. */
-const orUserEmpty = ({ isFromCertWithoutAuth: isPresumed }: Identity, error: AuthError): AuthError =>
-  error !== undefined && isPresumed === true ? 'userEmpty' : error;
+const orUserEmpty = ({ isFromCertWithoutAuth }: Identity, error: AuthError): AuthError =>
+  error !== undefined && isFromCertWithoutAuth === true ? 'userEmpty' : error;

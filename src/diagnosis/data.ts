@@ -22,8 +22,8 @@ export function dataFindings({ members, data, alarms }: ClusterState): Finding[]
   if (right === undefined && groups.length > 1) findings.push({ kind: 'splitData', level: 'broken', groups });
   for (const wrong of groups)
     if (right !== undefined && wrong !== right) findings.push({ kind: 'otherData', level: 'broken', right, wrong });
-  for (const fault of new Set(data.unknown.map((each) => each.fault))) {
-    const ids = data.unknown.filter((each) => each.fault === fault).map(({ member }) => member);
+  for (const fault of new Set(data.unknown.map((each) => each.error))) {
+    const ids = data.unknown.filter((each) => each.error === fault).map(({ member }) => member);
     findings.push({ kind: 'notCompared', level: 'risky', members: withIds(ids), fault });
   }
   return findings;

@@ -73,7 +73,7 @@ export interface ClusterState {
 export interface ComparedData {
   /** Member IDs, grouped by identical data. The largest group comes first. */
   readonly groups: readonly (readonly string[])[];
-  readonly unknown: readonly { readonly member: string; readonly fault: string }[];
+  readonly unknown: readonly { readonly member: string; readonly error: string }[];
 }
 
 export const namesOf = (members: readonly Pick<MemberState, 'name'>[]): string =>

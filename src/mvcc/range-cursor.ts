@@ -334,9 +334,9 @@ export class RangeCursor implements PinnedReader {
       this.#pageCounts?.add(this.revision, this.#nextPageKey, this.#end ?? noBytes, this.count - this.returnedCount);
     this.#selecting = undefined;
     if (this.#isSelected) {
-      const { returnedCount, matchedCount: matched, kvsBytes, entries, order } = this.#selection;
+      const { returnedCount, matchedCount, kvsBytes, entries, order } = this.#selection;
       this.returnedCount = returnedCount;
-      this.more = matched > returnedCount;
+      this.more = matchedCount > returnedCount;
       this.#kvsBytes = kvsBytes;
       this.#entries = entries;
       this.#order = order;

@@ -105,8 +105,8 @@ export class Responder {
    * member has not applied the latest changes yet.
    */
   checkAuthRevision({ authRevision }: Identity): AuthError {
-    const { allowsAll: isOpen, revision } = this.guard;
-    return isOpen || authRevision === 0 || authRevision === revision ? undefined : 'authOldRevision';
+    const { allowsAll, revision } = this.guard;
+    return allowsAll || authRevision === 0 || authRevision === revision ? undefined : 'authOldRevision';
   }
 
   /** Runs `authorize` now and after each auth change during the call. Returns undefined if the call was rejected. */

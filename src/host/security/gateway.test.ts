@@ -115,7 +115,7 @@ test('CVE-2020-15136: endpoints of flags need certificates too', () => {
       ]),
     );
   const safe = read('https://a:1,b:2');
-  deepEqual(safe.ok && safe.value.endpoints.map(({ mustVerify: needsProof }) => needsProof), [true, true]);
+  deepEqual(safe.ok && safe.value.endpoints.map(({ mustVerify }) => mustVerify), [true, true]);
   const reason = '"http://a:1" is insecure, and --trusted-ca-file requires a certificate';
   deepEqual(read('http://a:1'), { ok: false, why: reason });
 });

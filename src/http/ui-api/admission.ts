@@ -49,10 +49,16 @@ export function requireUser(
         if (typeof caller === 'string') return respond(authError(caller));
         const readable = authorize(caller);
         if (typeof readable === 'string') return respond(authError(readable));
-        const { allowsAll: isOpen, revision } = guard;
-        const login = isOpen ? 'none' : local !== undefined ? 'local' : token === undefined ? 'certificate' : 'token';
+        const { allowsAll, revision } = guard;
+        const login = allowsAll
+          ? 'none'
+          : local !== undefined
+            ? 'local'
+            : token === undefined
+              ? 'certificate'
+              : 'token';
         // A search spans many turns, so it restarts if permissions change meanwhile.
-        const isCurrent = () => guard.allowsAll || (!isOpen && guard.revision === revision);
+        const isCurrent = () => guard.allowsAll || (!allowsAll && guard.revision === revision);
         handle(request, (response) => (isCurrent() ? respond(response) : serve()), { caller, login, readable });
       };
       // This member may not have applied the user's login yet.

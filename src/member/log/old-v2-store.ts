@@ -78,10 +78,11 @@ export function withoutMigratedV2(recovered: RecoveredLog, values: ValueStore): 
   };
 }
 
-function rebuildStore({ snapData: image, entries }: EtcdHistory): V2Store {
+function rebuildStore({ snapData, entries }: EtcdHistory): V2Store {
   const store = new V2Store(new MemoryValues(), Number.POSITIVE_INFINITY);
-  const found = image instanceof Uint8Array ? readOldStore(image) : undefined;
-  if (found === undefined && image !== 'fresh') throw unconvertible('cannot be read, because its .snap file is lost');
+  const found = snapData instanceof Uint8Array ? readOldStore(snapData) : undefined;
+  if (found === undefined && snapData !== 'fresh')
+    throw unconvertible('cannot be read, because its .snap file is lost');
   const members = found?.members ?? new MembershipStore(Number.POSITIVE_INFINITY);
   const stack = [...(found?.clientNodes ?? [])];
   for (let node = stack.pop(); node !== undefined; node = stack.pop()) {

@@ -18,9 +18,9 @@ export function gatherHashes(
   { ids, mark }: { readonly ids: readonly MemberId[]; readonly mark: HistoryMark },
   done: (hashes: ReadonlyMap<MemberId, number>) => void,
 ): void {
-  const { identity: own, members, connection, hashTimeoutMs: timeoutMs } = repairPeers;
+  const { identity, members, connection, hashTimeoutMs: timeoutMs } = repairPeers;
   const targets = { list: () => members.filter(({ id }) => ids.includes(id)) };
-  const deps = { ...own, members: targets, peers: connection, log: silentLogger, requestTimeoutMs: timeoutMs };
+  const deps = { ...identity, members: targets, peers: connection, log: silentLogger, requestTimeoutMs: timeoutMs };
   const known = ids.flatMap((id) => {
     const state = survey.get(id)?.state;
     return state?.kind === 'intact' && state.revision > 0 ? [{ id, ...state }] : [];

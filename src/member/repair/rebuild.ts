@@ -115,9 +115,9 @@ export class Rebuild {
   }
 
   #planInputs(): PlanInputs {
-    const { identity: own, members } = this.#deps.repairPeers;
+    const { identity, members } = this.#deps.repairPeers;
     return {
-      own: own.memberId,
+      own: identity.memberId,
       members,
       survey: this.#survey,
       logStartIndex: this.#wal?.snapshot.index,
@@ -217,7 +217,7 @@ export class Rebuild {
 
   #fetch({ sources, isRedundant }: Extract<RepairPlan, { kind: 'fetch' }>): void {
     const { directory, repairPeers, electionMs } = this.#deps;
-    const { identity: own, connection } = repairPeers;
+    const { identity, connection } = repairPeers;
     if (this.#received && sources.includes(this.#received.from))
       return this.#install(this.#received.snapshot, isRedundant);
     const last = this.#request;
@@ -232,8 +232,8 @@ export class Rebuild {
     this.#request = request;
     directory.freeQuarantine(isRedundant);
     directory.progress.advance('receiving', `receiving the database of member ${idToHex(source)}`);
-    const body = utf8(idToHex(own.memberId));
-    const headers = { 'Content-Length': String(body.length), 'X-Etcd-Cluster-ID': idToHex(own.clusterId) };
+    const body = utf8(idToHex(identity.memberId));
+    const headers = { 'Content-Length': String(body.length), 'X-Etcd-Cluster-ID': idToHex(identity.clusterId) };
     const post = { method: 'POST', path: repairPath, headers, body, timeoutMs: backoffMsMax } as const;
     connection.request(source, post, (response) => {
       request.isAccepted = response?.status === 202;

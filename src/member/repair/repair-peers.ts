@@ -23,15 +23,19 @@ export class RepairPeers {
   }
 
   survey(mark: HistoryMark, done: (survey: Survey) => void): void {
-    const { connection, identity: own, electionMs } = this;
-    surveyPeers({ peers: connection, own, timeoutMs: Math.max(electionMs, 1000), mark }, this.members, (survey) => {
-      const { state, members = this.members } = newestResult(survey, own.memberId, mark) ?? {};
-      // Keep learners that an etcd peer does not list. Its list may be stale, and they may have the only other copy.
-      const isKept = ({ id, isLearner }: Member) =>
-        state?.kind === 'etcd' && isLearner && !members.some((listed) => listed.id === id);
-      this.#setMembers([...members, ...this.members.filter(isKept)]);
-      done(survey);
-    });
+    const { connection, identity, electionMs } = this;
+    surveyPeers(
+      { peers: connection, own: identity, timeoutMs: Math.max(electionMs, 1000), mark },
+      this.members,
+      (survey) => {
+        const { state, members = this.members } = newestResult(survey, identity.memberId, mark) ?? {};
+        // Keep learners that an etcd peer does not list. Its list may be stale, and they may have the only other copy.
+        const isKept = ({ id, isLearner }: Member) =>
+          state?.kind === 'etcd' && isLearner && !members.some((listed) => listed.id === id);
+        this.#setMembers([...members, ...this.members.filter(isKept)]);
+        done(survey);
+      },
+    );
   }
 
   #setMembers(members: readonly Member[]): void {

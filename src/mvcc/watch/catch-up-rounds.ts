@@ -96,10 +96,7 @@ export class CatchUpRounds {
       if (!this.#isReadable(scan.cursor)) return this.#abandonRound();
       // A round that finds few events runs for a long time, so watchers just ahead of its cursor may join.
       if (++this.#roundSlices % this.#limits.slicesMax === 0) this.#addWatchers(scan.cursor + 1);
-      scan.events.batch.floorRev = this.#round.reduce(
-        (least, { floorRev: oldest }) => Math.min(least, oldest),
-        Infinity,
-      );
+      scan.events.batch.floorRev = this.#round.reduce((least, { floorRev }) => Math.min(least, floorRev), Infinity);
       scan.step(this.#scanOptions());
       if (scan.isMidRevision && this.#isTooLarge(scan.events.batch)) return this.#cancelLargestGroup();
     }
@@ -115,8 +112,8 @@ export class CatchUpRounds {
     return revision >= this.#history.keptRevision || this.#history.pins.viewAt(revision) !== undefined;
   }
 
-  #isCompacted({ next, floorRev: oldest }: Watcher): boolean {
-    return next < oldest || !this.#isReadable(next);
+  #isCompacted({ next, floorRev }: Watcher): boolean {
+    return next < floorRev || !this.#isReadable(next);
   }
 
   /** Returns the round's watchers to the queue, and drops what it has collected. */
@@ -132,8 +129,8 @@ export class CatchUpRounds {
 
   /** True if the batch exceeds the memory limit. Small batches always pass, so a stalled client cannot block them. */
   #isTooLarge({ heldBytes }: EventBatch): boolean {
-    const { responseBytesMax: responseBytes } = this.#limits;
-    return heldBytes > responseBytes / 4 && heldBytes + this.#sender.unread.bytes / 2 > responseBytes;
+    const { responseBytesMax } = this.#limits;
+    return heldBytes > responseBytesMax / 4 && heldBytes + this.#sender.unread.bytes / 2 > responseBytesMax;
   }
 
   /**

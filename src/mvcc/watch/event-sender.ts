@@ -126,11 +126,11 @@ export class EventSender {
     indexes: readonly number[],
     liveRev: number,
   ): boolean {
-    const { liveEventsMax, responseBytesMax: responseBytes } = this.#limits;
+    const { liveEventsMax, responseBytesMax } = this.#limits;
     const wantsPrevious = (variant & variantBit.prevKv) !== 0;
     const tooMany =
       liveRev > 0 &&
-      (indexes.length > liveEventsMax || (wantsPrevious && !batch.prefetchPrevKvs(indexes, responseBytes / 8)));
+      (indexes.length > liveEventsMax || (wantsPrevious && !batch.prefetchPrevKvs(indexes, responseBytesMax / 8)));
     /** Index in `indexes` from which events are currently encoded, or -1. */
     let encodedFrom = -1;
     let from = 0;

@@ -15,8 +15,10 @@ export const missedRevisionsMax = 128;
 /** A stream counts as stalled only after it has been full for this long, because any write burst fills it briefly. */
 const fullMsMin = 1000;
 
-const isStalled = ({ state, group, revisionsAtPark: parkedAt, stream }: Watcher, nowMs: number): boolean =>
-  state === 'parked' && group.revisions - parkedAt > missedRevisionsMax && nowMs - stream.fullSinceMs >= fullMsMin;
+const isStalled = ({ state, group, revisionsAtPark, stream }: Watcher, nowMs: number): boolean =>
+  state === 'parked' &&
+  group.revisions - revisionsAtPark > missedRevisionsMax &&
+  nowMs - stream.fullSinceMs >= fullMsMin;
 
 /** Returns the lagging watchers that block a compaction to `until`, grouped by stream. */
 export function laggingStreams(lagging: Iterable<Watcher>, until: number, nowMs: number): PinnedReader[] {
@@ -49,8 +51,8 @@ class LaggingStream implements PinnedReader {
 
   /** A writable stream counts as advancing, because it is waiting for the member and not for its client. */
   get progress(): number {
-    const { sink, drainCount: drains } = this.#stream;
-    const state = `${drains} ${sink.queuedBytes}`;
+    const { sink, drainCount } = this.#stream;
+    const state = `${drainCount} ${sink.queuedBytes}`;
     if (sink.writable || state !== this.#lastState) this.#progress++;
     this.#lastState = state;
     return this.#progress;
@@ -68,8 +70,8 @@ class LaggingStream implements PinnedReader {
 }
 
 function minRevOf(watcher: Watcher): number {
-  const { state, next, floorRev: oldest } = watcher;
+  const { state, next, floorRev } = watcher;
   const isLagging = state === 'behind' || state === 'catching' || state === 'parked';
-  if (!isLagging || next < oldest) return Number.POSITIVE_INFINITY;
-  return wantsPrevKvs(watcher) ? Math.max(next - 1, oldest) : next;
+  if (!isLagging || next < floorRev) return Number.POSITIVE_INFINITY;
+  return wantsPrevKvs(watcher) ? Math.max(next - 1, floorRev) : next;
 }

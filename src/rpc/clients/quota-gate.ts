@@ -140,11 +140,11 @@ export class QuotaGate {
 
   /** Charges an update to the rate reserve for its kind. Returns false if there is none or it is exhausted. */
   #tryUseReserve(user: Tenant | undefined, growth: WriteGrowth): boolean {
-    const { reserveBudget: reserve, firstKey } = growth;
-    if (reserve === undefined || !this.#hasCapacity(2)) return false;
-    const name = reserve === budgets.smallPut ? String.fromCharCode(...firstKey) : undefined;
+    const { reserveBudget, firstKey } = growth;
+    if (reserveBudget === undefined || !this.#hasCapacity(2)) return false;
+    const name = reserveBudget === budgets.smallPut ? String.fromCharCode(...firstKey) : undefined;
     if (name !== undefined && this.#reservePutKeys.has(name)) return false;
-    if (typeof this.#deps.quotas.throttle(user, growth, waitMsMax, reserve) !== 'number') return false;
+    if (typeof this.#deps.quotas.throttle(user, growth, waitMsMax, reserveBudget) !== 'number') return false;
     if (name !== undefined) this.#reservePutKeys.add(name);
     return true;
   }

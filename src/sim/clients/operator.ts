@@ -115,9 +115,9 @@ export class Operator implements Workload {
 
   #step(): void {
     const random = this.#random;
-    const { membership: store, leader } = this.#cluster;
-    if (store === undefined || this.#calls.length > 5) return;
-    const members = store.list();
+    const { membership, leader } = this.#cluster;
+    if (membership === undefined || this.#calls.length > 5) return;
+    const members = membership.list();
     if (members.length === 0) return;
     const voters = members.filter(({ isLearner }) => !isLearner);
     const learners = members.filter(({ isLearner }) => isLearner);
@@ -170,8 +170,8 @@ export class Operator implements Workload {
 
   /** Returns a machine that will never start again although its member is still in the store. */
   #findLostMachine(): Machine | undefined {
-    const { membership: store, machines } = this.#cluster;
-    return machines.find(({ id, retired }) => retired && store?.member(id) !== undefined);
+    const { membership, machines } = this.#cluster;
+    return machines.find(({ id, retired }) => retired && membership?.member(id) !== undefined);
   }
 
   #add(isLearner: boolean): void {

@@ -184,9 +184,9 @@ const plants = {
   },
   /** Applied entries leave memory before the value store has committed them. */
   logFreedTooEarly({ assembled: { member, committer, storage, node } }) {
-    const { onApplied: applied } = committer;
+    const { onApplied } = committer;
     committer.onApplied = () => {
-      applied.call(committer);
+      onApplied.call(committer);
       const index = Math.min(committer.durable + 1, node.basicStatus().applied);
       if (!member.isLeader && committer.snapshotIndex === index - 1 && index >= storage.firstIndex())
         storage.compact(index);

@@ -33,10 +33,10 @@ export const pastFaults = {
     profile: 'slowApplying',
     violations: [/^configuration of member/],
     plant({ assembled: { events, member, node } }) {
-      const { onConfChange: changed } = events;
+      const { onConfChange } = events;
       events.onConfChange = (change, before) => {
         if (member.applied + 1 < node.raft.log.firstIndex()) node.applyConfChange(change);
-        changed.call(events, change, before);
+        onConfChange.call(events, change, before);
       };
     },
   },

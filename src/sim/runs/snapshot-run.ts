@@ -82,7 +82,7 @@ export class LaggingFollower {
   }
 
   async untilSent(share: number): Promise<SnapshotTransfer> {
-    const find = () => this.open.find(({ sentFraction: sentShare }) => sentShare >= share);
+    const find = () => this.open.find(({ sentFraction }) => sentFraction >= share);
     await this.cluster.until(() => find() !== undefined, 'a transfer');
     return find() as SnapshotTransfer;
   }
@@ -148,10 +148,7 @@ export async function simulateSnapshots(seed: number, totals: SnapshotTotals, fa
   for (let round = 0, rounds = 2 + random.below(6); round < rounds && !follower.hasCaughtUp; round++) {
     follower.pieceMs = random.pick([0, 30, 100, 300]);
     const share = random.oneIn(4) ? 0 : random.below(100) / 100;
-    await runFor(
-      12_000,
-      () => follower.hasCaughtUp || follower.open.some(({ sentFraction: sentShare }) => sentShare >= share),
-    );
+    await runFor(12_000, () => follower.hasCaughtUp || follower.open.some(({ sentFraction }) => sentFraction >= share));
     await runFor(random.below(random.pick([5, 150])));
     await inject(random.pick(faults), follower, totals);
   }

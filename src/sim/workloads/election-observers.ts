@@ -52,15 +52,15 @@ export class ElectionObservers implements Workload {
   /** Repeats the query a few turns after each response. */
   #query(): void {
     const { clients, checker, schedule, plan, healing } = this.#cluster;
-    const { revisionMin: floor } = checker;
+    const { revisionMin } = checker;
     const host = this.#cluster.randomHost(this.#random);
     const scheduleNext = () =>
       schedule.after(this.#random.below(plan.turnMs > 0 ? 2 * plan.turnMs : 200), () => this.#query());
     if (healing) return;
     if (host === undefined) return schedule.after(100, scheduleNext);
     const onResponse = ({ status, sent }: SimCall) => {
-      if (status?.code === grpcCode.ok) this.#check(sent[0], floor);
-      else if (status?.text === errors.electionNoLeader.text) this.#checkLeader(undefined, floor);
+      if (status?.code === grpcCode.ok) this.#check(sent[0], revisionMin);
+      else if (status?.text === errors.electionNoLeader.text) this.#checkLeader(undefined, revisionMin);
     };
     clients.exchange.send('/v3electionpb.Election/Leader', this.#request, onResponse, { host, ended: scheduleNext });
   }

@@ -259,11 +259,11 @@ export class Connection<S extends Stream> implements FrameSink {
   #onHeaderBlock(block: HeaderResult, id: number) {
     if (block === undefined) return;
     if (block instanceof HeaderError) return this.fail(block.code, block.reason);
-    const { endsStream: ends } = this.#headerReader;
+    const { endsStream } = this.#headerReader;
     const stream = this.#streams.get(id);
-    if (stream !== undefined) return this.#onLaterHeaders(stream, block, ends);
-    if (!this.isServer || !this.#streams.markUsed(id)) return this.#onClosedStreamHeaders(id, block, ends);
-    this.#open(id, block, ends);
+    if (stream !== undefined) return this.#onLaterHeaders(stream, block, endsStream);
+    if (!this.isServer || !this.#streams.markUsed(id)) return this.#onClosedStreamHeaders(id, block, endsStream);
+    this.#open(id, block, endsStream);
   }
 
   #open(id: number, block: HeaderBlock, ends: boolean) {

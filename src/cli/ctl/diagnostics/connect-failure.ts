@@ -48,11 +48,11 @@ export async function explainConnectFailure(session: Session, timeoutMs: number)
       : '';
     return `a server is running at ${tlsFailure.endpoint}, but the TLS handshake fails: ${tlsFailure.error}. Check its certificate, and your --cacert, --cert and --key${port}`;
   }
-  const serving = probes.find(({ error: fault }) => fault === '');
+  const serving = probes.find(({ error }) => error === '');
   if (serving !== undefined)
     return `a server at ${serving.endpoint} answers HTTP, but not gRPC. If that port is only for metrics or HTTP, use one of the --listen-client-urls. If the member is busy, raise --command-timeout`;
   const noResponse = `no response from ${session.text('endpoints')}: start a member there, or choose another with --endpoints`;
-  const isStalled = probes.some(({ error: fault }) => /timeout|deadline|aborted|reset|hang up|EOF|EPIPE/.test(fault));
+  const isStalled = probes.some(({ error }) => /timeout|deadline|aborted|reset|hang up|EOF|EPIPE/.test(error));
   return isStalled ? `${noResponse}. A restarted member does not respond until it has found a leader` : noResponse;
 }
 

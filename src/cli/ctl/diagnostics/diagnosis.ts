@@ -62,7 +62,7 @@ export function stateOf(observations: ClusterObservations): ClusterState {
     })),
     data: data && {
       groups: data.groups.map((group) => group.map(idOf)),
-      unknown: data.unknown.map(({ member, error: fault }) => ({ member: idOf(member), fault })),
+      unknown: data.unknown.map(({ member, error }) => ({ member: idOf(member), error })),
     },
     // A replica counts a leader change whenever it reconnects.
     leaderChanges: Math.max(0, ...increaseOf('leaderChanges').filter((_, i) => !isReplica(members[i] ?? null))),

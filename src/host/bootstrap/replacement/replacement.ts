@@ -163,7 +163,7 @@ export class Replacement {
 
   /** Makes one change, or returns this member's entry if none is needed. */
   async #step(admin: AdminClient, request: JoinRequest): Promise<Member | undefined> {
-    const { own, cluster, walMemberId: loggedId, stateOf } = request;
+    const { own, cluster, walMemberId, stateOf } = request;
     const { log } = this.#deps;
     const old = findOwn(own, cluster.members, true);
     if (old === undefined) {
@@ -181,7 +181,7 @@ export class Replacement {
         `${describe(old)} is a voter: start it without --replica, or remove it first; nothing was changed`,
       );
     // The leader remembers what a learner has acknowledged, so reuse an entry only if it is known never to have run.
-    if (old.isLearner ? old.id === this.#addedId || old.id === loggedId : !hasRun(old)) return old;
+    if (old.isLearner ? old.id === this.#addedId || old.id === walMemberId : !hasRun(old)) return old;
     const label = describe(old);
     if (old.name !== '' && old.name !== own.name)
       throw new FatalError(`${label} has this member's peer URL, but is not named ${own.name}; nothing was changed`);

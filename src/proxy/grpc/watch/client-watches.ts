@@ -234,12 +234,13 @@ export class ClientWatches {
     // Delay reopening the replay, or active clients would evict each other in a tight loop.
     if (this.replay?.close()) this.replay.stream.delay(stalledMs);
     const movedBack = this.outbox.discard();
-    const { blockingWatcher: awaited } = this.outbox;
-    if (isHeldByCall || awaited?.state === 'ended') this.interrupt('the client does not read, and memory is short');
+    const { blockingWatcher } = this.outbox;
+    if (isHeldByCall || blockingWatcher?.state === 'ended')
+      this.interrupt('the client does not read, and memory is short');
     for (const watcher of movedBack) {
       if (watcher.state !== 'live' && watcher.state !== 'behind') continue;
       this.fellBehind(watcher);
-      if (watcher === awaited) this.group.replay(watcher);
+      if (watcher === blockingWatcher) this.group.replay(watcher);
     }
     this.group.scheduler.updateBlocked(this);
   }

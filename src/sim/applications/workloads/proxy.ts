@@ -33,7 +33,7 @@ export const sharedWatches: Workload = (run) => {
     let isDone = false;
     run.eventually('watchOrder', () => !isDone && `${spec.key} has not caught up`);
     for (let [dueRevision, wasEnding] = [0, false]; !isDone; await sleep(eventDelayMsMax)) {
-      const { state, nextRevision: next, progressRequestedMs = run.nowMs } = watch;
+      const { state, nextRevision, progressRequestedMs = run.nowMs } = watch;
       const [first] = state === 'running' ? watch.missing : [];
       if (conditions.faults === 0) {
         run.check('watchesApart', state !== 'compacted', `${spec.key} has ended as compacted`);
@@ -46,7 +46,7 @@ export const sharedWatches: Workload = (run) => {
       if (state === 'running' && (run.isEnding || random.oneIn(3))) watch.requestProgress();
       if (state !== 'ended' && state !== 'compacted') continue;
       watch.stream.cancel();
-      watch = new CheckedWatch(deployment, etcd, { ...spec, startRevision: state === 'ended' ? next : 0 });
+      watch = new CheckedWatch(deployment, etcd, { ...spec, startRevision: state === 'ended' ? nextRevision : 0 });
     }
   }
 

@@ -8,7 +8,6 @@ import type { Init, Method } from '../base/message-table.js';
 import type { RangeRequest, RequestOp, ResponseHeader, TxnRequest } from '../gen/api.js';
 import type { Caller, CallOptions, Stream, StreamEvents } from './caller.js';
 import { EtcdError } from './errors.js';
-import { mappedEvents } from './mapped-events.js';
 
 export class OrderedReads implements Caller {
   readonly #inner: Caller;
@@ -77,3 +76,15 @@ const linearizableOp = (operation: Init<RequestOp>): Init<RequestOp> =>
   operation.requestRange === undefined
     ? operation
     : { requestRange: { ...operation.requestRange, serializable: false } };
+
+/** Applies `map` to each message. The `Required` result makes the compiler flag any event that is not forwarded. */
+function mappedEvents<Response>(
+  events: StreamEvents<Response>,
+  map: (response: Response) => Response,
+): Required<StreamEvents<Response>> {
+  return {
+    message: (response) => events.message(map(response)),
+    ended: (error) => events.ended(error),
+    silent: (isAlive) => events.silent?.(isAlive),
+  };
+}

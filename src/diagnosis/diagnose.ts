@@ -4,12 +4,11 @@
  * Findings are ordered by urgency: unreachable members, then data and alarms, then future problems.
  */
 
-import { accessFindings } from './access.js';
 import { backupFindings } from './backups.js';
 import { certificateFindings } from './certificates.js';
 import { clockFindings } from './clocks.js';
 import { dataFindings, integrityFindings } from './data.js';
-import type { Finding } from './finding.js';
+import { type Finding, risky } from './finding.js';
 import { clustersOf, majorityOf } from './groups.js';
 import {
   absenceFindings,
@@ -26,7 +25,7 @@ import { olderEtcdFindings } from './older-etcd.js';
 import { quotaFindings } from './quotas.js';
 import { resourceFindings, spaceFindings } from './space.js';
 import { speedFindings } from './speed.js';
-import type { ClusterState } from './state.js';
+import { type ClusterState, type Members, namesOf } from './state.js';
 
 export function diagnose(cluster: ClusterState): readonly Finding[] {
   const { members } = cluster;
@@ -63,4 +62,12 @@ export function diagnose(cluster: ClusterState): readonly Finding[] {
     ...olderEtcdFindings(own),
     ...versionFindings(own),
   ];
+}
+
+/** Rules about settings that let clients read data without the permission for it. */
+function accessFindings(members: Members): Finding[] {
+  const open = members.filter(({ vitals }) => vitals?.peerPortAcceptsClients === 1);
+  const findings = open.length > 0 ? [risky('peerPortOpen', { name: namesOf(open) })] : [];
+  if (members.some(({ vitals }) => vitals?.hasOnlyV2Auth === 1)) findings.push(risky('onlyV2Auth'));
+  return findings;
 }

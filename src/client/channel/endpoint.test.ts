@@ -1,8 +1,7 @@
 // Proves: endpoints are understood in all forms in which users write them, and an invalid one is named.
 import { deepEqual, equal, throws } from 'node:assert/strict';
 import { test } from 'node:test';
-import { endpointsOf } from './endpoint.js';
-import { portNamed } from './named-port.js';
+import { endpointsOf, portNamed } from './endpoint.js';
 
 const urls = (input: string | readonly string[], isSecure = false) =>
   endpointsOf(input, isSecure).map(({ url }) => url);

@@ -2,14 +2,13 @@
  * Parses endpoints such as `http://10.0.0.1:2379`, `10.0.0.1:2379`, `unix:///run/etcd.sock`. It accepts what etcd's
  * client accepts, except as docs/reference/compatibility.md says.
  */
+import { existsSync, readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { canonicalHost, joinHostPort } from '../../base/addresses/ip.js';
 import { splitHostPort, urlAddress, urlOf } from '../../base/addresses/urls.js';
 import { quote } from '../../base/text/go-text.js';
 import { isSecure } from '../../net/address.js';
 import { asciiName } from '../../net/dns/resolver.js';
-import { portNamed } from './named-port.js';
-import { socketPathOf } from './socket-path.js';
 
 export interface Endpoint {
   /** The normalized URL, with scheme and port. It identifies the endpoint. */
@@ -92,4 +91,38 @@ function tcpEndpoint(scheme: string, rest: string, text: string): Endpoint {
   // Strip the IPv6 zone, which is meaningful only on this machine.
   const serverName = host.replace(/%.*/, '');
   return { url, addr: { host, port }, isSecure: isSecure(url), authority: joinHostPort(serverName, port), serverName };
+}
+
+/** Looks up a port that is given by its service's name, as in `localhost:etcd-client`. Go's dialer does the same. */
+export function portNamed(name: string, services = readServices()): string | undefined {
+  for (const line of `${services}\nhttp 80/tcp\nhttps 443/tcp`.toLowerCase().split('\n')) {
+    const [service, port = '', ...aliases] = line.replace(/#.*/, '').trim().split(/\s+/);
+    if (port.endsWith('/tcp') && [service, ...aliases].includes(name.toLowerCase())) return port.replace('/tcp', '');
+  }
+  return undefined;
+}
+
+function readServices(): string {
+  try {
+    return readFileSync('/etc/services', 'latin1');
+  } catch {
+    return '';
+  }
+}
+
+/** Returns `name` if that file exists. Otherwise interprets `name` as etcd's Go client does. */
+function socketPathOf(name: string): string {
+  const goPath = goPathOf(name);
+  return goPath === name || existsSync(name) ? name : goPath;
+}
+
+/** In Go, `@` begins the name of an abstract socket, and an absolute path is part of a URL. */
+function goPathOf(name: string): string {
+  if (name.startsWith('@') && process.platform === 'linux') return `\0${name.slice(1)}`;
+  if (!name.startsWith('/')) return name;
+  try {
+    return decodeURIComponent(name.replace(/[?#].*/, ''));
+  } catch {
+    return name;
+  }
 }

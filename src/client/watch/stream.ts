@@ -14,7 +14,6 @@ import { backoffMs } from '../channel/backoff.js';
 import { EtcdError, errorOf, isClientClosed } from '../errors.js';
 import { type Backoff, isTransient } from '../retry.js';
 import { WatchCompactedError } from './compacted.js';
-import { probeProgress } from './progress-probe.js';
 
 /** The watch ID in responses to `requestProgress`. */
 const allWatches = -1;
@@ -300,4 +299,20 @@ export function cancelErrorOf(cancelReason: string): EtcdError | undefined {
   const error = new EtcdError(grpcCode.unknown, text);
   if (error.is('quotaExceeded')) return errorOf(grpcCode.resourceExhausted, text);
   return error.error === undefined ? error : EtcdError.of(error.error);
+}
+
+/** Resolves to the ID of the member that responds, or to undefined if its progress notifications may be unreliable. */
+function probeProgress(caller: Caller, key: Bytes): Promise<bigint | undefined> {
+  return new Promise((resolve) => {
+    const stream = caller.open(watchService.watch, {
+      message: ({ created, header }) => {
+        resolve(created ? header?.memberId : undefined);
+        stream.cancel();
+      },
+      silent: () => stream.cancel(),
+      ended: () => resolve(undefined),
+    });
+    stream.send({ progressRequest: {} });
+    stream.send({ createRequest: { key } });
+  });
 }

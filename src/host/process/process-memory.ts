@@ -4,7 +4,7 @@
  * It reads the process's anonymous RSS instead of its cgroup's usage, because that works with cgroup v1, v2 or none,
  * and excludes the page cache, which the kernel can reclaim.
  */
-import { loadMallocTrim } from '../../net/native-calls.js';
+import { loadKoffi } from '../../disk/os/native-packages.js';
 import type { ProcessMemory } from '../../net/tls/buffer-policy.js';
 import { readOrEmpty } from './memory-limit.js';
 
@@ -24,4 +24,15 @@ export function processMemory(limitBytes: () => number, read = readOrEmpty, load
     },
     trim: () => nativeTrim()?.(),
   };
+}
+
+/** Returns a function that gives the allocator's free memory back to the system. Only glibc has one. */
+function loadMallocTrim(): (() => void) | undefined {
+  if (process.platform !== 'linux' || 'bun' in process.versions || 'deno' in process.versions) return undefined;
+  try {
+    const mallocTrim = loadKoffi().load(null).func('int malloc_trim(size_t)');
+    return () => void mallocTrim(0);
+  } catch {
+    return undefined;
+  }
 }

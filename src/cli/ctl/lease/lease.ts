@@ -1,7 +1,8 @@
 /** `quoratectl lease` */
 
+import type { JsonOut } from '../../../base/text/json.js';
 import { EtcdError } from '../../../client/errors.js';
-import { LeaseKeepAliveResponse, leaseService } from '../../../gen/api.js';
+import { LeaseKeepAliveResponse, leaseService, ResponseHeader } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { bool } from '../../flags.js';
 import { formatConfirmation } from '../confirmation.js';
@@ -9,10 +10,9 @@ import { exitCode, Failure, goErrorText } from '../failure.js';
 import { field, headerFields, hex16, leaseField, textField } from '../fields.js';
 import { groups } from '../groups.js';
 import { leaseId, ttlOf } from '../ids.js';
-import { base64 } from '../message-json.js';
+import { base64, messageJson } from '../message-json.js';
 import { messageFormats, type Printable } from '../printable.js';
 import { inSession, type Session } from '../session.js';
-import { headerJson } from './header-json.js';
 import { KeepAlive } from './keep-alive.js';
 
 const keepAliveCommand: Command = {
@@ -163,3 +163,7 @@ export const leaseCommand: Command = {
   flags: [],
   commands: [grantCommand, revokeCommand, timeToLiveCommand, listCommand, keepAliveCommand],
 };
+
+/** Formats the response header for lease JSON, where etcdctl inlines its fields. */
+const headerJson = (header: ResponseHeader | undefined): { readonly [key: string]: JsonOut } =>
+  header === undefined ? {} : messageJson(ResponseHeader, header);

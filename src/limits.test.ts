@@ -87,7 +87,7 @@ const limits: Readonly<Record<string, number>> = {
   '`quoratectl` request': constant('src/cli/ctl/session', 'requestBytesMax'),
   'watch events in': constant('src/proxy/grpc/watch/memory-budget', 'budgetBytesMax'),
   'message nesting': constant('src/wire/proto/mistyped-fields', 'depthMax'),
-  'all comparisons': constant('src/proxy/grpc/mapping', 'operationsMax'),
+  'all comparisons': constant('src/proxy/grpc/message-rewriter', 'operationsMax'),
   'members of': constant('src/cli/dev/options', 'membersMax'),
 };
 

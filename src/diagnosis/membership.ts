@@ -25,12 +25,12 @@ export function canCommit(members: Members): boolean {
   return up >= needed;
 }
 
-/** Counts the voters in `members`, and how many are up. Only those in `own` can count as up. */
-export function quorumAmong(members: Members, own: Members): Quorum {
+/** Counts the voters in `members`, and how many are up. Only those in `eligible` can count as up. */
+export function quorumAmong(members: Members, eligible: Members): Quorum {
   const voters = members.filter(({ isLearner }) => !isLearner).length;
   const isUp = (member: MemberState) =>
     isHealthy({ ...member, responds: member.responds || member.isLoginSlow === true || failsHandshake(member) });
-  const up = own.filter((member) => !member.isLearner && isUp(member)).length;
+  const up = eligible.filter((member) => !member.isLearner && isUp(member)).length;
   return { up, voters, needed: quorumOf(voters) };
 }
 
@@ -52,7 +52,7 @@ export function learnerLimitFindings(members: Members): Finding[] {
   return low.length === 0 ? [] : [risky('learnerLimit', { name: namesOf(low), n: replicas + 1 })];
 }
 
-/** Reports voters that run with `--replica`, as after a promotion, or a restore, which makes every member a voter. */
+/** Reports voters that run with `--replica`. A promotion or a restore turns a replica into a voter. */
 export function votingReplicaFindings(members: Members): Finding[] {
   const voters = members.filter(({ isLearner }) => !isLearner);
   return voters
@@ -92,7 +92,7 @@ export function absenceFindings(member: MemberState, hasQuorum: boolean): Findin
   return [{ kind: 'silent', level: 'broken', member, hasQuorum }];
 }
 
-/** Reports why a member is cut off from its peers. A rejected certificate hides other findings for both sides. */
+/** Reports why a member is cut off from its peers. If a certificate is rejected, reports only that, for its holder. */
 export function peeringFindings(member: MemberState, members: Members, hasQuorum: boolean): Finding[] {
   const rejects = (verifier: MemberState, holder: MemberState) =>
     verifier.vitals?.rejectedCertificates?.[holder.id] === 'peer' ||

@@ -32,7 +32,7 @@ export type KeyVisitor = (key: Bytes, state: KeyState) => boolean;
 /** Called for each revision that a compaction drops. */
 export type DroppedVisitor = (main: number, sub: number, tombstone: boolean) => void;
 
-/** Where `KeyIndex.measure` continues: at this key, with its revisions up to `until`. */
+/** Where `KeyIndex.scanSizes` continues: at this key, with its revisions up to `until`. */
 export type SizeCursor = { readonly key: Bytes; readonly until: number };
 /** `liveBytes` is 0 for a deleted key. A long history is reported in several calls, and only the first has `liveBytes`. */
 export type SizeVisitor = (key: Bytes, liveBytes: number, oldRevisions: number, historyBytes: number) => void;
@@ -89,7 +89,7 @@ export interface KeyIndex {
   count(key: Bytes, end: Bytes | undefined, revision: number): number;
 
   /** Reports the sizes of each key before `end`, in order. Returns a cursor after about `revisionsMax` revisions. */
-  measure(from: SizeCursor, end: Bytes | undefined, visit: SizeVisitor, revisionsMax: number): SizeCursor | undefined;
+  scanSizes(from: SizeCursor, end: Bytes | undefined, visit: SizeVisitor, revisionsMax: number): SizeCursor | undefined;
 
   /**
    * Runs one slice of a compaction to `revision`, which handles about `maxKeys` keys and dropped revisions. It starts

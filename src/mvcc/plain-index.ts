@@ -188,7 +188,12 @@ export class PlainIndex implements KeyIndex {
     return undefined;
   }
 
-  measure(from: SizeCursor, end: Bytes | undefined, visit: SizeVisitor, revisionsMax: number): SizeCursor | undefined {
+  scanSizes(
+    from: SizeCursor,
+    end: Bytes | undefined,
+    visit: SizeVisitor,
+    revisionsMax: number,
+  ): SizeCursor | undefined {
     let left = revisionsMax;
     for (const { key, changes, isAlive } of this.#entries.from(from.key)) {
       if (end !== undefined && compareBytes(key, end) >= 0) break;

@@ -24,8 +24,8 @@ import { checkLeasePermission } from './lease-permission.js';
  */
 const limits = { batched: { stream: 1024, all: 4096 }, single: { stream: 16, all: 128 } };
 /**
- * A stream may exceed its own limit while fewer renewals than this are pending in total. Go's client resends each
- * pending renewal twice a second, so a stream that falls behind gets ever more requests.
+ * Below this many pending renewals in total, the per-stream limit is ignored. Pausing a stream would grow its backlog,
+ * because Go's client resends each pending renewal twice a second.
  */
 const burstRenewalsMax = 96;
 

@@ -16,7 +16,7 @@ export interface FileSet {
   readonly changes: readonly StoredChanges[];
 }
 
-/** How many files to list past the target. They sort by their last entry, so a conflicting file may come later. */
+/** How many files to list past the target. Files sort by their last index, so a fork's file may be listed later. */
 const lookaheadFiles = 64;
 
 /** The distance from a mark to the target. Negative if the mark is past it. */
@@ -103,7 +103,7 @@ async function fileSetFrom(repository: Repository, chain: Chain, { snapshot, tar
  * Calls `attempt` with `files`. If a file is damaged and `onFallback` is set, retries with other files that reach the
  * target. Each attempt whose files are not exact gets a warning, which the user must see if that attempt succeeds.
  */
-export async function withFileSets<T>(
+export async function tryWithFallback<T>(
   repository: Repository,
   { chain, target, files }: { readonly chain: Chain; readonly target: LogTarget; readonly files: FileSet },
   onFallback: ((damage: Damage) => void) | undefined,
@@ -111,17 +111,17 @@ export async function withFileSets<T>(
 ): Promise<T> {
   const tryFiles = (set: FileSet) => attempt(set, isExact(target, set) ? undefined : inexactText(set.snapshot));
   let outcome = await tryFiles(files);
-  let hasChanges = true;
+  let canUseChanges = true;
   for (const snapshot of snapshotsFor(chain, target).filter((each) => each !== files.snapshot)) {
     if (!(outcome instanceof Damage) || onFallback === undefined) break;
     const damaged = outcome.path;
-    // An older snapshot needs all the change files that a newer one does.
-    hasChanges &&= chain.snapshots.some(({ path }) => path === damaged);
-    if (!hasChanges && distanceTo(target, snapshot) > 0) continue;
+    // If the damaged file is a change file, older snapshots cannot help: they need it too.
+    canUseChanges &&= chain.snapshots.some(({ path }) => path === damaged);
+    if (!canUseChanges && distanceTo(target, snapshot) > 0) continue;
     // Probe the snapshot before listing its changes, because a lifecycle rule may have archived all old snapshots.
     if ((await repository.probe(snapshot).catch(catchDamage)) instanceof Damage) continue;
     const others = await fileSetFrom(repository, chain, { snapshot, target });
-    if (others === undefined) hasChanges = false;
+    if (others === undefined) canUseChanges = false;
     else {
       onFallback(outcome);
       outcome = await tryFiles(others);

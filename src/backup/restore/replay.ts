@@ -16,7 +16,7 @@ import { catchDamage, Damage } from '../errors.js';
 import type { Changes } from '../format/change-file.js';
 import { databaseBytesOf, type StoredChanges, type StoredFile } from '../format/names.js';
 import type { Repository } from '../repository.js';
-import { applyChanges, distanceTo, type FileSet, type LogTarget, withFileSets } from './file-set.js';
+import { applyChanges, distanceTo, type FileSet, type LogTarget, tryWithFallback } from './file-set.js';
 import { type RestorePoint, requireReadable } from './restore-point.js';
 import { RestoredState } from './restored-state.js';
 
@@ -47,7 +47,7 @@ export async function withRestored<T>(
   use: (state: RestoredState, warning: string | undefined) => Promise<T>,
 ): Promise<T> {
   requireReadable(repository, point);
-  return withFileSets(repository, point, options.onFallback, (files, warning) =>
+  return tryWithFallback(repository, point, options.onFallback, (files, warning) =>
     inScratch(options.scratch, databaseBytesOf(files.snapshot), async (values) => {
       const state = await new Replay(repository, values, point.target, options).run(files).catch(catchDamage);
       return state instanceof Damage ? state : { result: await use(state, warning) };

@@ -7,7 +7,7 @@ import { MemoryStore, putChain } from '../fixtures/memory-store.js';
 import { EncryptionKey } from '../format/encryption.js';
 import { inventoryOf } from '../inventory.js';
 import { Repository } from '../repository.js';
-import { type FileSet, withFileSets } from './file-set.js';
+import { type FileSet, tryWithFallback } from './file-set.js';
 import { choosePoint, type RestoreChoice, type Target } from './restore-point.js';
 
 const revision = (at: number): Target => ({ kind: 'revision', revision: at });
@@ -20,7 +20,7 @@ function place() {
   const bases = async (target: Target, more: Partial<RestoreChoice> = {}) => {
     const point = await choosePoint(repository, await readChains(repository), { target, ...more });
     const tried: number[] = [];
-    const attempts = withFileSets(
+    const attempts = tryWithFallback(
       repository,
       point,
       () => {},
@@ -64,7 +64,7 @@ test('a restore to a revision warns whenever it ends up with a snapshot of that 
       const file = [snapshot, ...changes].find(({ path }) => damaged.test(path));
       return file ? new Damage(file.path, 'is damaged') : { result: [snapshot.index, /users/.test(warning ?? '')] };
     };
-    return withFileSets(repository, point, () => {}, attempt);
+    return tryWithFallback(repository, point, () => {}, attempt);
   };
   const complete = ['S5 6-10 S10 11-20 S20 21-30'];
   deepEqual(await outcome(complete, revision(20)), [10, false]);

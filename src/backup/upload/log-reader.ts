@@ -14,7 +14,7 @@ import { InternalRaftRequest } from '../../wire/messages/raft-request.js';
 import { decodeEntry, decodeHardState } from '../../wire/raftpb/codec.js';
 import { type Entry, entryType } from '../../wire/raftpb/types.js';
 import { recordType } from '../../wire/wal/format.js';
-import { decodePosition } from '../../wire/wal/records.js';
+import { decodeSnapshotRecord } from '../../wire/wal/records.js';
 import type { Anchor } from '../format/names.js';
 import { LogGap, SegmentRecords } from './segment-records.js';
 
@@ -88,7 +88,7 @@ export class LogReader {
       const state = decodeHardState(bytes, start, end);
       if (typeof state !== 'number') this.#committed = Math.max(this.#committed, state.commit);
     } else if (type === recordType.snapshot) {
-      const { index = 0, term } = decodePosition(bytes, start, end) ?? {};
+      const { index = 0, term } = decodeSnapshotRecord(bytes, start, end) ?? {};
       // A snapshot without a matching entry came from the leader, so the log has a gap. Local snapshots always match an
       // entry.
       if (index > this.index && this.#pending[index - this.index - 1]?.term !== term)

@@ -16,7 +16,7 @@ import { uint } from '../flags.js';
 import { accessOf } from '../server/settings/discovery.js';
 import { standardOutput } from '../standard-output.js';
 import { table } from '../table.js';
-import { accessFlags, memberFlags, readAccess } from './access-flags.js';
+import { connectionFlags, memberFlags, parseConnectionOptions } from './connection-flags.js';
 
 const newCommand: Command = {
   use: 'new',
@@ -29,7 +29,7 @@ const newCommand: Command = {
     const token = randomUUID();
     return withRegistry(token, flags, output, async (registry) => {
       await registry.setSize(size);
-      return `${memberFlags(token, readAccess(flags))}\n`;
+      return `${memberFlags(token, parseConnectionOptions(flags))}\n`;
     });
   },
 };
@@ -58,7 +58,7 @@ export const quorate: Command = {
     {
       use: 'discovery',
       short: 'Creates and inspects discovery tokens for new clusters',
-      flags: accessFlags,
+      flags: connectionFlags,
       commands: [newCommand, statusCommand],
     },
   ],
@@ -78,7 +78,7 @@ async function withRegistry(
   use: (registry: RegistryClient) => Promise<string>,
 ): Promise<number> {
   try {
-    using registry = new RegistryClient(token, accessOf(readAccess(flags)), silentLogger);
+    using registry = new RegistryClient(token, accessOf(parseConnectionOptions(flags)), silentLogger);
     output.out(await use(registry));
     return 0;
   } catch (cause) {

@@ -19,7 +19,7 @@ import { decodeFailure } from '../../wire/proto/failure.js';
 import { decodeEntry, decodeHardState } from '../../wire/raftpb/codec.js';
 import { type ConfChange, confChangeType, type Entry, entryType } from '../../wire/raftpb/types.js';
 import { recordType } from '../../wire/wal/format.js';
-import { decodeMetadata, decodePosition } from '../../wire/wal/records.js';
+import { decodeMetadata, decodeSnapshotRecord } from '../../wire/wal/records.js';
 
 const unreadable = 'a record that cannot be read';
 
@@ -50,7 +50,7 @@ export function recordText({ type, bytes, dataStart, dataEnd }: RecordBytes): st
       return `term ${state.term}, ${vote}, committed up to entry ${state.commit}`;
     }
     case recordType.snapshot: {
-      const position = decodePosition(bytes, dataStart, dataEnd);
+      const position = decodeSnapshotRecord(bytes, dataStart, dataEnd);
       if (position === undefined) return unreadable;
       return position.index === 0 ? undefined : `snapshot at entry ${position.index}, term ${position.term}`;
     }

@@ -45,17 +45,17 @@ export class InvalidValueError extends Error {
     /** The key whose value was read. Undefined for a write. */
     readonly key?: string,
   ) {
-    super(keyPrefixText(key) + issues.map(issueText).join('; '));
+    super(messagePrefixFor(key) + issues.map(issueText).join('; '));
   }
 }
 
-const keyPrefixText = (key: string | undefined): string =>
+const messagePrefixFor = (key: string | undefined): string =>
   key === undefined ? '' : `the value of '${visibleText(key)}': `;
 
 /** Returns a copy of a decoding error, of the same class, with `key` added to its message. @internal */
 export function withKey(cause: unknown, key: string): unknown {
   if (cause instanceof InvalidValueError) return new InvalidValueError(cause.issues, key);
-  return cause instanceof SyntaxError ? new SyntaxError(keyPrefixText(key) + cause.message, { cause }) : cause;
+  return cause instanceof SyntaxError ? new SyntaxError(messagePrefixFor(key) + cause.message, { cause }) : cause;
 }
 
 function issueText({ message, path = [] }: SchemaIssue): string {

@@ -11,7 +11,7 @@ import { decodeEntry, decodeHardState } from '../../wire/raftpb/codec.js';
 import { entryType } from '../../wire/raftpb/types.js';
 import { listSegments, type Segment } from '../../wire/wal/directory.js';
 import { recordType, segmentName } from '../../wire/wal/format.js';
-import { decodeMetadata, decodePosition, type SnapshotPosition } from '../../wire/wal/records.js';
+import { decodeMetadata, decodeSnapshotRecord, type SnapshotPosition } from '../../wire/wal/records.js';
 import { SegmentReader } from '../../wire/wal/segment-reader.js';
 import { SegmentWindow } from '../../wire/wal/segment-window.js';
 import { checksum } from '../checksum.js';
@@ -73,7 +73,7 @@ function readSegment(path: string, evenIfUsed: boolean) {
     if (reader.type === recordType.metadata)
       found.clusterId = decodeMetadata(reader.bytes.slice(reader.dataStart, reader.dataEnd))?.clusterId;
     else if (reader.type === recordType.snapshot) {
-      const position = decodePosition(...data);
+      const position = decodeSnapshotRecord(...data);
       if (position !== undefined && position.index > 0) found.restored ??= position;
       found.lastIndex = Math.max(found.lastIndex, position?.index ?? 0);
     } else if (reader.type === recordType.state) {

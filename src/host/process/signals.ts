@@ -58,7 +58,10 @@ function parentIgnoresHangup(): boolean {
 /** Whether SIGHUP is ignored. `honorNohup` sets it once, because the terminal and the parent may be gone later. */
 export let outlivesHangup = false;
 
-/** Ignores SIGHUP under `nohup`. If unsure, servers ignore it, but clients exit, to free any lock they hold. */
+/**
+ * A server without a terminal ignores SIGHUP. A client does so only under `nohup`, and otherwise exits to free its
+ * locks.
+ */
 export function honorNohup(role: 'server' | 'client'): void {
   outlivesHangup = role === 'server' ? hasNoTerminal() : isUnderNohup();
   if (outlivesHangup) process.on('SIGHUP', () => {});

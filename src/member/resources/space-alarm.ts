@@ -1,10 +1,10 @@
 /**
- * Raises NOSPACE while no quorum has enough memory and disk space, and disarms it when one has again. The alarm is the
- * only way to make etcd members reject writes.
+ * Raises NOSPACE when too few voters have the memory and disk space to form a quorum, and disarms it when they recover.
+ * The alarm is the only way to make etcd members reject writes.
  *
- * The leader decides, because it reaches every voter that counts. If the leader runs etcd or an older Quorate, each
- * member raises the alarm for itself. The alarm carries a replicated `autoDisarm` flag, so any member can disarm it,
- * even after a restart. An alarm without the flag is left to the operator.
+ * The leader decides, because it hears from every voter that can help commit. If the leader runs etcd or an older
+ * Quorate, each member raises the alarm for itself. The alarm carries a replicated `autoDisarm` flag, so any member can
+ * disarm it, even after a restart. An alarm without the flag is left to the operator.
  */
 import type { AlarmStore } from '../../apply/alarm-store.js';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
@@ -24,14 +24,14 @@ export interface SpaceAlarmDeps {
 
 export class SpaceAlarm {
   readonly #deps: SpaceAlarmDeps;
-  readonly #logOwnCause: () => void;
+  readonly #logLocalShortage: () => void;
   #isProposing = false;
   /** Set after an alarm while the cluster is still full. As in etcd, the alarm is raised again only after a write. */
   #awaitsWrite = false;
 
   constructor(deps: SpaceAlarmDeps, logOwnCause: () => void) {
     this.#deps = deps;
-    this.#logOwnCause = logOwnCause;
+    this.#logLocalShortage = logOwnCause;
   }
 
   get #isResponsible(): boolean {
@@ -44,7 +44,7 @@ export class SpaceAlarm {
     const isClusterFull = clusterStatusOf(voters) === 'full';
     this.#awaitsWrite = isClusterFull && (alarms.noSpace || (this.#awaitsWrite && !hasSeenWrite));
     if (!isClusterFull || this.#awaitsWrite || !this.#isResponsible) return;
-    // Skip the alarm if a quorum is waiting for space. It would commit only after the shortage is over.
+    // Skip the alarm if too few voters can write to commit it. It would arrive only after the shortage.
     if (!hasQuorum(voters, ({ status }) => status !== 'waiting')) return;
     const full = voters.filter((voter) => voter.isPresent && isFull(voter));
     const fullVoter = full.find(({ id }) => id === member.memberId) ?? (member.isLeader ? full[0] : undefined);
@@ -54,12 +54,12 @@ export class SpaceAlarm {
   raise(id: MemberId): void {
     const { member, alarms, log } = this.#deps;
     if (this.#isProposing || alarms.noSpace) return;
-    if (id === member.memberId) this.#logOwnCause();
+    if (id === member.memberId) this.#logLocalShortage();
     else log.warn('a member that the quorum needs is full; raising alarm', { 'member-id': idToHex(id) });
     this.#propose(AlarmAction.ACTIVATE, id);
   }
 
-  /** Disarms an automatic alarm. `voters` must count a peer as present only once it has had time to report. */
+  /** Disarms an automatic alarm. A peer's `isPresent` must stay false until it has had time to report its space. */
   disarmIfRecovered(voters: () => readonly Voter[]): void {
     const { alarms, log } = this.#deps;
     const [id] = alarms.autoDisarmMembers;

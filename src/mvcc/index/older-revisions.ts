@@ -248,7 +248,7 @@ export class OlderRevisions {
   }
 
   /** Restores a saved allocator state and allocates its chunks. The caller then fills them through `bytesOf`. */
-  resize({ allocated, freeHead, freeCount }: PoolState): void {
+  restorePoolState({ allocated, freeHead, freeCount }: PoolState): void {
     this.#allocated = allocated;
     this.#freeHead = freeHead;
     this.#freeCount = freeCount;

@@ -195,7 +195,12 @@ export class PagedKeyIndex implements KeyIndex {
     return until - this.tree.rankHere();
   }
 
-  measure(from: SizeCursor, end: Bytes | undefined, visit: SizeVisitor, revisionsMax: number): SizeCursor | undefined {
+  scanSizes(
+    from: SizeCursor,
+    end: Bytes | undefined,
+    visit: SizeVisitor,
+    revisionsMax: number,
+  ): SizeCursor | undefined {
     if (end !== undefined && compareBytes(from.key, end) >= 0) return undefined;
     const { history } = this;
     const cursor = new ScanCursor(this.tree);

@@ -198,7 +198,7 @@ export function readSavedIndex(
   if (at(9) * pageBytes + (at(12) - 1) * recordBytes > fileBytes) return undefined;
   const index = new PagedKeyIndex(options);
   index.tree.pool.resize({ allocated: at(9), freeHead: at(10), freeCount: at(11) });
-  index.history.resize({ allocated: at(12), freeHead: at(13), freeCount: at(14) });
+  index.history.restorePoolState({ allocated: at(12), freeHead: at(13), freeCount: at(14) });
   const stored = new Uint32Array(1);
   if (!readBatches(new UnitLayout(index), read) || !fill(new Uint8Array(stored.buffer)) || stored[0] !== sum)
     return undefined;

@@ -19,7 +19,7 @@ const digitsMax = 15;
 export interface CachedRoute {
   readonly serve: Serve;
   readonly head: HttpHead;
-  readonly common: ResponseHeaders;
+  readonly commonResponseHeaders: ResponseHeaders;
 }
 
 export class CachedHead {

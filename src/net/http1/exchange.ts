@@ -76,14 +76,14 @@ export class Http1Exchange extends Exchange {
     this.#connection = connection;
     this.#cachedHead = cached;
     this.#request = request;
-    if (route !== undefined) this.commonHeaders = route.common;
+    if (route !== undefined) this.commonHeaders = route.commonResponseHeaders;
     this.keepAlive = request.keepAlive;
     this.#chunks = body === 'chunked' ? new ChunkedBody() : undefined;
     this.#bytesLeft = this.#bodyBytes = body === 'chunked' ? 0 : body;
   }
 
   override cacheRoute(serve: Serve): void {
-    this.#cachedHead.route = { serve, head: this.head, common: this.commonHeaders };
+    this.#cachedHead.route = { serve, head: this.head, commonResponseHeaders: this.commonHeaders };
   }
 
   override get contentLength(): number {

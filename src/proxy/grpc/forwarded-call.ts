@@ -19,7 +19,7 @@ import type { CallHead, ClientCall } from '../../wire/grpc/client.js';
 import { retryableMethods } from '../../wire/grpc/retryable-methods.js';
 import { type Call as ClientSide, type GrpcCode, grpcCode, type Method } from '../../wire/grpc/service.js';
 import type { RawResponse } from './cache/range-cache.js';
-import type { Mapping } from './mapping.js';
+import type { MessageRewriter } from './message-rewriter.js';
 import { extraWindowBytes } from './upstream.js';
 
 /** Holds responses until their status arrives, which is usually immediately. */
@@ -34,7 +34,7 @@ export interface Route {
   /** True if the call may block indefinitely. */
   readonly isLongLived: boolean;
   /** Rewrites requests and responses. */
-  readonly mapping: Mapping | undefined;
+  readonly mapping: MessageRewriter | undefined;
   readonly receivedBytesMax: number;
   /**
    * Called when a unary call ends, before the client gets the result. The response is undefined if the call failed or

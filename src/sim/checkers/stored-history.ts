@@ -63,7 +63,7 @@ export class ExpectedHistory {
   checkIndex(what: string, index: KeyIndex, isCompacting: boolean): void {
     const indexed = new Set<string>();
     const first = { key: noBytes, until: Number.POSITIVE_INFINITY };
-    index.measure(first, undefined, (key) => indexed.add(keyText(key)), Number.POSITIVE_INFINITY);
+    index.scanSizes(first, undefined, (key) => indexed.add(keyText(key)), Number.POSITIVE_INFINITY);
     for (const { key } of this.#retained) indexed.add(key);
     for (const key of indexed) this.#checkKey(`${what}: the key index`, index, key, isCompacting);
     const counts = `${index.liveKeys} ${index.count(noBytes, undefined, 0)}`;

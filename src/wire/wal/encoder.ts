@@ -10,7 +10,7 @@ import { varintSize, type Writer } from '../proto/writer.js';
 import { entrySize, hardStateSize, writeEntry, writeHardState } from '../raftpb/codec.js';
 import type { Entry, HardState } from '../raftpb/types.js';
 import { type Checksum, frameHeaderBytes, type RecordType, recordType } from './format.js';
-import { positionSize, type SnapshotPosition, writePosition } from './records.js';
+import { positionSize, type SnapshotPosition, writeSnapshotRecord } from './records.js';
 
 /** Bytes before the data's length: three tags (type, crc, data), one for the type, and five for the crc. */
 const recordHeadBytes = 9;
@@ -44,7 +44,7 @@ export class WalEncoder {
   snapshot(writer: Writer, position: SnapshotPosition): void {
     const size = positionSize(position);
     this.#begin(writer, size);
-    writePosition(writer, position);
+    writeSnapshotRecord(writer, position);
     this.#end(writer, recordType.snapshot, size);
   }
 

@@ -1,6 +1,6 @@
 /**
- * Encodes and decodes the WAL's snapshot and metadata records. Entries and hard states are in `raftpb/`. Zero fields
- * may be absent or present, because etcd before 3.7 wrote them.
+ * Encodes and decodes the WAL's snapshot and metadata records. Entries and hard states are in `raftpb/`. A field whose
+ * value is zero may be present or omitted: etcd before 3.7 always wrote it.
  */
 import type { Bytes } from '../../base/bytes.js';
 import type { ClusterId, MemberId } from '../../base/ids.js';
@@ -54,7 +54,7 @@ export function metadataBytes(metadata: WalMetadata): Bytes {
 }
 
 /** Encodes a snapshot record. Like etcd, it writes zero fields too. */
-export function writePosition(writer: Writer, position: SnapshotPosition): void {
+export function writeSnapshotRecord(writer: Writer, position: SnapshotPosition): void {
   writer.byte(0x08);
   writer.varint(position.index);
   writer.byte(0x10);
@@ -71,7 +71,7 @@ export function positionSize(position: SnapshotPosition): number {
 }
 
 /** Returns undefined when the bytes are not a valid position. */
-export function decodePosition(bytes: Bytes, start: number, end: number): SnapshotPosition | undefined {
+export function decodeSnapshotRecord(bytes: Bytes, start: number, end: number): SnapshotPosition | undefined {
   const reader = new Reader();
   reader.open(bytes, start, end);
   let index = 0;

@@ -15,7 +15,7 @@ import { decodeFailure } from '../proto/failure.js';
 import { decodeEntry, decodeHardState } from '../raftpb/codec.js';
 import { type Entry, entryType, type HardState } from '../raftpb/types.js';
 import { recordType } from './format.js';
-import { decodePosition, type SnapshotPosition } from './records.js';
+import { decodeSnapshotRecord, type SnapshotPosition } from './records.js';
 import type { SegmentReader } from './segment-reader.js';
 
 /** A recorded snapshot at which reading starts, when the caller chooses one. */
@@ -120,7 +120,7 @@ export class WalReplay {
       case recordType.crc:
         return undefined;
       case recordType.snapshot: {
-        const position = decodePosition(bytes, dataStart, dataEnd);
+        const position = decodeSnapshotRecord(bytes, dataStart, dataEnd);
         return position === undefined ? 'a snapshot record is not well formed' : this.#addSnapshot(position);
       }
       default:

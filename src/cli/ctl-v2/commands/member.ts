@@ -55,7 +55,10 @@ const addCommand = memberCommand('add', 'add a new member to the etcd cluster', 
   if (learnersMax !== undefined) session.print(`ETCD_MAX_LEARNERS="${learnersMax}"`);
 });
 
-/** Returns a new member's `--max-learners`, if the cluster may have a learner. Reads metrics: the v2 API lacks both. */
+/**
+ * Returns a new member's `--max-learners`, if the cluster may have a learner. The v2 API reports neither, so it reads
+ * /metrics.
+ */
 async function maxLearnersOf(session: Session, members: readonly Member[]): Promise<number | undefined> {
   const timeouts = { signal: session.timeoutSignal(), headerTimeoutMs: 0 };
   const metricsAt = (url: string) =>

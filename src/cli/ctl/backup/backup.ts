@@ -70,7 +70,7 @@ async function restorePrefix(session: Session): Promise<void> {
       session.print(`From ${description}:\n`);
       if (!choice.value.chain && !chains?.length) reportUnconfirmedChain(session, chains !== undefined);
       else if (!choice.value.chain)
-        await rejectForeignPoint(session, state, {
+        await requireSavedByThisCluster(session, state, {
           chains: selection.cluster.chains,
           revision: Number((await fetchHeader())?.revision),
         });
@@ -105,13 +105,13 @@ function reportUnconfirmedChain(session: Session, hasNoChain: boolean): void {
 /** How long the backup status may lag behind an upload. */
 const reportLagMs = 2000;
 
-/** Rejects a point that this cluster has not saved, because a copy of the cluster may have continued its chain. */
-async function rejectForeignPoint(
+/** Fails unless this cluster uploaded the restore point. A clone may have appended its own history to the chain. */
+async function requireSavedByThisCluster(
   session: Session,
   point: Pick<HistoryMark, 'index' | 'revision'>,
   { chains, revision }: { readonly chains: readonly string[]; readonly revision: number },
 ) {
-  // Treat a permission error as saved, because only root can fetch the reports.
+  // Only root can fetch the reports, so "permission denied" skips this check.
   const isSaved = () =>
     new BackupApi(session).reports().then(
       (reports) => hasSaved(reports, chains, point.index),

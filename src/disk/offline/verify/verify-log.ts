@@ -15,7 +15,7 @@ import {
   segmentName,
 } from '../../../wire/wal/format.js';
 import type { OpenedWal } from '../../../wire/wal/open.js';
-import { decodeMetadata, decodePosition } from '../../../wire/wal/records.js';
+import { decodeMetadata, decodeSnapshotRecord } from '../../../wire/wal/records.js';
 import { withoutPayloads } from '../../../wire/wal/replay.js';
 import { lastWritten, SegmentReader } from '../../../wire/wal/segment-reader.js';
 import { checksum } from '../../checksum.js';
@@ -105,7 +105,7 @@ export class EntrySequence {
       this.#commit = state.commit;
     }
     if (type === recordType.snapshot) {
-      const position = decodePosition(bytes, dataStart, dataEnd);
+      const position = decodeSnapshotRecord(bytes, dataStart, dataEnd);
       if (position === undefined) return 'a snapshot record is malformed';
       this.#snapshot = position.index;
     }

@@ -31,7 +31,7 @@ export interface MigratingMember {
   readonly name: string;
   readonly isLearner: boolean;
   readonly isLeader: boolean;
-  /** Whether the member is known to run Quorate. This name is part of the JSON output. */
+  /** Whether the member is known to run Quorate. Do not rename: it appears in the JSON output. */
   readonly isMoved: boolean;
 }
 
@@ -142,7 +142,7 @@ export function quotaFindings(name: string, usedBytes: number, quotaBytes: numbe
   return [(usedBytes >= quotaBytes ? obstacle : note)(text, remedy)];
 }
 
-export interface Account {
+export interface UserOrRole {
   readonly kind: 'user' | 'role';
   readonly name: string;
   /** The total size of a role's permissions, or of a user's role names. */
@@ -152,7 +152,7 @@ export interface Account {
 const nameCharsMax = 40;
 
 /** Reports a user or role that exceeds our size limits. It keeps working, so it does not block the migration. */
-export function accountFindings({ kind, name, grantedBytes }: Account): Finding[] {
+export function accountFindings({ kind, name, grantedBytes }: UserOrRole): Finding[] {
   const who = `The ${kind} ${name.length > nameCharsMax ? `${name.slice(0, nameCharsMax)}...` : name}`;
   const findings: Finding[] = [];
   if (Buffer.byteLength(name) > keyBytesMax)

@@ -21,7 +21,6 @@ import { goErrorText, isExpected } from '../../failure.js';
 import { fetchMetrics } from '../../metrics.js';
 import type { Session } from '../../session.js';
 import {
-  type Account,
   accountFindings,
   type CheckResult,
   type Cluster,
@@ -31,6 +30,7 @@ import {
   note,
   obstacle,
   quotaFindings,
+  type UserOrRole,
   unchecked,
 } from './findings.js';
 import { invalidNameFinding, olderEtcdFindings } from './incompatibilities.js';
@@ -222,7 +222,7 @@ const offlineRemedy = 'To be sure, stop a member and run: quoratectl migrate che
 async function accountsFindings(session: Session): Promise<Finding[]> {
   const findings: Finding[] = [];
   /** Reports a name that is not UTF-8, which makes its response undecodable. */
-  const checkNames = <Response>(kind: Account['kind'], call: Promise<Response>) =>
+  const checkNames = <Response>(kind: UserOrRole['kind'], call: Promise<Response>) =>
     call.catch((cause: unknown) => {
       if (!errorText(cause).includes(failureText(decodeFailure.invalidUtf8))) throw cause;
       const found = invalidNameFinding(kind);

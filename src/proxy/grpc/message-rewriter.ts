@@ -13,13 +13,13 @@ import type { Namespace } from './namespace.js';
  */
 const operationsMax = 50_000;
 
-export interface Mapping {
+export interface MessageRewriter {
   /** Returns an error if the request cannot be read. */
   request(message: Bytes): Bytes | ApiError;
   response(message: Bytes): Bytes;
 }
 
-export class NamespaceMapping implements Mapping {
+export class NamespaceMapping implements MessageRewriter {
   readonly #method: DescMethod;
   readonly #namespace: Namespace;
 

@@ -8,7 +8,7 @@ import { type AccessOptions, accessOptions, withPassword } from '../server/setti
 const defaultEndpoint = '127.0.0.1:2379';
 const flagOf = (name: OptionName): string => anyOption(name).flag.replace(/^discovery-/, '');
 
-export const accessFlags: readonly CommandFlag[] = accessOptions.map((name) => {
+export const connectionFlags: readonly CommandFlag[] = accessOptions.map((name) => {
   const { type, fallback, about } = anyOption(name);
   return {
     name: flagOf(name),
@@ -19,7 +19,7 @@ export const accessFlags: readonly CommandFlag[] = accessOptions.map((name) => {
 });
 
 /** Converts flag values, which are already validated, to discovery options. */
-export function readAccess(flags: FlagValues): AccessOptions {
+export function parseConnectionOptions(flags: FlagValues): AccessOptions {
   const values = accessOptions.map((name) => {
     const { type, fallback } = anyOption(name);
     const read = type.parse(flags.get(flagOf(name)) ?? '', fallback);

@@ -46,6 +46,8 @@ export interface Host {
    * data must not be served.
    */
   readonly left: Promise<void>;
+  /** True once the member has begun to stop, for whatever reason. */
+  readonly isStopping: boolean;
   stop(): Promise<void>;
 }
 
@@ -134,6 +136,10 @@ export class SupervisedHost implements Host, SupervisedMachine {
     this.#supervisor.report({ kind: 'end', reason: { kind: 'requested' } });
     // Do not wait for a rejoin, which may block forever. As during a first start, it is safe to exit at any time.
     return this.#isRejoining ? Promise.resolve() : this.#stopped.promise;
+  }
+
+  get isStopping(): boolean {
+    return this.#stopping.signal.aborted;
   }
 
   get server(): Server {

@@ -6,6 +6,7 @@
  * request a shutdown, because Windows has no SIGTERM.
  */
 import { subscribe } from 'node:diagnostics_channel';
+import { readyChannel } from '../../host/process/ready-channel.js';
 import { raise } from '../../host/process/signals.js';
 import { quorate } from '../programs.js';
 
@@ -13,6 +14,6 @@ import { quorate } from '../programs.js';
 process.on('SIGUSR1', () => {});
 process.on('disconnect', () => raise('SIGTERM'));
 // The log cannot tell the parent, because the user chooses its level, format and output.
-subscribe('quorate:ready', () => process.send?.('ready', () => {}));
+subscribe(readyChannel, () => process.send?.('ready', () => {}));
 // The parent may have exited while the modules were loading, before the disconnect listener was added.
 if (process.connected) await quorate(['quorate', ...process.argv.slice(2)]);

@@ -21,6 +21,7 @@ import { type LogSettings, openLogger } from '../../host/logging/open-logger.js'
 import { exitOnUncaughtError, exitWithPanic } from '../../host/process/crash.js';
 import { type Failure, printFailure, printOnTerminal, reportFailure } from '../../host/process/failure.js';
 import { extendStartOnProgress, notifyReady } from '../../host/process/notify-init.js';
+import { readyChannel } from '../../host/process/ready-channel.js';
 import { stopOnSignals } from '../../host/process/signals.js';
 import { DiskFailure } from '../../wire/wal/disk.js';
 import { killIfExitBlocks } from './blocked-exit.js';
@@ -39,8 +40,8 @@ const summaryDelayMs = 500;
 
 /** A handle on a started member. */
 export interface RunningMember {
-  /** Settles when the member serves clients, or has stopped before it could. */
-  readonly ready: Promise<void>;
+  /** Resolves to true when the member serves clients, or to false if it was removed first. Rejects like `stopped`. */
+  readonly ready: Promise<boolean>;
   /** Resolves when the member has stopped because it was removed from the cluster. Rejects when it cannot continue. */
   readonly stopped: Promise<void>;
   /** The lines to print on a terminal once the member is ready. */
@@ -140,11 +141,10 @@ async function run({ config, origins }: LaunchConfig, log: LineLogger, startMemb
   });
   const stopExtending = extendStartOnProgress(process.env);
   member = await startMember(config, log, origins);
-  await member.ready;
+  if (await member.ready) channel(readyChannel).publish({});
   stopExtending();
+  // Like etcd, do this even after a removal, so that systemd does not count the clean exit as a failed start.
   notifyReady(log, process.env);
-  // For `quorate dev`.
-  channel('quorate:ready').publish({});
   const { summary } = member;
   if (summary !== undefined && isatty(2)) setTimeout(() => printOnTerminal(summary()), summaryDelayMs).unref();
   try {

@@ -4,13 +4,11 @@
  * By default, systemd accepts messages only from a service's main process. Node has no unix datagram sockets, so this
  * calls the C library.
  */
-import { channel } from 'node:diagnostics_channel';
 import { getSystemErrorName } from 'node:util';
 import { errorText } from '../../base/error-text.js';
 import type { Logger } from '../../base/logger.js';
 import { loadKoffi } from '../../disk/os/native-packages.js';
 import { progressChannel } from '../../disk/progress-channel.js';
-import { readyChannel } from './ready-channel.js';
 
 /** systemd's default start timeout. */
 const extensionMs = 90_000;
@@ -30,7 +28,6 @@ export function extendStartOnProgress({ NOTIFY_SOCKET }: NodeJS.ProcessEnv): () 
 }
 
 export function notifyReady(log: Logger, { NOTIFY_SOCKET, WATCHDOG_USEC, WATCHDOG_PID }: NodeJS.ProcessEnv): void {
-  channel(readyChannel).publish({});
   if (!NOTIFY_SOCKET) return;
   log.info('notifying init daemon');
   sendReady(NOTIFY_SOCKET, log);

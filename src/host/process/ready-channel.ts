@@ -1,2 +1,2 @@
-/** The diagnostics channel that announces readiness in-process, for example to the image's health check. */
+/** The diagnostics channel that announces that a member serves clients, to the image's health check and `quorate dev`. */
 export const readyChannel = 'quorate:ready';

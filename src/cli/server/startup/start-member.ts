@@ -122,7 +122,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
   // Avoid an unhandled rejection: if `ready` rejects too, the caller never awaits `stopped`.
   stopped.catch(() => {});
   return {
-    ready: host.ready,
+    ready: host.ready.then(() => !host.isStopping),
     stopped,
     summary: () => startSummary(config, host.clientUrls),
     async stop() {

@@ -80,7 +80,7 @@ export async function startProxy(config: Config, log: Logger): Promise<RunningMe
   const limits = http1Limits(1.5 * config.maxRequestBytes);
   listener.serve({ http1: new Http1Server(proxy.serve, limits, turn) });
   for (const host of config.listenClientUrls) log.info('v2 proxy started listening on client requests', { host });
-  return { ready: Promise.resolve(), stopped: new Promise(() => {}), stop };
+  return { ready: Promise.resolve(true), stopped: new Promise(() => {}), stop };
 }
 
 /**

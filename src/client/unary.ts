@@ -21,7 +21,7 @@ export class CallFailed extends Error {
   }
 }
 
-class UnaryResponse implements ClientEvents {
+export class UnaryResponse implements ClientEvents {
   #response: Bytes | undefined;
 
   constructor(

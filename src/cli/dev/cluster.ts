@@ -1,27 +1,42 @@
 /** Manages the members of `quorate dev`, and looks them up by name. */
+import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
+import { memberIdOf } from '../../cluster/ids.js';
 import type { DevCertificates } from './certificates.js';
 import { type MemberConfig, type MemberListener, MemberProcess } from './member-process.js';
 import type { DevOptions } from './options.js';
 import { loopback, portError } from './ports.js';
 import { leaderAmong, type MemberStatus, statusesOf } from './status.js';
 
-export const clusterToken = 'quorate-dev';
 /** Members that have not stopped within this time are killed, which only slows their next start. */
 const stopAllTimeoutMs = 3000;
 
 export function memberConfigsOf(
-  { members, basePort, auth: hasUsers }: DevOptions,
+  { members, basePort, auth: hasUsers, demo }: DevOptions,
   dir: string,
   certificates?: DevCertificates,
 ): readonly MemberConfig[] {
+  // The demo recognizes its cluster by the ID, which is derived from the token.
+  const token = demo ? `quorate-demo-${randomUUID()}` : 'quorate-dev';
   return Array.from({ length: members }, (_, at) => {
     const clientPort = basePort + 2 * at;
     const peerPort = clientPort + 1;
     const name = `m${at + 1}`;
     const scheme = certificates === undefined ? 'http' : 'https';
     const [clientUrl, peerUrl] = [`${scheme}://${loopback}:${clientPort}`, `${scheme}://${loopback}:${peerPort}`];
-    return { name, dataDir: join(dir, name), clientPort, clientUrl, peerPort, peerUrl, certificates, hasUsers };
+    const id = memberIdOf([peerUrl], token, undefined);
+    return {
+      name,
+      id,
+      token,
+      dataDir: join(dir, name),
+      clientPort,
+      clientUrl,
+      peerPort,
+      peerUrl,
+      certificates,
+      hasUsers,
+    };
   });
 }
 
@@ -85,7 +100,7 @@ function flagsOf(config: MemberConfig, founders: string, { logs, serverFlags }: 
     `--listen-peer-urls=${config.peerUrl}`,
     `--initial-advertise-peer-urls=${config.peerUrl}`,
     `--initial-cluster=${founders}`,
-    `--initial-cluster-token=${clusterToken}`,
+    `--initial-cluster-token=${config.token}`,
     `--log-level=${logs === 'brief' ? 'info' : logs}`,
     '--ui=on',
     ...(config.certificates?.serverFlags ?? []),

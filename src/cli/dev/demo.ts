@@ -4,13 +4,23 @@
  *
  * The user kills members at will, so every activity starts again after an error.
  *
- * Invariant: it writes only to a cluster that was empty, and only through members that `quorate dev` runs.
+ * Invariant: it never writes to a cluster that this run did not found. That cluster has a random ID, and a connection
+ * is used only after its server has reported this ID. So it does not matter who holds a member's port, or which data
+ * or cluster the flags after `--` name.
  */
 import { setTimeout } from 'node:timers/promises';
+import { type Bytes, noBytes } from '../../base/bytes.js';
+import type { ClusterId } from '../../base/ids.js';
 import { Channel } from '../../client/channel/channel.js';
+import type { Endpoint } from '../../client/channel/endpoint.js';
 import { Etcd } from '../../client/etcd.js';
+import { UnaryResponse } from '../../client/unary.js';
+import { clusterIdOf } from '../../cluster/ids.js';
+import { authService } from '../../gen/api.js';
 import { service, whileLeading } from '../../recipes/index.js';
-import type { MemberProcess } from './member-process.js';
+import { CallHead } from '../../wire/grpc/client.js';
+import { decode } from '../../wire/proto/table-codec.js';
+import type { MemberConfig } from './member-process.js';
 import { rootAccount } from './users.js';
 
 const services = { api: 3, checkout: 2, search: 2 };
@@ -22,43 +32,52 @@ const configuration = {
 /** Orders overwrite each other, so that the number of keys stays small. */
 const orderKeyCount = 50;
 const retryMs = 1000;
-/** A client needs an endpoint, and nothing can listen on port 0. */
-const noEndpoint = '127.0.0.1:0';
+const identifyTimeoutMs = 10_000;
 
-export class Demo {
-  readonly #members: readonly MemberProcess[];
-  readonly #channel: Channel;
-  readonly #etcd: Etcd;
-  readonly #stopping = new AbortController();
+/** A channel that connects only to the cluster that `founders` have founded. */
+class OwnClusterChannel extends Channel {
+  readonly #clusterId: ClusterId;
 
-  constructor(members: readonly MemberProcess[]) {
-    const first = members[0]?.config;
-    this.#members = members;
-    this.#channel = new Channel({
-      endpoints: this.#endpoints(),
+  constructor(founders: readonly MemberConfig[]) {
+    const [first] = founders;
+    super({
+      endpoints: founders.map(({ clientUrl }) => clientUrl),
       tls: first?.certificates?.client,
       ...(first?.hasUsers && rootAccount),
     });
-    this.#etcd = new Etcd(this.#channel);
+    this.#clusterId = clusterIdOf(founders.map(({ id }) => id));
   }
 
-  /** Must be called whenever a member starts or stops serving. */
-  updateEndpoints(): void {
-    this.#channel.useEndpoints(this.#endpoints());
+  protected override async dial(endpoint: Endpoint, onGone: (reason: string) => void) {
+    const connection = await super.dial(endpoint, onGone);
+    // This method needs no login.
+    const { path, response } = authService.authStatus;
+    const head = new CallHead(path, endpoint.authority, { scheme: endpoint.isSecure ? 'https' : 'http' });
+    try {
+      const message = await new Promise<Bytes>((resolve, reject) => {
+        connection.call(head, noBytes, new UnaryResponse(resolve, reject), identifyTimeoutMs);
+      });
+      if (decode(response, message).header?.clusterId !== this.#clusterId)
+        throw new Error('this member belongs to another cluster');
+      return connection;
+    } catch (cause) {
+      connection.drain();
+      throw cause;
+    }
   }
+}
 
-  #endpoints(): readonly string[] {
-    const urls = this.#members.filter(({ isServing }) => isServing).map(({ config }) => config.clientUrl);
-    return urls.length > 0 ? urls : [noEndpoint];
+export class Demo {
+  readonly #etcd: Etcd;
+  readonly #stopping = new AbortController();
+
+  constructor(members: readonly MemberConfig[]) {
+    this.#etcd = new Etcd(new OwnClusterChannel(members));
   }
 
   /** Resolves when the configuration and the services are in place. The traffic continues until `stop`. */
   async start(): Promise<void> {
-    const etcd = this.#etcd;
-    // The flags after `--` can name other data, or another cluster to join.
-    const { revision } = await etcd.list({ prefix: '' }, { limit: 1 });
-    if (revision > 1) throw new Error('the cluster already has data');
-    for (const [key, value] of Object.entries(configuration)) await etcd.put(key, JSON.stringify(value));
+    for (const [key, value] of Object.entries(configuration)) await this.#etcd.put(key, JSON.stringify(value));
     await Promise.all(Object.entries(services).map(([name, count], at) => this.#register(name, count, at + 1)));
     for (const worker of [1, 2, 3]) void this.#repeat(() => this.#holdLock(worker));
     for (const _ of [1, 2]) void this.#repeat(() => this.#lead());

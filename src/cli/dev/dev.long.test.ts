@@ -1,10 +1,9 @@
 // Proves: `quorate dev` runs a cluster and carries out typed commands, reports what prevents a start, and leaves no
 // process behind, however it ends.
-import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
+import { deepEqual, doesNotMatch, equal, match, ok, rejects } from 'node:assert/strict';
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { existsSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -188,7 +187,8 @@ test('the demo rejects a data directory, and leaves data alone that a server fla
     await dev.until(/members serve/);
     await using etcd = connect(`http://127.0.0.1:${port}`, { requestTimeoutMs: timeoutMs });
     if (flags.length === 0) await etcd.put('config/features', 'mine');
-    else match(dev.output, /the demo did not start: the cluster already has data/);
+    else match(dev.output, /the demo did not start: .*belongs to another cluster/);
+    doesNotMatch(dev.output, /kill leader/);
     equal((await etcd.list({ prefix: '' })).revision, 2);
     dev.type('stop all');
     dev.type('quit');
@@ -196,30 +196,72 @@ test('the demo rejects a data directory, and leaves data alone that a server fla
   }
 });
 
-test('the demo does not connect to the port of a member that is down, and resumes when it is back', async (context) => {
+test('the demo does not write to another cluster on its port, and resumes when its own is back', async (context) => {
   const port = await freePorts(2);
-  const dev = new Dev([`--base-port=${port}`, '--members=1', '--demo', ...quick]);
+  const args = [`--base-port=${port}`, '--members=1'];
+  const dev = new Dev([...args, '--demo', ...quick]);
   context.after(() => dev.child.kill('SIGKILL'));
+  const data = join(await dev.until(/data in (\S+), removed on exit/), 'm1');
   await dev.until(/members serve/);
-  dev.type('stop all');
-  await dev.until(/m1 stopped/);
-  let connections = 0;
-  const other = createServer((socket) => {
-    connections++;
-    socket.destroy();
-  }).listen(port, '127.0.0.1');
-  context.after(() => other.close());
-  // This member runs for a moment, but never has the port.
-  dev.type('restart 1');
+  // Without its directory, the member closes its ports long before it exits.
+  renameSync(data, `${data}.away`);
+  await dev.until(/exiting in 30 s/);
+  const other = new Dev([...args, ...quick]);
+  context.after(() => other.child.kill('SIGKILL'));
+  await other.until(/members serve/);
+  await sleep(6000);
+  await using etcd = connect(`http://127.0.0.1:${port}`, { requestTimeoutMs: timeoutMs });
+  equal((await etcd.list({ prefix: '' })).revision, 1);
+  other.type('quit');
+  await other.closed;
+  renameSync(`${data}.away`, data);
   await dev.until(/m1 exited/);
-  await sleep(3000);
-  equal(connections, 0);
-  await once(other.close(), 'close');
   dev.type('restart 1');
   await dev.until(/ready to serve/);
-  await using etcd = connect(`http://127.0.0.1:${port}`, { requestTimeoutMs: timeoutMs });
-  for await (const _ of etcd.watch({ prefix: 'orders/' }, { signal: AbortSignal.timeout(timeoutMs) })) return;
+  for await (const _ of etcd.watch({ prefix: 'orders/' }, { signal: AbortSignal.timeout(timeoutMs) })) {
+    dev.type('quit');
+    await dev.closed;
+    return;
+  }
   ok(false, 'no order was placed');
+});
+
+test('the demo starts although a client has written first', async (context) => {
+  const port = await freePorts(6);
+  const dev = new Dev([`--base-port=${port}`, '--demo', ...quick]);
+  context.after(() => dev.child.kill('SIGKILL'));
+  dev.type('stop 3');
+  await dev.until(/m1 │ .*ready to serve/);
+  await using etcd = connect(`http://127.0.0.1:${port}`, { requestTimeoutMs: timeoutMs });
+  await etcd.put('hello', 'world');
+  dev.type('restart 3');
+  await dev.until(/kill leader/);
+  ok(await etcd.get('config/features'));
+  dev.type('quit');
+  await dev.closed;
+});
+
+test('a member that was removed does not count as ready', async (context) => {
+  const port = await freePorts(6);
+  const args = [`--base-port=${port}`, `--data-dir=${scratch(context)}`];
+  const first = new Dev([...args, ...quick, '--strict-reconfig-check=false']);
+  context.after(() => first.child.kill('SIGKILL'));
+  await first.until(/members serve/);
+  await using etcd = connect(`http://127.0.0.1:${port + 2}`, { requestTimeoutMs: timeoutMs });
+  first.type('stop 1');
+  await first.until(/m1 stopped/);
+  for (const { id, name } of await etcd.cluster.members()) if (name === 'm1') await etcd.cluster.remove(id);
+  first.type('quit');
+  await first.closed;
+
+  const dev = new Dev([...args, ...quick]);
+  context.after(() => dev.child.kill('SIGKILL'));
+  await dev.until(/^(?=.*m1 exited)(?=.*m2 │ [^\n]*ready to serve)(?=.*m3 │ [^\n]*ready to serve)/s);
+  dev.type('status');
+  await dev.until(/m3 +running/);
+  dev.type('quit');
+  equal((await dev.closed)[0], 0);
+  doesNotMatch(dev.output, /members serve/);
 });
 
 test('the demo and the login do not depend on the log level', { timeout: timeoutMs }, async (context) => {

@@ -10,11 +10,10 @@ import { createInterface, type Interface } from 'node:readline';
 import { errorText } from '../../base/error-text.js';
 import { idToHex } from '../../base/ids.js';
 import { shellCommand } from '../../base/text/shell-word.js';
-import { memberIdOf } from '../../cluster/ids.js';
 import { reopenOutputPipes } from '../../host/process/output-pipes.js';
 import { ctlInvocation } from '../ctl-invocation.js';
 import { makeCertificates } from './certificates.js';
-import { checkPorts, clusterToken, DevCluster, memberConfigsOf } from './cluster.js';
+import { checkPorts, DevCluster, memberConfigsOf } from './cluster.js';
 import { runCommand } from './commands.js';
 import { Demo } from './demo.js';
 import type { MemberConfig, MemberProcess } from './member-process.js';
@@ -87,15 +86,10 @@ class Session {
       dir,
       options.tls ? makeCertificates(join(dir, certificatesDir)) : undefined,
     );
-    this.#names = new Map(
-      this.#configs.map(({ name, peerUrl }) => [idToHex(memberIdOf([peerUrl], clusterToken, undefined)), name]),
-    );
+    this.#names = new Map(this.#configs.map(({ name, id }) => [idToHex(id), name]));
     this.#cluster = new DevCluster(this.#configs, options, {
       line: (member, line) => this.#onLogLine(member, line),
-      servingChanged: (member) => {
-        this.#demo?.updateEndpoints();
-        if (member.isServing) void this.#onMemberReady(member);
-      },
+      ready: (member) => void this.#onMemberReady(member).catch((cause) => this.#report(errorText(cause))),
       killed: (member) => this.#restartInDemo(member),
       exited: (member, how) =>
         this.#report(`${member.name} exited ${how}; type "restart ${member.name}" to bring it back`),
@@ -161,19 +155,24 @@ class Session {
     if (wasComplete || this.#ready.size < this.#configs.length) return;
     const [first] = this.#configs;
     if (this.#options.auth && first !== undefined) await enableAuth(first);
-    if (this.#options.demo) await this.#startDemo();
+    const hasDemo = this.#options.demo && (await this.#startDemo());
     const leader = await leaderAmong(await this.#cluster.statuses());
     this.#report(
       `all ${this.#configs.length} members serve${leader === undefined ? '' : `, ${leader.name} leads`}; type help`,
     );
-    if (this.#options.demo)
-      this.#report(`open ${first?.clientUrl}/ui/, then type "kill leader" here to watch an election`);
+    if (hasDemo) this.#report(`open ${first?.clientUrl}/ui/, then type "kill leader" here to watch an election`);
   }
 
-  async #startDemo(): Promise<void> {
-    if (this.#closing !== undefined) return;
-    this.#demo = new Demo(this.#cluster.members);
-    await this.#demo.start().catch((cause) => this.#report(`the demo did not start: ${errorText(cause)}`));
+  async #startDemo(): Promise<boolean> {
+    if (this.#closing !== undefined) return false;
+    this.#demo = new Demo(this.#configs);
+    try {
+      await this.#demo.start();
+      return true;
+    } catch (cause) {
+      this.#report(`the demo did not start: ${errorText(cause)}`);
+      return false;
+    }
   }
 
   /** Restarts a killed member like a supervisor, so that its dashboard comes back and shows the new leader. */

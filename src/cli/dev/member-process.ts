@@ -3,11 +3,16 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import type { MemberId } from '../../base/ids.js';
 import type { DevCertificates } from './certificates.js';
 
 export interface MemberConfig {
   /** For example `m1`. */
   readonly name: string;
+  /** The ID that the member gets if it founds the cluster. */
+  readonly id: MemberId;
+  /** The value of `--initial-cluster-token`. */
+  readonly token: string;
   readonly dataDir: string;
   readonly clientPort: number;
   readonly clientUrl: string;
@@ -23,8 +28,8 @@ export type MemberState = 'running' | 'paused' | 'stopped' | 'killed' | 'ended';
 
 export interface MemberListener {
   line(member: MemberProcess, line: string): void;
-  /** Called when `isServing` may have changed. */
-  servingChanged(member: MemberProcess): void;
+  /** Called when the member has begun to serve clients. */
+  ready(member: MemberProcess): void;
   /** Called when the user has killed the process. */
   killed(member: MemberProcess): void;
   /** Called when the process exits unexpectedly. */
@@ -44,7 +49,6 @@ export class MemberProcess {
   /** A helper process that resumes the paused member if `quorate dev` exits. */
   #waker: ChildProcess | undefined;
   #exited: Promise<unknown> = Promise.resolve();
-  #isReady = false;
   state: MemberState = 'stopped';
 
   constructor(config: MemberConfig, flags: readonly string[], listener: MemberListener) {
@@ -61,11 +65,6 @@ export class MemberProcess {
     return this.state === 'running' || this.state === 'paused';
   }
 
-  /** Whether this member is known to hold its client port. At other times, any program may listen there. */
-  get isServing(): boolean {
-    return this.isAlive && this.#isReady;
-  }
-
   start(): void {
     if (this.isAlive) return;
     // The member has its own session, so Ctrl-C reaches only this process, which then stops the member cleanly.
@@ -77,16 +76,11 @@ export class MemberProcess {
     });
     this.#child = child;
     this.state = 'running';
-    child.once('message', () => child === this.#child && this.#setReady(true));
+    child.once('message', () => this.#listener.ready(this));
     for (const stream of [child.stdout, child.stderr]) {
       if (stream !== null) createInterface({ input: stream }).on('line', (line) => this.#listener.line(this, line));
     }
     this.#exited = once(child, 'exit').then(([code, signal]) => this.#onExit(child, code, signal));
-  }
-
-  #setReady(isReady: boolean): void {
-    this.#isReady = isReady;
-    this.#listener.servingChanged(this);
   }
 
   /** Shuts the member down cleanly. A killed member counts as stopped afterwards, so the demo does not restart it. */
@@ -95,7 +89,6 @@ export class MemberProcess {
     if (!this.isAlive) return;
     this.resume();
     this.state = 'stopped';
-    this.#setReady(false);
     if (this.#child?.connected === true) this.#child.disconnect();
     const killTimer = setTimeout(() => this.#child?.kill('SIGKILL'), timeoutMs);
     await this.#exited;
@@ -136,7 +129,6 @@ export class MemberProcess {
   #onExit(child: ChildProcess, code: unknown, signal: unknown): void {
     if (child !== this.#child) return;
     this.#child = undefined;
-    this.#setReady(false);
     this.#stopWaker();
     if (this.state === 'killed') this.#listener.killed(this);
     if (!this.isAlive) return;

@@ -58,7 +58,7 @@ export class Channel implements Caller, Disposable {
     this.#tls = tls ?? new TlsSource(options);
     if (typeof options.headers !== 'function') headersOf(options.headers);
     this.#limits = { ...clientDefaults, ...limits, keepalive: keepaliveOf(options) };
-    this.#links = new Links((endpoint, lost) => this.#dial(endpoint, lost), {
+    this.#links = new Links((endpoint, lost) => this.dial(endpoint, lost), {
       dialing: () => this.monitor.dialing(),
       connected: (link) => this.#dispatcher.connected(link),
       failed: (link) => this.#dispatcher.dialFailed(link),
@@ -143,7 +143,8 @@ export class Channel implements Caller, Disposable {
     return endpointsOf(urls, this.#options.tls !== undefined);
   }
 
-  async #dial({ addr, isSecure, serverName }: Endpoint, onGone: (reason: string) => void) {
+  /** Opens every connection of this channel. No call is sent on a connection before this resolves. */
+  protected async dial({ addr, isSecure, serverName }: Endpoint, onGone: (reason: string) => void) {
     const tls = isSecure && (await this.#tls.to(this.#options.serverName ?? serverName));
     if (this.monitor.state === 'closed') throw clientClosed();
     return this.#dialer.dial({

@@ -2,7 +2,7 @@
 // without it: copying a restored folder over the old one, or swapping folders under a running member.
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { lockHolder } from '../../../dist/disk/data-dir/data-dir-lock.js';
@@ -53,20 +53,26 @@ describe('the page', { concurrency: 2 }, () => {
   test('Restore a cluster from a snapshot file', async (t) => {
     const { cluster, members, reader, revision } = await withSnapshot(t);
     await cluster.stop();
-    // A rejected restore has already moved the old data aside.
+    // A rejected restore has already moved the old data aside, so the second try leaves out the first line.
     await rejects(restoreCluster(reader, members, { 'backup.db': 'missing.db' }), /missing\.db/);
-    await restoreCluster(reader, members);
+    const [block] = steps('Restore a cluster from a snapshot file', 1);
+    const [first, ...others] = members;
+    await reader.paste(block.replace(/^.*\n/, ''), { at: first });
+    for (const at of others) await reader.paste(block, { at });
+    await Promise.all(members.map((member) => member.start().ready()));
     await checkRecovered(members);
     await checkRevisions(members, revision);
   });
 
-  test('a cluster restore stops if DATA_DIR is unset or mistyped', async (t) => {
+  test('a cluster restore stops if DATA_DIR is unset, mistyped or a former directory', async (t) => {
     const { cluster, members, reader, words } = await afterDeletion(t, 1);
     const [at] = members;
     await reader.paste('quoratectl snapshot save backup.db', { via: at, env: asRoot });
     await cluster.stop();
+    const former = `${at.dataDir}-former`;
+    for (const path of [former, `${former}.old-1700000000`]) mkdirSync(path);
     for (const heading of ['Restore a cluster from a snapshot file', 'Restore a cluster to a point in time'])
-      for (const DATA_DIR of [undefined, join(reader.dir, 'typo')]) {
+      for (const DATA_DIR of [undefined, join(reader.dir, 'typo'), former]) {
         await rejects(reader.paste(steps(heading, 1)[0], { at, words, env: { DATA_DIR } }), /exit status/);
         deepEqual(readdirSync(reader.dir), ['backup.db']);
       }

@@ -60,16 +60,17 @@ export function memberView(deps: ViewDeps, { recorder, vitalsReader }: ViewSourc
   };
 }
 
-function followersOf({ member, node }: ViewDeps, { ackTimes }: Recorder): readonly Follower[] {
+function followersOf({ member, node, peers }: ViewDeps, { ackTimes }: Recorder): readonly Follower[] {
   if (!member.isLeader) return [];
   const { progress } = node.status();
   return progress
     .filter(({ id }) => id !== member.memberId)
-    .map(({ id, match, state, recentActive }) => ({
+    .map(({ id, match, state }) => ({
       id: idToHex(id),
       match: match === 0 ? null : match,
       state,
-      isActive: recentActive,
+      // Not Raft's `recentActive`, which every quorum check resets.
+      isActive: peers.activeSinceMs(id) !== undefined,
       answerP50: rounded(ackTimes.get(id)?.p50Ms ?? Number.NaN),
       answerP99: rounded(ackTimes.get(id)?.p99Ms ?? Number.NaN),
     }));

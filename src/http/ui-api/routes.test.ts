@@ -23,7 +23,7 @@ import type { HttpRequest } from '../message.js';
 import { bufferedRoutes, router } from '../router.js';
 import { peerViewRoutes, viewRoutes } from './routes.js';
 import { SlowRequests } from './slow-requests.js';
-import type { ClusterEvent, KeyChange, KeyHistory, View } from './views.js';
+import type { ClusterEvent, Follower, KeyChange, KeyHistory, View } from './views.js';
 import { VitalsReader } from './vitals-reader.js';
 
 const rules = { cors: ['*'], hostWhitelist: ['*'] };
@@ -191,6 +191,29 @@ test('what a new leader does not know of a silent follower is not told', () => {
     all.filter(({ match: last }: { match: number | null }) => last === null).map(({ id }: { id: string }) => id),
     [String(old.id)],
   );
+});
+
+test('a connected follower is active at every moment, although each quorum check resets its flag in Raft', () => {
+  const { servers, get } = served(3);
+  const leader = servers.untilLeader();
+  const [up, down] = servers.members.filter(({ id }) => id !== leader.id).map(({ id }) => id);
+  connect(servers, leader.id, up as bigint);
+  servers.isolate(Number(down));
+  leader.activeSince.delete(down as typeof leader.id);
+  const active = () =>
+    get(Number(leader.id), '/quorate/cluster')
+      .json()
+      .members.flatMap(({ view }: { view: View | null }) => view?.followers ?? [])
+      .flatMap(({ id, isActive }: Follower) => (isActive ? [id] : []));
+  servers.pass(3000);
+  deepEqual(active(), [String(up)]);
+  // This is the moment after a quorum check, before the follower's next response.
+  servers.isolate(Number(up));
+  connect(servers, leader.id, up as bigint);
+  while (leader.assembled.member.isLeader) {
+    deepEqual(active(), [String(up)]);
+    servers.pass(100);
+  }
 });
 
 test('a member that is cut off is silent, and does not hold up the others', () => {

@@ -42,6 +42,7 @@ export type Follower = {
   /** The follower's last matching log index. Null until it has responded to this leader. */
   readonly match: number | null;
   readonly state: 'probe' | 'replicate' | 'snapshot';
+  /** Whether the follower is connected to the leader. */
   readonly isActive: boolean;
   readonly answerP50: number | null;
   readonly answerP99: number | null;

@@ -1,5 +1,5 @@
 // Proves: the rules and steps of `migrate check` for cases that are costly or impossible to make with a real etcd.
-import { deepEqual, equal, match } from 'node:assert/strict';
+import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { accountFindings, type Cluster, clusterFindings, quotaFindings } from './findings.js';
 import { stepsFor } from './steps.js';
@@ -44,4 +44,13 @@ test('learners move first, the leader last, and nobody twice', () => {
   const members = [...three.members, member('d', { isLearner: true }), member('e', { isMoved: true })];
   const names = stepsFor({ ...three, members }).flatMap(([text]) => /^On (\w)/.exec(text)?.[1] ?? []);
   deepEqual(names, ['d', 'b', 'c', 'a']);
+});
+
+test('the steps for a stopped member allow for others that have moved already, and explain the placeholder', () => {
+  const texts = (cluster: Cluster) => stepsFor(cluster).map(([text]) => text);
+  const [, own = '', ...others] = texts({ ...three, stopped: { name: 'b', dataDir: '/data' } });
+  match(own, /^On b: start quorate .*URL is the client URL of a running member/);
+  match(others[0] ?? '', /^On c, unless it runs Quorate already: stop etcd/);
+  match(others[1] ?? '', /^On a, .*unless it runs Quorate already: stop etcd/);
+  doesNotMatch(texts(three).join(), /unless|URL/);
 });

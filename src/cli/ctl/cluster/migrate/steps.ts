@@ -38,11 +38,13 @@ function inPlaceSteps({ stopped, hasV2Data, members }: Cluster, pending: readonl
   return pending
     .toSorted((a, b) => rank(a) - rank(b))
     .map(({ name, isLeader }) => {
-      const stop = name === stopped?.name ? '' : 'stop etcd, and ';
-      return [
-        `On ${name}${isLeader && members.length > 1 ? ', the leader' : ''}: ${stop}${start}. Wait until this succeeds:`,
-        wait,
-      ];
+      const isStopped = name === stopped?.name;
+      const role = isLeader && members.length > 1 ? ', the leader' : '';
+      // A stopped member's files do not say which program the others run.
+      const condition = stopped === undefined || isStopped ? '' : ', unless it runs Quorate already';
+      const action = isStopped ? start : `stop etcd, and ${start}`;
+      const placeholder = isStopped ? ', where URL is the client URL of a running member' : '';
+      return [`On ${name}${role}${condition}: ${action}. Wait until this succeeds${placeholder}:`, wait];
     });
 }
 

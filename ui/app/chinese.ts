@@ -376,6 +376,8 @@ export const chinese = {
     '多数成员落盘后即为已提交：不会丢失，客户端得到应答。',
   'The vertical line marks the leader latency. A long bar means a slow disk, and a shallow arrow means a slow network.':
     '竖线到左侧的距离就是领导者延迟。条形长说明磁盘慢，斜线平缓说明网络慢。',
+  'Each time is a separate median, so the line can come before a majority of the bars have ended.':
+    '各项时间分别取中位数，因此竖线可能出现在多数条形结束之前。',
   'Fix in the dashboard': '在这里执行',
   'Your session has expired.': '登录已过期。',
   'Enable single-key shortcuts': '单个字母作为快捷键',
@@ -545,7 +547,7 @@ export const chinese = {
   'Part of a lease ID': '租约 ID 的一部分',
   'Only some keys were searched for locks.': '只在部分键中查找了锁。',
   '{n} items waiting': '{n} 项在等待',
-  'Only the leader can transfer leadership. Open its dashboard:': '只有领导者能移交领导权。请在它的页面操作：',
+  'Only the leader can transfer leadership.': '只有领导者能移交领导权。',
   deleted: '已删除',
   'Restore last value…': '恢复最后的值…',
   'This key was deleted.': '该键已被删除。',
@@ -1004,8 +1006,11 @@ export const chinese = {
     '其他成员可能仍在提供服务。本页所属的成员恢复响应后，页面会自动恢复。',
   'Read-only. To edit keys, start the member with --ui=on.': '只读。如需编辑键，请使用 --ui=on 启动该成员。',
   'Client URL': '客户端地址',
-  '{url} is more open than the URLs of the members. Use TLS or loopback as they do.':
-    '{url} 比现有成员的地址更开放。请像它们一样使用 TLS 或回环地址。',
+  '{url} is more open than the URLs that the members advertise. Check this before you start it.':
+    '{url} 比现有成员公布的地址更开放。启动前请确认。',
+  '{url} must have the form http://HOST:PORT or https://HOST:PORT.':
+    '{url} 的格式必须是 http://HOST:PORT 或 https://HOST:PORT。',
+  '{url} is already in use.': '{url} 已被使用。',
   'Replace IP with the address on which it should listen.': '请将 IP 替换为它应监听的地址。',
   'Add the TLS flags of the other members, with its own certificate.':
     '请加上其他成员所用的 TLS 参数，并使用它自己的证书。',

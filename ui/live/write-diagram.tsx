@@ -83,6 +83,7 @@ export function WriteDiagram() {
               'The vertical line marks the leader latency. A long bar means a slow disk, and a shallow arrow means a slow network.',
             )}
           </li>
+          <li>{t('Each time is a separate median, so the line can come before a majority of the bars have ended.')}</li>
         </ol>
       )}
     </section>

@@ -15,13 +15,13 @@ import { t } from '../app/texts';
 import { Command } from '../components/command';
 import { type Confirmation, showConfirmation } from '../components/confirmation';
 import { size, whole, withMs } from '../components/format';
-import { MemberLink, MemberName } from '../components/member-link';
+import { dashboardUrlOf, MemberLink, MemberName } from '../components/member-link';
 import { useSubmission } from '../components/submission';
 import { Events } from '../events/events';
 import { isSilent } from '../live/findings/presentation';
 import { lagText } from '../live/findings/speed';
 import { lastOf } from '../live/time-series';
-import { isMoreOpen, listenUrlOf } from './new-member-urls';
+import { isMemberUrl, isMoreOpen, listenUrlOf } from './new-member-urls';
 
 type Fact = readonly [name: string, value: (member: Member) => string, isCode?: boolean];
 
@@ -134,8 +134,12 @@ export function Members() {
       </div>
       {canManage.value && leader.value !== undefined && leader.value.id !== cluster.value?.seenFrom && (
         <p class="quiet">
-          {t('Only the leader can transfer leadership. Open its dashboard:')}{' '}
-          <MemberLink member={leader.value} hash="#/members" />
+          {t('Only the leader can transfer leadership.')}{' '}
+          {dashboardUrlOf(leader.value) !== undefined && (
+            <>
+              {t('Open its dashboard:')} <MemberLink member={leader.value} hash="#/members" />
+            </>
+          )}
         </p>
       )}
       {canManage.value && <Adding />}
@@ -189,9 +193,9 @@ function afterRemoval({ id, isLearner }: Member): string {
   return t('Voting members left: {n}, of which {spare} can fail.', { n: rest.length, spare });
 }
 
-function checkExposure(url: string, existing: readonly string[]): void {
-  if (isMoreOpen(url, existing))
-    throw new Error(t('{url} is more open than the URLs of the members. Use TLS or loopback as they do.', { url }));
+function checkUrl(url: string, taken: readonly string[]): void {
+  if (!isMemberUrl(url)) throw new Error(t('{url} must have the form http://HOST:PORT or https://HOST:PORT.', { url }));
+  if (taken.includes(url)) throw new Error(t('{url} is already in use.', { url }));
 }
 
 function Adding() {
@@ -203,9 +207,10 @@ function Adding() {
   const clientUrls = cluster.value?.members.flatMap((each) => each.clientUrls) ?? [];
   const [added, setAdded] = useState('');
   const [unchecked, setUnchecked] = useState('');
+  const [exposedUrls, setExposedUrls] = useState<readonly string[]>([]);
   const { refusal, submit } = useSubmission(async () => {
-    checkExposure(url, peerUrls);
-    checkExposure(clientUrl, clientUrls);
+    checkUrl(url, [...peerUrls, ...clientUrls]);
+    checkUrl(clientUrl, [...peerUrls, ...clientUrls, url]);
     const others = (cluster.value?.members ?? []).flatMap((each) =>
       each.peerUrls.map((peerUrl) => `${each.name}=${peerUrl}`),
     );
@@ -218,6 +223,12 @@ function Adding() {
     const learnersMax = limitForNewMember(limits) ?? 1;
     await fetchJson('v3/cluster/member/add', { peerURLs: [url], isLearner: true });
     setUnchecked(limits.some(({ isLearner }) => isLearner) ? visibleText(unknownLimitNames(limits).join(', ')) : '');
+    setExposedUrls([
+      ...(isMoreOpen(url, peerUrls) ? [url] : []),
+      ...(isMoreOpen(clientUrl, clientUrls) ? [clientUrl] : []),
+    ]);
+    // The cluster does not list this URL until the member has started, so `checkUrl` would accept it again.
+    setClientUrl('');
     setAdded(
       shellCommand('quorate', {
         name,
@@ -276,6 +287,13 @@ function Adding() {
       {added !== '' && (
         <>
           <p role="status">{t('Member added. Start it on its host:')}</p>
+          {exposedUrls.map((url) => (
+            <p key={url} class="bad" role="alert">
+              {t('{url} is more open than the URLs that the members advertise. Check this before you start it.', {
+                url,
+              })}
+            </p>
+          ))}
           <Command text={added} />
           {added.includes('//IP:') && <p>{t('Replace IP with the address on which it should listen.')}</p>}
           {[added, ...peerUrls, ...clientUrls].some((text) => text.includes('https:')) && (

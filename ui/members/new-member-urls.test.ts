@@ -1,4 +1,4 @@
-// Proves: a new member listens no more openly than the others.
+// Proves: a new member's URL is noticed if it is more open than the others'.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { isMoreOpen, listenUrlOf } from './new-member-urls';
@@ -13,6 +13,11 @@ test('a URL needs a counterpart that is at least as open', () => {
   deepEqual(allowedBy('http://a:1'), [true, true, true, true]);
   for (const url of ['http://0.0.0.0:1', 'http://[::]:1', 'http://localhost.example:1', 'http://127.example:1'])
     equal(isMoreOpen(url, ['http://localhost:1']), true, url);
+});
+
+test('a unix socket is as closed as loopback', () => {
+  for (const other of ['unix:///run/a.sock', 'http://localhost:1']) equal(isMoreOpen('unix://b:0', [other]), false);
+  equal(isMoreOpen('http://10.0.0.2:1', ['unix:///run/a.sock']), true);
 });
 
 test('only a host name is replaced for listening', () => {

@@ -1,11 +1,14 @@
-/** The URLs in a new member's start command, which must not expose the data more than the other members do. */
+/** The URLs in a new member's start command. */
+
+/** Whether a member accepts `url` in its flags, which requires a port and no path, or a unix socket. */
+export const isMemberUrl = (url: string): boolean => /^(https?:\/\/[^/?#]+:\d+|unixs?:\/\/.+)$/.test(url);
 
 const isLoopback = (url: string): boolean => /^\w+:\/\/(localhost|127(\.\d+){3}|\[::1\])(:\d+)?$/i.test(url);
 const usesTls = (url: string): boolean => /^(https|unixs):/i.test(url);
 
-/** Whether every one of `existing` has TLS that `url` lacks, or is on loopback while `url` is not. */
+/** Whether every one of `existing` has TLS that `url` lacks, or is local while `url` is not. */
 export const isMoreOpen = (url: string, existing: readonly string[]): boolean =>
-  !existing.some((other) => (usesTls(url) || !usesTls(other)) && (isLoopback(url) || isRemote(other)));
+  !existing.some((other) => (usesTls(url) || !usesTls(other)) && (!isRemote(url) || isRemote(other)));
 
 const isRemote = (url: string): boolean => !isLoopback(url) && !url.startsWith('unix');
 

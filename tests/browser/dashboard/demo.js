@@ -4,7 +4,7 @@
  *
  *     node tests/browser/dashboard/run.js --only 'the demo' --shots tmp && cp tmp/demo-minute-dark.png docs/images/dashboard.png
  */
-import { deepEqual, doesNotMatch, equal } from 'node:assert/strict';
+import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { openPage } from '../../harness/browser.js';
 import { waitFor } from '../../harness/wait.js';
@@ -125,7 +125,7 @@ export const demos = {
     await end(opened);
   },
 
-  async 'in the demo, no start command has a more open listener than the members'({ browser, demo }) {
+  async 'in the demo, a new member needs URLs of its own, and gets a warning if they are more open'({ browser, demo }) {
     const opened = await openPage(browser, `${demo.url}/ui/#/members`);
     const { page } = opened;
     await changeCluster(page, ({ members }) => {
@@ -142,13 +142,43 @@ export const demos = {
       await page.getByLabel('Client URL').fill(clientUrl);
       await page.getByRole('button', { name: 'Add as learner' }).click();
     };
+    const invalid = ['http://localhost', 'localhost:2379', 'http://127.0.0.1:2379/'].map((url) => [url, 'must have']);
+    const taken = ['https://m1.example:2379', 'http://m4.example:2380'].map((url) => [url, 'is already in use']);
+    for (const [url, error] of [...invalid, ...taken]) {
+      await add(url);
+      await page.getByText(`${url} ${error}`).waitFor();
+      doesNotMatch(await page.locator('.adding').textContent(), /--listen/);
+    }
     await add('http://m4.example:2379');
-    await page.locator('.adding [role=alert], .adding [role=status]').waitFor();
-    doesNotMatch(await page.locator('.adding').textContent(), /--listen/);
+    await page.getByText('--listen-client-urls=http://IP:2379').waitFor();
+    await page.getByText('http://m4.example:2379 is more open').waitFor();
+    equal(await page.getByLabel('Client URL').inputValue(), '');
     await add('https://m4.example:2379');
     await page.getByText(/--listen-peer-urls=http:\/\/IP:2380 .*--listen-client-urls=https:\/\/IP:2379 /).waitFor();
     for (const hint of ['Add the TLS flags', 'Replace IP']) await page.getByText(hint).waitFor();
+    doesNotMatch(await page.locator('.adding').textContent(), /more open/);
     await page.unrouteAll({ behavior: 'ignoreErrors' });
+    await end(opened);
+  },
+
+  async 'in the demo, no dashboard is offered for a leader that runs etcd'({ browser, demo }) {
+    const opened = await openPage(browser, `${demo.url}/ui/#/members`);
+    const { page } = opened;
+    await changeCluster(page, ({ members }) => {
+      const etcd = members.find(({ name }) => name === 'm2');
+      Object.assign(etcd, { state: 'withoutMetrics', view: null });
+      for (const { view } of members) if (view !== null) view.leader = etcd.id;
+    });
+    await page.reload();
+    doesNotMatch(await page.getByText('Only the leader can transfer').textContent(), /dashboard/);
+    await page.unrouteAll({ behavior: 'ignoreErrors' });
+    await end(opened);
+  },
+
+  async 'in the demo, the diagram explains that its times are separate medians'({ browser, demo }) {
+    const opened = await openPage(browser, `${demo.url}/ui/`);
+    await opened.page.getByRole('button', { name: 'Explain', exact: true }).click();
+    match(await opened.page.locator('.picture + .steps').textContent(), /separate median/);
     await end(opened);
   },
 

@@ -106,7 +106,7 @@ export class SteppedCluster {
 
   /** @param {number} ms */
   async round(ms) {
-    this.#dialer.turn.endNow();
+    this.#dialer.turn.settle();
     for (const member of this.members) member.step(ms);
     // The client reads in one turn of its event loop, and replies in the next.
     await nextTurn();

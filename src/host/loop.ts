@@ -47,14 +47,14 @@ export class Loop {
   readonly #work = () => {
     this.#nextSlice = undefined;
     if (this.#stopped) return;
-    this.#turn.endNow();
+    this.#turn.settle();
     const sleepMs = this.#clock.work(() => this.#server.work(this.#endSlice));
     this.#wakeAfter(sleepMs);
     // This runs after the event loop has polled the sockets again.
     if (sleepMs === 0) this.#nextSlice ??= setImmediate(this.#work);
   };
 
-  readonly #endSlice = () => this.#turn.endNow();
+  readonly #endSlice = () => this.#turn.settle();
 
   #wakeAfter(sleepMs: number): void {
     clearTimeout(this.#sleepTimer);

@@ -54,7 +54,7 @@ class Http2Exchange extends Exchange {
   }
 
   protected writeHead(status: number, headers: ResponseHeaders, common: ResponseHeaders): void {
-    this.#stream.writeHead(
+    this.#stream.begin(
       status,
       Object.entries({ ...common, ...headers }).filter(([name]) => !hopByHopHeaders.has(name.toLowerCase())),
     );

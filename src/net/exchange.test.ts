@@ -58,7 +58,7 @@ const plain = (body: string) => ({ status: 200, headers: { 'Content-Type': 'text
 
 const listener = new Listener();
 listener.serve({
-  grpc: createGrpcServer(new Map(), { nonGrpc: nonGrpcHandler(serve, limits) }),
+  grpc: createGrpcServer(new Map(), { plain: nonGrpcHandler(serve, limits) }),
   http1: new Http1Server(serve, limits),
 });
 let url = '';

@@ -22,7 +22,7 @@ class UnreadSocket extends Duplex {
 
 /** A machine with 2 MB of output. */
 function machineOf(isServer: boolean): Http2Machine<Stream> {
-  const output = { pendingBytes: 0, releaseWritten() {} };
+  const output = { pendingBytes: 0, written() {} };
   const sender = { blocked: false, queuedBytes: 0, output, pump() {} };
   const http2 = { isServer, sender, finished: false } as unknown as Connection<Stream>;
   let chunks = [new Uint8Array(2_000_000)];
@@ -64,7 +64,7 @@ test('a connection that is finished sends all of its last response', () => {
       sent += bytes.length;
       done();
     };
-    const output = { pendingBytes: 0, releaseWritten() {} };
+    const output = { pendingBytes: 0, written() {} };
     const pump = () => {
       output.pendingBytes++;
       http2.finished = --http2.sender.queuedBytes === 0;

@@ -132,7 +132,7 @@ export class Http2Socket<S extends Stream> implements Flushable {
       this.#write(machine.takeOutput());
       // Usually the kernel takes everything immediately, and the next connection can reuse the same memory. TLS copies
       // the bytes while encrypting them.
-      if (wasIdle || this.socket.writableLength === 0) sender.output.releaseWritten();
+      if (wasIdle || this.socket.writableLength === 0) sender.output.written();
       if (this.socket.writableLength > socketQueueBytesMax) this.#block(machine);
       else if (sender.queuedBytes > 0) sender.pump();
     } while (!sender.blocked && sender.output.pendingBytes > 0);
@@ -160,7 +160,7 @@ export class Http2Socket<S extends Stream> implements Flushable {
 
   #onDrain(machine: Http2Machine<S>): void {
     const { sender } = machine.http2;
-    sender.output.releaseWritten();
+    sender.output.written();
     if (!sender.blocked) return;
     sender.blocked = false;
     this.socket.resume();
@@ -188,7 +188,7 @@ export class Http2Socket<S extends Stream> implements Flushable {
     if (machine === undefined) return;
     machine.tick(nowMs);
     const { http2 } = machine;
-    if (this.socket.writableLength === 0) http2.sender.output.releaseWritten();
+    if (this.socket.writableLength === 0) http2.sender.output.written();
     if (http2.sender.blocked) this.#closeIfStalled(nowMs, http2.limits.stalledReplyMs);
     if (http2.finished && !this.#ended) this.turn.markDirty(this);
   }

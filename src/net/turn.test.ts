@@ -10,7 +10,7 @@ test('a turn that answers a request ends once', () => {
     if (events.push('end') === 1) turn.markDirty({ flush: () => events.push('flush') });
   });
   turn.begin();
-  turn.endNow();
-  turn.endNow();
+  turn.settle();
+  turn.settle();
   deepEqual(events, ['end', 'flush']);
 });

@@ -34,7 +34,7 @@ export class Turn {
   }
 
   /** Ends the turn now if one has begun. Call this before work that the turn's requests should not wait for. */
-  endNow(): void {
+  settle(): void {
     if (this.#scheduled === undefined) return;
     clearImmediate(this.#scheduled);
     this.#end();

@@ -115,7 +115,7 @@ export class Server {
       taskQueue,
     });
     const { hasHttpPorts, bodyBytesMax } = options;
-    const plain = hasHttpPorts ? {} : { nonGrpc: nonGrpcHandler(this.http.client, { bodyBytesMax }) };
+    const plain = hasHttpPorts ? {} : { plain: nonGrpcHandler(this.http.client, { bodyBytesMax }) };
     this.grpc = createGrpcServer(methods, { ...plain, ...callOptions });
     this.#compaction = taskQueue.start(compactions(assembled.store, assembled.counters.mvcc, world));
     for (const queue of workQueues(assembled, this.services, taskQueue)) this.scheduler.shares.add(queue);

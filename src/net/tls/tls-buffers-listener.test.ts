@@ -48,7 +48,7 @@ for (const [protocol, client] of Object.entries(clients))
     const buffers = new TlsBuffers(() => 0, dismissed.resolve);
     const listener = listenerWith({ connections: new ConnectionLimiter(() => 10, 0, dismissed.resolve, buffers) });
     const url = await open(listener, 'https', ofServer);
-    const grpc = createGrpcServer(new Map(), { nonGrpc: nonGrpcHandler(serve, limits) });
+    const grpc = createGrpcServer(new Map(), { plain: nonGrpcHandler(serve, limits) });
     listener.serve({ grpc, http1: new Http1Server(serve, limits) });
 
     const [first, second] = [client(url), client(url)];

@@ -53,7 +53,7 @@ const methods = new Map([
   ['/test/Repeat', repeat],
 ]);
 const serving = () => ({
-  grpc: createGrpcServer(methods, { nonGrpc: nonGrpcHandler(serve, limits) }),
+  grpc: createGrpcServer(methods, { plain: nonGrpcHandler(serve, limits) }),
   http1: new Http1Server(serve, limits),
 });
 

@@ -110,7 +110,7 @@ export class GrpcProxy {
     const warnings = tlsWarnings(log, 'client');
     this.#clientListener = new Listener({ turn, warnings, ...(connections && { connections }) });
     this.#clientListener.serve({
-      grpc: createGrpcServer(methods, { ...calls, nonGrpc: plain, inflate: inflaters, ...limits }),
+      grpc: createGrpcServer(methods, { ...calls, plain, inflate: inflaters, ...limits }),
       http1: http1(routes),
     });
     this.#metricsListener = new Listener({ turn, warnings });

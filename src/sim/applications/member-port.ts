@@ -64,7 +64,7 @@ export class MemberPort {
       if (sender.queuedBytes > 0) sender.pump();
       if (sender.output.pendingBytes > 0) {
         for (const chunk of connection.takeOutput()) socket.write(chunk);
-        sender.output.releaseWritten();
+        sender.output.written();
       }
       if (connection.http2.finished || this.machine.host !== this.#host) socket.end();
     }

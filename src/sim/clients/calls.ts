@@ -221,6 +221,6 @@ class WireCall implements SimCall {
 function takeOutput(end: ClientConnection | ServerConnection): Bytes {
   const chunks = end.takeOutput();
   const bytes = chunks.length === 0 ? noBytes : concatBytes(chunks);
-  end.http2.sender.output.releaseWritten();
+  end.http2.sender.output.written();
   return bytes;
 }

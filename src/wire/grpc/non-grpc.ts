@@ -70,7 +70,7 @@ export class NonGrpcExchange {
     return this.#call.writable;
   }
 
-  writeHead(status: number, headers: readonly (readonly [string, string])[]): void {
+  begin(status: number, headers: readonly (readonly [string, string])[]): void {
     if (this.ended || this.#headersSent) return;
     this.#headersSent = true;
     const { sender } = this.#connection.http2;

@@ -38,7 +38,7 @@ export const grpcDefaults: GrpcLimits = {
 
 export interface GrpcServerOptions extends Partial<GrpcLimits> {
   /** Handles requests that are not gRPC. Without it they are rejected with status 415, as in grpc-go. */
-  readonly nonGrpc?: NonGrpcHandler;
+  readonly plain?: NonGrpcHandler;
   /** Decompressors by their name in `grpc-encoding`. Other compressions are rejected. */
   readonly inflate?: Readonly<Record<string, Inflate>>;
   /** Counters of calls and messages, by path. */
@@ -69,7 +69,7 @@ export interface GrpcServer {
 }
 
 export function createGrpcServer(services: Services, options: GrpcServerOptions = {}): GrpcServer {
-  const { inflate = {}, nonGrpc, clock, decisions, traffic = new ClientCounters(), ...others } = options;
+  const { inflate = {}, plain: nonGrpc, clock, decisions, traffic = new ClientCounters(), ...others } = options;
   const { counters = new Map<string, MethodCounters>(), slow: slowOptions, tracer, ...overrides } = others;
   const slow = slowOptions === undefined ? undefined : new SlowCalls(slowOptions);
   // As in grpc-go, 0 means no limit.

@@ -78,7 +78,7 @@ export class Output {
   }
 
   /**
-   * Takes everything written since the last call, in order. The chunks stay in use until `releaseWritten` is called.
+   * Takes everything written since the last call, in order. The chunks stay in use until `written` is called.
    */
   take(): Bytes[] {
     const chunks = this.#full;
@@ -101,7 +101,7 @@ export class Output {
   }
 
   /** Returns all taken chunks to the pool. Call this once the socket has written them. */
-  releaseWritten(): void {
+  written(): void {
     if (this.#taken.length === 0) return;
     for (const chunk of this.#taken) this.pool.free(chunk);
     this.#taken = [];

@@ -128,7 +128,7 @@ const greeting = concatBytes([preface, settings]);
  */
 function outputOf({ sender: { output } }) {
   const bytes = concatBytes(output.take());
-  output.releaseWritten();
+  output.written();
   let at = 0;
   while (at < bytes.length) at += 9 + (((bytes[at] ?? 0) << 16) | ((bytes[at + 1] ?? 0) << 8) | (bytes[at + 2] ?? 0));
   equal(at, bytes.length, 'the output consists of whole frames');
@@ -222,7 +222,7 @@ const grpcResponses = {
     connection.call(callHead, new Uint8Array(1), events);
     connection.open(callHead, events);
     connection.takeOutput();
-    connection.http2.sender.output.releaseWritten();
+    connection.http2.sender.output.written();
     for (const chunk of chunksOf(input)) connection.receive(chunk, 0);
     const isAccepted = ended.size > 0;
     outputOf(connection.http2);

@@ -3,34 +3,19 @@
 
 /** @typedef {{ since: string, scenario: string, percent: number }} Rise `since` is the release's commit. */
 
+const timeShares =
+  'The scheduler reads the clock and updates its accounts in every turn and slice, however little work that has.';
+
 /** @type {readonly (Rise & { reason: string })[]} An entry allows up to its percentage, and lapses with the next release. */
-const acceptedRises = [
-  {
-    since: 'adbcd597',
-    scenario: 'one of the first 2,000 requests',
-    percent: 3,
-    reason: 'Requests pass more checks. Two thirds of the rise are compiling and collecting garbage.',
-  },
-  {
-    since: 'adbcd597',
-    scenario: 'a lease renewal',
-    percent: 3,
-    reason:
-      "The driver's record of a garbage collection falls into this short scenario. A run of 5,000 rises by 1.4 %.",
-  },
-  {
-    since: 'adbcd597',
-    scenario: 'a put alone, on a follower',
-    percent: 3,
-    reason: 'No function has a tenth of the rise. With compiling and collecting garbage, the count falls by 2 %.',
-  },
-  {
-    since: 'adbcd597',
-    scenario: 'an overwrite, compressed and compacted',
-    percent: 19,
-    reason: 'Compression is no longer deferred, so values are compressed even if a compaction soon drops them.',
-  },
-];
+const acceptedRises = Object.entries({
+  'one of the first 2,000 requests': 4,
+  'a put alone, on the leader': 4,
+  'a linearizable get': 5,
+  'a lease renewal': 5,
+  'a put alone, on a follower': 6,
+  'a put, and a page at an older revision': 4,
+  'a compaction that keeps 2,000 pods': 4,
+}).map(([scenario, percent]) => ({ since: '36530bb1', scenario, percent, reason: timeShares }));
 
 const percentMax = 2;
 

@@ -45,6 +45,8 @@ test('one member with the flag backs up a cluster with a Go leader, and changes 
   if (leader !== go) await outputOf(ctlCommand(leader, 'move-leader', goId));
   await untilSaved(flagged);
   await putSome(go, 'a');
+  // A linearizable read waits until this follower has applied the last put.
+  await ctlJson(plain, 'get', 'a2');
   const applied = await plain.metric('etcd_server_proposals_applied_total');
   // The cluster is idle now, and its backup stays current.
   await untilVerified(flagged);

@@ -81,6 +81,7 @@ function judge(stderr, toTheEnd) {
       'did-you-mean': _meant,
       hint: _hint,
       'other-errors': _others,
+      'what-to-do': _advice,
       ...fields
     } = JSON.parse(line);
     // Quorate hides the value, which may be a password.

@@ -21,7 +21,7 @@ import { Events } from '../events/events';
 import { isSilent } from '../live/findings/presentation';
 import { lagText } from '../live/findings/speed';
 import { lastOf } from '../live/time-series';
-import { isMemberUrl, isMoreOpen, listenUrlOf } from './new-member-urls';
+import { defaultClientUrlOf, isMemberUrl, isMoreOpen, listenUrlOf } from './new-member-urls';
 
 type Fact = readonly [name: string, value: (member: Member) => string, isCode?: boolean];
 
@@ -201,10 +201,11 @@ function checkUrl(url: string, taken: readonly string[]): void {
 function Adding() {
   const [name, setName] = useState('');
   const [url, setUrl] = useState('http://');
-  // There is no default, because the URLs that the members advertise do not say where they listen.
-  const [clientUrl, setClientUrl] = useState('');
+  const [typedClientUrl, setClientUrl] = useState('');
   const peerUrls = cluster.value?.members.flatMap((each) => each.peerUrls) ?? [];
   const clientUrls = cluster.value?.members.flatMap((each) => each.clientUrls) ?? [];
+  const defaultClientUrl = defaultClientUrlOf(url, clientUrls);
+  const clientUrl = typedClientUrl || defaultClientUrl;
   const [added, setAdded] = useState('');
   const [unchecked, setUnchecked] = useState('');
   const [exposedUrls, setExposedUrls] = useState<readonly string[]>([]);
@@ -266,12 +267,12 @@ function Adding() {
         />
         <input
           type="url"
-          required
+          required={defaultClientUrl === ''}
           class="mono"
           size={30}
           aria-label={t('Client URL')}
-          placeholder={t('Client URL')}
-          value={clientUrl}
+          placeholder={defaultClientUrl || t('Client URL')}
+          value={typedClientUrl}
           onInput={(event) => setClientUrl(event.currentTarget.value)}
         />
         <button type="submit">{t('Add as learner')}</button>

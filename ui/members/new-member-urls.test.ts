@@ -1,7 +1,7 @@
 // Proves: a new member's URL is noticed if it is more open than the others'.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { isMoreOpen, listenUrlOf } from './new-member-urls';
+import { defaultClientUrlOf, isMoreOpen, listenUrlOf } from './new-member-urls';
 
 test('a URL needs a counterpart that is at least as open', () => {
   const urls = ['https://localhost:1', 'http://127.0.0.2:1', 'https://b:1', 'http://10.0.0.2:1'];
@@ -24,4 +24,13 @@ test('only a host name is replaced for listening', () => {
   const kept = ['http://10.0.0.2:2380', 'http://[fd00::2]:2380', 'http://localhost:2380'];
   deepEqual(kept.map(listenUrlOf), kept);
   equal(listenUrlOf('https://b.example:2380'), 'https://IP:2380');
+});
+
+test("the default client URL is on the peer's host, and never more open than the others'", () => {
+  const defaultBeside = (...existing: string[]) => defaultClientUrlOf('http://10.0.0.2:2380', existing);
+  equal(defaultBeside('http://10.0.0.1:2379'), 'http://10.0.0.2:2379');
+  equal(defaultBeside('http://127.0.0.1:2379', 'https://a:2379'), 'https://10.0.0.2:2379');
+  equal(defaultBeside('http://localhost:2379'), '');
+  for (const peer of ['http://', 'http://127.0.0.1:2382', 'unix://b:0'])
+    equal(defaultClientUrlOf(peer, ['http://a:1']), '');
 });

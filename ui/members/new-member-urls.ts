@@ -14,3 +14,10 @@ const isRemote = (url: string): boolean => !isLoopback(url) && !url.startsWith('
 
 /** A member listens only on an IP address or on localhost. Only the user knows the address of another name. */
 export const listenUrlOf = (url: string): string => url.replace(/^(https?:\/\/)(?!localhost:|[\d.]+:|\[)[^:]+/, '$1IP');
+
+/** Returns port 2379 on the peer's host, with TLS if any member has it. Returns '' if that would be more open than theirs. */
+export function defaultClientUrlOf(peerUrl: string, clientUrls: readonly string[]): string {
+  const [, host] = /^https?:\/\/([^/?#]+):\d+$/.exec(peerUrl) ?? [];
+  const url = `${clientUrls.some(usesTls) ? 'https' : 'http'}://${host}:2379`;
+  return host === undefined || !isRemote(url) || isMoreOpen(url, clientUrls) ? '' : url;
+}

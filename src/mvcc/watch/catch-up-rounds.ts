@@ -151,13 +151,20 @@ export class CatchUpRounds {
   }
 
   #scanOptions(): ScanOptions {
-    const { bytesMax, collectedBytesMax, collectingSlicesMax } = this.#limits;
-    const keepsOthersWaiting = this.#roundSlices >= collectingSlicesMax && this.#behind.size > 0;
+    const { bytesMax, collectedBytesMax, collectingSlicesMax, slicesMax } = this.#limits;
+    const keepsOthersWaiting =
+      (this.#roundSlices >= collectingSlicesMax && this.#behind.size > 0) ||
+      (this.#roundSlices >= slicesMax && this.#isLiveWaiting());
     // The events are in memory twice: as they were collected, and encoded.
     const resumeBytesMax = Math.min(collectedBytesMax, this.#sender.freeBytes / 2);
     // Only resuming watchers get large responses. Synced etcd clients get one revision at a time and may reject them.
     const eventBytesMax = this.#round[0]?.isResuming === true ? Math.max(bytesMax, resumeBytesMax) : bytesMax;
     return { eventBytesMax: keepsOthersWaiting ? 0 : eventBytesMax, wantsPrevKvs: this.#round.some(wantsPrevKvs) };
+  }
+
+  #isLiveWaiting(): boolean {
+    for (const { isResuming } of this.#behind) if (!isResuming) return true;
+    return false;
   }
 
   #beginRound(): void {

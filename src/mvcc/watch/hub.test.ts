@@ -340,6 +340,24 @@ test('missed events come in one response, however far apart they are, unless the
   ]);
 });
 
+test('a live watcher that fell behind does not wait for the long rounds of resuming watchers', () => {
+  const history = new PlainHistory();
+  for (let i = 0; i < 3000; i++) history.write([[utf8('other'), noBytes]]);
+  const hub = new WatchHub(history, { valuesMax: 10, watchersMax: 1 });
+  for (let i = 0; i < 5; i++) responsesOf(hub, 2);
+  const { sink, stream, responses } = responsesOf(hub, 0);
+  history.listener = hub;
+  sink.writable = false;
+  history.write([[utf8('k'), noBytes]]);
+  hub.catchUp();
+  sink.writable = true;
+  hub.drained(stream);
+  let slices = 0;
+  for (; responses.length === 0 && hub.catchUp(); slices++);
+  equal(responses.length, 1);
+  ok(slices <= 25, `it waited for ${slices} slices`);
+});
+
 test('a watcher that fell behind for a moment gets no response that would exceed the 4 MB that clients accept', () => {
   const history = new PlainHistory();
   const hub = new WatchHub(history);

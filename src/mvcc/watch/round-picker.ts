@@ -4,7 +4,7 @@
  * Two strategies alternate. A sweep moves from the oldest revision to the newest and collects the watchers on its way,
  * so many watchers that resume from scattered revisions share one read of the history. The other rounds go round-robin
  * over the clients, taking each one's longest waiting watcher, so no client waits for a full sweep or behind another
- * client's watchers.
+ * client's watchers. In those rounds, live watchers that have fallen behind go first.
  */
 import type { History } from '../changes.js';
 import type { Watcher } from './watcher.js';
@@ -24,7 +24,7 @@ export class RoundPicker {
   pick(waiting: Iterable<Watcher>, revision: number): Watcher | undefined {
     this.#rounds++;
     this.#revision = revision;
-    const chosen = this.#isSweep ? this.#nextOfSweep(waiting, revision) : minBy(waiting, lastRoundOf);
+    const chosen = this.#isSweep ? this.#nextOfSweep(waiting, revision) : minBy(waiting, priorityOf);
     const usage = chosen?.stream.sink.usage;
     if (usage !== undefined && !this.#isSweep) usage.round = this.#rounds;
     return chosen;
@@ -50,8 +50,9 @@ export class RoundPicker {
   }
 }
 
-/** The last round that served the watcher's client. -1 for internal watchers, such as for locks, so they go first. */
-const lastRoundOf = ({ stream }: Watcher): number => stream.sink.usage?.round ?? -1;
+/** Live watchers go before resuming ones. Then internal watchers go first, and then the client served longest ago. */
+const priorityOf = ({ stream, isResuming }: Watcher): number =>
+  (isResuming ? 2 ** 48 : 0) + (stream.sink.usage?.round ?? -1);
 
 function minBy(watchers: Iterable<Watcher>, rankOf: (watcher: Watcher) => number): Watcher | undefined {
   let found: Watcher | undefined;

@@ -20,7 +20,8 @@ import type { HostOptions } from './host-options.js';
 import { Ports } from './ports.js';
 import { fdLimit, ProcessWatch } from './process/process-stats.js';
 
-const memoryPollMs = 2000;
+/** The connections' budget shrinks as the data grows, and new keys can fill the memory within 3 s. */
+const memoryPollMs = 250;
 
 type Preloaded = Pick<HostDeps, 'log' | 'counters' | 'createBackups' | 'replacement'>;
 

@@ -41,8 +41,12 @@ test('each name is its program, and Node takes no flag for its own', async () =>
     code,
     ...[stdout, stderr].map((text) => text.replace(/^.*Node.*$/gm, '')),
   ];
-  for (const [name, program, ...args] of lines)
-    deepEqual(withoutNode(await inSystem(name, ...args)), withoutNode(await run(commandOf(program, ...args))), name);
+  for (const [name, program, ...args] of lines) {
+    const expected = await run(commandOf(program, ...args));
+    // The version line has the name by which the program was called.
+    const stdout = expected.stdout.replace(new RegExp(`^${program}(?= version: )`), name);
+    deepEqual(withoutNode(await inSystem(name, ...args)), withoutNode({ ...expected, stdout }), name);
+  }
   match((await inSystem('etcd', '--env-file=/missing')).stderr, /^flag provided but not defined/);
   ok((await inSystem('etcd', '--version')).stdout.includes(version));
 });

@@ -8,7 +8,7 @@ export type HubLimits = ScanLimits & {
   readonly spreadMax: number;
   /** A round ends with the first response after this many slices. Watchers that are still behind return to the queue. */
   readonly slicesMax: number;
-  /** After this many slices, a round sends what it has if others wait. For live watchers it does after `slicesMax`. */
+  /** A round sends what it has after this many slices if any watcher waits, or after `slicesMax` if a live one does. */
   readonly collectingSlicesMax: number;
   /** Maximum event bytes per round of resuming watchers. Unread responses reduce it, but not below `bytesMax`. */
   readonly collectedBytesMax: number;

@@ -50,7 +50,7 @@ export class RoundPicker {
   }
 }
 
-/** Live watchers go before resuming ones. Then internal watchers go first, and then the client served longest ago. */
+/** Lowest goes first: live before resuming watchers, and within each, internal ones, then the least recently served. */
 const priorityOf = ({ stream, isResuming }: Watcher): number =>
   (isResuming ? 2 ** 48 : 0) + (stream.sink.usage?.round ?? -1);
 

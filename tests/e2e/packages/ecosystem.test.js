@@ -148,6 +148,9 @@ const bundlers = {
   },
 };
 
+/** About 3 % above today's sizes. Vite does not minify, so its size also counts the length of names. */
+const clientBytesMax = { esbuild: 320_000, Vite: 640_000 };
+
 for (const [name, bundle] of Object.entries(bundlers)) {
   for (const [format, extension] of Object.entries({ esm: 'mjs', cjs: 'cjs' })) {
     test(`the clients, bundled by ${name} as ${format}, need no installed package`, async (t) => {
@@ -158,7 +161,7 @@ for (const [name, bundle] of Object.entries(bundlers)) {
         equal(await outputOf([node, outfile, url], { env }), 'ok\n');
         t.diagnostic(`${entry}: ${statSync(outfile).size} bytes`);
         ok(!/book\.lmdb|became leader/.test(readFileSync(outfile, 'utf8')), 'the bundle has parts of the server');
-        ok(statSync(outfile).size < 600_000, 'the bundle has grown');
+        ok(statSync(outfile).size < clientBytesMax[name], 'the bundle has grown');
       }
     });
 

@@ -26,10 +26,10 @@ const urlFlags = [
   `--listen-peer-urls=${urlAt(1)}`,
 ];
 
-function start(flags: readonly string[], { onTerminal = false, variables = {} } = {}) {
+function start(flags: readonly string[], { onTerminal = false, columns = 80, variables = {} } = {}) {
   const words = [process.execPath, binary, ...urlFlags, ...flags];
   const [program = '', ...args] = onTerminal
-    ? ['script', '-qec', `exec ${words.map(shellWord).join(' ')}`, '/dev/null']
+    ? ['script', '-qec', `stty cols ${columns}; exec ${words.map(shellWord).join(' ')}`, '/dev/null']
     : words;
   const child = spawn(program, args, { cwd: mkdtempSync(join(dir, 'run-')), env: { ...env, ...variables } });
   const run = { child, output: '', closed: once(child, 'close') };
@@ -115,6 +115,12 @@ for (const [name, flags, whatToDo, variables = {}] of failures)
     await shown.closed;
     match(shown.output, /\}\n\nError: .+\nWhat to do: .+\n\n$/);
   });
+
+test('a terminal without a window gets only log lines', { skip }, async () => {
+  const run = start(['--require-data'], { onTerminal: true, columns: 0 });
+  await run.closed;
+  match(run.output, /^(\{.*\}\n)+$/);
+});
 
 test('on a terminal, an unknown flag is named after the usage', { skip }, async () => {
   const [logged, shown] = [start(['--nmae=a']), start(['--nmae=a'], { onTerminal: true })];

@@ -25,7 +25,11 @@ export function printFailure(cause: string, whatToDo: string): void {
   printOnTerminal([...`Error: ${cause}`.split('\n'), `What to do: ${whatToDo}`]);
 }
 
-/** Prints nothing unless stderr is a terminal, because a program that collects it expects only log lines. */
+/**
+ * Prints nothing unless stderr is a terminal with a window, because a program that collects it expects only log lines.
+ * Some programs, such as etcd's test framework, collect it through a pseudo-terminal, whose width is then 0.
+ */
 export function printOnTerminal(lines: readonly string[]): void {
-  if (isatty(2)) process.stderr.write(`\n${lines.map((line) => visibleText(withoutCredentials(line))).join('\n')}\n\n`);
+  if (!isatty(2) || !(process.stderr.columns > 0)) return;
+  process.stderr.write(`\n${lines.map((line) => visibleText(withoutCredentials(line))).join('\n')}\n\n`);
 }

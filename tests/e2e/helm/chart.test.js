@@ -2,7 +2,7 @@
 // Proves: the generated files are current, wrong values are refused by name, and the server accepts the settings that
 // the chart renders.
 import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { parse, parseAllDocuments } from 'yaml';
@@ -27,6 +27,25 @@ async function render(values) {
   equal(code, 0, stderr);
   const objects = parseAllDocuments(stdout).map((document) => document.toJS());
   return (/** @type {string} */ kind) => objects.find((object) => object?.kind === kind);
+}
+
+/**
+ * `helm template` omits the notes, and Helm 3 needs a cluster even for a dry run. So a copy of the chart includes them
+ * in a manifest.
+ *
+ * @param {import('node:test').TestContext} t
+ * @param {object} values
+ * @returns {Promise<string>}
+ */
+async function notesOf(t, values) {
+  const copy = tempDir(t);
+  cpSync(chart, copy, { recursive: true });
+  const manifest = 'notes: {{ include (print .Template.BasePath "/NOTES.txt") . | toJson }}';
+  writeFileSync(join(copy, 'templates', 'notes.yaml'), manifest);
+  const command = ['helm', 'template', 'db', copy, '--show-only=templates/notes.yaml', '--values=-'];
+  const { code, stdout, stderr } = await run(command, { input: JSON.stringify(values) });
+  equal(code, 0, stderr);
+  return parse(stdout).notes;
 }
 
 const withAuth = { enabled: true, rootPasswordSecret: { name: 'root' } };
@@ -92,9 +111,8 @@ test('the chart warns of exactly the quota rules that will not apply', async (t)
     ]);
     equal((await template(values)).stdout.includes('\n# WARNING'), code !== 0, JSON.stringify(rule));
   }
-  const input = JSON.stringify({ quotas: { rules } });
-  const { stdout } = await run(['helm', 'install', 'db', chart, '--dry-run=client', '--values=-'], { input });
-  match(stdout, /^# WARNING: quotas.rules are ignored.*^WARNING: quotas.rules are ignored.*^WARNING: .*in rule 1,/ms);
+  match((await template({ quotas: { rules } })).stdout, /^# WARNING: quotas.rules are ignored/m);
+  match(await notesOf(t, { quotas: { rules } }), /^WARNING: quotas.rules are ignored.*^WARNING: .*in rule 1,/ms);
 });
 
 test('replicas share the secrets of the voters, but not their labels, placement or backups', async () => {

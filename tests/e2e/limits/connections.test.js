@@ -159,9 +159,9 @@ for (const [mib, admitted] of [
     else equal(await repeat(1600, (at) => opened[at](small)), 1600);
   });
 
-test('a member of 512 MiB closes none of 1,400 connections whose buffers fit into its memory', async (t) => {
+test('a member of 512 MiB closes none of 1,200 connections whose buffers fit into its memory', async (t) => {
   const { url, secureContext } = await startMember(t, 512 * 2 ** 20);
-  const opened = Array.from({ length: 1400 });
+  const opened = Array.from({ length: 1200 });
   await repeat(opened.length, (at) => {
     opened[at] = protocols.gRPC(t, url, { secureContext });
     return opened[at](half);

@@ -156,10 +156,13 @@ export class Inspection {
 
   async #checkLease(ID: bigint, seconds: number): Promise<void> {
     const schema = LeaseTimeToLiveRequestSchema;
+    const { revision } = this.#checker;
     const reply = await this.#call('Lease/LeaseTimeToLive', schema, { ID, keys: true }, LeaseTimeToLiveResponseSchema);
     if (typeof reply === 'string') return assert(false, () => reply);
     const { model } = this.#checker;
     if (!model.leases.has(ID)) return;
+    // Retry if keys have changed during the call, such as by the release of a lock.
+    if (this.#checker.revision !== revision) return this.#checkLease(ID, seconds);
     assertEq(`seconds granted to ${ID}`, String(reply.grantedTTL), String(seconds));
     const keys = reply.keys.map(keyText);
     // The member sorts only short key lists.

@@ -16,6 +16,7 @@ import {
   TxnRequestSchema,
 } from '../../gen/etcdserverpb/rpc_pb.js';
 import { startMember } from '../../host/embed.js';
+import type { PageTree } from '../../mvcc/index/page-tree.js';
 import { freePorts } from '../../net/fixtures/free-ports.js';
 import { Program } from '../fixtures/launched-program.js';
 
@@ -37,7 +38,7 @@ const planted = {
 const unreadable = `
   import { PageTree } from ${moduleAt('../../mvcc/index/page-tree.js')};
   import { check } from ${moduleAt('../../base/check.js')};
-  PageTree.prototype.adopt = () => check(false, 'a planted fault');`;
+  PageTree.prototype.${'restore' satisfies keyof PageTree} = () => check(false, 'a planted fault');`;
 const failing = `
   import { check } from ${moduleAt('../../base/check.js')};
   const { put } = prototype;

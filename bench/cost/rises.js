@@ -10,6 +10,7 @@ const timeShares =
 const acceptedRises = Object.entries({
   'one of the first 2,000 requests': 4,
   'a put alone, on the leader': 4,
+  'a Kubernetes update and its event': 4,
   'a linearizable get': 5,
   'a lease renewal': 5,
   'a put alone, on a follower': 6,

@@ -202,7 +202,7 @@ export function createLimiters(budget: ConnectionBudget) {
     const before = lastMaxByMemory;
     lastMaxByMemory = maxByMemory();
     if (lastMaxByMemory < before) for (const port of [clients, others]) port.shed(before - lastMaxByMemory);
-    buffers.evictExcess();
+    buffers.checkBudget();
   };
   return { clients, others, enforceMemoryLimit };
 }

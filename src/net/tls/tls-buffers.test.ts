@@ -6,12 +6,12 @@ import { test } from 'node:test';
 import type { ProcessMemory } from './buffer-policy.js';
 import { TlsBuffers } from './tls-buffers.js';
 
-function port(budgetBytes: number, memory?: ProcessMemory) {
+function port(budgetBytes: number, memory?: ProcessMemory, nowMs = () => Date.now()) {
   const buffers = new TlsBuffers(
     () => budgetBytes,
     () => {},
     memory,
-    () => Date.now(),
+    nowMs,
   );
   const sockets: Duplex[] = [];
   const connect = (leave = (socket: Duplex): unknown => socket.destroy()) => {
@@ -36,7 +36,11 @@ function port(budgetBytes: number, memory?: ProcessMemory) {
     await new Promise(setImmediate);
     return sockets.map(({ destroyed }) => (destroyed ? '-' : 'o')).join('');
   };
-  return { connect, open };
+  const poll = (bytes = budgetBytes) => {
+    budgetBytes = bytes;
+    buffers.checkBudget();
+  };
+  return { connect, open, poll };
 }
 
 test('small messages cost nothing, and a message of any size can be sent', async () => {
@@ -110,4 +114,31 @@ test('a connection that is slow to close spares the others for a second', async 
   equal(await open(), 'ooo');
   t.mock.timers.tick(50);
   equal(await open(), 'o-o');
+});
+
+test('a budget that has shrunk is enforced by the next poll, without any traffic', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
+  for (const memory of [undefined, measured(600e6)]) {
+    const { connect, open, poll } = port(300_000, memory);
+    for (const { send } of [connect(), connect(), connect()]) send(50_000);
+    poll();
+    equal(await open(), 'ooo');
+    poll(200_000);
+    equal(await open(), '-oo');
+  }
+});
+
+test('polls do not shorten the pause after a slow trim', (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
+  let trims = 0;
+  const memory = { ...measured(0), anonymousBytes: () => 600e6, trim: () => void trims++ };
+  const { connect, poll } = port(0, memory, () => Date.now() + 200 * trims);
+  connect().send(50_000);
+  for (let i = 0; i < 3; i++) {
+    t.mock.timers.tick(250);
+    poll();
+  }
+  equal(trims, 1);
+  t.mock.timers.tick(50);
+  equal(trims, 2);
 });

@@ -85,8 +85,13 @@ export class TlsBuffers {
     this.#grow(secureConnectionBytes);
   }
 
-  /** Closes the connections whose buffers cost too much. Call it if their budget may have shrunk. */
-  evictExcess(): void {
+  /** Call it if the budget may have shrunk. It leaves the work to a scheduled check, so that a slow trim gets its pause. */
+  checkBudget(): void {
+    if (this.#timer === undefined) this.#evictExcess();
+  }
+
+  /** Closes the connections whose buffers cost too much. */
+  #evictExcess(): void {
     const startedMs = this.#nowMs();
     const excessBytes = this.#policy.excessBytes(this.#usage(), this.#closingBytes(startedMs));
     for (const holder of chooseToClose(this.#holders, excessBytes)) {
@@ -117,7 +122,7 @@ export class TlsBuffers {
     if (this.#timer !== undefined || !this.#policy.needsChecks(this.#usage())) return;
     const check = () => {
       this.#timer = undefined;
-      this.evictExcess();
+      this.#evictExcess();
     };
     this.#timer = setTimeout(check, Math.max(checkEveryMs, pauseMs)).unref();
   }
@@ -133,7 +138,7 @@ export class TlsBuffers {
 
   #grow(addedBytes: number): void {
     this.#totalBytes += addedBytes;
-    if (this.#policy.recordGrowth(this.#usage(), addedBytes)) this.evictExcess();
+    if (this.#policy.recordGrowth(this.#usage(), addedBytes)) this.#evictExcess();
     else this.#schedule();
   }
 

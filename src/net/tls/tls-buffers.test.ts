@@ -130,9 +130,11 @@ test('a budget that has shrunk is enforced by the next poll, without any traffic
 
 test('polls do not shorten the pause after a slow trim', (t) => {
   t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
+  // A trim of this length is followed by a pause of 800 ms.
+  const trimMs = 200;
   let trims = 0;
   const memory = { ...measured(0), anonymousBytes: () => 600e6, trim: () => void trims++ };
-  const { connect, poll } = port(0, memory, () => Date.now() + 200 * trims);
+  const { connect, poll } = port(0, memory, () => Date.now() + trimMs * trims);
   connect().send(50_000);
   for (let i = 0; i < 3; i++) {
     t.mock.timers.tick(250);

@@ -85,7 +85,10 @@ export class TlsBuffers {
     this.#grow(secureConnectionBytes);
   }
 
-  /** Call it if the budget may have shrunk. It leaves the work to a scheduled check, so that a slow trim gets its pause. */
+  /**
+   * Enforces a budget that may have shrunk. If a check is already scheduled, that check does it instead, so that polling
+   * never shortens the pause after a slow trim.
+   */
   checkBudget(): void {
     if (this.#timer === undefined) this.#evictExcess();
   }

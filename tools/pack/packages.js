@@ -26,7 +26,7 @@ const loadedByPath = {
 };
 
 /** The code of these is joined with ours. Otherwise a start would load a hundred small modules, and AWS's would take over 20 MB. */
-const joined = /^@(bufbuild|aws-sdk|smithy)\//;
+const joined = /^(@(bufbuild|aws-sdk|smithy|exodus)\/|cborg$)/;
 const dependencies = Object.fromEntries(Object.entries(project.dependencies).filter(([name]) => !joined.test(name)));
 
 export const quorate = {

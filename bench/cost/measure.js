@@ -159,8 +159,7 @@ function warmCosts(place, role, scenarios, restMs = 1000) {
       await cluster.pass(restMs);
       costs[name] = { ...read(), requests: turns * requests, isWarm: true };
     }
-    const backlogBytes =
-      (await cluster.metric('quorate_db_backlog_bytes')) + ((await cluster.metric('quorate_db_deferred_bytes')) || 0);
+    const backlogBytes = await cluster.metric('quorate_db_backlog_bytes');
     // The metric includes the value file that is still being filled.
     if (backlogBytes >= 64 << 20) throw new Error(`${backlogBytes} bytes of background work were left uncounted`);
     return costs;

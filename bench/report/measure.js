@@ -10,7 +10,7 @@ import { defer } from '../../tests/harness/scope.js';
 import { generate } from '../load.js';
 import { runApiServerBenchmark } from './apiserver.js';
 import { afterFilling, measureCompactions } from './large-database.js';
-import { bytesIn, cpuMicrosOf, memoryOf, numberIn, waitUntilIdle } from './processes.js';
+import { backlogBytesIn, cpuMicrosOf, memoryOf, numberIn, waitUntilIdle } from './processes.js';
 import { measureStart } from './starts.js';
 
 /** @import { Command } from '../../tests/harness/programs.js' */
@@ -142,7 +142,7 @@ async function forWholeFiles(system, running, load, { warmup, measured }) {
     const total = Math.round((files * fileBytes) / ((load.valueBytes ?? 256) + putOverheadBytes));
     const figures = await withBackgroundWork(system, running, { ...load, total }, { seconds: 0, warmup: 0 });
     const pages = (await running.metrics?.()) ?? [];
-    return { figures, backlogBytes: Math.max(...pages.map((page) => bytesIn(page, 'backlog'))) };
+    return { figures, backlogBytes: Math.max(...pages.map(backlogBytesIn)) };
   };
   const [before, after] = [await fill(warmup), await fill(measured)];
   if (Math.abs(after.backlogBytes - before.backlogBytes) > 0.03 * measured * fileBytes)

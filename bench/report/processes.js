@@ -38,12 +38,11 @@ export async function waitUntilIdle({ processes, metrics = async () => [] }) {
   await waitFor('the end of the background work', isIdle, catchUpMsMax);
 }
 
-/** @type {(page: string, name: 'backlog' | 'deferred') => number} Reads a member's metrics. It is 0 for etcd. */
-export const bytesIn = (page, name) => Number(new RegExp(`^quorate_db_${name}_bytes (.+)$`, 'm').exec(page)?.[1] ?? 0);
+/** @type {(page: string) => number} Reads a member's metrics. It is 0 for etcd. */
+export const backlogBytesIn = (page) => Number(/^quorate_db_backlog_bytes (.+)$/m.exec(page)?.[1] ?? 0);
 
-/** @type {(page: string) => boolean} Only release 0.6.0 defers compression. */
-const hasCompressed = (page) =>
-  page !== '' && bytesIn(page, 'deferred') === 0 && bytesIn(page, 'backlog') <= idleBacklogBytesMax;
+/** @type {(page: string) => boolean} */
+const hasCompressed = (page) => page !== '' && backlogBytesIn(page) <= idleBacklogBytesMax;
 
 /** @param {string} pid */
 function scheduledMicrosOf(pid) {

@@ -20,7 +20,6 @@ export type { CallHeaders } from './channel/headers.js';
 export type { ClientEvents, ConnectionState } from './channel/monitor.js';
 export { Collection } from './collection.js';
 export { type ConnectOptions, connect, type Endpoints } from './connect.js';
-export * from './deprecated.js';
 export { type ClientErrorName, type ErrorName, EtcdError, isClientClosed, QuotaExceededError } from './errors.js';
 export { Etcd, type EtcdOptions } from './etcd.js';
 export { HistoryResetError } from './history-reset-error.js';

@@ -1,5 +1,4 @@
 /** Raft consensus as a library, without a clock, randomness, network or disk of its own. Start at `RawNode`. */
-import type { RaftLogger } from './logger.js';
 
 export { idToHex, type MemberId, noMember } from '../base/ids.js';
 export {
@@ -32,6 +31,3 @@ export type { Ready } from './ready.js';
 export { type Refusal, refusals } from './refusal.js';
 export type { BasicStatus, ProgressStatus, SoftState, Status } from './status.js';
 export type { Storage, Unreadable } from './storage.js';
-
-/** @deprecated Use `RaftLogger`. */
-export type Logger = RaftLogger;

@@ -102,11 +102,6 @@ export class Raft {
     return `${this.name} [logterm: ${log.lastTerm()}, index: ${log.lastIndex()}, vote: ${idToHex(this.vote)}]`;
   }
 
-  /** @deprecated Use `electionText`. */
-  get standing(): string {
-    return this.electionText;
-  }
-
   get committedInTerm(): boolean {
     return this.log.termOrZero(this.log.committed) === this.term;
   }

@@ -10,7 +10,6 @@
  */
 /// <reference lib="esnext.disposable" preserve="true" />
 export { type Barrier, barrier } from './barrier.js';
-export * from './deprecated.js';
 export { type BarrierEntry, BarrierFullError, type DoubleBarrier, doubleBarrier } from './double-barrier.js';
 export { type Fleet, fleet, type JoinOptions } from './fleet/fleet.js';
 export type { FleetView, Machine } from './fleet/fleet-view.js';

@@ -1,4 +1,4 @@
-// Proves: the keys that a released version stored are still understood, and the names that it offered still work.
+// Proves: the keys that a released version stored are still understood.
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { connect } from '../client/index.js';
@@ -37,7 +37,7 @@ test('queues hand out what was ready, delayed, released or taken by a worker tha
     if (found.push(`${item.text()} ${item.attempt}`) === 6) break;
   }
   deepEqual(found, ['taken 2', 'released 2', 'plain 1', 'urgent 1', 'delayed 1', 'later 1']);
-  equal((await recipes.queue(...named('started'), { startsWhen: 'told' }).take()).text(), 'go');
+  equal((await recipes.queue(...named('started'), { startsWhen: 'manual' }).take()).text(), 'go');
   equal((await recipes.goQueue(...named('go')).take()).text(), 'a');
   const urgent = recipes.goPriorityQueue(...named('priority'));
   await urgent.add('b', 7);
@@ -45,9 +45,9 @@ test('queues hand out what was ready, delayed, released or taken by a worker tha
 });
 
 test('subscribers go on where they were', async () => {
-  const topic = recipes.topic<number>(...named('topic'), { keepSeconds: 100 });
+  const topic = recipes.topic<number>(...named('topic'), { retentionSeconds: 100 });
   for (const [options, next] of [
-    [{ as: 'mail/er' }, 2],
+    [{ name: 'mail/er' }, 2],
     [{ name: '' }, 3],
   ] as const) {
     const subscription = await topic.subscribe(options);
@@ -61,7 +61,7 @@ test('subscribers go on where they were', async () => {
 
 test('tasks keep their results, and those that waited are done', async () => {
   const tasks = recipes.tasks<string, string>(...named('tasks'));
-  await using worker = await tasks.work(({ input }) => `done: ${input}`, { slots: 3, attemptsMax: 1 });
+  await using worker = await tasks.work(({ input }) => `done: ${input}`, { concurrency: 3, maxAttempts: 1 });
   equal((await client.get(`old/名前/tasks/board/workers/${worker.name}`))?.text(), '3');
   for (const id of ['order-7/mail', '', 'order-7']) equal(await tasks.task(id).result(), `done: ${id}`);
 });
@@ -74,7 +74,7 @@ test('machines and instances are found', async () => {
     [...view].map(({ id, state, isSilent }) => [id, state, isSilent]),
     [['rack/é', { load: 1 }, false]],
   );
-  await fleet.forget('rack/é');
+  await fleet.remove('rack/é');
   await view.until(() => view.size === 0 || undefined, new AbortController().signal);
 
   const service = recipes.service(...named('service'));
@@ -83,7 +83,7 @@ test('machines and instances are found', async () => {
   await instances.ready;
   const tried: string[] = [];
   const fail = ({ address }: recipes.Instance) => Promise.reject(new Error(`${tried.push(address)}`));
-  await rejects(instances.use(fail, { triesNext: () => true }));
+  await rejects(instances.use(fail, { retryIf: () => true }));
   deepEqual(tried.toSorted(), ['second', 'unix:///run/a.sock']);
 });
 
@@ -97,7 +97,7 @@ test('what was held keeps others waiting', async () => {
 
 test('a schedule makes up for what it has missed since', async () => {
   let schedule: recipes.Schedule | undefined;
-  const run = await new Promise<recipes.Run>((resolve) => {
+  const run = await new Promise<recipes.ScheduledRun>((resolve) => {
     schedule = recipes.schedule(...named('schedule'), '@yearly', resolve);
   });
   await schedule?.stop();

@@ -36,7 +36,7 @@ test('the table of waits has all that the declarations have', async () => {
     const { kind, code, members } = find(module, name);
     if (kind === 'function') return canWait.test(code) ? [name] : [];
     return members
-      .filter(({ signature, comment }) => canWait.test(signature) && !comment.includes('@deprecated'))
+      .filter(({ signature }) => canWait.test(signature))
       .map(({ signature }) => `${name}.${/^(?:(?:readonly|static|get) )*(\w*)/.exec(signature)?.[1]}`);
   });
   const known = [...Object.keys(waits), ...Object.values(exempt).flat()];

@@ -14,7 +14,10 @@ function assertKept(name, lookup) {
   const snapshot = readSnapshot(name);
   ok(snapshot.size > 100, `api/${name}.txt has lost its entries`);
   const removed = missing(snapshot, lookup);
-  ok(removed.length === 0, `these are public, so keep them, as deprecated aliases if need be:\n${removed.join('\n')}`);
+  ok(
+    removed.length === 0,
+    `these are public. Keep them, or delete them from api/ and give an upgrade step:\n${removed.join('\n')}`,
+  );
 }
 
 test('no export, type or member was removed', () => assertKept('types', inTypes));

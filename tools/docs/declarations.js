@@ -77,7 +77,7 @@ function membersOf(code) {
     const comment = commentBefore(statement.slice(0, start));
     const signature = statement.slice(start).replace(/;$/, '').replace(/\s+/g, ' ').trim();
     const isPublic = !/^(#|private|protected|constructor|\[Symbol|readonly name = )/.test(signature);
-    return isPublic && !/@internal|@deprecated/.test(comment) ? [{ signature, comment }] : [];
+    return isPublic && !comment.includes('@internal') ? [{ signature, comment }] : [];
   });
 }
 

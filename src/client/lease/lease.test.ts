@@ -45,7 +45,7 @@ test('leases are renewed by themselves, all on one stream, and end with their ke
   ok(leases.every(({ isAlive }) => isAlive));
   await Promise.all(leases.map((lease) => lease.revoke()));
   equal(await client.count({ prefix: 'leased/' }), 0);
-  equal((await endOf((leases[0] as (typeof leases)[0]).signal)).how, 'revoked');
+  equal((await endOf((leases[0] as (typeof leases)[0]).signal)).reason, 'revoked');
 });
 
 test('a client that cannot reach the cluster stops believing before the cluster does', async () => {
@@ -58,7 +58,7 @@ test('a client that cannot reach the cluster stops believing before the cluster 
   relay.stick();
   await watch.next();
   equal(lease.isAlive, false);
-  equal((await endOf(lease.signal)).how, 'lost');
+  equal((await endOf(lease.signal)).reason, 'lost');
 });
 
 test('connections that break do not end a lease', async () => {
@@ -69,7 +69,7 @@ test('connections that break do not end a lease', async () => {
   await renewed;
   ok(lease.isAlive);
   await behind.close();
-  equal((await endOf(lease.signal)).how, 'closed');
+  equal((await endOf(lease.signal)).reason, 'closed');
 });
 
 test('a lease that the program has given up is not renewed, so its keys do not stay', async () => {
@@ -98,7 +98,7 @@ test('a lease that somebody else revokes is lost', async () => {
   await using other = connect(member.clientUrl);
   const lease = await etcd.lease(briefSeconds);
   await other.leases.revoke(lease.id);
-  equal((await endOf(lease.signal)).how, 'lost');
+  equal((await endOf(lease.signal)).reason, 'lost');
   // Revoking it again is no error, because it is what the caller wanted.
   await lease.revoke();
 });
@@ -107,14 +107,14 @@ test('a lease that is revoked by its id is lost at once, without a renewal', asy
   const lease = await etcd.lease(3_600);
   await etcd.leases.revoke(lease.id);
   equal(lease.isAlive, false);
-  equal((await endOf(lease.signal)).how, 'lost');
+  equal((await endOf(lease.signal)).reason, 'lost');
 });
 
 test('a lease ends if its client can make no more calls', async () => {
   const channel = new Channel({ endpoints: member.clientUrl });
   const lease = await new Etcd(channel).lease(briefSeconds);
   channel.close();
-  equal((await endOf(lease.signal)).how, 'closed');
+  equal((await endOf(lease.signal)).reason, 'closed');
 });
 
 test('leases can be granted, looked at, listed and adopted by their ids', async () => {
@@ -124,10 +124,10 @@ test('leases can be granted, looked at, listed and adopted by their ids', async 
   deepEqual((await etcd.leases.status(id, { keys: true })).keys, ['by-id']);
   ok((await etcd.leases.list()).includes(id));
   equal((await etcd.get('by-id'))?.lease, id);
-  const lease = await etcd.leases.adopt(id);
+  const lease = await etcd.leases.keepAlive(id);
   ok(lease.isAlive);
-  equal(await etcd.leases.adopt(id), lease);
+  equal(await etcd.leases.keepAlive(id), lease);
   await lease.revoke();
   equal((await etcd.leases.status(id)).remainingSeconds, undefined);
-  await rejects(etcd.leases.adopt(id), (cause) => cause instanceof EtcdError && cause.is('leaseNotFound'));
+  await rejects(etcd.leases.keepAlive(id), (cause) => cause instanceof EtcdError && cause.is('leaseNotFound'));
 });

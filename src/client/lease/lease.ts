@@ -6,8 +6,6 @@ import { QueuedKeys } from './queued-keys.js';
 /** Describes why a lease ended. It is the abort reason of the lease's signal. */
 export class LeaseEndedError extends Error {
   override readonly name = 'LeaseEnded';
-  /** @deprecated Use `reason`. */
-  readonly how: 'lost' | 'revoked' | 'closed';
 
   constructor(
     /**
@@ -19,7 +17,6 @@ export class LeaseEndedError extends Error {
     options?: ErrorOptions,
   ) {
     super(text, options);
-    this.how = reason;
   }
 }
 

@@ -68,11 +68,6 @@ export class Leases implements LeaseHost {
     return { id, ttlSeconds: TTL, sentMs: grantSentMs.get(response) ?? requestedMs };
   }
 
-  /** @deprecated Use `etcd.lease`. */
-  keep(ttlSeconds: number, options: { readonly id?: bigint } & CallOptions = {}): Promise<Lease> {
-    return this.grantAndKeepAlive(ttlSeconds, options);
-  }
-
   /** @internal */
   async grantAndKeepAlive(ttlSeconds: number, options: { readonly id?: bigint } & CallOptions = {}): Promise<Lease> {
     const granted = await this.#grantAbortably(ttlSeconds, options);
@@ -99,11 +94,6 @@ export class Leases implements LeaseHost {
     if (remainingSeconds === undefined) throw EtcdError.of('leaseNotFound');
     const elapsedMs = (ttlSeconds - remainingSeconds) * 1000;
     return this.#keeper.find(id) ?? this.#startRenewing(id, ttlSeconds, requestedMs - elapsedMs);
-  }
-
-  /** @deprecated Use `keepAlive`. */
-  adopt(id: bigint, options?: CallOptions): Promise<Lease> {
-    return this.keepAlive(id, options);
   }
 
   #startRenewing(id: bigint, ttlSeconds: number, requestedMs: number): Lease {

@@ -3,8 +3,6 @@
 /** Describes why a lock or leadership is no longer held. It is the abort reason of the handle's signal. */
 export class LockEndedError extends Error {
   override readonly name = 'HoldingEnded';
-  /** @deprecated Use `reason`. */
-  readonly how: 'lost' | 'released';
 
   constructor(
     /** `lost`: the lease ended, or the key was deleted. `released`: you released it. */
@@ -13,6 +11,5 @@ export class LockEndedError extends Error {
     options?: ErrorOptions,
   ) {
     super(text, options);
-    this.how = reason;
   }
 }

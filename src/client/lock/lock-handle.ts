@@ -15,19 +15,14 @@ export class LockHandle implements AsyncDisposable {
   /** True once there is nothing left to release. */
   #isReleased = false;
 
-  constructor(acquired: Omit<Acquired, 'place'> | Omit<Acquired, 'entry'>) {
+  constructor(acquired: Acquired) {
     this.#acquired = acquired;
-    this.entry = 'entry' in acquired ? acquired.entry : acquired.place;
+    this.entry = acquired.entry;
     listenForAbort(this.entry.lease.signal, this.#leaseEnded);
     this.entry.untilDeleted(this.#controller.signal).then(
       () => this.lost('its key was deleted'),
       (cause: unknown) => this.lost('its key cannot be watched', cause),
     );
-  }
-
-  /** @deprecated Use `entry`. */
-  protected get place(): WaitQueueEntry {
-    return this.entry;
   }
 
   readonly #leaseEnded = () => {

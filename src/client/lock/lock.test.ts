@@ -165,7 +165,7 @@ test('a holder learns that its key was deleted, and can no longer write under th
   await aborted;
   const { reason } = lock.signal;
   ok(reason instanceof LockEndedError);
-  equal(reason.how, 'lost');
+  equal(reason.reason, 'lost');
   await lock.release();
 });
 

@@ -32,16 +32,6 @@ export class WaitQueueEntry {
     return untilDeleted(this.#keys, { key, createRevision: revision, revision }, limits);
   }
 
-  /** @deprecated Use `exists`. */
-  get isKept(): Comparison {
-    return this.exists;
-  }
-
-  /** @deprecated Use `untilDeleted`. */
-  removed(signal: AbortSignal): Promise<void> {
-    return this.untilDeleted(signal);
-  }
-
   /**
    * Leaves the queue by deleting the key. If the key was already deleted, and another entry has since created a key of
    * the same name, that new key is kept.

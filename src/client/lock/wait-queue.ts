@@ -60,8 +60,6 @@ export interface WaitOptions {
    * @internal
    */
   readonly leaveMs?: number;
-  /** @deprecated Use `prefix`. */
-  readonly rivals?: string;
 }
 
 /**
@@ -70,8 +68,6 @@ export interface WaitOptions {
  */
 export interface Acquired {
   readonly entry: WaitQueueEntry;
-  /** @deprecated Use `entry`. */
-  readonly place: WaitQueueEntry;
   /** True if the queue was empty when this entry joined. @internal */
   readonly wasFirst?: boolean;
   leave(options?: CallOptions): Promise<void>;
@@ -116,11 +112,7 @@ export class WaitQueue {
   /** The leases that were lost during a wait. Their keys are about to disappear. */
   readonly #lostLeases = new Set<bigint>();
 
-  constructor(
-    keys: Namespace,
-    name: string,
-    { key, rivals, prefix = rivals, filter, leaveMs, failFast = false }: WaitOptions = {},
-  ) {
+  constructor(keys: Namespace, name: string, { key, prefix, filter, leaveMs, failFast = false }: WaitOptions = {}) {
     // Without this check, all callers with a missing ID would share the lock `undefined`. Numeric names are allowed.
     if (!['string', 'number', 'bigint'].includes(typeof name))
       throw new TypeError(`the lock or election name must be a string, not ${name === null ? null : typeof name}`);
@@ -159,11 +151,6 @@ export class WaitQueue {
     });
   }
 
-  /** @deprecated Use `tryAcquire`. */
-  takeIfFree(value: string, options: LockOptions): Promise<Acquired | undefined> {
-    return this.tryAcquire(value, options);
-  }
-
   /**
    * Joins the queue. A lease created for the wait can expire if the cluster is unreachable or this process is paused.
    * That is harmless while nothing is held, so the wait restarts at the back of the queue.
@@ -195,7 +182,7 @@ export class WaitQueue {
     const waitSignal = anySignal(lease.signal, signal);
     try {
       const { entry, isFirst } = await ticket.enqueue(() => this.#put(key, value, lease), waitSignal);
-      return await onJoin({ entry, place: entry, wasFirst: isFirst, leave }, isFirst, waitSignal);
+      return await onJoin({ entry, wasFirst: isFirst, leave }, isFirst, waitSignal);
     } catch (cause) {
       explainTimeout(cause, this.#keys.lastError);
       const hadEnded = !lease.isAlive;

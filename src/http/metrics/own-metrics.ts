@@ -204,13 +204,6 @@ const buildFamily: Family = {
   samples: () => [[{ version: productVersion }, 1]],
 };
 
-const deferredFamily: Family = {
-  name: 'quorate_db_deferred_bytes',
-  help: 'Deprecated, and always 0. quorate_db_backlog_bytes includes all values that wait for compression.',
-  type: 'gauge',
-  samples: () => [[{}, 0]],
-};
-
 export function ownFamilies({ server, client, disk, mvcc, backup }: Counters): readonly Family[] {
   return [
     buildFamily,
@@ -219,7 +212,6 @@ export function ownFamilies({ server, client, disk, mvcc, backup }: Counters): r
     ...threadFamilies(server),
     ...rowFamilies(client, clientRows),
     ...rowFamilies(disk, diskRows),
-    deferredFamily,
     ...rowFamilies(mvcc, mvccRows),
     ...rowFamilies(backup, backupRows),
   ];

@@ -56,8 +56,6 @@ export interface MemberOptions {
   readonly autoCompaction: AutoCompaction | undefined;
   /** Gate FastLeaseKeepAlive: a known lease is renewed without first applying all committed entries. */
   readonly fastLeaseKeepAlive: boolean;
-  /** @deprecated It has no effect, because apply lag never blocks a lease revocation. */
-  readonly priorityRequests: boolean;
   /** Gate LeaseCheckpoint: interval at which the remaining time of each lease is recorded; 0 for never. */
   readonly leaseCheckpointMs: number;
   /** Gate LeaseCheckpointPersist: the remaining time of leases is stored on disk, whatever the cluster's version. */
@@ -122,7 +120,6 @@ export const memberDefaults = {
   compactionSleepMs: 10,
   autoCompaction: undefined,
   fastLeaseKeepAlive: true,
-  priorityRequests: false,
   leaseCheckpointMs: 0,
   leaseCheckpointPersist: false,
   corruptCheckMs: 0,

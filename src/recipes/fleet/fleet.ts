@@ -63,11 +63,6 @@ export class Fleet<State> {
     await this.#keys.delete(`reports/${checkedName(id, 'the id of a machine')}`, limits);
   }
 
-  /** @deprecated Use `remove`. */
-  forget(id: string, limits: Limits = {}): Promise<void> {
-    return this.remove(id, limits);
-  }
-
   /** Returns a live view of all machines. */
   view(options: RosterOptions = {}): FleetView<State> {
     return new FleetView(this.#keys, options);

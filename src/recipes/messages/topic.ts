@@ -30,8 +30,6 @@ import { RotatingLease } from './rotating-lease.js';
 export interface TopicOptions {
   /** How long messages are retained for subscribers that are offline or far behind. Default: one hour. */
   readonly retentionSeconds?: number | undefined;
-  /** @deprecated Use `retentionSeconds`. */
-  readonly keepSeconds?: number | undefined;
 }
 
 /** Options for `Topic.subscribe`. */
@@ -43,8 +41,6 @@ export interface SubscribeOptions {
    * costs one write per message.
    */
   readonly name?: string | undefined;
-  /** @deprecated Use `name`. */
-  readonly as?: string | undefined;
   /**
    * Starts after the message with this `position`. 0 starts at the oldest message. Default: new messages only. This
    * option is ignored if you also pass `name` and the cluster has already stored a position under that name.
@@ -64,7 +60,7 @@ export class Topic<Value> {
   readonly #messages: Collection<Value, Value>;
   readonly #lease: RotatingLease;
 
-  constructor(etcd: Namespace, name: string, { keepSeconds, retentionSeconds = keepSeconds }: TopicOptions) {
+  constructor(etcd: Namespace, name: string, { retentionSeconds }: TopicOptions) {
     this.#keys = etcd.namespace(`${name}/`);
     this.#messages = this.#keys.collection<Value>('messages/');
     this.#lease = new RotatingLease(etcd.leases, retentionSeconds ?? defaultRetentionSeconds);
@@ -98,7 +94,7 @@ export class Topic<Value> {
    *     for await (const { value } of await orders.subscribe({ name: 'mailer' })) ...
    */
   async subscribe(options: SubscribeOptions = {}): Promise<AsyncGenerator<Message<Value>, void, undefined>> {
-    const { name = options.as } = options;
+    const { name } = options;
     const controller = new AbortController();
     const signal = anySignal(controller.signal, options.signal);
     const startSignal = signalOf({ signal, timeoutMs: options.timeoutMs }) ?? signal;

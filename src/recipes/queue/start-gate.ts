@@ -3,16 +3,13 @@ import { type Namespace, QuotaExceededError, retry } from '../../client/index.js
 import { retryOverQuota } from '../retry-over-quota.js';
 import type { QueueLayout } from './layout.js';
 
-/** @deprecated Use `'manual'`. */
-type Deprecated = 'told';
-
 /**
  * - `'manual'`: the queue starts when a client calls `start()`.
  * - `{ size }`: it starts when this many items are ready to be taken.
  * - `{ item }`: it starts when an item whose value is this text is ready to be taken. In a JSON queue, the text is the
  *   item's JSON.
  */
-export type StartCondition = 'manual' | { readonly size: number } | { readonly item: string } | Deprecated;
+export type StartCondition = 'manual' | { readonly size: number } | { readonly item: string };
 
 export class StartGate {
   readonly #keys: Namespace;
@@ -72,6 +69,6 @@ export class StartGate {
 }
 
 function isCondition(condition: StartCondition): boolean {
-  if (typeof condition !== 'object' || condition === null) return condition === 'manual' || condition === 'told';
+  if (typeof condition !== 'object' || condition === null) return condition === 'manual';
   return 'size' in condition || 'item' in condition;
 }

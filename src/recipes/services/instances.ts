@@ -27,8 +27,6 @@ export interface UseOptions {
    * the attempt had no effect, for example because it could not connect. Default: no retries.
    */
   readonly retryIf?: ((cause: unknown) => boolean) | undefined;
-  /** @deprecated Use `retryIf`. */
-  readonly triesNext?: ((cause: unknown) => boolean) | undefined;
 }
 
 /** A live view of the instances of a service, which also balances calls among them. */
@@ -72,7 +70,7 @@ export class Instances<Metadata = unknown> extends Roster<Instance<Metadata>> {
     work: (instance: Instance<Metadata>) => Promise<Result> | Result,
     options: UseOptions = {},
   ): Promise<Result> {
-    const { retryIf = options.triesNext } = options;
+    const { retryIf } = options;
     const failed = new Set<Instance<Metadata>>();
     for (let instance = await this.waitFor(options); ; ) {
       try {

@@ -16,8 +16,6 @@ import { type TaskHandler, Worker } from './worker.js';
 export interface TasksOptions {
   /** How long results are retained. Default: one hour. */
   readonly retentionSeconds?: number | undefined;
-  /** @deprecated Use `retentionSeconds`. */
-  readonly keepSeconds?: number | undefined;
 }
 
 /** Options for `Tasks.submit`. */
@@ -30,8 +28,6 @@ export interface SubmitOptions extends Limits {
 export interface WorkOptions extends PresenceOptions {
   /** The number of tasks that this worker runs concurrently. Default: 1. */
   readonly concurrency?: number | undefined;
-  /** @deprecated Use `concurrency`. */
-  readonly slots?: number | undefined;
   /** A name by which operators can recognize this worker. A random suffix is appended to it. Default: the host name. */
   readonly name?: string | undefined;
   /**
@@ -39,8 +35,6 @@ export interface WorkOptions extends PresenceOptions {
    * crashes its worker from being retried forever. Default: 3.
    */
   readonly maxAttempts?: number | undefined;
-  /** @deprecated Use `maxAttempts`. */
-  readonly attemptsMax?: number | undefined;
 }
 
 const defaultRetentionSeconds = 3600;
@@ -50,7 +44,7 @@ export class Tasks<Input, Result, Progress> {
   readonly #keys: Namespace;
   readonly #resultLease: RotatingLease;
 
-  constructor(etcd: Namespace, name: string, { keepSeconds, retentionSeconds = keepSeconds }: TasksOptions) {
+  constructor(etcd: Namespace, name: string, { retentionSeconds }: TasksOptions) {
     this.#keys = etcd.namespace(`${name}/`);
     this.#resultLease = new RotatingLease(etcd.leases, retentionSeconds ?? defaultRetentionSeconds);
   }
@@ -84,8 +78,8 @@ export class Tasks<Input, Result, Progress> {
   ): Promise<Worker<Input, Result, Progress>> {
     if (typeof work !== 'function') throw new TypeError(`a task handler must be a function, not ${typeof work}`);
     const { name: host = hostname(), ttlSeconds, signal, timeoutMs } = options;
-    const slots = options.concurrency ?? options.slots ?? 1;
-    const attemptsMax = options.maxAttempts ?? options.attemptsMax ?? 3;
+    const slots = options.concurrency ?? 1;
+    const attemptsMax = options.maxAttempts ?? 3;
     if (!Number.isInteger(slots) || slots < 1)
       throw new RangeError(`concurrency must be a whole number of at least 1, not ${slots}`);
     const keys = this.#keys;

@@ -89,3 +89,16 @@ test('a deadline ends a request that waits', () => {
   client.gateway.tick(servers.nowMs);
   deepEqual([second.status, second.json.message], [504, 'context deadline exceeded']);
 });
+
+test('a lock stays held when its connection closes after the response', () => {
+  const servers = new MemoryServers(1);
+  const client = new JsonClient(servers);
+  const name = base64('lock');
+  const first = client.post('/v3/lock/lock', { name });
+  first.halfClose();
+  first.leave();
+  const second = client.open('/v3/lock/lock').say({ name }).finish();
+  servers.pass(2000);
+  equal(second.ended, false);
+  equal(client.post('/v3/kv/range', { key: first.json.key }).json.count, '1');
+});

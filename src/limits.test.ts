@@ -32,7 +32,7 @@ const limits: Readonly<Record<string, number>> = {
   'URL and headers': constant('src/net/http1/connection', 'headBytesMax'),
   'headers of an HTTP/2': grpcDefaults.headerListBytesMax,
   'comparisons in': Number(options.maxTxnOps.fallback),
-  'transaction nesting': constant('src/apply/quota', 'txnDepthMax'),
+  'transaction nesting': constant('src/wire/messages/txn-request', 'txnDepthMax'),
   'protobuf nesting': constant('src/wire/proto/failure', 'messageDepthMax'),
   'JSON nesting': constant('src/http/json/json-scanner', 'depthMax'),
   'response size': constant('src/apply/outcome', 'responseBytesMax') + 1,
@@ -87,7 +87,7 @@ const limits: Readonly<Record<string, number>> = {
   '`quoratectl` request': constant('src/cli/ctl/session', 'requestBytesMax'),
   'watch events in': constant('src/proxy/grpc/watch/memory-budget', 'budgetBytesMax'),
   'message nesting': constant('src/wire/proto/mistyped-fields', 'depthMax'),
-  'all comparisons': constant('src/proxy/grpc/message-rewriter', 'operationsMax'),
+  'all comparisons': constant('src/proxy/grpc/services', 'operationsMax'),
   'members of': constant('src/cli/dev/options', 'membersMax'),
 };
 

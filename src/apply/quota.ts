@@ -6,7 +6,7 @@
  * error, and an alarm is raised.
  */
 import type { PutRequest } from '../wire/messages/kv-requests.js';
-import type { RequestOp, TxnRequest } from '../wire/messages/txn-request.js';
+import { type RequestOp, type TxnRequest, txnDepthMax } from '../wire/messages/txn-request.js';
 
 /** What a key costs in addition to its bytes. */
 export const keyOverheadBytes = 256;
@@ -16,9 +16,6 @@ export const quotaBytesDefault = 2 * 1024 ** 3;
 
 /** The peer endpoint that reports whether the cluster was bootstrapped without a quota. */
 export const noQuotaPath = '/members/no-quota';
-
-/** An extra `StatusRequest` field, which etcd ignores. If set, a member without a quota reports -1, not an estimate. */
-export const exactQuotaField = 1000;
 
 /** Interprets `--quota-backend-bytes`: 0 is the default of 2 GiB, and a negative number means no quota. */
 export function quotaBytesOf(configured: number): number {
@@ -41,9 +38,6 @@ export function fitsQuota(cost: number, sizeBytes: number, quotaBytes: number): 
 export function putCost(request: PutRequest): number {
   return keyOverheadBytes + (request.keyEnd - request.keyStart) + (request.valueEnd - request.valueStart);
 }
-
-/** Transactions that are nested deeper are rejected, because the stack is limited: see `rpc/validate-txn.ts`. */
-export const txnDepthMax = 1000;
 
 /**
  * The cost of the more expensive branch, whichever will be chosen. It runs before validation, so it must limit the

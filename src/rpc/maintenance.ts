@@ -2,7 +2,6 @@
 import { toBinary } from '@bufbuild/protobuf';
 import type { AlarmStore } from '../apply/alarm-store.js';
 import type { Alarm } from '../apply/outcome.js';
-import { exactQuotaField } from '../apply/quota.js';
 import { noMember } from '../base/ids.js';
 import { apiVersion } from '../base/version.js';
 import type { Downgrade } from '../cluster/store.js';
@@ -25,6 +24,7 @@ import type { KvHasher } from '../member/hashes/kv-hasher.js';
 import { type MemberApi, requestField } from '../member/ports/member-api.js';
 import { errors } from '../wire/errors.js';
 import { grpcCode, type Method } from '../wire/grpc/service.js';
+import { exactQuotaField } from '../wire/messages/status-request.js';
 import { generatedHeader, generatedMethod, unguardedMethod } from './generated-method.js';
 import type { Responder } from './responder.js';
 

@@ -1,7 +1,8 @@
 /**
  * Adds admission checks to a gRPC method. Messages wait while a snapshot from the leader replaces the store, and while
  * this member has not yet applied the login that created the caller's token. Streams that require a leader end if there
- * is none. Each request is counted for its client, and starts when that client's share and the quotas allow.
+ * is none. Each request is brought into canonical form, is counted for its client, and starts when that client's share
+ * and the quotas allow.
  */
 
 import type { Guard } from '../auth/guard.js';
@@ -12,6 +13,7 @@ import type { Mode } from '../member/ports/mode.js';
 import type { AdmissionDecisions } from '../member/proposals/admission.js';
 import type { Restorer } from '../member/snapshot/restorer.js';
 import type { Call, Method } from '../wire/grpc/service.js';
+import type { RequestFilter } from '../wire/messages/request-filter.js';
 import type { FairShares } from './clients/fair-shares.js';
 import type { Meter } from './clients/meter.js';
 import type { QuotaGate } from './clients/quota-gate.js';
@@ -31,6 +33,7 @@ export interface ServedMethodDeps {
   /** The memory that the waiting messages of all methods take. Beyond the limit, messages are rejected. */
   readonly waiting: { bytes: number; readonly bytesMax: number };
   readonly decisions: AdmissionDecisions;
+  readonly filter?: RequestFilter | undefined;
   readonly meter: Meter;
   readonly shares: FairShares;
   readonly quotaGate?: QuotaGate | undefined;
@@ -104,7 +107,17 @@ export class ServedMethod implements Method {
     }
   }
 
+  /** Filters the request first, because the audit log and the quotas decode it too. */
   #start(call: Call, bytes: Bytes, start: number, end: number): void {
+    const { filter, meter } = this.#deps;
+    const filtered = filter?.apply(bytes, start, end);
+    if (filtered === undefined) return this.#admit(call, bytes, start, end);
+    if (filtered instanceof Uint8Array) return this.#admit(call, filtered, 0, filtered.length);
+    meter.countBytes(call, end - start);
+    call.fail(filtered.code, filtered.text);
+  }
+
+  #admit(call: Call, bytes: Bytes, start: number, end: number): void {
     const { meter, shares, quotaGate } = this.#deps;
     const usage = meter.count(call, bytes, start, end);
     const lane = this.#lane;

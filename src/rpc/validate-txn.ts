@@ -10,11 +10,10 @@
  * - A delete with the end "\0", which means "to the last key", counts as an empty range, because its bytes are compared
  *   literally.
  */
-import { txnDepthMax } from '../apply/quota.js';
 import { type Bytes, compareBytes } from '../base/bytes.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { DeleteRangeRequest, PutRequest } from '../wire/messages/kv-requests.js';
-import type { RequestOp, TxnRequest } from '../wire/messages/txn-request.js';
+import { type RequestOp, type TxnRequest, txnDepthMax } from '../wire/messages/txn-request.js';
 import { validateDeleteRange, validatePut, validateRange } from './validate.js';
 
 /** `opsMax` is the flag `max-txn-ops`. It limits each list. Nested transactions get the remainder. */

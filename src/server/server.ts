@@ -43,6 +43,8 @@ const overheadBytes = 512 * 1024;
 export interface ServerOptions {
   readonly member: MemberOptions;
   readonly maxTxnOps: number;
+  /** For the simulator: an unknown field of requests that is kept in the log. */
+  readonly markerField?: number;
   readonly progressNotifyMs: number;
   /** Slower unary calls are logged. */
   readonly warningUnaryMs: number;
@@ -86,6 +88,7 @@ export class Server {
     const maintenance = storeMaintenance(assembled, taskQueue, (done) => deps.defragment(done));
     this.services = memberServices(assembled, taskQueue, maintenance, {
       maxTxnOps: options.maxTxnOps,
+      markerField: options.markerField,
       progressNotifyMs: options.progressNotifyMs,
       random: (below) => world.random(below),
       passwords,

@@ -41,9 +41,11 @@ import { snapshotMethods } from '../rpc/snapshot.js';
 import { WatchMethod, watchMethods } from '../rpc/watch.js';
 import { internalLeases } from '../v2/internal-leases.js';
 import type { Services } from '../wire/grpc/service.js';
+import { RequestFilter, singleRequestMethods, txnElementsMax } from '../wire/messages/request-filter.js';
 
 export interface ServiceOptions {
   readonly maxTxnOps: number;
+  readonly markerField?: number | undefined;
   readonly progressNotifyMs: number;
   random(below: number): number;
   readonly passwords: Passwords;
@@ -173,10 +175,8 @@ export function memberServices(
   const served = [...services].map(([path, method]) => {
     const requirement = methodDemands[path];
     check(requirement !== undefined, `${path} has a row in auth/demands.ts`);
-    return [
-      path,
-      new ServedMethod(method, { ...common, guard: requirement === 'nothing' ? allowAllGuard : guard }, lanes[path]),
-    ] as const;
+    const own = { guard: requirement === 'nothing' ? allowAllGuard : guard, filter: filterOf(path, options) };
+    return [path, new ServedMethod(method, { ...common, ...own }, lanes[path])] as const;
   });
   const methods: Services = new Map(served);
   const hashing: KvHasher = maintenance;
@@ -204,6 +204,14 @@ export function memberServices(
     /** The memory used by messages that wait for a snapshot install or a login. */
     waiting: common.waiting,
   };
+}
+
+/** A range needs no filter, because it is never logged, and is decoded in place. */
+function filterOf(path: string, { maxTxnOps, markerField }: ServiceOptions): RequestFilter | undefined {
+  const method = singleRequestMethods.get(path);
+  if (method === undefined || path.startsWith('/etcdserverpb.KV/Range')) return undefined;
+  // `--max-txn-ops` limits each of a transaction's three lists, and what it permits without nesting stays permitted.
+  return new RequestFilter(method, { elementsMax: Math.max(txnElementsMax, 3 * maxTxnOps), markerField });
 }
 
 function quotasOf(

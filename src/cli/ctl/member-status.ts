@@ -1,7 +1,8 @@
 /** `Maintenance.Status` for commands that must distinguish a configured quota from a member's estimate. */
-import { exactQuotaField } from '../../apply/quota.js';
+
 import type { Method } from '../../base/message-table.js';
 import { maintenanceService, StatusRequest, type StatusResponse } from '../../gen/api.js';
+import { exactQuotaField } from '../../wire/messages/status-request.js';
 
 export const statusMethod: Method<{ readonly exactQuota: boolean }, StatusResponse> = {
   ...maintenanceService.status,

@@ -1,12 +1,10 @@
-/** The proxy's gRPC methods. Those without special handling are forwarded unchanged. */
+/** The proxy's gRPC methods. Those without special handling are forwarded in canonical form. */
 
 import { type Bytes, noBytes, utf8 } from '../../base/bytes.js';
 import { RangeRequest } from '../../gen/api.js';
-import { Auth, Cluster, KV, Lease, Maintenance } from '../../gen/etcdserverpb/rpc_pb.js';
-import { Election } from '../../gen/v3electionpb/v3election_pb.js';
-import { Lock } from '../../gen/v3lockpb/v3lock_pb.js';
-import type { Call, Method, Services } from '../../wire/grpc/service.js';
+import type { Method, Services } from '../../wire/grpc/service.js';
 import { RangeRequest as QuickRangeRequest } from '../../wire/messages/kv-requests.js';
+import { RequestFilter, singleRequestMethods, txnElementsMax } from '../../wire/messages/request-filter.js';
 import { decodeFailure } from '../../wire/proto/failure.js';
 import { decode, encode } from '../../wire/proto/table-codec.js';
 import { CachedMethod } from './cache/cached-method.js';
@@ -95,8 +93,14 @@ export function proxyServices(options: ServiceOptions, registration: Registratio
     methods.set(memberList, memberListMethod(advertised, registration));
   }
   if (isOrdered) methods.set(range, linearized(methods.get(range) as Method));
+  const elementsMax = namespace === undefined ? txnElementsMax : operationsMax;
+  for (const { path, desc } of forwardedMethods)
+    methods.set(path, filtered(methods.get(path) as Method, new RequestFilter(desc, { elementsMax })));
   return { methods, watch, replayChannel, keepAlive, cache };
 }
+
+/** Limits a transaction under a namespace, because rewriting allocates several objects for each operation. */
+const operationsMax = 50_000;
 
 const range = '/etcdserverpb.KV/Range';
 const memberList = '/etcdserverpb.Cluster/MemberList';
@@ -113,14 +117,31 @@ const mappingOf = ({ path, desc }: ForwardedMethod, namespace: Namespace | undef
 /** These methods block until another client acts, so shutdown does not wait for them. */
 const longLivedMethods: ReadonlySet<string> = new Set(['Lock', 'Campaign', 'Observe']);
 
-const forwardedMethods: readonly ForwardedMethod[] = [KV, Lease, Cluster, Maintenance, Auth, Election, Lock]
-  .flatMap(({ typeName, methods }) => methods.map((desc) => ({ path: `/${typeName}/${desc.name}`, desc })))
-  .filter(({ desc }) => desc.methodKind !== 'bidi_streaming')
-  .map(({ path, desc }) => ({
+const forwardedMethods: readonly ForwardedMethod[] = [...singleRequestMethods]
+  .filter(([path]) => !path.startsWith('/grpc.health'))
+  .map(([path, desc]) => ({
     ...{ path, desc },
     kind: desc.methodKind === 'unary' ? 'unary' : 'serverStream',
     isLongLived: longLivedMethods.has(desc.name),
   }));
+
+/** Passes only canonical requests on, because an older etcd behind the proxy may read other forms differently. */
+function filtered(inner: Method, filter: RequestFilter): Method {
+  return withMessage(inner, (call, bytes, start, end) => {
+    const result = filter.apply(bytes, start, end);
+    if (result === undefined) inner.message(call, bytes, start, end);
+    else if (result instanceof Uint8Array) inner.message(call, result, 0, result.length);
+    else call.fail(result.code, result.text);
+  });
+}
+
+const withMessage = (inner: Method, message: Method['message']): Method => ({
+  kind: inner.kind,
+  isLongLived: inner.isLongLived === true,
+  message,
+  canceled: (call, byServer) => inner.canceled?.(call, byServer),
+  drained: (call) => inner.drained?.(call),
+});
 
 const request = new QuickRangeRequest();
 
@@ -132,15 +153,10 @@ const request = new QuickRangeRequest();
  * members until one is recent enough.)
  */
 function linearized(inner: Method): Method {
-  return {
-    kind: inner.kind,
-    message(call: Call, bytes: Bytes, start: number, end: number) {
-      const isDecoded = request.decode(bytes, start, end) === decodeFailure.none;
-      if (!isDecoded || !request.serializable) return inner.message(call, bytes, start, end);
-      const linearizable = encode(RangeRequest, { ...decode(RangeRequest, bytes, start, end), serializable: false });
-      inner.message(call, linearizable, 0, linearizable.length);
-    },
-    canceled: (call) => inner.canceled?.(call),
-    drained: (call) => inner.drained?.(call),
-  };
+  return withMessage(inner, (call, bytes, start, end) => {
+    const isDecoded = request.decode(bytes, start, end) === decodeFailure.none;
+    if (!isDecoded || !request.serializable) return inner.message(call, bytes, start, end);
+    const linearizable = encode(RangeRequest, { ...decode(RangeRequest, bytes, start, end), serializable: false });
+    inner.message(call, linearizable, 0, linearizable.length);
+  });
 }

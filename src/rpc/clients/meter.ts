@@ -55,13 +55,19 @@ export class Meter {
 
   /** Counts the request in `bytes[start, end)`, and returns its client. */
   count(call: Call, bytes: Bytes, start: number, end: number): Usage {
-    const usage = this.clientOf(call);
-    usage.requests++;
-    usage.receivedBytes += end - start;
+    const usage = this.countBytes(call, end - start);
     const weight = this.sampleWeight();
     const key = weight > 0 ? extractKey(call.path, bytes, start, end) : undefined;
     if (key !== undefined) this.countKey(key, weight, end - start);
     this.audit?.observe(call, bytes, start, end);
+    return usage;
+  }
+
+  /** Counts a request without reading it, and returns its client. */
+  countBytes(call: Call, bytes: number): Usage {
+    const usage = this.clientOf(call);
+    usage.requests++;
+    usage.receivedBytes += bytes;
     return usage;
   }
 

@@ -28,7 +28,7 @@ import { RecordingCall } from '../../server/fixtures/recording-call.js';
 import { Server, type ServerOptions } from '../../server/server.js';
 import type { Message } from '../../wire/raftpb/types.js';
 import { snapDbName } from '../../wire/wal/snap-file.js';
-import { assert } from '../checkers/checker.js';
+import { assert, requestNumberField } from '../checkers/checker.js';
 import { HalfReplacedState } from '../checkers/half-replaced-state.js';
 import { MemberInvariants } from '../checkers/member-invariants.js';
 import { simulatedQuotas } from '../checkers/quota-usage.js';
@@ -384,6 +384,7 @@ function serverOptions(world: SimWorld): ServerOptions {
   return {
     member: memberOptions(world),
     maxTxnOps: requestDefaults.maxTxnOps,
+    markerField: requestNumberField,
     progressNotifyMs: world.options.progressNotifyMs ?? 5000,
     quotas: world.options.hasQuotas ? simulatedQuotas : world.options.quotas,
     warningUnaryMs: Number.POSITIVE_INFINITY,

@@ -16,6 +16,9 @@ export const compareTarget = { version: 0, create: 1, mod: 2, value: 3, lease: 4
 export const compareOperand = { none: 0, version: 4, create: 5, mod: 6, value: 7, lease: 8 } as const;
 export type CompareOperand = (typeof compareOperand)[keyof typeof compareOperand];
 
+/** Transactions that are nested deeper are rejected before they are proposed, because the stack is limited. */
+export const txnDepthMax = 1000;
+
 export class Compare {
   bytes: Bytes = noBytes;
   /** `result` and `target` are not validated here, so each may be any int32. */

@@ -12,6 +12,8 @@ import { type KvPath, touchedSpans } from './touched-spans.js';
 
 const range = '/etcdserverpb.KV/Range' satisfies KvPath;
 const request = new RangeRequest();
+/** A larger transaction clears the cache, because each range that it touches costs a pass over all entries. */
+const invalidationsMax = 1000;
 
 export interface CacheDeps {
   readonly cache: RangeCache;
@@ -57,7 +59,9 @@ export class CachedMethod implements Method {
     const entry = this.#pending.get(call);
     if (entry !== undefined) return this.#cache.fill(entry, response);
     if (this.#cache.size === 0) return;
-    for (const span of touchedSpans(this.#path, sent)) this.#cache.invalidate(span);
+    const spans = touchedSpans(this.#path, sent);
+    if (spans.length > invalidationsMax) this.#cache.clear();
+    else for (const span of spans) this.#cache.invalidate(span);
   }
 
   canceled(call: Call): void {

@@ -1,0 +1,201 @@
+/**
+ * The canonical form of a protobuf message: what is left of it after it has been decoded and encoded again.
+ *
+ * A canonical message has only known fields, each with its own wire type. A field occurs once unless it is a list, a
+ * oneof has one member, and a zero or empty value is left out unless it is such a member. Every decoder reads that form
+ * alike. The order of the fields and the padding of varints are free, because no decoder cares about them.
+ *
+ * Both steps work on the bytes, and keep no object for any field. The generated codecs would need a hundred times the
+ * size of the message.
+ */
+import { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf';
+import type { Bytes } from '../../base/bytes.js';
+import { check } from '../../base/check.js';
+import { type DecodeFailure, decodeFailure, messageDepthMax } from './failure.js';
+import { Reader } from './reader.js';
+import { isUtf8 } from './utf8.js';
+import { varintSize, Writer } from './writer.js';
+
+interface FieldRule {
+  readonly kind: 'varint' | 'bytes' | 'string' | 'message';
+  readonly isList: boolean;
+  /** Whether a zero or empty value is written too. */
+  readonly isExplicit: boolean;
+  /** Identifies the field within its message. The members of a oneof share one bit. */
+  readonly bit: number;
+  readonly shape: Shape | undefined;
+}
+
+/** The fields of a message type by their tags, in the order of their numbers. */
+export type Shape = ReadonlyMap<number, FieldRule>;
+
+/** `extraFields` are the numbers of varint fields that the schema lacks, and that the outermost message may have. */
+export function shapeOf(schema: DescMessage, extraFields: readonly number[] = []): Shape {
+  const shape = new Map(compile(schema, new Map()));
+  for (const number of extraFields)
+    shape.set(number * 8, { kind: 'varint', isList: false, isExplicit: false, bit: 1 << shape.size, shape: undefined });
+  return shape;
+}
+
+function compile(schema: DescMessage, compiled: Map<DescMessage, Shape>): Shape {
+  const known = compiled.get(schema);
+  if (known !== undefined) return known;
+  const shape = new Map<number, FieldRule>();
+  compiled.set(schema, shape);
+  for (const field of schema.fields.toSorted((a, b) => a.number - b.number)) {
+    const kind = kindOf(field);
+    const isList = field.fieldKind === 'list';
+    check(field.fieldKind !== 'map' && !(isList && kind === 'varint'), 'requests have no maps or packed lists');
+    shape.set(field.number * 8 + (kind === 'varint' ? 0 : 2), {
+      kind,
+      isList,
+      isExplicit: isList || kind === 'message' || field.oneof !== undefined,
+      bit: 1 << schema.fields.indexOf(field.oneof?.fields[0] ?? field),
+      shape: field.message && compile(field.message, compiled),
+    });
+  }
+  return shape;
+}
+
+/** Requests have no numbers of a fixed width. */
+function kindOf({ message, scalar }: DescField): FieldRule['kind'] {
+  if (message !== undefined) return 'message';
+  if (scalar === ScalarType.STRING) return 'string';
+  return scalar === ScalarType.BYTES ? 'bytes' : 'varint';
+}
+
+const reader = new Reader();
+
+/** Checks messages. The fields describe the last one. */
+export class Inspection {
+  isCanonical = true;
+  /** The elements of all lists, at any depth. */
+  elements = 0;
+  /** How deeply messages are nested, including the outermost one. */
+  depth = 0;
+  /** The enclosing messages. Recursion would overflow the stack before `messageDepthMax`. */
+  readonly #shapes: Shape[] = [];
+  readonly #seen: number[] = [];
+  readonly #ends: number[] = [];
+
+  run(outermost: Shape, bytes: Bytes, start: number, end: number): DecodeFailure {
+    this.isCanonical = true;
+    this.elements = 0;
+    this.depth = 1;
+    reader.open(bytes, start, end);
+    for (let shape = outermost, seen = 0, level = 0; ; ) {
+      const tag = reader.tag();
+      if (tag === 0) {
+        if (level-- === 0) return reader.failure;
+        shape = this.#shapes[level] as Shape;
+        seen = this.#seen[level] as number;
+        reader.leave(this.#ends[level] as number);
+        continue;
+      }
+      const rule = shape.get(tag);
+      if (rule === undefined) {
+        this.isCanonical = false;
+        reader.skip(tag);
+        continue;
+      }
+      if (rule.isList) this.elements++;
+      else if ((seen & rule.bit) !== 0) this.isCanonical = false;
+      seen |= rule.bit;
+      if (rule.shape === undefined) {
+        if (!readsNonZero(rule) && !rule.isExplicit) this.isCanonical = false;
+        continue;
+      }
+      this.#shapes[level] = shape;
+      this.#seen[level] = seen;
+      this.#ends[level++] = reader.enter();
+      shape = rule.shape;
+      seen = 0;
+      this.depth = Math.max(this.depth, level + 1);
+      if (this.depth > messageDepthMax) reader.fail(decodeFailure.tooDeep);
+    }
+  }
+}
+
+/** Reads a scalar field, and returns false if its value is zero or empty. */
+function readsNonZero({ kind }: FieldRule): boolean {
+  if (kind === 'varint') return reader.bool();
+  const end = reader.bytesField();
+  if (kind === 'string' && !isUtf8(reader.bytes, reader.fieldStart, end)) reader.fail(decodeFailure.invalidUtf8);
+  return end > reader.fieldStart;
+}
+
+/** Ranges of the input, as start, end, start, end and so on. */
+type Ranges = number[];
+
+/**
+ * Returns the canonical form of a message, which is never longer than the message. The message must have passed an
+ * `Inspection`, and the caller must limit its depth, because this recurses.
+ */
+export function toCanonical(shape: Shape, bytes: Bytes, start: number, end: number): Bytes {
+  const out = new Writer(end - start);
+  writeMessage(out, shape, bytes, [start, end]);
+  return out.bytes.subarray(0, out.at);
+}
+
+/** A message that occurs several times has several `parts`, which protobuf merges. */
+function writeMessage(out: Writer, shape: Shape, bytes: Bytes, parts: Ranges): void {
+  const values = collectValues(shape, bytes, parts);
+  for (const [tag, rule] of shape) {
+    const value = values.get(rule.bit);
+    if (value?.tag !== tag) continue;
+    const step = rule.isList ? 2 : value.ranges.length;
+    for (let at = 0; at < value.ranges.length; at += step) {
+      const ranges = value.ranges.slice(at, at + step);
+      if (rule.shape === undefined) writeScalar(out, tag, rule, bytes, ranges);
+      else writeNested(out, tag, rule.shape, bytes, ranges);
+    }
+  }
+}
+
+/** Finds what counts of each field, by its bit: all elements of a list, all parts of a message, or the last scalar. */
+function collectValues(shape: Shape, bytes: Bytes, parts: Ranges) {
+  const values = new Map<number, { readonly tag: number; readonly ranges: Ranges }>();
+  for (let at = 0; at < parts.length; at += 2) {
+    reader.open(bytes, parts[at] as number, parts[at + 1] as number);
+    for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
+      const afterTag = reader.at;
+      reader.skip(tag);
+      const rule = shape.get(tag);
+      if (rule === undefined) continue;
+      const start = rule.kind === 'varint' ? afterTag : reader.fieldStart;
+      const earlier = values.get(rule.bit);
+      const continuesEarlier = earlier?.tag === tag && (rule.isList || rule.kind === 'message');
+      if (!continuesEarlier) values.set(rule.bit, { tag, ranges: [start, reader.at] });
+      else if (rule.isList || reader.at > start) earlier.ranges.push(start, reader.at);
+    }
+  }
+  return values;
+}
+
+function writeScalar(out: Writer, tag: number, rule: FieldRule, bytes: Bytes, [start = 0, end = 0]: Ranges): void {
+  if (rule.kind !== 'varint') {
+    if (end > start || rule.isExplicit) out.bytesField(tag, bytes, start, end);
+    return;
+  }
+  reader.open(bytes, start, end);
+  if (!reader.bool() && !rule.isExplicit) return;
+  out.varint(tag);
+  out.varint64(reader.lo, reader.hi);
+}
+
+/** Leaves space for the length that the input had, so that large contents are not moved once for every level. */
+function writeNested(out: Writer, tag: number, shape: Shape, bytes: Bytes, parts: Ranges): void {
+  let inputBytes = 0;
+  for (let at = 0; at < parts.length; at += 2) inputBytes += (parts[at + 1] as number) - (parts[at] as number);
+  out.varint(tag);
+  const lengthAt = out.at;
+  out.varint(inputBytes);
+  const start = out.at;
+  writeMessage(out, shape, bytes, parts);
+  const length = out.at - start;
+  const contentAt = lengthAt + varintSize(length);
+  if (contentAt < start) out.bytes.copyWithin(contentAt, start, out.at);
+  out.at = lengthAt;
+  out.varint(length);
+  out.at += length;
+}

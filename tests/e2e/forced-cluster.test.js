@@ -1,19 +1,23 @@
 // @ts-check
-// Proves: a cluster of three that was forced to one member grows back to three under a load from Go's client. No member
-// gets the dropped writes, and all have the same hash and member list. That holds whichever program has forced the log,
-// and after going back to 0.7.0 with a log that this version has forced.
+// Proves: a cluster of three that was forced to one member grows back to three under a load from Go's client. All members
+// have the same keys, hash and member list: the uncommitted writes if this version has forced the log, and none of them
+// if etcd or 0.7.0 has. That also holds after going back to 0.7.0. A snapshot of the survivor's files has them too.
 import { deepEqual, equal, ok } from 'node:assert/strict';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { startCluster } from '../harness/cluster.js';
 import { GoLoad } from '../harness/loaded-cluster/go-load.js';
 import { Member } from '../harness/member.js';
+import { outputOf } from '../harness/processes.js';
+import { commandOf } from '../harness/programs.js';
+import { tempDir } from '../harness/scope.js';
 import { waitFor } from '../harness/wait.js';
 
 /** @import { Cluster } from '../harness/cluster.js' */
 /** @import { Scope } from '../harness/scope.js' */
 
-const droppedKeys = ['dropped/1', 'dropped/2', 'dropped/3'];
-/** With the usual timeout, a leader on a busy machine may step down before it has logged the writes to drop. */
+const lateKeys = ['late/1', 'late/2', 'late/3'];
+/** With the usual timeout, a leader on a busy machine may step down before it has logged the late writes. */
 const flags = ['--election-timeout=3000'];
 
 /**
@@ -29,11 +33,8 @@ async function loseQuorum(cluster) {
   const before = Number(await written());
   await Promise.all(cluster.members.filter((each) => each !== survivor).map((each) => each.stop('SIGKILL')));
   const valueBytes = 10_000;
-  const puts = Promise.allSettled(droppedKeys.map((key) => etcd.put(key, 'x'.repeat(valueBytes))));
-  await waitFor(
-    'the writes in the log',
-    async () => Number(await written()) > before + droppedKeys.length * valueBytes,
-  );
+  const puts = Promise.allSettled(lateKeys.map((key) => etcd.put(key, 'x'.repeat(valueBytes))));
+  await waitFor('the writes in the log', async () => Number(await written()) > before + lateKeys.length * valueBytes);
   // By then, either program has stored its commit index or its applied index.
   await waitFor('the leader to step down', async () => (await survivor.metric('etcd_server_is_leader')) === 0);
   await etcd.close();
@@ -88,10 +89,10 @@ async function use(load, { name: target, endpoint }) {
 /** @param {Member} member */
 async function stateOf(member) {
   const etcd = member.connect();
-  const { pairs, revision } = await etcd.list({ prefix: 'dropped/' });
+  const { pairs, revision } = await etcd.list({ prefix: 'late/' });
   const { hash } = await etcd.maintenance.hash({ revision });
   const roles = await etcd.auth.roles();
-  return { revision, hash, dropped: pairs.length, roles, members: await etcd.cluster.members() };
+  return { revision, hash, late: pairs.length, roles, members: await etcd.cluster.members() };
 }
 
 for (const { program, successor } of [
@@ -105,8 +106,10 @@ for (const { program, successor } of [
     const survivor = await loseQuorum(cluster);
     survivor.flags = [...flags, '--force-new-cluster'];
     await survivor.restart();
-    const discarded = await survivor.process?.logged('discarding uncommitted WAL entries');
-    ok(Number(discarded?.['number-of-discarded-entries']) >= droppedKeys.length);
+    const keepsLog = program === 'quorate';
+    await survivor.process?.logged(
+      keepsLog ? 'keeping WAL entries that may have been committed' : 'discarding uncommitted WAL entries',
+    );
     if (program !== successor) await Object.assign(survivor, { program: successor, flags }).restart();
 
     const load = await GoLoad.open(t, 1);
@@ -127,13 +130,30 @@ for (const { program, successor } of [
 
     const [state, ...others] = await Promise.all(cluster.members.map(stateOf));
     deepEqual(others, [state, state]);
-    deepEqual([state?.dropped, state?.roles], [0, ['kept']]);
+    deepEqual([state?.late, state?.roles], [keepsLog ? lateKeys.length : 0, ['kept']]);
     deepEqual(state?.members.map(({ name }) => name).sort(), [survivor.name, 'second', 'third']);
     // The log's files serve a new member, unless they hold two entries with the same index and term.
-    equal(await third.snapshotsReceived(), program === 'quorate' ? 0 : 1);
+    equal(await third.snapshotsReceived(), keepsLog ? 0 : 1);
     await load.finish(survivor.name);
     const { problems, counts } = await load.check();
-    deepEqual(problems, []);
+    // The load has not asked for the late writes, so its checker reports each of them.
+    const unasked = problems.map(
+      (/** @type {string} */ text) => /^nobody asked for .*"(late\/\d)"/.exec(text)?.[1] ?? text,
+    );
+    deepEqual(unasked.sort(), keepsLog ? lateKeys : []);
     t.diagnostic(`revision ${state?.revision}, hash ${state?.hash}, ${counts['writes checked']} writes checked`);
+  });
+}
+
+for (const program of ['quorate', 'etcd']) {
+  test(`a snapshot of the files of ${program} has the writes that it did not know to be committed`, async (t) => {
+    const survivor = await loseQuorum(await startCluster(t, { programs: Array(3).fill(program), flags }));
+    const file = join(tempDir(t), 'rescued.db');
+    await outputOf(commandOf('quorateutl', 'snapshot', 'save', file, `--data-dir=${survivor.dataDir}`));
+    const member = await Member.create(t, { name: 'default' });
+    const place = [`--initial-cluster=default=${member.peerUrl}`, `--initial-advertise-peer-urls=${member.peerUrl}`];
+    await outputOf(commandOf('quorateutl', 'snapshot', 'restore', file, `--data-dir=${member.dataDir}`, ...place));
+    await member.restart();
+    equal((await member.connect().list({ prefix: 'late/' })).pairs.length, lateKeys.length);
   });
 }

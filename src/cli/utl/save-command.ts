@@ -68,13 +68,13 @@ export const saveCommand: Command = {
   },
 };
 
-function summaryOf(file: string, { revision, sizeBytes, index, uncommitted, lost, risks }: RescueResult): string {
+function summaryOf(file: string, { revision, sizeBytes, index, omitted, lost, risks }: RescueResult): string {
   const lines = [
     `Snapshot saved at ${file}`,
     `revision ${revision}, ${printBytes(sizeBytes)}, everything up to log entry ${index}`,
   ];
-  if (uncommitted > 0)
-    lines.push(`${uncommitted} later entries are omitted, because they were not known to be committed`);
+  if (omitted > 0)
+    lines.push(`${omitted} later entries are omitted, because they begin with an uncommitted removal of this member`);
   if (risks.length > 0) lines.push('may be wrong:', ...risks.map((what) => `  ${what}`));
   if (lost.length > 0) lines.push('could not be read:', ...lost.map((what) => `  ${what}`));
   return lines.join('\n');

@@ -49,8 +49,9 @@ export async function importV2Data(
   const index = readRecordedNumber(values, appliedKey);
   const members = new MembershipStore(Number.POSITIVE_INFINITY);
   loadMembers(values, members);
-  const { discarded, batch } = forceSingleMember(log, { index, members }, self);
-  if (index < log.snapshot.index || (batch.entries.length > 0 && forceNewCluster !== true)) {
+  const { discarded, unconfirmed, batch } = forceSingleMember(log, { index, members }, self);
+  const needsOthers = batch.entries.length > 0 || unconfirmed > 0;
+  if (index < log.snapshot.index || (needsOthers && forceNewCluster !== true)) {
     throw new Unservable(
       `${dataDir} has v2 keys or users, which only a single-member cluster can keep; nothing was changed`,
       'stop all members, start the one with the highest raft index with --force-new-cluster, and add the others again; see docs/reference/v2.md',

@@ -1,6 +1,6 @@
 /**
- * Saves the state of a stopped member as a snapshot file, from its files alone. It is the state that the member would
- * reach if it could start: its values, plus the unapplied entries of its log.
+ * Saves the state of a stopped member as a snapshot file, from its files alone: its values, plus the unapplied entries
+ * of its log. As in a forced start, that includes the entries that it did not know to be committed.
  *
  *     values -> working copy -> log applied to it -> snapshot file
  *
@@ -14,6 +14,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type ClusterId, type MemberId, noMember } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
 import { emptyLog, type RecoveredLog } from '../../member/log/recovered-log.js';
+import { commitWholeLog } from '../../member/log/whole-log.js';
 import { Replay } from '../../member/replay.js';
 import { appliedKey, readRecordedNumber, termKey } from '../../mvcc/buckets.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
@@ -48,8 +49,8 @@ export interface RescueResult extends SavedSnapshot {
   readonly lost: readonly string[];
   /** One line for each way in which the snapshot may be wrong as a result. */
   readonly risks: readonly string[];
-  /** The number of entries at the end of the log that the member did not know to be committed. */
-  readonly uncommitted: number;
+  /** The number of entries from an uncommitted removal of the member on, which the snapshot omits. */
+  readonly omitted: number;
 }
 
 /** A placeholder identity for when the log is lost. A snapshot file does not record its member. */
@@ -76,8 +77,9 @@ export async function hashStoppedMember(dataDir: string, revision: number): Prom
   const scratch = mkdtempSync(join(tmpdir(), 'quorateutl-'));
   const defaults = { walDir: '', file: '', despiteDamage: false, progress() {} };
   try {
-    return await new Rescue({ ...defaults, dataDir }, join(scratch, 'values')).replay(async (_state, values) =>
-      hashOf(values, revision),
+    return await new Rescue({ ...defaults, dataDir }, join(scratch, 'values')).replay(
+      'committed',
+      async (_state, values) => hashOf(values, revision),
     );
   } finally {
     rmSync(scratch, { recursive: true, force: true });
@@ -101,19 +103,24 @@ class Rescue {
 
   run(): Promise<RescueResult> {
     const { file, progress } = this.#options;
-    return this.replay(async (state, _values, last) => {
+    return this.replay('whole', async (state, _values, last) => {
       const saved = await saveSnapshotFile(state.dump(), file, progress);
-      const uncommitted = state.error === undefined ? Math.max(0, last - state.applied) : 0;
-      return { ...saved, lost: this.#lost, risks: this.#risks, uncommitted };
+      const omitted = state.error === undefined ? Math.max(0, last - state.applied) : 0;
+      return { ...saved, lost: this.#lost, risks: this.#risks, omitted };
     });
   }
 
   /** Replays the log on a working copy, then calls `use` with the resulting state and the last log index. */
-  async replay<T>(use: (state: Replay, values: StoredValues, last: number) => Promise<T>): Promise<T> {
+  async replay<T>(
+    extent: 'whole' | 'committed',
+    use: (state: Replay, values: StoredValues, last: number) => Promise<T>,
+  ): Promise<T> {
     const { identity, log } = this.#openLog();
     const { values, recovered } = await this.#openSource(log);
     try {
-      const state = new Replay({ identity, values, recovered, log: silentLogger });
+      const applied = readRecordedNumber(values, appliedKey);
+      const replayed = extent === 'whole' ? commitWholeLog(recovered, applied, identity.memberId) : recovered;
+      const state = new Replay({ identity, values, recovered: replayed, log: silentLogger });
       while (!state.step()) await nextTurn();
       if (state.error !== undefined) this.#reportLoss(`the rest of the log: ${state.error}`);
       return await use(state, values, recovered.entries.at(-1)?.index ?? 0);

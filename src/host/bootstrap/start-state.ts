@@ -93,8 +93,11 @@ export async function persistSingleMemberLog(
   loadMembers(storage.values, members);
   const index = readRecordedNumber(storage.values, appliedKey);
   const forced = forceSingleMember(recovered, { index, members }, storage.identity.memberId);
+  if (forced.unconfirmed > 0) {
+    log.info('keeping WAL entries that may have been committed', { 'number-of-kept-entries': forced.unconfirmed });
+  }
   if (forced.discarded > 0) {
-    log.info('discarding uncommitted WAL entries', { 'number-of-discarded-entries': forced.discarded });
+    log.warn('discarding uncommitted WAL entries', { 'number-of-discarded-entries': forced.discarded });
   }
   await new Promise<void>((resolve) => {
     storage.onPersisted(() => resolve());

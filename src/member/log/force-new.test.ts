@@ -1,4 +1,4 @@
-// Proves: with --force-new-cluster, a member keeps everything that was committed or applied, drops the rest, and
+// Proves: with --force-new-cluster, a member keeps its whole log, except from an uncommitted removal of itself on, and
 // removes all other members.
 import { deepEqual, equal, throws } from 'node:assert/strict';
 import { test } from 'node:test';
@@ -69,18 +69,39 @@ test('three members, one of them a learner, and uncommitted entries', () => {
   ];
   const forced = force(log(entries, 4), 0);
   deepEqual(said(forced.batch.entries), [
-    [5, 4, removeNode, 2n],
-    [6, 4, removeNode, 3n],
+    [7, 4, removeNode, 2n],
+    [8, 4, removeNode, 3n],
   ]);
-  deepEqual(forced.batch.hardState, { term: 4, vote: 1n, commit: 6 });
-  deepEqual(forced.recovered.entries, [...entries.slice(0, 4), ...forced.batch.entries]);
-  equal(forced.discarded, 2);
+  deepEqual(forced.batch.hardState, { term: 4, vote: 1n, commit: 8 });
+  deepEqual(forced.recovered.entries, [...entries, ...forced.batch.entries]);
+  deepEqual([forced.unconfirmed, forced.discarded], [2, 0]);
 });
 
-test('the removals have a later term than a dropped entry whose hard state was torn off', () => {
+test('an uncommitted removal of the member is dropped with all that follows it', () => {
+  const entries = [put(8), put(9), change(10, removeNode, 1n), put(11)];
+  const forced = force(log(entries, 8, [1n, 2n]), 8);
+  deepEqual(said(forced.batch.entries), [[10, 4, removeNode, 2n]]);
+  deepEqual(forced.recovered.entries, [...entries.slice(0, 2), ...forced.batch.entries]);
+  deepEqual([forced.unconfirmed, forced.discarded], [1, 2]);
+});
+
+test('uncommitted changes of other members count', () => {
+  const forced = force(log([put(8), change(9, removeNode, 2n), change(10, addNode, 4n)], 8, [1n, 2n, 3n]), 8);
+  deepEqual(said(forced.batch.entries), [
+    [11, 4, removeNode, 3n],
+    [12, 4, removeNode, 4n],
+  ]);
+});
+
+test('the removals have a later term than an entry whose hard state was torn off', () => {
   const forced = force(log([put(8), { ...put(9), term: 5 }], 8, [1n, 2n]), 8);
-  deepEqual(said(forced.batch.entries), [[9, 6, removeNode, 2n]]);
-  deepEqual(forced.batch.hardState, { term: 6, vote: 1n, commit: 9 });
+  deepEqual(said(forced.batch.entries), [[10, 6, removeNode, 2n]]);
+  deepEqual(forced.batch.hardState, { term: 6, vote: 1n, commit: 10 });
+});
+
+test('a forced start that was interrupted before its hard state is completed', () => {
+  const forced = force(log([put(8), { ...change(9, removeNode, 2n), term: 4 }], 8, [1n, 2n]), 8);
+  deepEqual([forced.batch.entries, forced.batch.hardState?.term, forced.batch.hardState?.commit], [[], 4, 9]);
 });
 
 test('applied entries count as committed, even if the log does not say so', () => {
@@ -95,7 +116,7 @@ test('a member that was removed is refused, because its id can never return', ()
 });
 
 test('a learner is promoted first', () => {
-  const forced = force(log([change(8, addLearnerNode, 1n), change(9, addNode, 1n, true)], 8, [2n]), 7);
+  const forced = force(log([change(8, addLearnerNode, 1n)], 8, [2n]), 7);
   deepEqual(said(forced.batch.entries), [
     [9, 4, addNode, 1n],
     [10, 4, removeNode, 2n],
@@ -115,14 +136,14 @@ test('a member that its log does not know yet adds itself, with a URL that no ot
   ]);
 });
 
-test('a member that is already alone keeps its log, up to the first entry that needed another voter', () => {
+test('a member that is already alone keeps its log, and only entries that needed another voter are unconfirmed', () => {
   const alone = force(log([put(8), put(9), put(10)], 8, [1n]), 8);
-  deepEqual([alone.discarded, alone.recovered.hardState?.commit, alone.batch.entries], [0, 10, []]);
+  deepEqual([alone.unconfirmed, alone.recovered.hardState?.commit, alone.batch.entries], [0, 10, []]);
 
   const withLearner = log([put(8), change(9, addLearnerNode, 2n), put(10)], 8, [1n]);
   deepEqual(said(force(withLearner, 8).batch.entries), [[11, 4, removeNode, 2n]]);
 
   const joined = force(log([put(8), put(9), change(10, addNode, 2n), put(11)], 8, [1n]), 8);
-  equal(joined.discarded, 1);
-  deepEqual(said(joined.batch.entries), [[11, 4, removeNode, 2n]]);
+  equal(joined.unconfirmed, 1);
+  deepEqual(said(joined.batch.entries), [[12, 4, removeNode, 2n]]);
 });

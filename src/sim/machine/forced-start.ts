@@ -4,16 +4,28 @@ import { silentLogger } from '../../base/logger.js';
 import type { Storage } from '../../disk/storage.js';
 import { persistSingleMemberLog } from '../../host/bootstrap/start-state.js';
 import type { RecoveredLog } from '../../member/log/recovered-log.js';
+import { knownCommitOf } from '../../member/log/whole-log.js';
+import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
 import type { Entry } from '../../wire/raftpb/types.js';
 import type { WalBatch } from '../../wire/wal/batch.js';
 import { assert } from '../checkers/checker.js';
 import type { ClusterChecker } from '../checkers/cluster-checker.js';
 
-/** The term of the member-removal entries. etcd, and Quorate up to 0.7.0, reuse the member's current term. */
-export type RemovalTerm = 'next' | 'same';
+/** How a version forces a log. */
+export interface Forcing {
+  /** The term of the member-removal entries. etcd, and Quorate up to 0.7.0, reuse the member's current term. */
+  readonly removalTerm: 'next' | 'same';
+  /** etcd, and Quorate up to 0.8.0, drop the entries that the member does not know to be committed. */
+  readonly dropsUncommitted: boolean;
+}
 
-/** Returns the `onOpened` hook that forces a new cluster. The member must know of all committed entries. */
-export function forcedStart(checker: ClusterChecker, removalTerm: RemovalTerm): (storage: Storage) => Promise<void> {
+export const thisVersion: Forcing = { removalTerm: 'next', dropsUncommitted: false };
+
+/** Returns the `onOpened` hook that forces a new cluster. The member must have all committed entries. */
+export function forcedStart(
+  checker: ClusterChecker,
+  { removalTerm, dropsUncommitted }: Forcing,
+): (storage: Storage) => Promise<void> {
   let lastRead: readonly Entry[] = [];
   return async (storage) => {
     const view = checker.viewOf(storage.identity.memberId);
@@ -33,13 +45,15 @@ export function forcedStart(checker: ClusterChecker, removalTerm: RemovalTerm): 
     };
     const { values, identity } = storage;
     const log = { values, identity, append, onPersisted: storage.onPersisted.bind(storage) };
-    const forced = await persistSingleMemberLog(log, before, silentLogger);
+    const end = dropsUncommitted ? knownCommitOf(before, readRecordedNumber(values, appliedKey)) : Infinity;
+    const kept = { ...before, entries: before.entries.filter(({ index }) => index <= end) };
+    const forced = await persistSingleMemberLog(log, kept, silentLogger);
     const { entries: removals = [], hardState } = appended ?? {};
     const entries = [...forced.entries.slice(0, forced.entries.length - removals.length), ...removals];
     const { committed } = checker.raft;
-    const commit = hardState?.commit ?? 0;
+    const commit = (hardState?.commit ?? 0) - removals.length;
     assert(commit >= committed, () => `the forced log ends at ${commit}, but ${committed} was committed`);
-    // The removals count as committed without a leader. An earlier attempt may have written them before a power failure.
+    // The kept entries and the removals count as committed without a leader.
     checker.bootstrap(entries.filter(({ index }) => index > committed));
     storage.takeRecovered = () => ({ ...forced, hardState, entries });
   };

@@ -3,18 +3,20 @@
  *
  *     quorum lost -> uncommitted entries -> `--force-new-cluster` -> add a member, write, add a member ...
  *
- * The log's cache is small, so a new member gets old entries from the files, which also hold the dropped ones. The
- * survivor knows of all committed entries, so the checker's rules hold for the entire run.
+ * The log's cache is small, so a new member gets old entries from the files, which also hold any dropped ones. The
+ * survivor has all committed entries, so the checker's rules hold for the entire run. It may not know that they are
+ * committed, unless an older version forces it.
  */
 import { create, toBinary } from '@bufbuild/protobuf';
 import type { Bytes } from '../../base/bytes.js';
 import type { MemberId } from '../../base/ids.js';
 import { Random } from '../../base/random.js';
 import { MemberAddRequestSchema, MemberUpdateRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
+import { backgroundContext } from '../../member/ports/member-api.js';
 import type { RecordingCall } from '../../server/fixtures/recording-call.js';
-import { entryType } from '../../wire/raftpb/types.js';
+import { confChangeType, entryType } from '../../wire/raftpb/types.js';
 import { assertEq } from '../checkers/checker.js';
-import { forcedStart, type RemovalTerm } from '../machine/forced-start.js';
+import { type Forcing, forcedStart, thisVersion } from '../machine/forced-start.js';
 import type { Machine } from '../machine/machine.js';
 import { ScriptedCluster, type ScriptedClusterOptions } from './scripted-cluster.js';
 
@@ -22,20 +24,34 @@ const droppedEntryServed = [/commits another entry/, /as member \w+ writes it/];
 
 /** The planted bugs, each with the violations that may report it. */
 export const forcedPlants = {
-  /** The running version writes its removals in the term of the dropped entries. */
+  /** The running version writes its removals in the term of its own removal, which it has dropped. */
   termReused: droppedEntryServed,
   /** Startup does not detect that an older version reused the term. */
   ambiguityIgnored: droppedEntryServed,
+  /** The running version trusts the stored commit index. */
+  acknowledgedDropped: [/the forced log ends at/],
 } as const;
 export type ForcedPlant = keyof typeof forcedPlants;
+
+const likeEtcd: Forcing = { removalTerm: 'same', dropsUncommitted: true };
+const olderVersions: readonly Forcing[] = [likeEtcd, { removalTerm: 'next', dropsUncommitted: true }];
+
+const plantedForcings: Record<ForcedPlant, Forcing> = {
+  termReused: { ...thisVersion, removalTerm: 'same' },
+  ambiguityIgnored: likeEtcd,
+  acknowledgedDropped: { ...thisVersion, dropsUncommitted: true },
+};
 
 export const noForcedTotals = () => ({
   forced: 0,
   forcedInSameTerm: 0,
   /** Power failures during a forced start. */
   interrupted: 0,
-  dropped: 0,
-  droppedChanges: 0,
+  /** Entries that the survivor had, but that were never committed. */
+  uncommitted: 0,
+  uncommittedChanges: 0,
+  /** Survivors that were stopped right after an acknowledged write. */
+  stoppedAtOnce: 0,
   added: 0,
   /** Members that were added while the leader had the removals only in its files. */
   addedFromFiles: 0,
@@ -57,7 +73,10 @@ export async function simulateForcing(seed: number, totals: ForcedTotals, mistak
   const cluster = await ScriptedCluster.start(seed, options);
   const run = new ForcedRun(cluster, { options, totals, mistake });
   for (let rounds = random.pick([1, 1, 2]); rounds > 0; rounds--) {
-    await run.force(await run.loseQuorum());
+    const isOlder = mistake === undefined ? random.oneIn(2) : mistake === 'ambiguityIgnored';
+    const drawn = isOlder ? random.pick(olderVersions) : thisVersion;
+    const survivor = await (isOlder || random.oneIn(2) ? run.loseQuorum() : run.loseQuorumAtOnce());
+    await run.force(survivor, mistake === undefined ? drawn : plantedForcings[mistake]);
     for (let count = 2 + random.below(2); count > 0; count--) await run.grow();
   }
   await cluster.end();
@@ -77,7 +96,7 @@ class ForcedRun {
   readonly #random: Random;
   readonly #deps: ForcedRunDeps;
   #urls = 0;
-  /** The index of the first entry that the last forced start has replaced. */
+  /** The index of the first entry that the last forced start has replaced or committed. */
   #forcedIndex = 0;
 
   constructor(cluster: ScriptedCluster, deps: ForcedRunDeps) {
@@ -97,30 +116,62 @@ class ForcedRun {
     const survivor = random.pick([leader, cluster.follower]);
     // The leader's entries still arrive, but no acknowledgement does.
     for (const { id } of cluster.machines) if (id !== leader.id) cluster.network.block(id, leader.id);
-    const update = create(MemberUpdateRequestSchema, { ID: survivor.id, peerURLs: ['http://dropped:2380'] });
-    const changeAt = random.below(8);
+    const update = create(MemberUpdateRequestSchema, {
+      ID: survivor.id,
+      peerURLs: [`http://moved${++this.#urls}:2380`],
+    });
+    const changeAt = random.below(4);
     for (let at = 0, count = random.below(7); at < count; at++) {
-      if (at === changeAt) this.#request(leader, 'MemberUpdate', toBinary(MemberUpdateRequestSchema, update));
-      else cluster.clientOf(leader).put(`dropped${at}`);
+      if (at !== changeAt) cluster.clientOf(leader).put(`uncommitted${at}`);
+      else if (random.oneIn(2)) this.#proposeRemoval(leader, survivor.id);
+      else this.#request(leader, 'MemberUpdate', toBinary(MemberUpdateRequestSchema, update));
       await cluster.run(20);
     }
     const { storage } = cluster.hostOf(survivor).assembled;
+    const tail = cluster.checker
+      .viewOf(survivor.id)
+      .written.slice(cluster.checker.lastIndex + 1, storage.lastIndex() + 1);
+    totals.uncommitted += tail.length;
+    totals.uncommittedChanges += tail.filter((entry) => entry?.type !== entryType.normal).length;
+    return this.#leaveOnly(survivor);
+  }
+
+  /** Leaves one stopped follower, which has stored the last acknowledged write, but perhaps not its commit. */
+  async loseQuorumAtOnce(): Promise<Machine> {
+    const cluster = this.#cluster;
+    await cluster.settle();
+    const { leader, follower } = cluster;
+    // Without the members beyond a bare quorum, each write needs the survivor.
+    const others = cluster.machines.filter((machine) => machine !== leader && machine !== follower);
+    for (const machine of others.slice(Math.floor(cluster.machines.length / 2) - 1)) cluster.cutOff(machine);
+    await cluster.write(leader, 1 + this.#random.below(8));
+    this.#deps.totals.stoppedAtOnce++;
+    return this.#leaveOnly(follower);
+  }
+
+  #leaveOnly(survivor: Machine): Machine {
+    const cluster = this.#cluster;
     this.#forcedIndex = cluster.checker.lastIndex + 1;
-    const dropped = cluster.checker.viewOf(survivor.id).written.slice(this.#forcedIndex, storage.lastIndex() + 1);
-    totals.dropped += dropped.length;
-    totals.droppedChanges += dropped.filter((entry) => entry?.type !== entryType.normal).length;
     for (const machine of cluster.machines.splice(0)) if (machine !== survivor) machine.destroy();
     cluster.machines.push(survivor);
-    survivor.powerFails(random.pick(crashModes));
+    survivor.powerFails(this.#random.pick(crashModes));
     cluster.network.openAll();
     return survivor;
   }
 
-  async force(survivor: Machine): Promise<void> {
+  /** Skips the checks of `MemberRemove`, which passed just before the quorum was lost. */
+  #proposeRemoval(leader: Machine, nodeId: MemberId): void {
+    const host = this.#cluster.hostOf(leader);
+    const change = { type: confChangeType.removeNode, nodeId, context: undefined };
+    const waiter = { context: backgroundContext, applied() {}, failed() {} };
+    this.#cluster.enter(host, () => host.assembled.member.proposeConfChange(change, waiter));
+  }
+
+  async force(survivor: Machine, forcing: Forcing): Promise<void> {
     const [cluster, random, { totals, mistake }] = [this.#cluster, this.#random, this.#deps];
     const { world } = survivor;
-    const removalTerm: RemovalTerm = mistake !== undefined || random.oneIn(2) ? 'same' : 'next';
-    const force = forcedStart(cluster.checker, removalTerm);
+    const { removalTerm } = forcing;
+    const force = forcedStart(cluster.checker, forcing);
     let mayCrash = random.oneIn(3);
     world.onOpened = (storage) => {
       if (mayCrash) world.disk.crashAtCall = world.disk.calls + 1 + random.below(3);
@@ -137,7 +188,7 @@ class ForcedRun {
     totals[removalTerm === 'same' ? 'forcedInSameTerm' : 'forced']++;
     await cluster.write(survivor, random.below(4));
     // Simulate an operator who sometimes leaves `--force-new-cluster` in the configuration.
-    world.onOpened = random.oneIn(2) ? undefined : forcedStart(cluster.checker, 'next');
+    world.onOpened = random.oneIn(2) ? undefined : forcedStart(cluster.checker, thisVersion);
     if (mistake === 'ambiguityIgnored')
       world.onOpened = async (storage) => {
         const recovered = storage.takeRecovered();

@@ -1,4 +1,5 @@
-// Proves: a cluster that was forced to one member grows again without the dropped entries, also if etcd or 0.7.0 forced it.
+// Proves: a cluster that was forced to one member keeps every acknowledged write, and grows again without any dropped
+// entries, also if etcd or an older version forced it.
 import { ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { firstDetectingSeed } from '../faults/detection.js';
@@ -7,8 +8,8 @@ import { checkTotals, forRuns, seedsFrom } from './runs.js';
 
 test('forced clusters grow again', async () => {
   const totals = noForcedTotals();
-  await forRuns('node tools/sim-forced.js --seeds 1', seedsFrom(1, 5), (seed) => simulateForcing(seed, totals));
-  checkTotals(totals, { forced: 1, forcedInSameTerm: 1, dropped: 1, addedFromFiles: 1 });
+  await forRuns('node tools/sim-forced.js --seeds 1', seedsFrom(1, 8), (seed) => simulateForcing(seed, totals));
+  checkTotals(totals, { forced: 1, forcedInSameTerm: 1, uncommitted: 1, stoppedAtOnce: 1, addedFromFiles: 1 });
 });
 
 for (const mistake of Object.keys(forcedPlants) as ForcedPlant[])

@@ -138,6 +138,12 @@ export const suites = [
     proves: 'locks, kills, snapshots, signals and the tools work on this system',
   },
   {
+    name: 'platform-locks',
+    args: nodeTest('tests/e2e/platforms/locks.test.js'),
+    needs: ['npm', 'python3', 'patchelf', 'unshare', 'mount'],
+    proves: 'two containers never share a data directory, also on musl and in Deno',
+  },
+  {
     name: 'wine',
     args: nodeTest('tests/e2e/platforms/wine.test.js'),
     needs: ['git', 'npm', 'wine', 'ld'],

@@ -18,6 +18,8 @@ import * as fs from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { getSystemErrorName } from 'node:util';
+import { loadKoffi } from './os/native-packages.js';
 import { withSpareDescriptor } from './os/spare-descriptors.js';
 
 export const codeOf = (cause: unknown): string =>
@@ -153,17 +155,44 @@ const lockedByteOnWindows = 2 ** 31 - 1;
 let lockLibrary: LockLibrary | string | undefined;
 
 function loadLockLibrary(): LockLibrary | string {
-  // The library calls libuv functions that Deno lacks, so the first call would crash the process.
-  if ('deno' in process.versions) return 'the package fs-native-extensions does not work in Deno';
-  try {
-    // Load the addon directly, because the package's loader takes 12 ms. The pinned version fixes its path and API.
-    const name = 'fs-native-extensions';
-    const system = `${process.platform}-${process.arch}${fs.existsSync('/etc/alpine-release') ? '-musl' : ''}`;
-    return createRequire(import.meta.url)(`${name}/prebuilds/${system}/${name}.node`) as LockLibrary;
-  } catch (cause) {
-    const [reason] = String(cause instanceof Error ? cause.message : cause).split('\n');
-    return `the package fs-native-extensions cannot be loaded on this system: ${reason}`;
+  const reasons: string[] = [];
+  for (const load of process.platform === 'linux' ? [loadLockAddon, loadFcntl] : [loadLockAddon]) {
+    try {
+      return load();
+    } catch (cause) {
+      reasons.push(...String(cause instanceof Error ? cause.message : cause).split('\n', 1));
+    }
   }
+  return (
+    `cannot lock files, so nothing would keep two processes from destroying one data directory (${reasons.join('; ')}). ` +
+    'Install Quorate again on this machine, without --omit=optional, and run it with Node'
+  );
+}
+
+/** The binary for Linux also works with musl, because it needs only functions that both C libraries have. */
+function loadLockAddon(): LockLibrary {
+  // The addon calls libuv functions that Deno lacks, so the first call would crash the process.
+  if ('deno' in process.versions) throw new Error('the package fs-native-extensions does not work in Deno');
+  // Load the addon directly, because the package's loader takes 12 ms. The pinned version fixes its path and API.
+  const name = 'fs-native-extensions';
+  return createRequire(import.meta.url)(`${name}/prebuilds/${process.platform}-${process.arch}/${name}.node`);
+}
+
+const linux = { setOpenFileLock: 37, readLock: 0, writeLock: 1, flockBytes: 32 } as const;
+
+/** Takes the same lock as the addon, in Deno and on processors for which the addon has no binary. */
+function loadFcntl(): LockLibrary {
+  const koffi = loadKoffi();
+  const fcntl = koffi.load(null).func('int fcntl(int, int, ...)');
+  return {
+    tryLock(descriptor, _offset, _length, isExclusive) {
+      // `struct flock` begins with the lock's type on every processor. Zeroes in the other fields mean the whole file.
+      const flock = new Int16Array(linux.flockBytes / 2).fill(isExclusive ? linux.writeLock : linux.readLock, 0, 1);
+      if (fcntl(descriptor, linux.setOpenFileLock, 'void *', flock) === 0) return;
+      const code = getSystemErrorName(-koffi.errno());
+      throw Object.assign(new Error(`${code}: fcntl`), { code });
+    },
+  };
 }
 
 /** Why this process cannot lock files, or undefined if it can. */
@@ -172,18 +201,24 @@ export function checkLockSupport(): string | undefined {
   return typeof lockLibrary === 'string' ? lockLibrary : undefined;
 }
 
+/** Throws if this process cannot lock files. */
+export function requireLockSupport(): LockLibrary {
+  lockLibrary ??= loadLockLibrary();
+  if (typeof lockLibrary === 'string') throw new Error(lockLibrary);
+  return lockLibrary;
+}
+
 /**
  * Locks an open file until it is closed or the process exits. Returns false if it is already locked, and throws if the
- * file system does not support locks. If locking is unavailable (see `checkLockSupport`), it returns true.
+ * file system or this process does not support locks.
  */
 export function tryLock(descriptor: number, kind: 'exclusive' | 'shared'): boolean {
-  lockLibrary ??= loadLockLibrary();
-  if (typeof lockLibrary === 'string') return true;
+  const library = requireLockSupport();
   const shared = kind === 'shared';
   // A shared lock only probes for other holders, so it also covers the first byte, which Go etcd locks.
   const [offset, length] = process.platform === 'win32' && !shared ? [lockedByteOnWindows, 1] : [0, 0];
   try {
-    lockLibrary.tryLock(descriptor, offset, length, !shared);
+    library.tryLock(descriptor, offset, length, !shared);
     return true;
   } catch (cause) {
     // POSIX allows EACCES for a lock that is taken, and SMB mounts use it. Windows reports EBUSY.

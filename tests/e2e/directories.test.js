@@ -160,19 +160,20 @@ test('a Go etcd in another container is noticed', async (t) => {
   await waitFor('the warning', () => second.tail.includes('"used-by":"a Go etcd"'));
 });
 
-test('a member that cannot lock files says so', async (t) => {
+test('a member that cannot lock files does not start', async (t) => {
   const preload = join(tempDir(t), 'other-system.cjs');
   writeFileSync(
     preload,
     `const M = require('node:module'), load = M._load;
-    M._load = (name, ...rest) => { if (name.startsWith('fs-native-extensions')) throw new Error('no binary'); return load(name, ...rest); };`,
+    M._load = (name, ...rest) => { if (/^(fs-native-extensions|@koromix)/.test(name)) throw new Error('no binary'); return load(name, ...rest); };`,
   );
   const member = await Member.create(t);
   process.env.NODE_OPTIONS = `--require=${preload}`;
   member.start();
   delete process.env.NODE_OPTIONS;
-  await member.ready();
-  match(member.process.stderr, /cannot lock the data directory.*no binary/);
+  equal(await member.process.ended(), 1);
+  match(member.process.stderr, /cannot lock files.*no binary/);
+  ok(!existsSync(member.dataDir));
 });
 
 test('optional work fails on a full disk, cleans up, and the member serves on', async (t) => {

@@ -91,7 +91,7 @@ export function condaFolder(...packages) {
  * @param {string} folder
  * @param {Command} command
  */
-function fillOnce(folder, command) {
+export function fillOnce(folder, command) {
   const done = join(folder, 'built');
   if (existsSync(done)) return folder;
   mkdirSync(dirname(folder), { recursive: true });

@@ -87,7 +87,7 @@ export const rules = [
     'storage',
     'src/disk/',
     `wal crash damage* repair scrub soak failpoints robustness* matrix* failover formats upgrade* directories *-disk in-place moving*
-     migrate-check snapshot utl runbooks procedures replacement catch-up memory overload limits departures platform wine vm-power-*
+     migrate-check snapshot utl runbooks procedures replacement catch-up memory overload limits departures platform* wine vm-power-*
      backup-repair backup-restore forced-cluster etcd-e2e`,
   ),
   rule(

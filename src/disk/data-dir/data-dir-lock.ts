@@ -4,8 +4,8 @@
  *
  * Other programs take other locks, so these are checked too:
  *
- * - Builds of formats 1 and 2 bind an abstract socket on Linux, and `flock` the file `member/lock`. The socket is also
- *   the fallback if the file lock library cannot be loaded. It is only visible within a network namespace.
+ * - Quorate 0.8.0 binds an abstract socket on Linux, and has no other lock on Alpine or in Deno. The socket is only
+ *   visible within a network namespace.
  * - A Go etcd locks the segments of its log, which may be elsewhere, and takes a `flock` on its database.
  */
 import { spawnSync } from 'node:child_process';
@@ -15,8 +15,7 @@ import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { errorText } from '../../base/error-text.js';
 import { loadKoffi } from '../os/native-packages.js';
-import { tryLock } from '../platform.js';
-import { oldLockOf } from './data-format.js';
+import { requireLockSupport, tryLock } from '../platform.js';
 
 export interface DataDirLock {
   release(): void;
@@ -85,9 +84,10 @@ async function lockAgainstOthers(
 
 /**
  * Returns the name of the process that uses the directory, or undefined if there is none. Unlike `lockDataDir`, it
- * changes nothing, so that it also works on a read-only file system.
+ * changes nothing, so that it also works on a read-only file system. Rejects if this process cannot test locks.
  */
 export async function lockHolder(dataDir: string): Promise<string | undefined> {
+  requireLockSupport();
   const identity = identityOf(dataDir);
   if (lockedDirs.has(identity)) return thisProcess;
   const socket = await bindAbstractSocket(identity);
@@ -99,7 +99,7 @@ export async function lockHolder(dataDir: string): Promise<string | undefined> {
 function fileLockHolder(dataDir: string): string | undefined {
   const isLocked = (file: number) => !tryLock(file, 'shared');
   const hasFlock = process.platform === 'linux' ? isFlocked : isLocked;
-  if (probe(pidFileOf(dataDir), isLocked) || probe(oldLockOf(dataDir), hasFlock)) return describeHolder(dataDir);
+  if (probe(pidFileOf(dataDir), isLocked)) return describeHolder(dataDir);
   const wal = join(dataDir, 'member', 'wal');
   const segment = namesIn(wal).findLast((name) => name.endsWith('.wal'));
   const database = join(dataDir, 'member', 'snap', 'db');
@@ -153,13 +153,11 @@ function isListedAsFlocked(path: string): boolean {
 
 /** Describes the lock holder. It names the host if that differs, because a PID means little in another container. */
 function describeHolder(dataDir: string): string {
-  for (const path of [oldLockOf(dataDir), pidFileOf(dataDir)]) {
-    try {
-      const [, pid, host = hostname()] = /^(\d+)(?: ([\w.-]+))?\n/.exec(readFileSync(path, 'utf8')) ?? [];
-      if (pid !== undefined) return host === hostname() ? `process ${pid}` : `process ${pid} on ${host}`;
-    } catch {
-      // Try the next file. Which one exists depends on the data format.
-    }
+  try {
+    const [, pid, host] = /^(\d+) (\S+)\n/.exec(readFileSync(pidFileOf(dataDir), 'utf8')) ?? [];
+    if (pid !== undefined) return host === hostname() ? `process ${pid}` : `process ${pid} on ${host}`;
+  } catch {
+    // The holder has not created the file yet.
   }
   return 'another process';
 }

@@ -1,6 +1,6 @@
 // Proves: only one process at a time can use a data directory, `kill -9` releases it, and an unusable directory is
 // rejected with a clear error.
-import { equal, ok, rejects, throws } from 'node:assert/strict';
+import { deepEqual, equal, match, ok, rejects, throws } from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import {
@@ -20,8 +20,9 @@ import { after, test } from 'node:test';
 import { silentLogger } from '../../base/logger.js';
 import { DiskFailure } from '../../wire/wal/disk.js';
 import { NodeDisk } from '../os/node-disk.js';
+import { tryLock } from '../platform.js';
 import { acquireDataDir } from './data-dir.js';
-import { lockHolder } from './data-dir-lock.js';
+import { lockHolder, pidFileOf } from './data-dir-lock.js';
 
 const home = mkdtempSync(join(tmpdir(), 'quorate-dir-'));
 after(() => rmSync(home, { recursive: true }));
@@ -60,18 +61,56 @@ test('another process keeps the lock until it is killed', async () => {
   }
 });
 
-test('a flock is seen without the flock program', { skip: process.platform !== 'linux' }, async (t) => {
+test("etcd's flock is seen without the flock program", { skip: process.platform !== 'linux' }, async (t) => {
   const dir = join(home, 'flocked');
-  mkdirSync(join(dir, 'member'), { recursive: true });
-  // Unlike etcd's database, this file is never looked up in /proc/locks, which hides other containers' locks.
-  const file = openSync(join(dir, 'member', 'lock'), 'w');
+  mkdirSync(join(dir, 'member', 'snap'), { recursive: true });
+  const file = openSync(join(dir, 'member', 'snap', 'db'), 'w');
   equal(spawnSync('flock', ['-x', '3'], { stdio: ['ignore', 'ignore', 'inherit', file] }).status, 0);
   const { PATH } = process.env;
   t.after(() => Object.assign(process.env, { PATH }));
   process.env.PATH = dir;
-  equal(await lockHolder(dir), 'another process');
+  equal(await lockHolder(dir), 'a Go etcd');
   closeSync(file);
   equal(await lockHolder(dir), undefined);
+});
+
+/** Calls `lockHolder` and `acquireDataDir` in a process that cannot load these packages, and returns their results. */
+function lockWithout(packages: readonly string[], dir: string): string[] {
+  const urlOf = (path: string) => JSON.stringify(new URL(path, import.meta.url).href);
+  const script = `const { default: Module } = await import('node:module');
+    const load = Module._load;
+    Module._load = (name, ...rest) => {
+      if (${JSON.stringify(packages)}.some((start) => name.startsWith(start))) throw new Error('no binary');
+      return load(name, ...rest);
+    };
+    const { acquireDataDir } = await import(${urlOf('./data-dir.js')});
+    const { lockHolder } = await import(${urlOf('./data-dir-lock.js')});
+    const { silentLogger } = await import(${urlOf('../../base/logger.js')});
+    const dir = ${JSON.stringify(dir)};
+    console.log(await lockHolder(dir).catch(String));
+    console.log(await acquireDataDir(dir, silentLogger, 0).then(() => 'locked', String));`;
+  return spawnSync(process.execPath, ['--input-type=module', '-e', script], { encoding: 'utf8' }).stdout.split('\n', 2);
+}
+
+test('without the addon, Linux takes the same lock', { skip: process.platform !== 'linux' }, () => {
+  const dir = join(home, 'no-addon');
+  mkdirSync(join(dir, 'member'), { recursive: true });
+  // Hold only the file's lock, which is all that a process in another container sees.
+  const file = openSync(pidFileOf(dir), 'w');
+  ok(tryLock(file, 'exclusive'));
+  const [holder, error = ''] = lockWithout(['fs-native-extensions'], dir);
+  equal(holder, 'another process');
+  match(error, /is in use by another process/);
+  closeSync(file);
+  deepEqual(lockWithout(['fs-native-extensions'], dir), ['undefined', 'locked']);
+});
+
+test('a process that cannot lock files neither uses a directory nor reports it as free', () => {
+  const dir = join(home, 'no-locks');
+  const results = lockWithout(['fs-native-extensions', '@koromix'], dir);
+  equal(results.length, 2);
+  for (const result of results) match(result, /cannot lock files.*no binary.*Install Quorate again/);
+  ok(!existsSync(dir));
 });
 
 test('a path that is a file is refused', async () => {

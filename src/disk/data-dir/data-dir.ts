@@ -13,7 +13,7 @@ import { errorText } from '../../base/error-text.js';
 import type { Logger } from '../../base/logger.js';
 import { Unservable } from '../../base/storage/unservable.js';
 import { makeDurableFolders, privateMode } from '../os/make-folders.js';
-import { checkLockSupport } from '../platform.js';
+import { requireLockSupport } from '../platform.js';
 import { isDiskFull } from '../space/disk-reserve.js';
 import { type DataDirLock, lockDataDir, pidFileOf, thisProcess } from './data-dir-lock.js';
 import { checkFormat } from './data-format.js';
@@ -25,14 +25,12 @@ const waitMsMax = 10_000;
 /** Locks the directory. Rejects if it cannot be used, or if another process has held it for `waitMs`. */
 export async function acquireDataDir(path: string, log: Logger, waitMs = waitMsMax): Promise<DataDirLock> {
   const dir = join(path, '.');
+  requireLockSupport();
   rejectUnfinished(dir);
   checkFormat(dir);
   ensureWritableDir(dir);
   warnAboutMode(dir, log);
   ensureWritableDir(join(dir, 'member'));
-  const error = checkLockSupport();
-  if (error !== undefined)
-    log.warn('cannot lock the data directory; a second server on it may go unnoticed and destroy it', { error });
   const startedMs = performance.now();
   for (let tries = 0; ; tries++) {
     const lock = await lockDataDir(dir);

@@ -23,11 +23,11 @@ test('the native packages of all platforms are listed', () => {
   deepEqual(missing, [], advice);
 });
 
-test('no package that users install has an install script, except those of release 0.2.0', () => {
+test('no package that users install has an install script', () => {
   const scripted = installed.filter(([, { hasInstallScript, dev }]) => hasInstallScript && !dev);
   deepEqual(
     scripted.map(([place]) => place),
-    ['node_modules/lmdb', 'node_modules/msgpackr-extract'],
+    [],
     'pnpm fails on a script that its user has not listed, so a new one breaks upgrades',
   );
 });

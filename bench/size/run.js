@@ -162,14 +162,6 @@ const steps = {
     for (const path of [location, restored]) rmSync(path, { recursive: true });
     return figures;
   },
-  async rollback(member) {
-    await member.stop();
-    const seconds = await secondsFor(() =>
-      outputOf(commandOf('quorateutl', 'rollback', '--to-format=3', '--data-dir', member.dataDir), patience),
-    );
-    member.program = 'quorate-2b833e84';
-    return { seconds, startSeconds: await secondsFor(() => untilServes(member.start())) };
-  },
 };
 
 goProgram('etcdctl');
@@ -181,7 +173,7 @@ for (const program of programs.length > 0 ? programs : ['quorate', 'etcd']) {
       new ControlGroup(t, 'memory', member).limitMemory(Number(options['memory-mib']) * 2 ** 20);
     await member.start().ready();
     for (const name of ['fill', ...options.steps.split(',')]) {
-      if (program === 'etcd' && ['backup', 'rollback'].includes(name)) continue;
+      if (program === 'etcd' && name === 'backup') continue;
       const step = steps[name];
       if (step === undefined) throw new Error(`the steps are ${Object.keys(steps).join(', ')}`);
       const figures = { ...(await step(member, t)), diskGB: gigabytesIn(member.dataDir), peakMiB: peakMiB(member) };

@@ -5,7 +5,6 @@ import { check } from '../base/check.js';
 import type { Logger } from '../base/logger.js';
 import type { DiskCounters } from '../base/metrics/counters.js';
 import { Unservable } from '../base/storage/unservable.js';
-import { printBytes } from '../base/text/go-text.js';
 import { memoryPlanOf } from '../member/config/memory-plan.js';
 import type { RecoveredLog } from '../member/log/recovered-log.js';
 import type { SnapshotSample, WalBatch } from '../member/ports/world.js';
@@ -25,6 +24,7 @@ import { hasGoDatabase, requireEmptyPlaceholder, upgradePlaceholder } from './da
 import { logFolderOf, valuesFolderOf } from './data-dir/layout.js';
 import { markNoQuota } from './data-dir/no-quota.js';
 import type { Io } from './io.js';
+import { requireMigrationSpace } from './migrations/old-catalog.js';
 import { nodeIo } from './node-io.js';
 import { convertFromEtcd, etcdOriginalDir } from './offline/conversion.js';
 import type { V2Options } from './offline/go-state.js';
@@ -41,7 +41,7 @@ import { ReservedDisk } from './space/reserved-disk.js';
 import { SnapshotSpace } from './space/snapshot-space.js';
 import type { DatabaseReceiver, Identity, Storage } from './storage.js';
 import { type DamageHandler, StorageFailures } from './storage-failures.js';
-import { catalogIn, lmdbCatalogIn } from './values/catalog-entries.js';
+import { catalogIn } from './values/catalog-entries.js';
 import { defragment, defragmentAtStart } from './values/defragmentation.js';
 import { MemberValues } from './values/member-values.js';
 import { folderInUse } from './values/replacement.js';
@@ -89,7 +89,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
   const isNew = !logExists(directory, io);
   if (options.walDir !== '') rejectStaleLog(dir, directory);
   const budget = memoryPlanOf(options);
-  requireEmptyPlaceholder(dir, io, { ignoresHidden: true });
+  requireEmptyPlaceholder(dir, io);
   if (hasGoDatabase(dir, io)) await convertFromEtcd({ ...options, budget, dataDir: dir, walDir: directory });
   const applied = checkCatalog(folderInUse(valuesFolderOf(dir), io), io);
   if (isNew && applied > 0) throw missingLogError(directory);
@@ -195,17 +195,6 @@ function requireValuesReachLog(io: Io, folders: DataDirectory, applied: number, 
     catalogIn(folders.values, io),
     `database file (index ${applied}) does not match with snapshot (index ${start}): ` +
       "failed to find database snapshot file (snap: snapshot file doesn't exist)",
-  );
-}
-
-/** Checks for space before migrating, because the older release cannot start once the format is raised. */
-function requireMigrationSpace(io: Io, folder: string, spareBytes: number): void {
-  const old = lmdbCatalogIn(folder);
-  const neededBytes = catalogIn(folder, io) === old ? (io.statNow(old)?.sizeBytes ?? 0) : 0;
-  if (neededBytes <= spareBytes) return;
-  throw new Unservable(
-    `no space left on device: the new data format needs ${printBytes(neededBytes)} more in ${folder}`,
-    'free up space on this disk, or start the older version again',
   );
 }
 

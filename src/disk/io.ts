@@ -74,8 +74,6 @@ export interface Io {
   statNow(path: string): PathStats | undefined;
   /** Undefined unless the path is a symbolic link. */
   linkTargetOf(path: string): string | undefined;
-  /** Creates a symbolic link, if the system allows that. */
-  trySymlink(target: string, path: string): boolean;
   listNow(folder: string): string[];
   list(folder: string): Promise<string[]>;
   /** Creates a folder. The parent must exist, and the folder must not. */

@@ -11,7 +11,7 @@ const destructive = new RegExp(
   [
     '(^|[&|;] *)(mv|rm|rmdir|chown|kill|quorate|etcd) ',
     'quoratectl .*\\b(del|compaction|member (remove|update)|auth enable|finalize|downgrade|restore|revoke)\\b',
-    'utl (snapshot restore|backup restore|revert|rollback)',
+    'utl (snapshot restore|backup restore|revert)',
     'kubectl delete|helm (uninstall|upgrade|rollback)|kubeadm join|systemctl (restart|stop|disable)|apt (purge|remove)',
   ].join('|'),
 );

@@ -76,7 +76,7 @@ const programsFromBundles = {
 const nativesAtRunTime = {
   name: 'natives-at-run-time',
   setup({ onResolve, onLoad }) {
-    onResolve({ filter: /^(lmdb|@node-rs\/\w+|fs-native-extensions)$/ }, ({ path }) => ({ path, namespace: 'native' }));
+    onResolve({ filter: /^(@node-rs\/\w+|fs-native-extensions)$/ }, ({ path }) => ({ path, namespace: 'native' }));
     onLoad({ filter: /./, namespace: 'native' }, ({ path }) => {
       const names = Object.keys(createRequire(import.meta.url)(path)).filter((name) => name !== 'default');
       const contents = `

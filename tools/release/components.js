@@ -58,7 +58,7 @@ export function nodeComponent(target) {
  */
 export function npmComponent(place, folder) {
   const { name, version, license } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
-  // Some packages contain other projects, as lmdb does with LMDB and LZ4.
+  // Some packages contain other projects, with notices of their own.
   const isNotice = (/** @type {string} */ path) =>
     /^(licen[cs]e|copying|copyright|notice)(\.md|\.txt|-[\w.]+)?$/i.test(basename(path)) &&
     !path.includes('node_modules/');

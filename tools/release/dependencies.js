@@ -12,7 +12,7 @@ import { npmOverrides } from './node.js';
 /** @typedef {{ version: string, license?: string, integrity?: string, dependencies?: object, optionalDependencies?: object }} Locked */
 
 const lockFile = join(root, 'package-lock.json');
-/** @type {Record<string, Locked>} By folder, such as `node_modules/lmdb`. */
+/** @type {Record<string, Locked>} By folder, such as `node_modules/yaml`. */
 export const locked = JSON.parse(readFileSync(lockFile, 'utf8')).packages;
 
 /** Sources, types and documents, and binaries for another C library or another version of Node. */

@@ -114,8 +114,8 @@ test('the command line is parsed as by etcdutl', async () => {
   match((await run('version')).out, /^quorateutl version: 3\.7\.5\nAPI version: 3\.7\n$/);
 });
 
-test('a new command leaves the abbreviations of the others as they were', async () => {
-  match((await run('r', '--help')).out, /quorateutl rollback/);
+test('the abbreviation of the former command rollback does not mean revert', async () => {
+  match((await run('r')).err, /unknown command "r"/);
 });
 
 test('a snapshot file is described', async () => {

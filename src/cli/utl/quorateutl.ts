@@ -24,7 +24,6 @@ import { hashkvCommand } from './hashkv-command.js';
 import { migrateCommand } from './migrate-command.js';
 import { adoptCommand, exportCommand } from './move-commands.js';
 import { revertCommand } from './revert-command.js';
-import { rollbackCommand } from './rollback-command.js';
 import { snapshotCommand } from './snapshot-command.js';
 import { verifyCommand } from './verify-command.js';
 import { walCommand } from './wal-command.js';
@@ -56,7 +55,6 @@ export const quorateutl: Command = {
     helpCommand('quorateutl'),
     migrateCommand,
     revertCommand,
-    rollbackCommand,
     snapshotCommand,
     verifyCommand,
     versionCommand('quorateutl'),

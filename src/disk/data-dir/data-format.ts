@@ -53,15 +53,15 @@ export function checkFormat(dataDir: string, io = nodeIo): number | undefined {
 /** Records this release's format in a locked directory. Returns true if it was not recorded yet. */
 export function recordFormat(dataDir: string, io = nodeIo): boolean {
   const isRecorded = checkFormat(dataDir, io) === dataFormat;
-  if (!isRecorded) writeFormat(dataDir, dataFormat, io);
+  if (!isRecorded) writeFormat(dataDir, io);
   blockOldBuilds(io, dataDir);
   return !isRecorded;
 }
 
-export function writeFormat(dataDir: string, format: number, io = nodeIo): void {
+function writeFormat(dataDir: string, io: Io): void {
   const file = new AtomicFile(formatFileOf(dataDir), '.tmp', io);
   try {
-    file.write(utf8(`${format}\n`));
+    file.write(utf8(`${dataFormat}\n`));
     file.finish();
   } finally {
     file.discard();

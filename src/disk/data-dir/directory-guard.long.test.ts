@@ -38,7 +38,7 @@ const changes: readonly ((io: Io, path: string) => unknown)[] = [
   (io, path) => io.removeNow(path),
   (io, path) => io.remove(path),
   (io, path) => io.makeFolderNow(`${path}.new`),
-  ...(['renameNow', 'rename', 'link', 'copy', 'trySymlink'] as const).map(
+  ...(['renameNow', 'rename', 'link', 'copy'] as const).map(
     (name) => (io: Io, path: string) => io[name](path, `${path}.new`),
   ),
 ];

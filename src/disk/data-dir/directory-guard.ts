@@ -116,7 +116,6 @@ export class DirectoryGuard {
         beforeOpen(path, mode);
         return io.open(path, mode);
       },
-      trySymlink: (target, path) => io.trySymlink(target, this.#beforeChange(path)),
       makeFolderNow: (path) => {
         io.makeFolderNow(this.#beforeChange(path));
         this.#unpin(resolve(path));

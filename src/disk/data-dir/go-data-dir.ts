@@ -5,8 +5,7 @@
  * data. A script that copies the file as a backup fails too, but a copy of the entire directory works, such as the one
  * that `kubeadm upgrade` makes.
  *
- * The placeholder was a dangling symlink in releases 0.3.0 and 0.4.0, and a text file in 0.2.0. They mistake a folder
- * for a database, so a rollback restores their placeholder.
+ * The placeholder was a dangling symlink in releases 0.3.0 and 0.4.0, and a text file in 0.2.0.
  *
  * A rename cannot replace a file with a folder, so the folder is staged next to the path. After a crash in between, the
  * next start moves it in. Until then etcd finds no database, so it serves no stale data.
@@ -16,13 +15,12 @@ import { text, utf8 } from '../../base/bytes.js';
 import { Unservable } from '../../base/storage/unservable.js';
 import { type Io, readFileNow, writeFileNow } from '../io.js';
 import { nodeIo } from '../node-io.js';
-import { AtomicFile } from '../os/atomic-file.js';
 import { codeOf } from '../platform.js';
 import { catalogIn } from '../values/catalog-entries.js';
 import { folderInUse } from '../values/replacement.js';
 import { snapFolderOf, valuesFolderOf } from './layout.js';
 
-/** The link points into a missing folder, so that no file can be created through it. */
+/** The target of the placeholder that was a link. */
 const linkTarget = 'converted-by-quorate/back-up-with-etcdctl-snapshot-save';
 const noticePrefix = 'This is not a database';
 const notice = `${noticePrefix}: Quorate has converted this data directory, and etcd cannot use it.
@@ -80,53 +78,19 @@ export function upgradePlaceholder(dir: string, io = nodeIo): void {
 }
 
 /**
- * Throws if the placeholder folder has extra files, as when a runbook has copied a backup to the database's path. A
- * start ignores hidden files, such as a file manager's. A rollback does not, because it deletes the folder.
+ * Throws if the placeholder folder has extra files, as when a runbook has copied a backup to the database's path. It
+ * ignores hidden files, such as a file manager's.
  */
-export function requireEmptyPlaceholder(dir: string, io = nodeIo, { ignoresHidden = false } = {}): void {
+export function requireEmptyPlaceholder(dir: string, io = nodeIo): void {
   const path = databaseIn(dir);
   const name = isFolder(io, path)
-    ? io.listNow(path).find((each) => each !== readme && !(ignoresHidden && each.startsWith('.')))
+    ? io.listNow(path).find((each) => each !== readme && !each.startsWith('.'))
     : undefined;
   if (name === undefined) return;
   throw new Unservable(
     `${join(path, name)} is not part of this member's data, and a backup is not restored by putting it there; nothing was changed`,
     'move the file away; to restore a backup, use quorateutl snapshot restore',
   );
-}
-
-/** Puts back the placeholder that releases up to 0.4.0 know. The folder must not contain user files. */
-export function restoreOldPlaceholder(dir: string, io = nodeIo): void {
-  const [path, staging] = [databaseIn(dir), stagingIn(dir)];
-  if (isFolder(io, path)) {
-    io.removeNow(staging);
-    io.renameNow(path, staging);
-    io.syncFolderNow(dirname(path));
-  }
-  if (!isFolder(io, staging)) return;
-  if (!replaceByLink(io, path)) replaceByNotice(io, path);
-  io.removeNow(staging);
-  io.syncFolderNow(dirname(path));
-}
-
-function replaceByNotice(io: Io, path: string): void {
-  const file = new AtomicFile(path, '.tmp', io);
-  try {
-    file.write(utf8(notice));
-    file.finish();
-  } finally {
-    file.discard();
-  }
-}
-
-/** Returns false if no link can be created. */
-function replaceByLink(io: Io, path: string): boolean {
-  const unfinished = `${path}.tmp`;
-  io.removeNow(unfinished);
-  if (!io.trySymlink(linkTarget, unfinished)) return false;
-  io.renameNow(unfinished, path);
-  io.syncFolderNow(dirname(path));
-  return true;
 }
 
 /** Throws with advice if `path` is the `member/snap/db` of one of our members, or a copy of it. */

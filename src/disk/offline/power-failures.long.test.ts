@@ -1,4 +1,4 @@
-// Proves: a power failure after any call of a migration, a conversion, a rollback, a revert or a salvage loses nothing. A
+// Proves: a power failure after any call of a migration, a conversion, a revert or a salvage loses nothing. A
 // program that accepts what is left finds all data, the work can be repeated, and work that has ended is durable.
 import { deepEqual, equal, ok, rejects, throws } from 'node:assert/strict';
 import { createHash } from 'node:crypto';
@@ -27,6 +27,7 @@ import { hasGoDatabase } from '../data-dir/go-data-dir.js';
 import { valuesFolderOf } from '../data-dir/layout.js';
 import { rejectUnfinished } from '../data-dir/new-directory.js';
 import { diskStorage } from '../disk-storage.js';
+import { unpackDirectory } from '../fixtures/frozen-data.js';
 import { failPowerAtEachCall, filesIn, type PowerFailures } from '../fixtures/power-failures.js';
 import { nodeIo } from '../node-io.js';
 import { catalogIn, lmdbCatalogIn } from '../values/catalog-entries.js';
@@ -36,7 +37,6 @@ import { etcdOriginalDir } from './conversion.js';
 import { adopt, exportDirectory } from './converted-directory.js';
 import { rescue } from './rescue.js';
 import { exportAndMoveAside, finishRevert, nextRevertStep, revertStateOf } from './revert.js';
-import { type OlderFormat, rollBack } from './rollback.js';
 import { openStoppedValues } from './scratch-values.js';
 
 const home = mkdtempSync(join(tmpdir(), 'quorate-power-'));
@@ -92,7 +92,7 @@ async function contentOf(dir: string): Promise<string> {
 }
 
 /** Release 0.2.0 goes by the file `format`, and earlier ones stop only at the folder `lock`. */
-function isAcceptedBy(format: OlderFormat): boolean {
+function isAcceptedBy(format: 2 | 3): boolean {
   if (format === 3) return (checkFormat(dataDir) ?? 0) <= 3;
   return statSync(oldLockOf(dataDir), { throwIfNoEntry: false })?.isDirectory() !== true;
 }
@@ -107,35 +107,18 @@ function checkOlderReleases(): void {
 type Scenario = () => Promise<Omit<PowerFailures, 'root'>>;
 
 const migration =
-  (format: OlderFormat): Scenario =>
+  (format: 2 | 3): Scenario =>
   async () => {
-    const content = await contentOf(ours);
-    await rollBack({ ...common, dataDir }, format);
+    const old = mkdtempSync(join(home, 'old-'));
+    unpackDirectory(format, old);
+    await shortenSegments(old, segmentBytes);
+    const content = await contentOf(old);
+    stage(old);
     return {
       work: start,
       async check({ isAfterEnd }) {
         checkOlderReleases();
         ok(!isAfterEnd || !(isAcceptedBy(2) || isAcceptedBy(3)), 'older releases are kept out');
-        equal(await start(), content);
-      },
-    };
-  };
-
-const rollback =
-  (format: OlderFormat): Scenario =>
-  async () => {
-    const content = await contentOf(ours);
-    const work = () => rollBack({ ...common, dataDir }, format);
-    return {
-      work,
-      async check({ isAfterEnd, reset }) {
-        checkOlderReleases();
-        ok(!isAfterEnd || isAcceptedBy(format), 'the rollback is durable');
-        equal(await start(), content);
-        reset();
-        await work();
-        ok(isAcceptedBy(format), 'the repeated rollback is complete');
-        checkOlderReleases();
         equal(await start(), content);
       },
     };
@@ -236,8 +219,6 @@ const scenarios: Readonly<Record<string, [Scenario, RegExp]>> = {
   'the migration from format 3': [migration(3), /^sync .*\/member$/],
   "the conversion of etcd's directory": [conversion, /^sync .*\/values\.new$/],
   "the adoption of etcd's directory": [adoption, /^sync .*\.wal$/],
-  'a rollback to format 2': [rollback(2), /^sync .*\.values$/],
-  'a rollback to format 3': [rollback(3), /^sync .*\/values$/],
   'the way back to etcd in place': [revert, /^sync .*\/db\.part$/],
   'a salvage': [salvage, /^sync .*\.part$/],
 };

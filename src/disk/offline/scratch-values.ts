@@ -16,7 +16,6 @@ import { snapFolderOf, valuesFolderOf } from '../data-dir/layout.js';
 import { trySymlink } from '../platform.js';
 import { restoreValues } from '../snapshot/restore-values.js';
 import { catalogIn } from '../values/catalog-entries.js';
-import type { Compression } from '../values/collector.js';
 import { folderInUse, recoverReplacement } from '../values/replacement.js';
 import { checkCatalog, readCatalog } from '../values/stopped-catalog.js';
 import { openStoredValues, type StoredValues } from '../values/stored-values.js';
@@ -75,14 +74,14 @@ async function copyUnchanged(
 }
 
 /** Opens a stopped member's own values for writing. The directory must be locked. */
-export function openStoppedValues(dataDir: string, compression: Compression = 'copies'): StoredValues {
+export function openStoppedValues(dataDir: string): StoredValues {
   const folder = valuesFolderOf(dataDir);
   // Fail if the catalog is missing, because opening the store would create an empty one.
   statSync(catalogIn(folderInUse(folder)));
   checkCatalog(folderInUse(folder));
   recordFormat(dataDir);
   recoverReplacement(folder);
-  return openStoredValues(folder, { onFatal, compression });
+  return openStoredValues(folder, { onFatal });
 }
 
 function symlinkOrCopy(from: string, to: string): void {

@@ -5,7 +5,6 @@
 import { createRequire } from 'node:module';
 
 const purposes = {
-  lmdb: 'writes older data formats',
   '@node-rs/bcrypt': 'hashes passwords',
 } as const;
 

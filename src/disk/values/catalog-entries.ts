@@ -11,11 +11,13 @@ import type { Bytes } from '../../base/bytes.js';
 import { byteView } from '../../wire/lz.js';
 import { nodeIo } from '../node-io.js';
 
+export type EntryVisitor = (name: Bytes, value: Bytes) => void;
+
 export const manifestIn = (folder: string): string => join(folder, 'catalog');
 /** The catalog's path in formats 1 to 3. */
 export const lmdbCatalogIn = (folder: string): string => join(folder, 'book.lmdb');
 
-/** The catalog's path in a values folder. During a migration or rollback both formats exist, and the newer wins. */
+/** The catalog's path in a values folder. During a migration both formats exist, and the newer wins. */
 export const catalogIn = (folder: string, io = nodeIo): string =>
   !io.exists(manifestIn(folder)) && io.exists(lmdbCatalogIn(folder)) ? lmdbCatalogIn(folder) : manifestIn(folder);
 

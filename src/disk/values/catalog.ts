@@ -13,6 +13,7 @@ import type { RecordVisitor } from '../../mvcc/value-store.js';
 import { checksum } from '../checksum.js';
 import { DamagedFile } from '../damage.js';
 import type { Io } from '../io.js';
+import { eachOldEntry, removeOldCatalog } from '../migrations/old-catalog.js';
 import { codeOf } from '../platform.js';
 import { DatabaseFile } from '../snapshot/database-file.js';
 import type { DiskReserve } from '../space/disk-reserve.js';
@@ -23,7 +24,6 @@ import {
   fileNumberIn,
   indexChunkIn,
   isDropList,
-  lmdbCatalogIn,
   manifestIn,
   readStoredFile,
   recordName,
@@ -34,7 +34,6 @@ import type { ValueFileUpdate } from './changes.js';
 import { type EntryTable, type Page, pageOf, scanPages } from './entry-table.js';
 import { Manifest, type ReadLarge } from './manifest.js';
 import { entryValueOf, headerBytes, readManifest } from './manifest-format.js';
-import { StoppedCatalog } from './stopped-catalog.js';
 import type { ValueFile } from './value-file.js';
 
 const blocksPerChunk = 256;
@@ -98,13 +97,14 @@ export class Catalog {
     this.#deps = deps;
     const { io } = deps;
     const path = manifestIn(folder);
-    if (!io.exists(path)) Manifest.createNow(io, path, deps.reserve, (add) => copyOldEntries(io, folder, add));
+    const fill = (add: (page: Page) => void) => eachOldEntry(io, folder, (name, value) => add(pageOf(name, value)));
+    if (!io.exists(path)) Manifest.createNow(io, path, deps.reserve, fill);
     // The previous process may have died between renaming the file and syncing the folder.
     else io.syncFolderNow(folder);
     const source = new DatabaseFile(path, io);
     try {
       const content = readManifest(path, source);
-      for (const end of ['-lock', '']) io.removeNow(lmdbCatalogIn(folder) + end);
+      removeOldCatalog(io, folder);
       this.#records = content.records;
       this.#files = content.files;
       this.manifest = Manifest.open(io, path, content, deps.reserve);
@@ -339,14 +339,4 @@ export function entriesOfUpdate(update: ValueFileUpdate, dropLists: number): [na
     storedFileBytes({ ...update, dropLists: dropLists + Math.sign(dropped.length) }),
   ]);
   return entries;
-}
-
-function copyOldEntries(io: Io, folder: string, add: (page: Page) => void): void {
-  if (!io.statNow(lmdbCatalogIn(folder))?.sizeBytes) return;
-  const old = new StoppedCatalog(lmdbCatalogIn(folder), new DatabaseFile(lmdbCatalogIn(folder), io));
-  try {
-    old.eachEntry((name, value) => add(pageOf(name, value)));
-  } finally {
-    old.close();
-  }
 }

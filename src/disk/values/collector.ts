@@ -56,8 +56,8 @@ export interface CollectorDeps {
   readonly onCopyFailed: (reason: string) => void;
 }
 
-/** `all` compresses every full file, `copies` only those that are copied anyway. With `undo`, `collectAll` decompresses. */
-export type Compression = 'all' | 'copies' | 'undo';
+/** `all` compresses every full file, `copies` only those that are copied anyway. */
+export type Compression = 'all' | 'copies';
 
 /** Called on completion, with a one-line error message if it failed. */
 export type CollectCallback = (error: string | undefined) => void;
@@ -256,9 +256,7 @@ export class Collector {
 
   /** Picks the files to reclaim. If the best run does not fit on the disk, picks the file with the smallest copy. */
   #runToReclaim(rules: RunRules): ValueFile[] {
-    const { valueFiles, compression, isNearQuota, freeBytes } = this.#deps;
-    if (compression === 'undo')
-      return valueFiles.all.filter((file) => file.isCompressed && rules.isEligible(file)).slice(0, 1);
+    const { valueFiles, isNearQuota, freeBytes } = this.#deps;
     const run = pickRun(valueFiles.all, rules);
     if (run.length === 0) return !rules.isEager && isNearQuota() ? pickSparsest(valueFiles.all, rules) : run;
     if (this.#copyBytesOf(run) <= freeBytes()) return run;
@@ -291,7 +289,7 @@ export class Collector {
     return waiting.find((file) => (held.isInView(file) ? mayBeHeld(file) : this.#copyBytesOf([file]) <= free));
   }
 
-  #startCopy(run: readonly ValueFile[], requested: RecodeTask['compression'], isUrgent: boolean): void {
+  #startCopy(run: readonly ValueFile[], compression: RecodeTask['compression'], isUrgent: boolean): void {
     const { io, folder, valueFiles, changes, wake, reserve } = this.#deps;
     const startedMs = io.nowMs();
     const liveBytes = Math.round(run.reduce((bytes, file) => bytes + changes.liveBytesOf(file), 0));
@@ -304,7 +302,6 @@ export class Collector {
     }));
     const copy: Copy = { sources, into: valueFiles.create(), liveBytes, isComplete: false };
     this.#copy = copy;
-    const compression = this.#deps.compression === 'undo' ? 'none' : requested;
     const pieces = this.#recoder.run({ sources: sources.map(recodeSourceOf), liveBytes, compression }, isUrgent);
     const checkAbort = () => {
       if (this.#isStopped) throw new Error('the store is closing');
@@ -313,14 +310,14 @@ export class Collector {
     const onCopied = (isComplete: boolean) => {
       copy.isComplete = isComplete;
       this.#lastCopy = { endedMs: io.nowMs(), tookMs: io.nowMs() - startedMs };
-      if (requested === 'none') copy.into.isRecoded = false;
+      if (compression === 'none') copy.into.isRecoded = false;
       if (!isComplete) this.#discard();
     };
     this.#copying = copyLiveRows(io, folder, pieces, copy.into, {
       checkAbort,
       retry: reserve?.retryOptionalWrite.bind(reserve),
     })
-      .then(onCopied, (cause: unknown) => this.#onCopyError(cause, requested === 'required'))
+      .then(onCopied, (cause: unknown) => this.#onCopyError(cause, compression === 'required'))
       .finally(wake);
   }
 

@@ -4,12 +4,20 @@ import { type Bytes, equalBytes, noBytes, text, uint64Of } from '../../base/byte
 import { errorText } from '../../base/error-text.js';
 import { appliedKey, buckets } from '../../mvcc/buckets.js';
 import { DamagedFile } from '../damage.js';
+import { readLmdbCatalog } from '../migrations/lmdb-catalog.js';
 import { nodeIo } from '../node-io.js';
 import { DatabaseFile } from '../snapshot/database-file.js';
 import { BlockIndex } from './block-index.js';
-import { catalogIn, eachRow, fileNumberIn, readStoredFile, recordName, type StoredFile } from './catalog-entries.js';
+import {
+  catalogIn,
+  type EntryVisitor,
+  eachRow,
+  fileNumberIn,
+  readStoredFile,
+  recordName,
+  type StoredFile,
+} from './catalog-entries.js';
 import { scanPages } from './entry-table.js';
-import { type EntryVisitor, readLmdbCatalog } from './lmdb-catalog.js';
 import { bytesOf, readManifest, type SkipListener } from './manifest-format.js';
 import { valueFileName } from './value-file.js';
 

@@ -61,10 +61,10 @@ test('both stores give the same answers, and committed changes survive a restart
   }
 });
 
-test('compressed files give the same answers and the same size, through drops, restarts and the way back', async () => {
+test('compressed files give the same answers and the same size, through drops and restarts', async () => {
   for (const fileBytes of [150_000, 700_000]) {
     const folder = newFolder();
-    const open = (compression: 'all' | 'undo') => openStoredValues(folder, { onFatal, fileBytes, compression });
+    const open = (compression: 'all' | 'copies') => openStoredValues(folder, { onFatal, fileBytes, compression });
     const pair = new Pair(new Random(fileBytes), new MemoryValues(), open('all'));
     const common = pair.random.bytes(500);
     pair.valueFor = (length) => new Uint8Array(Buffer.alloc(3 * length, common)).fill(pair.main, 0, 9);
@@ -77,17 +77,14 @@ test('compressed files give the same answers and the same size, through drops, r
       if (drops++ < 10) pair.drop();
     ok(statSync(files()[0]?.path ?? '').size < fileBytes / 5);
     ok(pair.stored.sizeBytes() > 0.9 * sizeBytes, 'the quota counts uncompressed bytes');
-    for (const compression of ['all', 'undo', 'all'] as const) {
+    for (const compression of ['all', 'copies', 'all'] as const) {
       for (let i = 0; i < 50; i++) pair.drop();
       await committed(pair.stored);
       await pair.stored.close();
       pair.stored = open(compression);
       pair.append();
       equal(await defragmented(pair.stored), undefined);
-      equal(
-        files().some((file) => file.isCompressed),
-        compression === 'all',
-      );
+      ok(files().some((file) => file.isCompressed));
       for (const { main, sub } of pair.rows) equal(hex(pair.stored.get(main, sub)), hex(pair.plain.get(main, sub)));
       deepEqual(contents(pair.stored), contents(pair.plain));
     }

@@ -210,10 +210,6 @@ export class SimIo implements Io {
 
   linkTargetOf(): undefined {}
 
-  trySymlink(): boolean {
-    return false;
-  }
-
   listNow(path: string): string[] {
     return this.startBlocking({ kind: 'list', path }) ? this.#disk.tree.names(path) : [];
   }

@@ -17,7 +17,7 @@ const work = tempDir(processScope);
 const etcdutl = goProgram('etcdutl');
 
 /** Commands that only quorateutl has. */
-const ownCommands = /^ {2}(adopt|backup|export|revert|rollback|save|verify|wal) .*\n/gm;
+const ownCommands = /^ {2}(adopt|backup|export|revert|save|verify|wal) .*\n/gm;
 const ownFlag = /^ +--without-auth .*\n/gm;
 
 /** What a person reads, without the program's name. */

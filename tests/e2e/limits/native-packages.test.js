@@ -4,12 +4,6 @@ import { test } from 'node:test';
 import { Member } from '../../harness/member.js';
 import { startWithout } from './without-binary.js';
 
-test('a member does not need lmdb', async (t) => {
-  const member = await Member.create(t);
-  await startWithout(t, member, 'lmdb').ready();
-  equal((await member.connect().put('key', '')).revision, 2);
-});
-
 test('without bcrypt, a member does not start', { timeout: 60_000 }, async (t) => {
   const { process: child } = startWithout(t, await Member.create(t), 'bcrypt');
   equal(await child.exited, 1);

@@ -28,7 +28,6 @@ const cache = join(root, 'tmp', 'tools', 'cache');
 const managers = {
   pnpm: {
     tool: tools.pnpm,
-    prepare: denyBuilds,
     install: ['install', `--store-dir=${join(cache, 'pnpm')}`],
     run: ['exec'],
   },
@@ -45,7 +44,7 @@ for (const [name, manager] of Object.entries(managers)) {
   test(`installed with ${name}`, async (t) => {
     const cwd = newProject(t, archives);
     const tool = manager.tool();
-    manager.prepare(cwd);
+    manager.prepare?.(cwd);
     const options = {
       cwd,
       env: { ...env, ...settingsOf(name, t), PATH: `${dirname(node)}${delimiter}${process.env.PATH}` },
@@ -63,11 +62,6 @@ for (const [name, manager] of Object.entries(managers)) {
     );
     match(await (await fetch(`${url}/ui/`)).text(), /<script/);
   });
-}
-
-/** pnpm fails until it is told what to do with install scripts. These only compile if there is no binary. */
-function denyBuilds(cwd) {
-  writeFileSync(join(cwd, 'pnpm-workspace.yaml'), 'allowBuilds:\n  lmdb: false\n  msgpackr-extract: false\n');
 }
 
 /**

@@ -98,7 +98,6 @@ test('a killed member has all its segments, and the tools work on its files', as
   // This one has the files of a Go etcd, which the start converts.
   await utl('defrag', '--data-dir', exported);
   await utl('defrag', '--data-dir', dataDir);
-  await utl('rollback', '--data-dir', dataDir);
   for (const dir of [dataDir, restored, exported]) {
     member.flags = [`--data-dir=${dir}`];
     await member.start().ready();

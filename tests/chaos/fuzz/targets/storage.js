@@ -21,6 +21,8 @@ import { encodeSnapshotImage } from '../../../../dist/cluster/snapshot-image.js'
 import { MembershipStore } from '../../../../dist/cluster/store.js';
 import { checksum } from '../../../../dist/disk/checksum.js';
 import { DamagedFile } from '../../../../dist/disk/damage.js';
+import { LmdbError } from '../../../../dist/disk/migrations/lmdb/format.js';
+import { LmdbFile } from '../../../../dist/disk/migrations/lmdb/lmdb-file.js';
 import { Block, BlockWriter, packBlock } from '../../../../dist/disk/values/block.js';
 import { BlockIndex } from '../../../../dist/disk/values/block-index.js';
 import { pageOf, scanPages } from '../../../../dist/disk/values/entry-table.js';
@@ -38,8 +40,6 @@ import { readRows, rowBytesMax, writeRow } from '../../../../dist/v2/page-rows.j
 import { BoltFile } from '../../../../dist/wire/bolt/bolt-file.js';
 import { BoltPlan, BoltWriter } from '../../../../dist/wire/bolt/bolt-writer.js';
 import { BoltError } from '../../../../dist/wire/bolt/format.js';
-import { LmdbError } from '../../../../dist/wire/lmdb/format.js';
-import { LmdbFile } from '../../../../dist/wire/lmdb/lmdb-file.js';
 import { byteView, Compressor, Decompressor } from '../../../../dist/wire/lz.js';
 import { WalEncoder } from '../../../../dist/wire/wal/encoder.js';
 import { frameBeginsIn } from '../../../../dist/wire/wal/frame-search.js';
@@ -230,7 +230,7 @@ const bolt = {
 };
 
 /**
- * A file of LMDB itself, with small pages so that it has branches, overflow pages and free pages.
+ * A file of LMDB itself, with small pages so that it has branches and overflow pages.
  *
  * @param {Random} random
  */
@@ -264,7 +264,6 @@ const lmdb = {
       ok(last === undefined || compareBytes(last, key) < 0, 'keys ascend');
       last = key;
     });
-    file.checkFreePages();
     return true;
   },
 };

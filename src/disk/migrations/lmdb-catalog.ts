@@ -12,13 +12,11 @@
 import { createHash } from 'node:crypto';
 import { type Bytes, concatBytes, plainBytes } from '../../base/bytes.js';
 import type { DatabaseSource } from '../../wire/database-source.js';
-import { LmdbFile } from '../../wire/lmdb/lmdb-file.js';
 import { checksum } from '../checksum.js';
 import { DamagedFile } from '../damage.js';
 import { bootId } from '../platform.js';
-
-export type EntryVisitor = (name: Bytes, value: Bytes) => void;
-export type TreeName = 'records' | 'segments';
+import type { EntryVisitor } from '../values/catalog-entries.js';
+import { LmdbFile } from './lmdb/lmdb-file.js';
 
 const checksumBytes = 4;
 const checksumsKey = Buffer.from('checksums');
@@ -107,27 +105,6 @@ export function readLmdbCatalog(path: string, source: DatabaseSource, visit: Ent
     throw damaged('the catalog has entries, but its commit record is missing');
   if (summary?.length && !(hasSums && summary.equals(seen.encode())))
     throw damaged(`the ${seen.entries} entries of the catalog do not match its last commit`);
-  file.checkFreePages();
-}
-
-/** Encodes all entries for a rollback. */
-export function writeLmdbCatalog(
-  entries: { eachEntry(visit: EntryVisitor): void },
-  format: 2 | 3,
-  put: (tree: TreeName, name: Buffer, value: Buffer) => void,
-): void {
-  const summary = new Summary();
-  const add = (tree: TreeName, name: Buffer, value: Uint8Array) => {
-    summary.add(checksumOf(name, value));
-    put(tree, name, withChecksum(name, value));
-  };
-  entries.eachEntry((name, value) => {
-    const key = name.subarray(name.indexOf(0) + 1);
-    if (name[0] === 0) add('segments', bufferOf(key), value);
-    else add('records', storedName(name), Buffer.concat([uint32Bytes(key.length), key, value]));
-  });
-  put('segments', checksumsKey, Buffer.alloc(0));
-  put('segments', summaryKey, format === 3 ? summary.encode() : Buffer.alloc(0));
 }
 
 /** The boot ID prefix by which LMDB detects a reboot, or 0 if there is none. */

@@ -1,6 +1,6 @@
 /** One page of an LMDB file. Each field is checked against the page, and the page against the file. */
-import type { Bytes } from '../../base/bytes.js';
-import type { DatabaseSource } from '../database-source.js';
+import type { Bytes } from '../../../base/bytes.js';
+import type { DatabaseSource } from '../../../wire/database-source.js';
 import { LmdbError, type Meta, nodeFlag, nodeHeaderBytes, pageFlag, pageHeaderBytes } from './format.js';
 
 /** A file as of one transaction. */
@@ -121,27 +121,4 @@ function readPage({ source, meta }: PageSource, id: number, kind: number): DataV
   if (flags !== kind) throw new LmdbError(id, `is of kind ${flags}, not ${kind}`);
   if (view.getBigUint64(8, true) > txid) throw new LmdbError(id, 'is newer than the file');
   return view;
-}
-
-/**
- * Visits each run of pages in a freelist record from page `id`. The record is `count | id...`. A negative number is the
- * length of the run that begins at the next id, and 0 is an unused slot.
- */
-export function forEachFreeRun(
-  list: Bytes,
-  { id, lastPage }: { readonly id: number; readonly lastPage: number },
-  visit: (first: number, pages: number) => void,
-): void {
-  if (list.length % 8 !== 0) throw new LmdbError(id, 'a list of free pages of the wrong length');
-  const ids = new BigInt64Array(new Uint8Array(list).buffer);
-  const count = Number(ids[0] ?? -1n);
-  // The list may have spare capacity.
-  if (count < 0 || count >= ids.length) throw new LmdbError(id, 'a list of free pages of the wrong length');
-  for (let at = 1; at <= count; at++) {
-    const run = Number(ids[at]) < 0 ? -Number(ids[at++]) : 1;
-    const first = Number(ids[at] ?? 0n);
-    if (first < 0 || first + run - 1 > lastPage || run > lastPage)
-      throw new LmdbError(id, `lists the free page ${first}, which does not exist`);
-    if (first > 0) visit(first, run);
-  }
 }

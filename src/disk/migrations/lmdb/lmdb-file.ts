@@ -5,8 +5,8 @@
  * increase, and a tree must have as many pages and entries as its header says, so every walk terminates. A violation is
  * thrown as an `LmdbError` that names the page. LMDB has no checksums, so the caller must verify the entries' contents.
  */
-import { type Bytes, compareBytes, noBytes, text } from '../../base/bytes.js';
-import type { DatabaseSource } from '../database-source.js';
+import { type Bytes, compareBytes, noBytes, text } from '../../../base/bytes.js';
+import type { DatabaseSource } from '../../../wire/database-source.js';
 import {
   checkMetaPage,
   fileFlags,
@@ -21,7 +21,7 @@ import {
   type Tree,
   treeBytes,
 } from './format.js';
-import { forEachFreeRun, LmdbPage } from './page.js';
+import { LmdbPage } from './page.js';
 
 /** Receives each entry of a scan. It may keep `key` and `value`. */
 export type EntryVisitor = (key: Bytes, value: Bytes) => void;
@@ -32,7 +32,7 @@ interface Walk {
   branchPages: number;
   leafPages: number;
   entries: number;
-  lastKey: Bytes | undefined;
+  lastKey: Bytes;
 }
 
 /** LMDB's own limit. */
@@ -44,8 +44,6 @@ export class LmdbFile {
   readonly meta: Meta;
   readonly #source: DatabaseSource;
   #overflowPages = 0;
-  /** All pages that were visited. */
-  readonly #visitedPages = new Set<number>();
 
   /** `bootId` identifies the current boot of this machine. See `Meta.bootId`. */
   constructor(source: DatabaseSource, bootId: bigint) {
@@ -77,34 +75,13 @@ export class LmdbFile {
     return trees;
   }
 
-  /** Checks that no page of a scanned tree is also on the freelist, where a writer would overwrite it. */
-  checkFreePages(): void {
-    const free: number[] = [];
-    const { lastPage } = this.meta;
-    const addFreeRun = (first: number, pages: number) => {
-      for (let page = first; page < first + pages; page++) free.push(page);
-    };
-    let lastTxid = -1n;
-    const visit: Walk['visit'] = (page, i) => {
-      const [{ id }, key] = [page, page.key(i)];
-      const txid = key.length === 8 ? new BigUint64Array(key.slice().buffer)[0] : undefined;
-      if (txid === undefined || txid <= lastTxid) throw new LmdbError(id, 'its keys do not rise');
-      lastTxid = txid;
-      forEachFreeRun(this.#value(page, i), { id, lastPage }, addFreeRun);
-    };
-    this.#walk(this.meta.free, visit, false);
-    const used = free.find((page) => this.#visitedPages.has(page));
-    if (used !== undefined) throw new LmdbError(used, 'is in use, but listed as free');
-    if (new Set(free).size < free.length) throw new LmdbError(this.meta.free.root ?? 0, 'a free page is listed twice');
-  }
-
-  #walk(tree: Tree, visit: Walk['visit'], isOrdered = true): void {
+  #walk(tree: Tree, visit: Walk['visit']): void {
     if (tree.root === undefined) {
       if (tree.entries + tree.depth > 0) throw new LmdbError(0, 'a tree with entries has no root');
       return;
     }
     if (tree.depth < 1 || tree.depth > depthMax) throw new LmdbError(tree.root, `a tree of depth ${tree.depth}`);
-    const walk: Walk = { visit, branchPages: 0, leafPages: 0, entries: 0, lastKey: isOrdered ? noBytes : undefined };
+    const walk: Walk = { visit, branchPages: 0, leafPages: 0, entries: 0, lastKey: noBytes };
     this.#overflowPages = 0;
     this.#descend(tree.root, tree.depth, walk);
     const { root } = tree;
@@ -120,7 +97,6 @@ export class LmdbFile {
   #descend(id: number, levels: number, walk: Walk): void {
     const isLeaf = levels <= 1;
     const page = new LmdbPage({ source: this.#source, meta: this.meta }, id, isLeaf);
-    this.#visitedPages.add(id);
     if (isLeaf) walk.leafPages++;
     else walk.branchPages++;
     // A damaged tree could otherwise lead in circles.
@@ -139,9 +115,8 @@ export class LmdbFile {
   }
 
   #value(page: LmdbPage, i: number): Bytes {
-    const value = page.value(i, (first, pages) => {
+    const value = page.value(i, (_, pages) => {
       this.#overflowPages += pages;
-      for (let id = first; id < first + pages; id++) this.#visitedPages.add(id);
     });
     return page.flags(i) === 0 ? value.slice() : value;
   }
@@ -149,7 +124,6 @@ export class LmdbFile {
 
 /** Throws unless keys increase. `mayEqual` is for a leaf's first key, which may equal its parent's separator key. */
 function checkKeyOrder(walk: Walk, key: Bytes, id: number, mayEqual = false): void {
-  if (walk.lastKey === undefined) return;
   const order = compareBytes(walk.lastKey, key);
   if (order > 0 || (order === 0 && !mayEqual)) throw new LmdbError(id, 'its keys do not rise');
   walk.lastKey = key;

@@ -11,7 +11,7 @@
  * Offsets count from the end of the page's header. In the header of an overflow page, the number of its pages replaces
  * `lower` and `upper`. The main tree holds the named trees.
  */
-import type { Bytes } from '../../base/bytes.js';
+import type { Bytes } from '../../../base/bytes.js';
 
 export const pageFlag = { branch: 0x01, leaf: 0x02, overflow: 0x04, meta: 0x08 } as const;
 export const nodeFlag = { overflow: 0x01, tree: 0x02 } as const;

@@ -11,7 +11,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { startMember } from '../tests/harness/member.js';
-import { readReleases } from '../tests/harness/releases.js';
+import { lastRelease } from '../tests/harness/releases.js';
 import { buildOf } from './cost/measure.js';
 import { generate } from './load.js';
 import { cpuMicrosOf, waitUntilIdle } from './report/processes.js';
@@ -30,7 +30,7 @@ const { values: options, positionals } = parseArgs({
   allowPositionals: true,
   options: { loads: { type: 'string', default: '3KB,100KB' } },
 });
-const programs = positionals.length > 0 ? positionals : ['etcd', `quorate-${readReleases().at(-1)?.commit}`, 'quorate'];
+const programs = positionals.length > 0 ? positionals : ['etcd', `quorate-${lastRelease.commit}`, 'quorate'];
 for (const program of programs) if (program.startsWith('quorate-')) buildOf(program.slice('quorate-'.length));
 
 /** @param {string} folder */

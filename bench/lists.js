@@ -14,7 +14,7 @@ import { startApiServer } from '../tests/harness/kubernetes/lone-api-server.js';
 import { startMember } from '../tests/harness/member.js';
 import { outputOf } from '../tests/harness/processes.js';
 import { commandOf } from '../tests/harness/programs.js';
-import { readReleases } from '../tests/harness/releases.js';
+import { lastRelease } from '../tests/harness/releases.js';
 import { cpuSeconds } from '../tests/harness/resource-usage.js';
 import { processScope, tempDir } from '../tests/harness/scope.js';
 import { buildOf } from './cost/measure.js';
@@ -30,7 +30,7 @@ const pods = 100_000;
 const prefix = '/registry/pods/';
 /** Between two compactions, a tenth of the pods change, and 1,000 nodes renew their leases every ten seconds. */
 const churned = { pods: 10_000, nodes: 1000, renewalsPerPod: 3 };
-/** Release 0.6.0 puts off compression while clients write. After this pause, it has begun, and is not counted later. */
+/** Background work, such as compression, runs during this pause, and is not counted later. */
 const pauseMs = 7000;
 
 /** @type {(etcd: Client) => Promise<number>} */
@@ -154,7 +154,7 @@ async function measure(program, recorded) {
   await member.stop('SIGKILL');
 }
 
-const release = String(readReleases().at(-1)?.commit);
+const release = lastRelease.commit;
 const programs = process.argv.length > 2 ? process.argv.slice(2) : ['etcd', `quorate-${release}`, 'quorate'];
 for (const program of programs) if (program.startsWith('quorate-')) buildOf(program.slice('quorate-'.length));
 /** @type {{ key: string }[]} */

@@ -9,7 +9,7 @@
 import { isAbsolute } from 'node:path';
 import { parseArgs } from 'node:util';
 import { startCluster } from '../tests/harness/cluster.js';
-import { readReleases } from '../tests/harness/releases.js';
+import { lastRelease } from '../tests/harness/releases.js';
 import { withScope } from '../tests/harness/scope.js';
 import { buildOf } from './cost/measure.js';
 import { generate, median } from './load.js';
@@ -20,7 +20,7 @@ const keys = 10_000;
 
 const { values: options } = parseArgs({
   options: {
-    before: { type: 'string', default: readReleases().at(-1)?.commit ?? '' },
+    before: { type: 'string', default: lastRelease.commit },
     rounds: { type: 'string', default: '12' },
     members: { type: 'string', default: '1,3' },
   },

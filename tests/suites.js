@@ -111,25 +111,18 @@ export const suites = [
   },
   {
     name: 'formats',
-    args: [...nodeTest('tests/e2e/formats.test.js'), 'tests/e2e/backup/releases.test.js'],
+    args: nodeTest('tests/e2e/formats.test.js'),
     needs: ['git'],
     release: true,
-    proves: 'data and backups of each release open whole, and no build touches a format that it does not know',
+    proves:
+      'old data survives a killed migration, the last release opens ours, and nothing touches a format that it does not know',
   },
   {
     name: 'upgrade',
     args: oneByOne('tests/e2e/upgrade.test.js', 'tests/e2e/upgrade-entries.test.js'),
-    env: { UPGRADE_FROM: 'last' },
     needs: ['git', 'npm'],
     release: true,
-    proves: 'a cluster upgrades from the last release of each format and rolls back, under writes, and loses nothing',
-  },
-  {
-    name: 'upgrade-rest',
-    args: nodeTest('tests/e2e/upgrade.test.js'),
-    env: { UPGRADE_FROM: 'rest' },
-    needs: ['git', 'npm'],
-    proves: 'a cluster upgrades from every other release and rolls back, under writes, and loses nothing',
+    proves: 'a cluster with users, quotas and backups upgrades from the last release and rolls back, under writes',
   },
   {
     name: 'platform',
@@ -326,7 +319,7 @@ export const suites = [
     args: nodeTest('tests/e2e/replicas/history.test.js'),
     needs: ['go'],
     release: true,
-    proves: 'clients of read replicas see one history under faults, also beside voters of etcd and of 0.4.0',
+    proves: 'clients of read replicas see one history under faults, also beside voters of etcd and of 0.8.0',
   },
   {
     name: 'scrub',
@@ -601,7 +594,7 @@ export const suites = [
     args: nodeTest('tests/e2e/forced-cluster.test.js'),
     needs: ['go', 'git'],
     release: true,
-    proves: 'a cluster that this version, 0.7.0 or etcd forced to one member grows to three under load, and all agree',
+    proves: 'a cluster that this version, 0.8.0 or etcd forced to one member grows to three under load, and all agree',
   },
   {
     name: 'neighbors',
@@ -637,7 +630,7 @@ export const suites = [
     args: ['tests/e2e/helm/run.js', 'rollouts'],
     needs: helmTools,
     alone: 'time',
-    proves: 'released charts upgrade to this one, and a rollout that broke a pod can be fixed or undone',
+    proves: 'the released chart upgrades to this one, and a rollout that broke a pod can be fixed or undone',
   },
   {
     name: 'helm-slow-api',

@@ -6,7 +6,7 @@
 import { spawnSync } from 'node:child_process';
 import { parseArgs } from 'node:util';
 import { root } from '../../tests/harness/programs.js';
-import { readReleases } from '../../tests/harness/releases.js';
+import { lastRelease } from '../../tests/harness/releases.js';
 import { buildOf, instructionsOf, measure, runs } from './measure.js';
 import { unexplainedRise } from './rises.js';
 
@@ -43,7 +43,7 @@ if (
   refuse(usage);
 if (spawnSync('valgrind', ['--version']).status !== 0) refuse('this needs valgrind on the PATH');
 
-const commit = values.check ? readReleases().at(-1)?.commit : values.before;
+const commit = values.check ? lastRelease.commit : values.before;
 const oldBuild =
   commit === undefined ? undefined : (buildOf(commit) ?? refuse(`${commit} is no commit of this repository`));
 const counts = { passed: 0, failed: 0 };

@@ -1,5 +1,6 @@
 // Proves: new, lagging and damaged members catch up by compressed files, also after a break, and Go members by a database.
 // All end with Go's hash. Only a cluster that was founded without a quota has none.
+
 import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -9,6 +10,7 @@ import { createCluster, startCluster } from '../harness/cluster.js';
 import { Member } from '../harness/member.js';
 import { outputOf } from '../harness/processes.js';
 import { commandOf } from '../harness/programs.js';
+import { releasedProgram } from '../harness/releases.js';
 import { call } from '../harness/stored-state.js';
 import { waitFor } from '../harness/wait.js';
 
@@ -150,7 +152,7 @@ test('a damaged block is not passed on', async (t) => {
 
 for (const [program, expected] of [
   ['quorate', Infinity],
-  ['quorate-2b833e84', 2 ** 31],
+  [releasedProgram, Infinity],
   ['etcd', 2 ** 31],
 ]) {
   test(`a cluster that ${program} has founded has a quota of ${expected}, also on a new member`, async (t) => {

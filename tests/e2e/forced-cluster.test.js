@@ -1,7 +1,8 @@
 // @ts-check
 // Proves: a cluster of three that was forced to one member grows back to three under a load from Go's client. All members
 // have the same keys, hash and member list: the uncommitted writes if this version has forced the log, and none of them
-// if etcd or 0.7.0 has. That also holds after going back to 0.7.0. A snapshot of the survivor's files has them too.
+// if etcd or 0.8.0 has. That also holds after going back to 0.8.0. A snapshot of the survivor's files has them too.
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -10,6 +11,7 @@ import { GoLoad } from '../harness/loaded-cluster/go-load.js';
 import { Member } from '../harness/member.js';
 import { outputOf } from '../harness/processes.js';
 import { commandOf } from '../harness/programs.js';
+import { releasedProgram } from '../harness/releases.js';
 import { tempDir } from '../harness/scope.js';
 import { waitFor } from '../harness/wait.js';
 
@@ -97,8 +99,8 @@ async function stateOf(member) {
 
 for (const { program, successor } of [
   { program: 'quorate', successor: 'quorate' },
-  { program: 'quorate', successor: 'quorate-36530bb1' },
-  { program: 'quorate-36530bb1', successor: 'quorate' },
+  { program: 'quorate', successor: releasedProgram },
+  { program: releasedProgram, successor: 'quorate' },
   { program: 'etcd', successor: 'quorate' },
 ]) {
   test(`a cluster that ${program} forced to one member grows back to three under ${successor}`, async (t) => {

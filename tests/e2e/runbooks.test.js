@@ -1,5 +1,6 @@
 // Proves: steps from runbooks and deployments that cannot work say so, and name the remedy.
-import { deepEqual, doesNotMatch, equal, match, notEqual, ok, throws } from 'node:assert/strict';
+
+import { deepEqual, doesNotMatch, equal, match, notEqual, throws } from 'node:assert/strict';
 import {
   closeSync,
   copyFileSync,
@@ -18,6 +19,7 @@ import { startCluster } from '../harness/cluster.js';
 import { Member, startMember } from '../harness/member.js';
 import { outputOf, run } from '../harness/processes.js';
 import { commandOf } from '../harness/programs.js';
+import { releasedProgram } from '../harness/releases.js';
 import { tempDir } from '../harness/scope.js';
 import { waitFor } from '../harness/wait.js';
 
@@ -27,46 +29,29 @@ const restoreFlags = ({ name, dataDir, peerUrl }, initialCluster) => [
   ...[`--initial-advertise-peer-urls=${peerUrl}`, `--initial-cluster=${initialCluster}`],
 ];
 
-test('member/snap/db cannot be copied, also if the last release converted the directory', async (t) => {
+test('member/snap/db of a converted directory cannot be copied, but the whole directory can', async (t) => {
   const member = await startMember(t, { program: 'etcd' });
   await member.connect().put('a', 'b');
-  const switchTo = (program) => Object.assign(member, { program }).restart();
-  const [database, copy] = [join(member.dataDir, 'member/snap/db'), join(tempDir(t), 'copy')];
-  await switchTo('quorate-2b833e84');
-  copyFileSync(database, copy);
-  await switchTo('quorate');
+  await Object.assign(member, { program: 'quorate' }).restart();
+  const database = join(member.dataDir, 'member/snap/db');
   throws(() => readFileSync(database), /EISDIR/);
-  for (const path of [database, copy])
+  notEqual((await run(['cp', database, join(tempDir(t), 'copy')])).code, 0);
+  // Release 0.2.0 had a text in that place, which a script could copy.
+  const oldCopy = join(tempDir(t), 'copy');
+  writeFileSync(oldCopy, 'This is not a database: Quorate has converted this data directory');
+  for (const path of [database, oldCopy])
     match((await run(commandOf('quorateutl', 'snapshot', 'status', path))).stderr, /quoratectl snapshot save/);
   await member.stop();
+  // kubeadm copies a directory in this way.
+  for (const name of readdirSync(member.dataDir, { recursive: true })) {
+    const path = join(member.dataDir, name);
+    if (!lstatSync(path).isDirectory()) closeSync(openSync(path));
+  }
   await outputOf(commandOf('quorateutl', 'verify', '--data-dir', member.dataDir));
   for (const program of ['etcd-3.5', 'etcd'])
     equal(await Object.assign(member, { program }).start().process.ended(), 2);
-  await outputOf(commandOf('quorateutl', 'rollback', '--to-format=3', '--data-dir', member.dataDir));
-  await switchTo('quorate-2b833e84');
+  await Object.assign(member, { program: releasedProgram }).start().ready();
   equal((await member.connect().list({ prefix: 'a' })).pairs.length, 1);
-});
-
-test('every entry of a converted directory can be opened, and 0.4.0 starts on it after a rollback', async (t) => {
-  const member = await startMember(t, { program: 'etcd' });
-  await member.connect().put('a', 'b');
-  const switchTo = (program) => Object.assign(member, { program }).restart();
-  const database = join(member.dataDir, 'member/snap/db');
-  await switchTo('quorate-4993b24f');
-  for (let round = 0; round < 2; round++) {
-    ok(lstatSync(database).isSymbolicLink());
-    await switchTo('quorate');
-    await member.stop();
-    // kubeadm copies a directory in this way.
-    for (const name of readdirSync(member.dataDir, { recursive: true })) {
-      const path = join(member.dataDir, name);
-      if (!lstatSync(path).isDirectory()) closeSync(openSync(path));
-    }
-    notEqual((await run(['cp', database, join(tempDir(t), 'copy')])).code, 0);
-    await outputOf(commandOf('quorateutl', 'rollback', '--to-format=4', '--data-dir', member.dataDir));
-    await Object.assign(member, { program: 'quorate-4993b24f' }).start().ready();
-    equal((await member.connect().list({ prefix: 'a' })).pairs.length, 1);
-  }
 });
 
 test('a backup that is put in place of member/snap/db is reported and kept', async (t) => {

@@ -1,17 +1,12 @@
-// Proves: members of 0.6.0 and of this version apply each entry alike. That includes a password hash in wrapped base64,
-// which 0.6.0 logged and then refused: accepting it on replay would fail every later write with an older token.
-import { deepEqual, equal, rejects } from 'node:assert/strict';
-import { join } from 'node:path';
+// Proves: members of the last release and of this version apply each entry alike, also v2 writes and password hashes in
+// wrapped base64, while members of both join.
+import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { folderPlace, restoreFlagsOf, untilSaved } from '../harness/backup-places.js';
 import { startCluster } from '../harness/cluster.js';
-import { Member, startMember } from '../harness/member.js';
-import { outputOf } from '../harness/processes.js';
-import { commandOf } from '../harness/programs.js';
-import { tempDir } from '../harness/scope.js';
+import { Member } from '../harness/member.js';
+import { releasedProgram as old } from '../harness/releases.js';
 import { call, logIn } from '../harness/stored-state.js';
 
-const old = 'quorate-adbcd597';
 const flags = ['--bcrypt-cost=4', '--enable-v2', '--strict-reconfig-check=false'];
 /** The hash of "hunter2", as the program `base64` prints it. */
 const wrapped = `${btoa('$2a$04$rin51HNnKSMeD1i1uYui7OHFi4xj7YDuoOUr7mo.73I.2tRXhPyia').replace(/.{76}/, '$&\n')}\n`;
@@ -25,8 +20,7 @@ async function enableAuth({ url }) {
 const setWrapped = async ({ url }) =>
   call(url, 'userChangePassword', { name: 'app', hashedPassword: wrapped }, await logIn(url));
 
-async function refuseAndWrite(member, prefix) {
-  await rejects(setWrapped(member), /no password user/);
+async function writeKeys(member, prefix) {
   const token = await logIn(member.url);
   for (let i = 0; i < 5; i++) await call(member.url, 'put', { key: btoa(`${prefix}/${i}`) }, token);
 }
@@ -48,31 +42,6 @@ async function stateOf({ url }) {
   };
 }
 
-test('a backup and the log of a killed member replay to the state that 0.6.0 had', async (t) => {
-  const place = folderPlace(t);
-  const member = await startMember(t, { program: old, flags: [...flags, ...place.flags, '--backup-interval=100ms'] });
-  await untilSaved(member);
-  await enableAuth(member);
-  await refuseAndWrite(member, 'saved');
-  const saved = await stateOf(member);
-  deepEqual([saved.count, saved.passwords], ['5', ['secret']]);
-  await untilSaved(member);
-  const restored = await Member.create(t, { flags });
-  restored.dataDir = join(tempDir(t), 'restored');
-  await outputOf(
-    commandOf('quorateutl', 'backup', 'restore', place.name, '--bump-revision=0', ...restoreFlagsOf(restored)),
-  );
-  await restored.start().ready();
-  deepEqual(await stateOf(restored), saved);
-
-  await refuseAndWrite(member, 'killed');
-  await member.stop('SIGKILL');
-  Object.assign(member, { program: 'quorate', flags });
-  await member.start().ready();
-  const { count, authRevision, passwords } = await stateOf(member);
-  deepEqual([count, authRevision, passwords], ['10', saved.authRevision, ['secret']]);
-});
-
 test('a cluster keeps equal data through a rolling upgrade and joins, with v2 writes and changes of passwords', async (t) => {
   const cluster = await startCluster(t, { programs: [old, old, old], flags });
   const [first, second, third] = cluster.members;
@@ -85,10 +54,10 @@ test('a cluster keeps equal data through a rolling upgrade and joins, with v2 wr
   };
   await third.stop('SIGKILL');
   await cluster.leader();
-  await refuseAndWrite(first, 'missed');
+  await writeKeys(first, 'missed');
   third.program = 'quorate';
   await third.start().ready();
-  await refuseAndWrite(second, 'mixed');
+  await writeKeys(second, 'mixed');
   await allEqual(['10', ['secret']]);
 
   const token = await logIn(first.url);

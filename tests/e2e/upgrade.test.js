@@ -1,55 +1,96 @@
-// Proves: a cluster goes from each release to this version, member by member and under writes, with the commands of
-// docs/how-to/upgrades.md. It then goes back and forward again, unless the release is older than any rollback reaches.
-// Nothing is lost. `UPGRADE_ROUNDS` sets how often it goes there and back. `UPGRADE_FROM=last` takes only the last
-// release of each data format, and `UPGRADE_FROM=rest` only the others.
-import { deepEqual, equal, match, ok } from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+// Proves: a cluster with users, quotas and continuous backups goes from the last release to this version, back, and forward
+// again, member by member and under writes, with the commands of docs/how-to/upgrades.md. Nothing is lost, every member
+// enforces the permissions and the quotas all along, and both versions restore the backup.
+// `UPGRADE_ROUNDS` sets how often it goes back and forward again.
+import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, test } from 'node:test';
+import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { dataFormat } from '../../dist/disk/data-dir/data-format.js';
+import { contentOf, folderPlace, restoreFlagsOf, untilSaved } from '../harness/backup-places.js';
 import { startCluster } from '../harness/cluster.js';
+import { prefix } from '../harness/history/load.js';
 import { Workload } from '../harness/history/workload.js';
 import { serves } from '../harness/kill-points.js';
 import { Member } from '../harness/member.js';
 import { outputOf, run } from '../harness/processes.js';
 import { commandOf, root } from '../harness/programs.js';
-import { lastOfEachFormat, readReleases } from '../harness/releases.js';
+import { releasedProgram } from '../harness/releases.js';
 import { tempDir } from '../harness/scope.js';
 import { call, fillState, logIn, readState } from '../harness/stored-state.js';
 import { waitFor } from '../harness/wait.js';
 
-const all = readReleases();
-const last = lastOfEachFormat(all);
-const chosen = { all, last, rest: all.filter((release) => !last.includes(release)) }[process.env.UPGRADE_FROM ?? 'all'];
-ok(chosen, 'UPGRADE_FROM must be all, last or rest');
-const releases = chosen.map((release) => ({ ...release, program: `quorate-${release.commit}` }));
-const current = { program: 'quorate', dataFormat };
-/** The default of `quorateutl rollback`, and the oldest format that it writes. */
-const oldestFormat = 2;
-const canReturnTo = (release) => release.dataFormat >= oldestFormat;
 const rounds = Number(process.env.UPGRADE_ROUNDS ?? 1);
 const rates = { puts: 400, gets: 100 };
 /** A member misses this many writes while it is down. */
 const missedWrites = 200;
 
+const asRoot = '--user=root:secret';
+/** No write fits into the first rule, and the workload's keys count against the second. */
+const quotas = {
+  rules: [
+    { prefix: 'small/', liveBytes: '1KiB' },
+    { prefix, keys: 1_000_000 },
+  ],
+};
+
 const page = readFileSync(join(root, 'docs', 'how-to', 'upgrades.md'), 'utf8');
 
 /** Runs the page's command line that begins with these words. `values` replace the words that the reader would. */
-function documented(beginning, values, ...flags) {
+function documented(beginning, values) {
   const line = page.split('\n').find((each) => each.startsWith(beginning));
   ok(line, `docs/how-to/upgrades.md has no command ${beginning}`);
   const [program, ...args] = line.split(' ').map((word) => values[word] ?? word);
-  return run(commandOf(program, ...args, ...flags));
+  return run(commandOf(program, ...args, asRoot));
 }
 
-async function rollBack({ dataDir }, release) {
-  if (release === current || new RegExp(`${release.commit} .* no command`).test(page)) return;
-  const flags = release.dataFormat === oldestFormat ? [] : [`--to-format=${release.dataFormat}`];
-  const { code, stdout, stderr } = await documented('quorateutl rollback', { DATA_DIR: dataDir }, ...flags);
-  equal(code, 0, stderr);
-  const isLowered = release.dataFormat < dataFormat;
-  ok(stdout.includes(isLowered ? `now has data format ${release.dataFormat}. Start Quorate ` : 'can start'), stdout);
+/** Starts the last release. Its tokens are signed, so that they survive the restarts. */
+async function startReleased(t, place, flags) {
+  const [keyFile, quotasFile] = ['token.key', 'quotas.json'].map((name) => join(tempDir(t), name));
+  writeFileSync(keyFile, 'a key for signing tokens');
+  writeFileSync(quotasFile, JSON.stringify(quotas));
+  const authFlags = ['--bcrypt-cost=4', `--auth-token=jwt,sign-method=HS256,priv-key=${keyFile},ttl=1h`];
+  const cluster = await startCluster(t, {
+    programs: Array(3).fill(releasedProgram),
+    flags: [...flags, ...authFlags, `--quotas-file=${quotasFile}`, ...place.flags, '--backup-interval=200ms'],
+  });
+  const [url] = cluster.urls;
+  await call(url, 'roleAdd', { name: 'reader' });
+  await call(url, 'roleGrantPermission', { name: 'reader', perm: { permType: 'READ', key: btoa('public') } });
+  for (const [name, role] of Object.entries({ root: 'root', alice: 'reader' })) {
+    await call(url, 'userAdd', { name, password: 'secret' });
+    await call(url, 'userGrantRole', { user: name, role });
+  }
+  await call(url, 'authEnable');
+  return cluster;
+}
+
+/** None of these requests changes a key, so the workload's history stays complete. */
+async function checkLimits({ members }) {
+  for (const { url } of members) {
+    const { token } = await call(url, 'authenticate', { name: 'alice', password: 'secret' });
+    const key = btoa('public');
+    await call(url, 'range', { key }, token);
+    await rejects(call(url, 'put', { key }, token), /permission(%20| )denied/);
+    await rejects(call(url, 'range', { key }), /user(%20| )name/);
+    const large = { key: btoa('small/key'), value: btoa('x'.repeat(100_000)) };
+    await rejects(call(url, 'put', large, await logIn(url)), /quota(%20| )exceeded/);
+  }
+  const checksums = await Promise.all(members.map((member) => member.metric('quorate_tenant_rules_checksum')));
+  equal(new Set(checksums).size, 1, 'all members report the same quotas');
+}
+
+async function checkBackup(t, place, cluster, program) {
+  const leader = await cluster.leader();
+  await untilSaved(leader);
+  const restored = await Member.create(t, { program });
+  const tool = program.replace('quorate', 'quorateutl');
+  await outputOf(commandOf(tool, 'backup', 'restore', place.name, ...restoreFlagsOf(restored)));
+  await restored.start().ready();
+  const content = await contentOf(leader, asRoot);
+  ok(content.length > 0);
+  deepEqual(await contentOf(restored, asRoot), content);
+  await restored.stop('SIGKILL');
 }
 
 async function prepare(t, cluster) {
@@ -62,7 +103,7 @@ async function prepare(t, cluster) {
 
 async function handOver(cluster, leader) {
   const other = cluster.members.find((member) => member !== leader);
-  const { header } = await call(other.url, 'status');
+  const { header } = await call(other.url, 'status', {}, await logIn(other.url));
   const values = { ID_OF_ANOTHER_MEMBER: BigInt(header.memberId).toString(16), URL_OF_THE_LEADER: leader.url };
   await waitFor('another leader', async () => {
     await documented('quoratectl move-leader', values);
@@ -77,37 +118,39 @@ async function untilLogIsDropped(workload) {
 }
 
 /** The first member is killed instead of stopped, because machines fail during upgrades too. */
-async function replaceAll(cluster, workload, target, needsSnapshot) {
+async function replaceAll(cluster, workload, program, needsSnapshot) {
   const leader = await cluster.leader();
   const order = [...cluster.members.filter((member) => member !== leader), leader];
   for (const member of order) {
     if (member === (await cluster.leader())) await handOver(cluster, member);
     await member.stop(member === order[0] ? 'SIGKILL' : 'SIGTERM');
-    await rollBack(member, target);
     await workload.writes(missedWrites);
     if (needsSnapshot) await untilLogIsDropped(workload);
-    member.program = target.program;
+    member.program = program;
     await cluster.start(member).ready();
     if (needsSnapshot) await member.process.logged('applied snapshot');
     const values = { URL_OF_A_MEMBER: member.url };
     await waitFor('health', async () => (await documented('quoratectl endpoint health', values)).code === 0);
+    await checkLimits(cluster);
   }
 }
 
-function testUpgrade(from, how, flags) {
-  const does = canReturnTo(from) ? 'upgrades and rolls back' : 'upgrades';
-  test(`a cluster of ${from.program} ${does} under writes, and members catch up from ${how}`, async (t) => {
-    const cluster = await startCluster(t, { programs: Array(3).fill(from.program), flags });
-    const workload = new Workload(t, cluster, { rates });
+function testUpgrade(how, flags) {
+  test(`a cluster upgrades and rolls back under writes, and members catch up from ${how}`, async (t) => {
+    const place = folderPlace(t);
+    const cluster = await startReleased(t, place, flags);
+    const workload = new Workload(t, cluster, { rates, token: await logIn(cluster.urls[0]) });
     await prepare(t, cluster);
-    const passes = [current, ...Array.from({ length: canReturnTo(from) ? rounds : 0 }, () => [from, current]).flat()];
-    for (const [pass, target] of passes.entries()) {
+    const passes = ['quorate', ...Array.from({ length: rounds }, () => [releasedProgram, 'quorate']).flat()];
+    for (const [pass, program] of passes.entries()) {
       // Once in each direction, because each snapshot costs 30 s.
       const needsSnapshot = how === 'snapshots' && pass < 2;
-      const { problems, counts } = await workload.round(() => replaceAll(cluster, workload, target, needsSnapshot));
+      const { problems, counts } = await workload.round(() => replaceAll(cluster, workload, program, needsSnapshot));
       deepEqual(problems, []);
-      t.diagnostic(`to ${target.program}: ${JSON.stringify(counts)}`);
+      t.diagnostic(`to ${program}: ${JSON.stringify(counts)}`);
+      await checkBackup(t, place, cluster, program);
     }
+    equal((await place.chains()).length, 1, 'the backup goes on in one chain');
     for (const member of cluster.members) {
       equal(await member.metric('quorate_repairs_total'), 0);
       await member.stop();
@@ -116,32 +159,25 @@ function testUpgrade(from, how, flags) {
   });
 }
 
-for (const from of releases) testUpgrade(from, 'the log', ['--snapshot-count=500']);
+testUpgrade('the log', ['--snapshot-count=500']);
+testUpgrade('snapshots', ['--snapshot-count=50', '--snapshot-catchup-entries=50']);
 
-describe('upgrades that mostly wait for a leader to drop its log', { concurrency: 3 }, () => {
-  for (const from of releases) testUpgrade(from, 'snapshots', ['--snapshot-count=50', '--snapshot-catchup-entries=50']);
-});
-
-const stops = releases.filter(canReturnTo).flatMap((each) => ['SIGTERM', 'SIGKILL'].map((signal) => [each, signal]));
-
-for (const [release, signal] of stops) {
-  test(`users, leases, alarms and v2 keys left at ${signal} survive the way back to ${release.program}`, async (t) => {
+for (const signal of ['SIGTERM', 'SIGKILL']) {
+  test(`users, leases, alarms and v2 keys left at ${signal} survive the way back to the last release`, async (t) => {
     const kinds = { users: true, v2: true };
     const member = await Member.create(t, { flags: ['--snapshot-count=20', '--enable-v2', '--bcrypt-cost=4'] });
     await member.start().ready();
     await fillState(member.url, kinds);
     const state = await readState(member.url, kinds);
     await member.stop(signal);
-    await rollBack(member, release);
-    member.program = release.program;
+    member.program = releasedProgram;
     ok(await serves(member), member.process.tail);
     deepEqual(await readState(member.url, kinds), state);
 
-    // This changes the catalog, so a seal from before would now look like damage.
     await call(member.url, 'leaseRevoke', { ID: 4 }, await logIn(member.url));
     const changed = await readState(member.url, kinds);
     await member.stop(signal);
-    member.program = current.program;
+    member.program = 'quorate';
     ok(await serves(member), member.process.tail);
     deepEqual(await readState(member.url, kinds), changed);
   });

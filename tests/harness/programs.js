@@ -42,7 +42,7 @@ const goOutput = join(root, 'tmp', 'go');
 const built = new Set();
 
 /**
- * Returns the command that runs a program, such as `quoratectl`, `quorate-9825c776`, `etcd`, `etcd-3.5` or `twin`.
+ * Returns the command that runs a program, such as `quoratectl`, `quorate-0a690a24`, `etcd`, `etcd-3.5` or `twin`.
  * The absolute path of a built checkout stands for its `quorate`.
  *
  * @param {string} name

@@ -46,31 +46,31 @@ export const rules = [
     'consensus',
     'src/raft/',
     `raft* transcripts codec simulator* peers bad-peers members mixed failures robustness* matrix* soak stalled-disk preferred-leader
-     catch-up forced-cluster repair replacement replicas* departures upgrade* etcd-e2e etcd-common`,
+     catch-up forced-cluster repair replacement replicas* departures upgrade etcd-e2e etcd-common`,
   ),
   rule(
     'the key-value store',
     'src/mvcc/',
     `twin corners history turns mixed-loads watch-framing robustness* etcd-e2e etcd-common mixed crash failures snapshot utl formats
-     upgrade* memory scrub catch-up applications kubernetes client-faults backup-restore`,
+     upgrade memory scrub catch-up applications kubernetes client-faults backup-restore`,
   ),
   rule(
     'leases',
     'src/lease/',
-    'leases renewals twin robustness* etcd-e2e etcd-common matrix* overload neighbors stalled-disk recipes client-faults upgrade*',
+    'leases renewals twin robustness* etcd-e2e etcd-common matrix* overload neighbors stalled-disk recipes client-faults upgrade',
   ),
   rule(
     'users and permissions',
     'src/auth/',
-    'auth guards twin etcd-e2e etcd-common ctl gateway v2 tls grpc-proxy recipes* client-restore documents formats upgrade*',
+    'auth guards twin etcd-e2e etcd-common ctl gateway v2 tls grpc-proxy recipes* client-restore documents formats upgrade',
   ),
   rule(
     'membership',
     'src/cluster/ src/cli/discovery/',
-    `members discovery replacement replicas* mixed moving* migrate-check in-place snapshot runbooks procedures repair upgrade* etcd-e2e
+    `members discovery replacement replicas* mixed moving* migrate-check in-place snapshot runbooks procedures repair upgrade etcd-e2e
      etcd-common helm*`,
   ),
-  rule('the v2 API', 'src/v2/ src/cli/ctl-v2/', 'v2 ctl-v2 proxy discovery formats upgrade* in-place backup-restore'),
+  rule('the v2 API', 'src/v2/ src/cli/ctl-v2/', 'v2 ctl-v2 proxy discovery formats upgrade in-place backup-restore'),
   rule(
     'the gRPC services',
     'src/rpc/',
@@ -86,7 +86,7 @@ export const rules = [
   rule(
     'storage',
     'src/disk/',
-    `wal crash damage* repair scrub soak failpoints robustness* matrix* failover formats upgrade* directories *-disk in-place moving*
+    `wal crash damage* repair scrub soak failpoints robustness* matrix* failover formats upgrade directories *-disk in-place moving*
      migrate-check snapshot utl runbooks procedures replacement catch-up memory overload limits departures platform* wine vm-power-*
      backup-repair backup-restore forced-cluster etcd-e2e`,
   ),
@@ -122,12 +122,12 @@ export const rules = [
     'quoratectl',
     'src/cli/ctl/',
     `ctl* prompts unattended screens operators usage quotas diagnosis etcd-e2e etcd-common documents runbooks procedures replacement replicas moving* migrate-check
-     snapshot guards certificates-in-programs upgrade* backup-* kubernetes-objects platform wine ${deployed}`,
+     snapshot guards certificates-in-programs upgrade backup-* kubernetes-objects platform wine ${deployed}`,
   ),
   rule(
     'quorateutl',
     'src/cli/utl/',
-    `utl snapshot formats upgrade* auth damage* directories runbooks procedures in-place moving* client-restore etcd-e2e backup-*
+    `utl snapshot formats upgrade auth damage* directories runbooks procedures in-place moving* client-restore etcd-e2e backup-*
      platform wine ${deployed}`,
   ),
   rule("the release's executable", 'src/cli/launcher/', deployed),

@@ -1,13 +1,15 @@
-// Proves: unknown times are refused and listed; keys rotate but never lapse; a snapshot can be asked for; a backup of the
-// previous release goes on; and backups work in a strict bucket and in a folder that a group shares.
+// Proves: unknown times are refused and listed; keys rotate but never lapse; a snapshot can be asked for; a backup of an
+// older format goes on; and backups work in a strict bucket and in a folder that a group shares.
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { readFrozen, unpackFiles } from '../../../dist/disk/fixtures/frozen-data.js';
 import {
   activeOf,
   backupLog,
+  contentOf,
   ctlCommand,
   folderPlace,
   Place,
@@ -15,7 +17,9 @@ import {
   untilSaved,
 } from '../../harness/backup-places.js';
 import { startCluster } from '../../harness/cluster.js';
-import { startMember } from '../../harness/member.js';
+import { memberOn } from '../../harness/frozen-data.js';
+import { serves } from '../../harness/kill-points.js';
+import { Member, startMember } from '../../harness/member.js';
 import { outputOf, run } from '../../harness/processes.js';
 import { commandOf } from '../../harness/programs.js';
 import { tempDir } from '../../harness/scope.js';
@@ -224,20 +228,24 @@ test('any member takes the request for a snapshot from root, and a restore drops
   match((await save(asked, await startMember(t))).stderr, /one selected node, not multiple/);
 });
 
-test('a backup of the previous release is followed, and its times come with a warning', async (t) => {
+test('a backup of format 1 is followed, and its times come with a warning', async (t) => {
   const place = folderPlace(t);
-  const member = await startMember(t, { program: 'quorate-2b833e84', flags: [...place.flags, ...quick] });
-  await untilSaved(member);
-  const time = await putAndPause(member, 'a');
-  await putAndPause(member, 'b');
-  await member.stop();
-  member.program = 'quorate';
-  await member.start().ready();
+  const { items } = readFrozen().find(({ backupFormat }) => backupFormat === 1);
+  const [backup, stopped] = ['backup', 'stopped'].map((kind) => items.find((item) => item.kind === kind));
+  unpackFiles(backup.files, place.name);
+  const member = await memberOn(t, stopped);
+  member.flags.push(...place.flags, ...quick, '--backup-retention=0');
+  ok(await serves(member), member.process.tail);
   await untilSaved(member);
   const [old, current] = await place.chains();
   deepEqual([old.format, current.format, current.follows], [1, 2, old.name]);
-  match((await fetchAt(place, time)).stderr, /^Warning: .* format 1.*\nFetching revision 2 /);
-  await restoresLike(place, member);
+  // While the frozen backup was written.
+  const time = '2027-01-05T15:41:44.600Z';
+  match((await fetchAt(place, time)).stderr, /^Warning: .* format 1.*\nFetching revision \d+ /);
+  const restored = await Member.create(t);
+  await place.restoreInto(restored, []);
+  ok(await serves(restored), restored.process.tail);
+  deepEqual(await contentOf(restored, '--user=root:secret'), await contentOf(member, '--user=root:secret'));
 });
 
 test('a bucket that demands encryption, hides missing keys, has another time and archives objects', async (t) => {

@@ -1,5 +1,6 @@
 // Proves: on real members of Quorate and of etcd, one faulty member costs our client no lease, and its calls and watches go
 // on before the fault ends. The figures of the last release's client and of Go's are printed beside it. Needs root.
+
 import { equal, ok } from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -10,11 +11,12 @@ import { ControlGroup } from '../../harness/control-group.js';
 import { freePort } from '../../harness/member.js';
 import { outputOf, startProcess } from '../../harness/processes.js';
 import { commandOf, releaseFolder, root } from '../../harness/programs.js';
+import { lastRelease } from '../../harness/releases.js';
 import { defer, tempDir } from '../../harness/scope.js';
 import { SmallDisk } from '../../harness/small-disk.js';
 import { waitFor } from '../../harness/wait.js';
 
-const release = 'a0706f30';
+const release = lastRelease.commit;
 const faultMs = 13_000;
 const goUser = commandOf('gaps');
 

@@ -1,6 +1,7 @@
 // @ts-check
-// Proves: released charts upgrade to this one. With the feature gate MaxUnavailableStatefulSet, which is on in Kubernetes
+// Proves: the last release's chart upgrades to this one. With the feature gate MaxUnavailableStatefulSet, which is on in Kubernetes
 // 1.35.0 to 1.35.3 and from 1.37, the hook allows the upgrade that fixes a pod, and the manual's undo works.
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -13,6 +14,7 @@ import { startTraffic } from '../../harness/kubernetes/traffic.js';
 import { shellBlocksOf } from '../../harness/manual.js';
 import { outputOf } from '../../harness/processes.js';
 import { root } from '../../harness/programs.js';
+import { lastRelease } from '../../harness/releases.js';
 import { defer, tempDir } from '../../harness/scope.js';
 import { waitFor } from '../../harness/wait.js';
 import { Node } from './node.js';
@@ -28,28 +30,28 @@ function trafficOf(scope) {
   return startTraffic(scope, etcd, { ttlSeconds: 30, pauseMs: 50, timeoutMs: 3000 });
 }
 
-for (const commit of ['2b833e84', '0b2453f2'])
-  test(`a release of ${commit} upgrades, and keeps the claim template that the chart renders`, async (t) => {
-    const namespace = `from-${commit}`;
-    const { helm } = await plane.createNamespace(namespace);
-    const node = new Node(t, plane, { namespace, service: 'quorate' });
-    const dir = tempDir(t);
-    await outputOf(['sh', '-c', `git archive ${commit}:deploy/helm | tar -x -C "$0"`, dir], { cwd: root });
-    await helm('install', 'quorate', join(dir, 'quorate'));
-    await node.settled();
-    const checkTraffic = await trafficOf(t);
-    await helm('upgrade', 'quorate', chart, '--reuse-values', '--set=podLabels.round=first');
-    await node.settled();
-    await checkTraffic();
+test('the last release upgrades, and keeps the claim template that the chart renders', async (t) => {
+  const { commit } = lastRelease;
+  const namespace = `from-${commit}`;
+  const { helm } = await plane.createNamespace(namespace);
+  const node = new Node(t, plane, { namespace, service: 'quorate' });
+  const dir = tempDir(t);
+  await outputOf(['sh', '-c', `git archive ${commit}:deploy/helm | tar -x -C "$0"`, dir], { cwd: root });
+  await helm('install', 'quorate', join(dir, 'quorate'));
+  await node.settled();
+  const checkTraffic = await trafficOf(t);
+  await helm('upgrade', 'quorate', chart, '--reuse-values', '--set=podLabels.round=first');
+  await node.settled();
+  await checkTraffic();
 
-    const rendered = parse(await helm('template', 'quorate', chart, '--show-only=templates/statefulset.yaml'));
-    const live = await plane.call('GET', `/apis/apps/v1/namespaces/${namespace}/statefulsets/quorate`);
-    const [wanted, found] = [rendered, live].map(({ spec }) => spec.volumeClaimTemplates[0]);
-    deepEqual([wanted.apiVersion, wanted.kind], [found.apiVersion, found.kind]);
-    await helm('rollback', 'quorate', '1');
-    await node.settled();
-    await checkTraffic();
-  });
+  const rendered = parse(await helm('template', 'quorate', chart, '--show-only=templates/statefulset.yaml'));
+  const live = await plane.call('GET', `/apis/apps/v1/namespaces/${namespace}/statefulsets/quorate`);
+  const [wanted, found] = [rendered, live].map(({ spec }) => spec.volumeClaimTemplates[0]);
+  deepEqual([wanted.apiVersion, wanted.kind], [found.apiVersion, found.kind]);
+  await helm('rollback', 'quorate', '1');
+  await node.settled();
+  await checkTraffic();
+});
 
 test('no ready pod stops while another is broken', async (t) => {
   const { helm, kubectl } = await plane.createNamespace('limited');

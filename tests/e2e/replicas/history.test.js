@@ -1,9 +1,12 @@
 // @ts-check
 // Proves: clients of read replicas lose no write, read nothing stale and miss no event under partitions, pauses, kills
-// and leader changes, with voters of this version, of etcd and of 0.4.0. The voters never wait for the replicas.
+// and leader changes, with voters of this version, of etcd and of the last release.
+// The voters never wait for the replicas.
+
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { Workload } from '../../harness/history/workload.js';
+import { releasedProgram } from '../../harness/releases.js';
 import { startWithReplicas } from '../../harness/replicas.js';
 import { waitFor } from '../../harness/wait.js';
 
@@ -12,7 +15,7 @@ import { waitFor } from '../../harness/wait.js';
 const clusters = {
   Quorate: ['quorate', 'quorate', 'quorate'],
   etcd: ['etcd', 'etcd', 'etcd'],
-  '0.4.0': Array(3).fill('quorate-4993b24f'),
+  'the last release': Array(3).fill(releasedProgram),
 };
 
 for (const [kind, programs] of Object.entries(clusters))

@@ -1,21 +1,23 @@
 // @ts-check
 /** What the tests put into the virtual machine besides this release. */
+
 import { copyFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { cached } from '../../../tools/release/files.js';
 import { go, goProgram, releaseFolder } from '../../harness/programs.js';
 import { artifact } from '../../harness/release-artifacts.js';
+import { lastRelease } from '../../harness/releases.js';
 import { tempDir } from '../../harness/scope.js';
 import { execute } from '../../harness/vm/image.js';
 
 /** @import { Scope } from '../../harness/scope.js' */
 
 export function lastReleasedPackage() {
-  const folder = cached('release-2b833e84', (output) => {
-    const tool = join(releaseFolder('2b833e84'), 'tools', 'release.js');
+  const folder = cached(`release-${lastRelease.commit}`, (output) => {
+    const tool = join(releaseFolder(lastRelease.commit), 'tools', 'release.js');
     execute(process.execPath, tool, '--quick', '--arch=amd64', `--output=${output}`);
   });
-  return join(folder, 'quorate_0.2.0_amd64.deb');
+  return join(folder, `quorate_${lastRelease.version}_amd64.deb`);
 }
 
 /** The unit in etcd's repository. */

@@ -15,8 +15,10 @@ export class Endpoint {
   #calls = 0;
   #suspectUntilMs = 0;
   #closed = false;
+  #metadata;
 
-  constructor(dialer, index, port, connections) {
+  constructor(dialer, index, port, connections, token) {
+    this.#metadata = token === undefined ? [] : [{ name: 'token', value: token }];
     this.dialer = dialer;
     this.index = index;
     this.port = port;
@@ -91,7 +93,9 @@ export class Endpoint {
   #headOf(method) {
     let head = this.#heads.get(method);
     if (head === undefined) {
-      head = new CallHead(`/${method.parent.typeName}/${method.name}`, `127.0.0.1:${this.port}`);
+      head = new CallHead(`/${method.parent.typeName}/${method.name}`, `127.0.0.1:${this.port}`, {
+        metadata: this.#metadata,
+      });
       this.#heads.set(method, head);
     }
     return head;

@@ -4,8 +4,7 @@
  *
  * A round starts the clients, causes a fault, waits until all members have caught up, and stops the clients. It then
  * checks that no acknowledged write is lost, that no linearizable read is stale, that each watcher has received every
- * event once and in order, and that all members are in the same state. The cluster must be empty at first, without TLS
- * or users.
+ * event once and in order, and that all members are in the same state. The cluster must be empty at first, without TLS.
  */
 import { utf8 } from '../../../dist/base/bytes.js';
 import { Random } from '../../../dist/base/random.js';
@@ -49,12 +48,14 @@ export class Workload {
   /**
    * @param {Scope} scope
    * @param {Cluster} cluster
-   * @param {{ random?: Random, rates?: { puts: number, gets: number }, compacts?: boolean }} [options] Rates are
-   *   per second. Each round ends with a compaction, unless `compacts` is false.
+   * @param {{ random?: Random, rates?: { puts: number, gets: number }, compacts?: boolean, token?: string }} [options]
+   *   Rates are per second. Each round ends with a compaction, unless `compacts` is false. A cluster with users needs a
+   *   `token` of root that survives restarts.
    */
-  constructor(scope, cluster, { random = new Random(1), rates = { puts: 2000, gets: 500 }, compacts = true } = {}) {
+  constructor(scope, cluster, options = {}) {
+    const { random = new Random(1), rates = { puts: 2000, gets: 500 }, compacts = true, token } = options;
     const dialer = new Dialer();
-    const endpoints = cluster.members.map(({ port }, i) => new Endpoint(dialer, i, port, connectionsEach));
+    const endpoints = cluster.members.map(({ port }, i) => new Endpoint(dialer, i, port, connectionsEach, token));
     const { revision } = this.#model;
     this.#cluster = cluster;
     this.#compacts = compacts;

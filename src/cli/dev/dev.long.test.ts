@@ -335,7 +335,7 @@ test('a log line is formatted', () => {
   );
   equal(memberLine('m2', 1, line, { color: false, columns: 24 }), 'm2 │ 15:23:31.497 warn …');
   equal(memberLine('m2', 1, 'no json', plain), 'm2 │ no json');
-  ok(memberLine('m2', 1, line, { ...plain, color: true }).startsWith('\x1b[35mm2 │ \x1b[0m'));
+  ok(memberLine('m2', 1, line, { ...plain, color: true }).startsWith('\x1b[35mm2 │ \x1b[39m'));
   equal(isNotable('{"level":"info","msg":"raft.node: 1 elected leader 2 at term 3"}'), true);
   equal(isNotable('{"level":"info","msg":"opened backend db"}'), false);
   equal(isNotable('{"level":"error","msg":"whatever"}'), true);

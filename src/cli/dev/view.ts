@@ -5,6 +5,7 @@
  *     m2 │ 15:23:31.497 info  raft: 5e7f became leader at term 2  term=2
  */
 
+import { styleText } from 'node:util';
 import { parseJson, scalarText } from '../../base/text/json.js';
 import { visibleText } from '../../base/text/visible-text.js';
 
@@ -14,33 +15,37 @@ export interface ViewOptions {
   readonly columns: number;
 }
 
-const reset = '\x1b[0m';
-const dim = '\x1b[2m';
-const memberColors = ['\x1b[36m', '\x1b[35m', '\x1b[34m', '\x1b[32m', '\x1b[33m', '\x1b[96m', '\x1b[95m', '\x1b[94m'];
-const levelColors: Readonly<Record<string, string>> = {
-  warn: '\x1b[33m',
-  error: '\x1b[31m',
-  panic: '\x1b[31m',
-  fatal: '\x1b[31m',
-};
+type Color = Parameters<typeof styleText>[0];
+
+const memberColors: readonly Color[] = [
+  'cyan',
+  'magenta',
+  'blue',
+  'green',
+  'yellow',
+  'cyanBright',
+  'magentaBright',
+  'blueBright',
+];
+const levelColors: Readonly<Record<string, Color>> = { warn: 'yellow', error: 'red', panic: 'red', fatal: 'red' };
 /** Fields to omit after the message. The first four appear elsewhere in the line, and the rest are noise here. */
 const omitted = new Set(['level', 'ts', 'logger', 'msg', 'caller', 'stacktrace', 'cluster-id', 'local-member-id']);
 const levelWidth = 5;
 /** Shorter IDs are not replaced by names, because they could match unrelated text. */
 const minIdLength = 8;
 
-type Piece = { readonly text: string; readonly color: string };
+type Piece = { readonly text: string; readonly color: Color | undefined };
 
 /** Formats one line of a member's log. `index` is the member's position, counted from 0. */
 export function memberLine(name: string, index: number, line: string, options: ViewOptions): string {
-  const memberColor = memberColors[index % memberColors.length] ?? '';
+  const memberColor = memberColors[index % memberColors.length];
   const pieces: Piece[] = [{ text: `${name} │ `, color: memberColor }, ...piecesOf(line)];
   return render(pieces, options);
 }
 
 /** Formats a line from `quorate dev` itself. */
 export function statusLine(text: string, options: ViewOptions): string {
-  return render([{ text: `── ${text}`, color: '\x1b[1m' }], { ...options, columns: Number.POSITIVE_INFINITY });
+  return render([{ text: `── ${text}`, color: 'bold' }], { ...options, columns: Number.POSITIVE_INFINITY });
 }
 
 const clusterEvents =
@@ -73,16 +78,16 @@ export function isNotable(line: string): boolean {
 
 function piecesOf(line: string): readonly Piece[] {
   const fields = fieldsOf(line);
-  if (fields === undefined) return [{ text: line, color: '' }];
+  if (fields === undefined) return [{ text: line, color: undefined }];
   const level = scalarText(fields.level);
   const time = scalarText(fields.ts).slice(11, 23);
   const logger = fields.logger === undefined ? '' : `${scalarText(fields.logger)}: `;
-  const color = levelColors[level] ?? '';
+  const color = levelColors[level];
   const rest = Object.entries(fields).filter(([name]) => !omitted.has(name));
   return [
-    { text: `${time} `, color: dim },
+    { text: `${time} `, color: 'dim' },
     { text: `${level.padEnd(levelWidth)} ${logger}${scalarText(fields.msg)}`, color },
-    { text: rest.map(([name, value]) => `  ${name}=${formatValue(value)}`).join(''), color: dim },
+    { text: rest.map(([name, value]) => `  ${name}=${formatValue(value)}`).join(''), color: 'dim' },
   ];
 }
 
@@ -105,7 +110,7 @@ function render(pieces: readonly Piece[], { color, columns }: ViewOptions): stri
     const text = full.length > left ? `${full.slice(0, Math.max(0, left - 1))}…` : full;
     if (left <= 0 || text === '') break;
     left -= text.length;
-    line += color && piece.color !== '' ? `${piece.color}${text}${reset}` : text;
+    line += color && piece.color !== undefined ? styleText(piece.color, text, { validateStream: false }) : text;
   }
   return line;
 }

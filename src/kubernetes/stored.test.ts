@@ -1,12 +1,12 @@
 // Proves: each encoding is read, a Secret's data is in nothing that is shown, and no bytes make the decoder throw.
 // `tests/e2e/kubernetes/objects.test.js` compares whole objects with what a real kube-apiserver says of them.
-import { deepEqual, equal, ok } from 'node:assert/strict';
+import { deepEqual, equal, ok, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { concatBytes, utf8 } from '../base/bytes.js';
 import { forSeeds } from '../base/fixtures/seeds.js';
 import { decodeCbor } from './cbor.js';
 import { changedFields, readStored, type StoredObject, shownFields } from './stored.js';
-import { jsonOf } from './tree.js';
+import { jsonOf, MalformedError } from './tree.js';
 
 const varint = (value: bigint): number[] =>
   value < 128n ? [Number(value)] : [Number(value & 127n) | 128, ...varint(value >> 7n)];
@@ -98,6 +98,14 @@ test('CBOR has integers, floats, texts and bytes', () => {
     0x88, 0x18, 100, 0x38, 99, 0xf9, 0x3e, 0, 0xf5, 0xf6, 0x41, 0x61, 0xd6, 0x41, 0x61, 0xa1, 0x61, 0x6b, 1,
   ];
   deepEqual(decodeCbor(Uint8Array.from(bytes)), [100, -100, 1.5, true, null, 'a', 'YQ==', { k: 1 }]);
+});
+
+test('CBOR may have a tag in front, byte strings as names and 64-bit integers, but no end of nesting', () => {
+  const name = [0x49, ...utf8('__proto__')];
+  const object = Uint8Array.of(0xd9, 0xd9, 0xf7, 0xa1, ...name, 0x1b, 0x7f, ...Array(7).fill(0xff));
+  deepEqual(Object.entries(decodeCbor(object) ?? {}), [['__proto__', 2n ** 63n - 1n]]);
+  for (const depth of [100, 1_000_000])
+    throws(() => decodeCbor(new Uint8Array(depth + 1).fill(0x81, 0, depth)), MalformedError);
 });
 
 test('damaged values never throw', () => {

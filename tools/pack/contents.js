@@ -10,7 +10,7 @@ import { entriesOf, renamedIn } from './packages.js';
 import { writeTypes } from './types.js';
 
 /** The packages that the dashboard contains. Its build does not list them. */
-const inPage = ['@preact/signals', '@preact/signals-core', 'preact', 'uplot'];
+const inPage = ['@preact/signals', '@preact/signals-core', 'cborg', 'node-diff3', 'preact', 'uplot'];
 
 /**
  * @param {typeof import('./packages.js').quorate | typeof import('./packages.js').client} wanted
@@ -37,5 +37,5 @@ export async function writeContents(wanted, folder) {
     !path.endsWith('.code') || path.endsWith(`-${process.version}-${process.arch}.code`);
   for (const [from, to] of Object.entries(wanted.folders))
     cpSync(join(root, from), join(folder, to), { recursive: true, filter });
-  writeNotices([...included, ...('dist/ui' in wanted.folders ? inPage : [])], join(folder, 'NOTICE'));
+  writeNotices([...new Set([...included, ...('dist/ui' in wanted.folders ? inPage : [])])], join(folder, 'NOTICE'));
 }

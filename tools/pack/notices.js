@@ -8,8 +8,8 @@ export function writeNotices(names, file) {
   const notices = names.sort().map((name) => {
     const folder = join(root, 'node_modules', name);
     const { version, license } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
-    const text = join(folder, 'LICENSE');
-    return `${name} ${version}, ${license}\n${existsSync(text) ? `\n${readFileSync(text, 'utf8').trim()}\n` : ''}`;
+    const text = ['LICENSE', 'LICENSE.md'].map((each) => join(folder, each)).find(existsSync);
+    return `${name} ${version}, ${license}\n${text !== undefined ? `\n${readFileSync(text, 'utf8').trim()}\n` : ''}`;
   });
   writeFileSync(file, `This package contains code of other projects:\n\n${notices.join('\n')}`);
 }

@@ -1,7 +1,8 @@
 /** A line-based three-way merge, for text that is not JSON. */
+import { diff3Merge } from 'node-diff3';
 import type { Conflict, Merge } from './merge';
 
-/** The line limit, because diffing takes quadratic time and memory. */
+/** The line limit, because diffing can take quadratic time. */
 const linesMax = 2000;
 
 /**
@@ -11,17 +12,11 @@ const linesMax = 2000;
 export function mergeLines(base: string, mine: string, theirs: string): Merge | undefined {
   const [old, own, other] = [base.split('\n'), mine.split('\n'), theirs.split('\n')];
   if (Math.max(old.length, own.length, other.length) > linesMax) return undefined;
-  const [inOwn, inOther] = [positionsIn(own, old), positionsIn(other, old)];
-  const parts: (string | Conflict | undefined)[] = [];
-  let [oldStart, ownStart, otherStart] = [0, 0, 0];
-  // Lines that both sides kept divide the text into hunks, which are merged separately.
-  for (const [at, ownAt] of inOwn) {
-    const otherAt = inOther.get(at);
-    if (otherAt === undefined) continue;
-    const sides = { mine: textOf(own.slice(ownStart, ownAt)), theirs: textOf(other.slice(otherStart, otherAt)) };
-    parts.push(joined(textOf(old.slice(oldStart, at)), { name: `#${oldStart + 1}`, ...sides }), old[at]);
-    [oldStart, ownStart, otherStart] = [at + 1, ownAt + 1, otherAt + 1];
-  }
+  const parts = diff3Merge(own, old, other).flatMap<string | Conflict>(({ ok, conflict }) =>
+    conflict === undefined
+      ? ok
+      : { name: `#${conflict.oIndex + 1}`, mine: textOf(conflict.a), theirs: textOf(conflict.b) },
+  );
   const merge: Merge = {
     conflicts: parts.filter((part) => typeof part === 'object'),
     text: (fromThem) =>
@@ -39,28 +34,3 @@ function repeatsIn(text: string): number {
 }
 
 const textOf = (lines: readonly string[]): string | undefined => (lines.length === 0 ? undefined : lines.join('\n'));
-
-function joined(was: string | undefined, conflict: Conflict): string | Conflict | undefined {
-  if (conflict.mine === was) return conflict.theirs;
-  return conflict.theirs === was || conflict.theirs === conflict.mine ? conflict.mine : conflict;
-}
-
-/**
- * Maps the unchanged lines of `old`, and its end, to their positions in `now`, using the longest common subsequence.
- */
-function positionsIn(now: readonly string[], old: readonly string[]): ReadonlyMap<number, number> {
-  const width = now.length + 1;
-  const table = new Uint16Array((old.length + 1) * width);
-  const common = (i: number, k: number) => table[i * width + k] ?? 0;
-  for (let i = old.length - 1; i >= 0; i--)
-    for (let k = now.length - 1; k >= 0; k--)
-      table[i * width + k] =
-        old[i] === now[k] ? common(i + 1, k + 1) + 1 : Math.max(common(i + 1, k), common(i, k + 1));
-  const positions = new Map<number, number>();
-  for (let [i, k] = [0, 0]; i < old.length && k < now.length; ) {
-    if (old[i] === now[k]) positions.set(i++, k++);
-    else if (common(i + 1, k) >= common(i, k + 1)) i++;
-    else k++;
-  }
-  return positions.set(old.length, now.length);
-}

@@ -1,24 +1,30 @@
-/** Text files as editors and shells save them: in UTF-8, or in UTF-16 as Windows PowerShell does. */
+/**
+ * Turns the bytes of a text file into text. Editors and shells save UTF-8, or UTF-16 with a byte order mark, as Windows
+ * PowerShell does.
+ */
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
 import { type Parsed, parsed, parseFailure } from './go-text.js';
 
-export type Encoding = 'utf-8' | 'utf-16le' | 'utf-16be';
+/** Returns the decoder for a file that begins with `head`. It strips the byte order mark. */
+export const decoderFor = (head: Uint8Array, { fatal } = { fatal: true }) =>
+  new TextDecoder(getBOMEncoding(head) ?? 'utf-8', { fatal });
 
-/** Detects the encoding from the byte order mark. The default is UTF-8. */
-export function encodingOf([first, second]: Uint8Array): Encoding {
-  if (first === 0xff && second === 0xfe) return 'utf-16le';
-  return first === 0xfe && second === 0xff ? 'utf-16be' : 'utf-8';
-}
+/** Decodes a text file, and replaces invalid bytes with U+FFFD. */
+export const decodeLeniently = (bytes: Uint8Array): string => decoderFor(bytes, { fatal: false }).decode(bytes);
 
-/** Decodes a text file and strips its byte order mark. Invalid text is rejected with its line number. */
+/** Decodes a text file. Invalid text is rejected with its line number. */
 export function decodeTextFile(bytes: Uint8Array, firstLine = 1): Parsed<string> {
-  const encoding = encodingOf(bytes);
-  const lenient = new TextDecoder(encoding).decode(bytes);
-  const lineOf = (char: string) => firstLine - 1 + lineAt(lenient, lenient.indexOf(char));
-  if (lenient.includes('\0')) return parseFailure(`line ${lineOf('\0')}: a zero byte; save the file as UTF-8`);
+  const failureAt = (char: string, problem: string) => {
+    const text = decodeLeniently(bytes);
+    return parseFailure(`line ${firstLine - 1 + lineAt(text, text.indexOf(char))}: ${problem}; save the file as UTF-8`);
+  };
+  const decoder = decoderFor(bytes);
   try {
-    return parsed(new TextDecoder(encoding, { fatal: true }).decode(bytes));
+    const text = decoder.decode(bytes);
+    // UTF-16 without a byte order mark is often valid UTF-8, with a zero after each letter.
+    return text.includes('\0') ? failureAt('\0', 'a zero byte') : parsed(text);
   } catch {
-    return parseFailure(`line ${lineOf('\ufffd')}: invalid ${encoding.toUpperCase()}; save the file as UTF-8`);
+    return failureAt('\ufffd', `invalid ${decoder.encoding.toUpperCase()}`);
   }
 }
 

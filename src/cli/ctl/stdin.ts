@@ -1,6 +1,6 @@
 /** Reads standard input, either all at once or line by line. */
 
-import { decodeTextFile, encodingOf } from '../../base/text/text-file.js';
+import { decoderFor, decodeTextFile } from '../../base/text/text-file.js';
 import { invalidInput } from './failure.js';
 
 let input: AsyncIterator<Buffer> | undefined;
@@ -36,7 +36,7 @@ export async function readLine(): Promise<string> {
   lineNumber++;
   for (;;) {
     // UTF-16 comes from a file, never from a terminal, so it can be read to the end and converted in one go.
-    if (lineNumber === 1 && encodingOf(unread) !== 'utf-8') unread = Buffer.from(decode(await readInput()));
+    if (lineNumber === 1 && decoderFor(unread).encoding !== 'utf-8') unread = Buffer.from(decode(await readInput()));
     const end = unread.indexOf('\n') + 1;
     const chunk = end > 0 ? undefined : await nextChunk();
     if (chunk === undefined) {

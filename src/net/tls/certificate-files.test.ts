@@ -26,6 +26,10 @@ const savedAs: Readonly<Record<string, (pem: string) => string | Uint8Array>> = 
   'a byte order mark before each block': (pem) => pem.replaceAll('-----BEGIN', '\ufeff$&'),
   'UTF-16': (pem) => Buffer.from(`\ufeff${pem}`, 'utf16le'),
   'big-endian UTF-16': (pem) => Buffer.from(`\ufeff${pem}`, 'utf16le').swap16(),
+  'a UTF-16 file joined with a UTF-8 one': (pem) => {
+    const [first = '', ...others] = pem.split(/(?=-----BEGIN)/);
+    return Buffer.concat([Buffer.from(`\ufeff${first}`, 'utf16le'), Buffer.from(others.join(''))]);
+  },
   'indented, with blanks at the ends': (pem) => pem.replace(/^.+$/gm, '  $& \t'),
   'empty lines': (pem) => pem.replaceAll('\n', '\n\n'),
   'no line break after a block': (pem) => pem.replace(/(END .*)\n/g, '$1'),

@@ -1,5 +1,5 @@
 // Proves: a file gives the same lines in every encoding, wherever its chunks end, and invalid bytes are never replaced.
-import { deepEqual } from 'node:assert/strict';
+import { deepEqual, rejects } from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
 import { textLines } from './text-lines.js';
@@ -22,10 +22,12 @@ test('every encoding, line end and chunk size', async () => {
   deepEqual(await linesOf(Buffer.from('a'), 1), ['a']);
 });
 
-test('invalid bytes spoil their line', async () => {
-  const cut = utf16('a\nbc').subarray(0, -1);
-  for (const file of [Buffer.from('a\né', 'latin1'), utf16('a\n\ud800b'), utf16('a\n\ud800'), cut])
-    for (const chunkBytes of [1, 100]) deepEqual(await linesOf(file, chunkBytes), ['a', undefined]);
+test('invalid UTF-8 spoils its line, and invalid UTF-16 is rejected', async () => {
+  for (const chunkBytes of [1, 100]) {
+    deepEqual(await linesOf(Buffer.from('a\né', 'latin1'), chunkBytes), ['a', undefined]);
+    for (const file of [utf16('a\n\ud800b'), utf16('a\n\ud800'), utf16('a\nbc').subarray(0, -1)])
+      await rejects(linesOf(file, chunkBytes), /invalid UTF-16LE/);
+  }
 });
 
 test('an error of the input is thrown', async () => {

@@ -2,9 +2,14 @@
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { tryDecodeUtf8 } from '../../../base/text/go-text.js';
-import { encodingOf } from '../../../base/text/text-file.js';
+import { decoderFor } from '../../../base/text/text-file.js';
+import { invalidInput } from '../failure.js';
 
-/** Yields undefined for a line with invalid bytes, which Node's own decoding would replace silently. */
+type Decoder = ReturnType<typeof decoderFor>;
+
+const utf16MarkBytes = 2;
+
+/** Yields undefined for a line of invalid UTF-8, which Node's own decoding would replace silently. */
 export async function* textLines(input: Readable): AsyncIterable<string | undefined> {
   const bytes = Readable.from(toUtf8(input), { objectMode: false, encoding: 'latin1' });
   try {
@@ -17,32 +22,27 @@ export async function* textLines(input: Readable): AsyncIterable<string | undefi
   }
 }
 
-/** A byte that never occurs in UTF-8, used to mark invalid input. */
-const invalid = Uint8Array.of(0xff);
-const loneSurrogate = /\p{Cs}/u;
-
+/** Converts UTF-16 to UTF-8, and throws if it is invalid. UTF-8 passes unchecked, so that its errors get a line number. */
 async function* toUtf8(input: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
-  let encoding: ReturnType<typeof encodingOf> | undefined;
-  let rest = Buffer.alloc(0);
+  let decoder: Decoder | undefined;
+  let head = Buffer.alloc(0);
   for await (const chunk of input) {
-    if (encoding === 'utf-8') {
-      yield chunk;
+    if (decoder !== undefined) {
+      yield converted(decoder, chunk, { stream: true });
       continue;
     }
-    rest = Buffer.concat([rest, chunk]);
-    if (rest.length < 2) continue;
-    encoding ??= encodingOf(rest);
-    const { bytes, used } = encoding === 'utf-8' ? { bytes: rest, used: rest.length } : fromUtf16(rest, encoding);
-    rest = rest.subarray(used);
-    yield bytes;
+    head = Buffer.concat([head, chunk]);
+    if (head.length < utf16MarkBytes) continue;
+    decoder = decoderFor(head);
+    yield converted(decoder, head, { stream: true });
   }
-  if (rest.length > 0) yield encoding === undefined ? rest : invalid;
+  yield decoder === undefined ? head : converted(decoder, Buffer.alloc(0), { stream: false });
 }
 
-/** Converts UTF-16 to UTF-8, leaving an incomplete last character for the next chunk. */
-function fromUtf16(input: Buffer, encoding: 'utf-16le' | 'utf-16be') {
-  const units = Buffer.from(input.subarray(0, input.length & ~1));
-  const text = (encoding === 'utf-16be' ? units.swap16() : units).toString('utf16le').replace(/[\ud800-\udbff]$/, '');
-  const parts = text.split(loneSurrogate).flatMap((part) => [invalid, Buffer.from(part)]);
-  return { bytes: Buffer.concat(parts.slice(1)), used: 2 * text.length };
+function converted(decoder: Decoder, bytes: Uint8Array, options: { stream: boolean }): Uint8Array {
+  try {
+    return decoder.encoding === 'utf-8' ? bytes : Buffer.from(decoder.decode(bytes, options));
+  } catch {
+    throw invalidInput(`the input is invalid ${decoder.encoding.toUpperCase()}; save the file as UTF-8`);
+  }
 }

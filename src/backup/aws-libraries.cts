@@ -5,6 +5,8 @@
 export = {
   config: () => require('@smithy/core/config'),
   endpoints: () => require('@smithy/core/endpoints'),
+  protocols: () => require('@smithy/core/protocols'),
+  retry: () => require('@smithy/core/retry'),
   s3: () => require('@aws-sdk/client-s3'),
   chain: () => require('@aws-sdk/credential-provider-node'),
   profile: () => require('@aws-sdk/credential-provider-ini'),

@@ -41,7 +41,7 @@ export async function startRclone(scope) {
   const client = new S3Client(bucket, s3);
   await waitFor('rclone to list its bucket', () => {
     if (!server.isRunning) throw new Error(`rclone has ended:\n${server.tail}`);
-    return client.call({ method: 'GET', key: '' }).then(Boolean, () => false);
+    return client.send('ListObjectsV2', {}).then(Boolean, () => false);
   });
   client.close();
   return { bucket, s3, server };

@@ -51,7 +51,8 @@ export async function startSeaweed(scope) {
   for (const key of ['', 'probe']) {
     await waitFor('SeaweedFS to take objects', async () => {
       if (!server.isRunning) throw new Error(`SeaweedFS has ended:\n${server.tail}`);
-      const put = client.call({ method: 'PUT', key, body: Buffer.from(key) });
+      const put =
+        key === '' ? client.send('CreateBucket', {}) : client.send('PutObject', { Key: key, Body: Buffer.from(key) });
       return put.then(
         () => true,
         (error) => String(error).includes('BucketAlready'),

@@ -9,18 +9,7 @@ import { request } from '../../net/http-client.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 import { BackupError } from '../errors.js';
 import { onlyFile, readAwsFiles } from './aws-files.js';
-import { awsSdk, type CredentialProvider, type Credentials, type Section } from './aws-sdk.js';
-
-interface ServiceRequest {
-  readonly method: string;
-  readonly protocol: string;
-  readonly hostname: string;
-  readonly port?: number;
-  readonly path: string;
-  readonly query?: Record<string, string>;
-  readonly headers: Record<string, string>;
-  readonly body?: string | Uint8Array;
-}
+import { awsSdk, type CredentialProvider, type Credentials, type Section, type ServiceRequest } from './aws-sdk.js';
 
 const requestTimeoutMs = 10_000;
 /** The total timeout for all credential sources. The library would wait forever for a `credential_process`. */

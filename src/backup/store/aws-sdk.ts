@@ -1,6 +1,7 @@
 /** Loads the AWS SDK, and declares the parts in use. Its own typings would add a thousand files to each build. */
 import { createRequire } from 'node:module';
 import { homedir } from 'node:os';
+import type { Readable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { awsLibrariesUrl } from '../entry-points.js';
 
@@ -16,7 +17,56 @@ export type CredentialProvider = () => Promise<Credentials>;
 export type Section = Readonly<Record<string, string | undefined>>;
 export type Sections = Readonly<Record<string, Section | undefined>>;
 
-export interface S3ClientConfig {
+/** An HTTP request that the SDK hands to a request handler. */
+export interface ServiceRequest {
+  readonly method: string;
+  readonly protocol: string;
+  readonly hostname: string;
+  readonly port?: number;
+  readonly path: string;
+  readonly query?: Record<string, string>;
+  readonly headers: Record<string, string>;
+  readonly body?: string | Uint8Array;
+}
+
+/** The SDK copies the elements of an error response, such as `Code`, to its error. */
+export interface ServiceError extends Error {
+  readonly Code?: unknown;
+  readonly Region?: unknown;
+  readonly $response?: { statusCode: number; reason: string; headers: Record<string, string | undefined> };
+}
+
+export type S3Input = { readonly Key?: string; readonly [parameter: string]: unknown };
+
+/** The result of each operation. */
+export interface S3Outputs {
+  GetObject: { Body: Readable; ContentRange?: string; $metadata: { httpStatusCode: number } };
+  PutObject: unknown;
+  DeleteObject: unknown;
+  ListObjectsV2: {
+    Contents?: { Key?: string; Size?: number }[];
+    CommonPrefixes?: { Prefix?: string }[];
+    IsTruncated?: boolean;
+    NextContinuationToken?: string;
+  };
+  CreateMultipartUpload: { UploadId: string };
+  UploadPart: { ETag?: string };
+  CompleteMultipartUpload: unknown;
+  AbortMultipartUpload: unknown;
+  ListMultipartUploads: { Uploads?: { Key?: string; UploadId?: string; Initiated?: Date }[] };
+  ListParts: { Parts?: { LastModified?: Date }[] };
+  /** Only tests create buckets. */
+  CreateBucket: unknown;
+}
+
+export interface AwsS3Client {
+  readonly config: S3ClientConfig;
+  /** Passes `options` on to the request handler. */
+  send(command: object, options: object): Promise<unknown>;
+}
+
+interface S3ClientConfig {
+  retryStrategy(): Promise<object>;
   region(): Promise<string>;
   useFipsEndpoint(): Promise<boolean>;
   useDualstackEndpoint(): Promise<boolean>;
@@ -36,7 +86,19 @@ interface AwsSdk {
   endpoints(): {
     resolveEndpointConfig(options: object): { serviceConfiguredEndpoint(): Promise<string | undefined> };
   };
-  s3(): { readonly S3Client: new (options: object) => { readonly config: S3ClientConfig } };
+  protocols(): { buildQueryString(query: Record<string, string>): string };
+  retry(): {
+    readonly ConfiguredRetryStrategy: new (
+      attempts: () => Promise<number>,
+      delayMs: (attempt: number) => number,
+    ) => object;
+  };
+  s3(): { readonly S3Client: new (options: object) => AwsS3Client } & Record<
+    `${keyof S3Outputs}Command`,
+    new (
+      input: S3Input,
+    ) => object
+  >;
   chain(): { defaultProvider(options: object): CredentialProvider };
   profile(): { fromIni(options: object): CredentialProvider };
   webIdentity(): { fromTokenFile(options: object): CredentialProvider };

@@ -1,36 +1,26 @@
-/** Sends signed requests to one bucket, and retries transient failures, as AWS's SDKs do. */
-import type { ClientRequest, IncomingHttpHeaders, IncomingMessage } from 'node:http';
+/**
+ * Calls S3 for one bucket. AWS's client builds, signs, parses and retries the requests, and corrects for clock skew.
+ * This module gives it the address, the credentials and the connections, and resumes broken downloads.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
-import aws4 from 'aws4';
 import { exponentialMs } from '../../base/backoff.js';
 import { silentLogger } from '../../base/logger.js';
 import { visibleText } from '../../base/text/visible-text.js';
-import { DialerAgent } from '../../net/dialer-agent.js';
-import { HttpDialer } from '../../net/http-dialer.js';
-import { peerAddress } from '../../net/peers/peer-url.js';
 import { SecureDialing } from '../../net/tls/secure-dialing.js';
 import { dialErrorText } from '../../net/tls/tls-errors.js';
 import { BackupError } from '../errors.js';
 import type { S3Options } from '../options.js';
 import { type Address, type AwsConfig, awsConfig, defaultRegion, isRegion } from './aws-config.js';
 import { AwsCredentials } from './aws-credentials.js';
-import { elementText } from './xml.js';
-
-export interface S3Request {
-  readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE';
-  /** Empty for the bucket itself. */
-  readonly key: string;
-  readonly query?: Readonly<Record<string, string>>;
-  readonly headers?: Readonly<Record<string, string>>;
-  readonly body?: Buffer;
-  /** The root element that the response must have. */
-  readonly expects?: string;
-}
-
-export interface S3Response {
-  readonly headers: IncomingHttpHeaders;
-  readonly xml: string;
-}
+import {
+  type AwsS3Client,
+  awsSdk,
+  type Credentials,
+  type S3Input,
+  type S3Outputs,
+  type ServiceError,
+} from './aws-sdk.js';
+import { type ResponseOptions, S3Transport } from './s3-transport.js';
 
 export class S3Error extends BackupError {
   override readonly name = 'S3Error';
@@ -55,45 +45,47 @@ export interface S3Limits {
 
 export const s3Limits: S3Limits = { attempts: 4, backoffMs: 200, idleMs: 15_000 };
 
-/** The tolerated clock skew. S3 allows 15 minutes, and some other stores 5. */
-const clockSkewMsMax = 240_000;
-const transientStatuses = [408, 429, 500, 502, 503, 504];
-const transientCodes = ['InternalError', 'RequestTimeout', 'SlowDown', 'ServiceUnavailable', 'OperationAborted'];
+type Operation = keyof S3Outputs;
+
+/** The method is for error messages. */
+const operations: Record<Operation, { readonly method: string } & ResponseOptions> = {
+  GetObject: { method: 'GET', isStreamed: true },
+  PutObject: { method: 'PUT' },
+  DeleteObject: { method: 'DELETE' },
+  ListObjectsV2: { method: 'GET', expects: 'ListBucketResult' },
+  CreateMultipartUpload: { method: 'POST', expects: 'UploadId' },
+  UploadPart: { method: 'PUT' },
+  CompleteMultipartUpload: { method: 'POST', expects: 'CompleteMultipartUploadResult' },
+  AbortMultipartUpload: { method: 'DELETE' },
+  ListMultipartUploads: { method: 'GET' },
+  ListParts: { method: 'GET', expects: 'ListPartsResult' },
+  CreateBucket: { method: 'PUT' },
+};
+
 /** Errors that trigger a credential refresh. Credentials can be revoked early, and our clock may be behind. */
 const expiredCodes = ['ExpiredToken', 'InvalidToken', 'TokenRefreshRequired', 'InvalidAccessKeyId'];
-/** The response size limit. A page of a listing has 1,000 keys of at most 1 KiB. */
-const responseBytesMax = 8 << 20;
-const writeBytes = 64 << 10;
 
-/** The resolved settings and credentials. Only `address` can change, when the store reports another region. */
 interface Connection {
   readonly config: AwsConfig;
-  readonly dialing: SecureDialing;
+  readonly transport: S3Transport;
   readonly credentials: AwsCredentials;
-  address: Address;
+  /** Changes when the store reports another region. */
+  target: Target;
 }
 
-async function resolveSettings(bucket: string, options: S3Options): Promise<Connection> {
-  const config = await awsConfig(bucket, options);
-  const region = config.region ?? defaultRegion;
-  const dialerWith = (ca: string | undefined) => new SecureDialing({ ca }, silentLogger);
-  return {
-    config,
-    dialing: dialerWith(options.caFile || config.caBundle),
-    // Do not use the store's custom CA here, because it cannot verify STS.
-    credentials: new AwsCredentials(options.credentialsFile, region, dialerWith(config.caBundle)),
-    address: config.addressIn(region),
-  };
+interface Target {
+  readonly address: Address;
+  readonly client: AwsS3Client;
 }
 
 export class S3Client {
   readonly #bucket: string;
   readonly #options: S3Options;
   readonly #limits: S3Limits;
-  readonly #agent = new DialerAgent({ keepAlive: true });
   #connection: Promise<Connection> | undefined;
-  /** How far the store's clock is ahead of ours. */
-  #clockOffsetMs = 0;
+  #transport: S3Transport | undefined;
+  /** The credentials of the latest request. */
+  #keys: Credentials | undefined;
   #isClosed = false;
 
   constructor(bucket: string, options: S3Options, limits = s3Limits) {
@@ -102,44 +94,41 @@ export class S3Client {
     this.#limits = limits;
   }
 
-  /** Resolves the settings and caches the first success, so that editing a config file cannot redirect the backup. */
-  #connect(): Promise<Connection> {
-    this.#connection ??= resolveSettings(this.#bucket, this.#options).catch((cause: unknown) => {
-      this.#connection = undefined;
-      throw cause;
-    });
-    return this.#connection;
-  }
-
-  /** Sends a request whose response is XML or empty. */
-  async call(request: S3Request): Promise<S3Response> {
+  async send<Name extends Operation>(operation: Name, input: S3Input): Promise<S3Outputs[Name]> {
     const conn = await this.#connect();
-    return this.#withRetries(conn, request, async () => {
-      const response = await this.#open(conn, request);
-      const xml = await bodyOf(response);
-      // A successful status can still carry an error, because S3 sends it before a slow request has finished.
-      if (/^\s*(<\?xml[^>]*>)?\s*<Error[\s>]/.test(xml)) throw this.#errorOf(conn, request, response, xml);
-      if (request.expects !== undefined && !xml.includes(`</${request.expects}>`))
-        throw new S3Error(`${describe(conn, request)}: the response is not from an S3 store`, '', true);
-      return { headers: response.headers, xml };
-    });
+    const Command = awsSdk().s3()[`${operation as Operation}Command`];
+    const { method, ...options } = operations[operation];
+    for (let attempt = 1; ; attempt++) {
+      this.#keys = await conn.credentials.get();
+      const { address, client } = conn.target;
+      try {
+        return (await client.send(new Command({ Bucket: this.#bucket, ...input }), options)) as S3Outputs[Name];
+      } catch (cause) {
+        const region = otherRegionIn(cause as ServiceError, address);
+        const error = errorOf(cause as ServiceError, `${method} ${address.url.href}${input.Key ?? ''}`, region);
+        // If no region is configured, use the one that the store reports.
+        const isMoved = region !== undefined && conn.config.region === undefined;
+        if (isMoved) conn.target = this.#targetAt(conn.config.addressIn(region), conn.transport);
+        const isRenewed = expiredCodes.includes(error.s3Code) && conn.credentials.invalidate();
+        if (!(isMoved || isRenewed) || attempt >= this.#limits.attempts) throw error;
+      }
+    }
   }
 
   /** Streams an object from a byte offset, and resumes if the connection breaks. */
   async *download(key: string, offset: number): AsyncIterable<Uint8Array> {
     const conn = await this.#connect();
+    const failure = (reason: string) => `GET ${conn.target.address.url.href}${key}: ${reason}`;
     let received = offset;
     for (let attempt = 1; ; attempt++) {
-      const request: S3Request = { method: 'GET', key, headers: received > 0 ? { Range: `bytes=${received}-` } : {} };
-      let response: IncomingMessage | undefined;
+      const response = await this.send('GetObject', { Key: key, ...(received > 0 && { Range: `bytes=${received}-` }) });
+      let skip = received - rangeStartOf(response, received);
+      if (skip < 0) {
+        response.Body.destroy();
+        throw new S3Error(failure('the store sent another range than was requested'), '', false);
+      }
       try {
-        response = await this.#open(conn, request);
-        let skip = received - rangeStartOf(response, received);
-        if (skip < 0) {
-          response.destroy();
-          throw new S3Error(`${describe(conn, request)}: the store sent another range than was requested`, '', false);
-        }
-        for await (const piece of response as AsyncIterable<Buffer>) {
+        for await (const piece of response.Body as AsyncIterable<Buffer>) {
           const fresh = piece.subarray(Math.min(skip, piece.length));
           skip -= piece.length - fresh.length;
           if (fresh.length === 0) continue;
@@ -149,155 +138,102 @@ export class S3Client {
         }
         return;
       } catch (cause) {
-        // A store that finds the data lost after sending a success status can only reset the connection.
-        const isTruncated = response !== undefined && (cause as NodeJS.ErrnoException).code === 'ECONNRESET';
-        const truncatedError = () =>
-          new S3Error(`${describe(conn, request)}: the response ends early`, 'IncompleteBody', true);
-        await this.#backOffOrThrow(conn, request, isTruncated ? truncatedError() : cause, attempt);
+        if (attempt >= this.#limits.attempts || this.#isClosed) {
+          // A store that finds the data lost after sending a success status can only reset the connection.
+          throw (cause as NodeJS.ErrnoException).code === 'ECONNRESET'
+            ? new S3Error(failure('the response ends early'), 'IncompleteBody', true)
+            : new S3Error(failure(dialErrorText(cause as Error)), '', true);
+        }
+        await sleep(this.#backoffMs(attempt));
       }
     }
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#agent.destroy();
+    this.#transport?.close();
   }
 
-  async #withRetries<T>(conn: Connection, request: S3Request, send: () => Promise<T>): Promise<T> {
-    for (let attempt = 1; ; attempt++) {
-      try {
-        return await send();
-      } catch (cause) {
-        await this.#backOffOrThrow(conn, request, cause, attempt);
-      }
-    }
-  }
-
-  /** Sleeps before the next attempt, or throws if the request must not be retried. */
-  async #backOffOrThrow(conn: Connection, request: S3Request, cause: unknown, attempt: number): Promise<void> {
-    const { attempts, backoffMs } = this.#limits;
-    const error =
-      cause instanceof BackupError
-        ? cause
-        : new S3Error(`${describe(conn, request)}: ${dialErrorText(cause as Error)}`, '', true);
-    if (!(error instanceof S3Error && error.isTransient) || attempt >= attempts || this.#isClosed) throw error;
-    await sleep(exponentialMs(backoffMs, attempt - 1) * (0.5 + Math.random() / 2));
-  }
-
-  /** Sends a request, and resolves once the headers of a 2xx response arrive. */
-  async #open(conn: Connection, request: S3Request): Promise<IncomingMessage> {
-    const response = await this.#send(conn, request);
-    const { statusCode = 0 } = response;
-    if (statusCode >= 200 && statusCode < 300) return response;
-    throw this.#errorOf(conn, request, response, await bodyOf(response));
-  }
-
-  async #send(conn: Connection, { method, key, query = {}, headers, body }: S3Request): Promise<IncomingMessage> {
-    const credentials = await conn.credentials.get();
-    const { url, signingRegion } = conn.address;
-    const route = new HttpDialer(peerAddress(url.origin), { dialing: conn.dialing });
-    const search = Object.entries(query).map(([name, value]) => `${name}=${encodeURIComponent(value)}`);
-    const object = key === '' ? url.pathname.replace(/(?<=.)\/$/, '') : url.pathname + encodeKey(key);
-    const signed = aws4.sign(
-      {
-        service: 's3',
-        region: signingRegion,
-        method,
-        path: search.length === 0 ? object : `${object}?${search.join('&')}`,
-        headers: {
-          Host: route.server.authority,
-          'X-Amz-Date': amzDate(Date.now() + this.#clockOffsetMs),
-          ...headers,
-          ...(body && bodyHeaders(body)),
-        },
-        ...(body && { body }),
-      },
-      credentials,
-    );
-    return new Promise((resolve, reject) => {
-      let response: IncomingMessage | undefined;
-      const sent = this.#agent.open(
-        route,
-        { method, path: signed.path ?? '', headers: signed.headers ?? {} },
-        (incoming) => {
-          response = incoming;
-          resolve(incoming);
-        },
-      );
-      const { idleMs } = this.#limits;
-      const abort = () => (response ?? sent).destroy(new Error(`no response for ${idleMs / 1000}s`));
-      const dialTimer = setTimeout(abort, idleMs);
-      sent.on('socket', () => clearTimeout(dialTimer)).setTimeout(idleMs, abort);
-      sent.on('error', (cause) => {
-        clearTimeout(dialTimer);
-        reject(cause);
-      });
-      sendBody(sent, body);
+  /** Resolves the settings and caches the first success, so that editing a config file cannot redirect the backup. */
+  #connect(): Promise<Connection> {
+    this.#connection ??= this.#resolveSettings().catch((cause: unknown) => {
+      this.#connection = undefined;
+      throw cause;
     });
+    return this.#connection;
   }
 
-  #errorOf(conn: Connection, request: S3Request, response: IncomingMessage, xml: string): S3Error {
-    const { statusCode = 0, statusMessage = '', headers } = response;
-    const code = elementText(xml, 'Code');
-    const reason = code === '' ? `${statusCode} ${statusMessage}` : `${code}: ${elementText(xml, 'Message')}`;
-    const text = `${describe(conn, request)}: ${visibleText(reason.slice(0, 300))}`;
-    const offsetMs = Date.parse(elementText(xml, 'ServerTime') || (headers.date ?? '')) - Date.now();
-    // Stores use different error codes for clock skew. Other errors may come from a proxy, whose clock is irrelevant.
-    const isSkewed =
-      /Signature|RequestExpired|RequestInTheFuture/.test(code) &&
-      Math.abs(offsetMs - this.#clockOffsetMs) > clockSkewMsMax;
-    if (isSkewed || code === 'RequestTimeTooSkewed') {
-      this.#clockOffsetMs = offsetMs || 0;
-      return new S3Error(text, code, true);
-    }
-    if (expiredCodes.includes(code) && conn.credentials.invalidate()) return new S3Error(text, code, true);
-    const region = String(headers['x-amz-bucket-region'] ?? elementText(xml, 'Region'));
-    if (!isRegion(region) || region === conn.address.signingRegion)
-      return new S3Error(
-        text,
-        code || String(statusCode),
-        transientStatuses.includes(statusCode) || transientCodes.includes(code),
-      );
-    // If no region is configured, use the one that the store reports.
-    const followsRedirect = conn.config.region === undefined;
-    if (followsRedirect) conn.address = conn.config.addressIn(region);
-    return new S3Error(`${text} (the bucket is in the region ${region})`, code, followsRedirect);
+  async #resolveSettings(): Promise<Connection> {
+    const { caFile, credentialsFile } = this.#options;
+    const config = await awsConfig(this.#bucket, this.#options);
+    const region = config.region ?? defaultRegion;
+    const dialerWith = (ca: string | undefined) => new SecureDialing({ ca }, silentLogger);
+    const transport = new S3Transport(dialerWith(caFile || config.caBundle), this.#limits.idleMs);
+    this.#transport = transport;
+    return {
+      config,
+      transport,
+      // Do not use the store's custom CA here, because it cannot verify STS.
+      credentials: new AwsCredentials(credentialsFile, region, dialerWith(config.caBundle)),
+      target: this.#targetAt(config.addressIn(region), transport),
+    };
+  }
+
+  #targetAt(address: Address, requestHandler: S3Transport): Target {
+    const url = new URL(address.url.href.slice(0, -1));
+    const client = new (awsSdk().s3().S3Client)({
+      // The address is final, so the client must not apply any settings to it again.
+      endpoint: url.origin,
+      endpointProvider: () => ({ url }),
+      forcePathStyle: true,
+      useFipsEndpoint: false,
+      useDualstackEndpoint: false,
+      region: address.signingRegion,
+      // The mode "auto" would ask the instance metadata service for its region.
+      defaultsMode: 'standard',
+      // The client keeps credentials until they expire, and would miss rotated keys.
+      credentials: async () => ({ ...this.#keys, expiration: new Date() }),
+      requestHandler,
+      expectContinueHeader: false,
+      // Many stores reject the CRC that the client adds by default. See `s3-checksum.ts`.
+      requestChecksumCalculation: 'WHEN_REQUIRED',
+      responseChecksumValidation: 'WHEN_REQUIRED',
+    });
+    // Requests that share a strategy share a quota of retries. After an outage had used it up, a brief error would
+    // make an object count as unreadable.
+    const { ConfiguredRetryStrategy } = awsSdk().retry();
+    const attempts = async () => (this.#isClosed ? 1 : this.#limits.attempts);
+    client.config.retryStrategy = async () =>
+      new ConfiguredRetryStrategy(attempts, (attempt) => this.#backoffMs(attempt));
+    return { address, client };
+  }
+
+  #backoffMs(attempt: number): number {
+    return exponentialMs(this.#limits.backoffMs, attempt - 1) * (0.5 + Math.random() / 2);
   }
 }
 
-/** Writes piece by piece, because over TLS only a completed write resets the idle timeout. */
-function sendBody(request: ClientRequest, body: Buffer | undefined): void {
-  if (body === undefined || body.length <= writeBytes) request.end(body);
-  else request.write(body.subarray(0, writeBytes), (error) => error || sendBody(request, body.subarray(writeBytes)));
+/** The bucket's region, if the store says that the request went to another. */
+function otherRegionIn({ $response, Region }: ServiceError, { signingRegion }: Address): string | undefined {
+  const region = String($response?.headers['x-amz-bucket-region'] ?? Region ?? '');
+  return isRegion(region) && region !== signingRegion ? region : undefined;
+}
+
+function errorOf({ $response, Code, message }: ServiceError, request: string, region: string | undefined): S3Error {
+  const described = (reason: string) =>
+    `${request}: ${visibleText(reason.slice(0, 300))}${region ? ` (the bucket is in the region ${region})` : ''}`;
+  if ($response === undefined) return new S3Error(described(message), '', true);
+  const { statusCode, reason } = $response;
+  if (statusCode < 300)
+    return new S3Error(described(`cannot parse the store's response: ${message.split('\n', 1)}`), '', true);
+  const isTransient = statusCode >= 500;
+  return Code
+    ? new S3Error(described(`${Code}: ${message}`), String(Code), isTransient)
+    : new S3Error(described(`${statusCode} ${reason}`), String(statusCode), isTransient);
 }
 
 /** The offset in the object at which a response begins. rclone sends ranges as 200. Some stores ignore `Range`. */
-function rangeStartOf({ statusCode, headers }: IncomingMessage, requested: number): number {
-  const start = /^bytes (\d+)-/.exec(headers['content-range'] ?? '')?.[1];
-  return start !== undefined ? Number(start) : statusCode === 206 ? requested : 0;
-}
-
-const describe = ({ address }: Connection, { method, key }: S3Request): string => `${method} ${address.url.href}${key}`;
-
-const amzDate = (timeMs: number): string => new Date(timeMs).toISOString().replace(/[-:]|\.\d+/g, '');
-
-const encodeKey = (key: string): string =>
-  key.replace(/[^\w.~/-]+/g, (text) =>
-    [...Buffer.from(text)].map((byte) => `%${byte.toString(16).toUpperCase().padStart(2, '0')}`).join(''),
-  );
-
-const bodyHeaders = (body: Buffer) => ({
-  'Content-Type': 'application/octet-stream',
-  'Content-Length': String(body.length),
-});
-
-async function bodyOf(response: IncomingMessage): Promise<string> {
-  const pieces: Buffer[] = [];
-  let bytes = 0;
-  for await (const piece of response) {
-    pieces.push(piece);
-    bytes += piece.length;
-    if (bytes > responseBytesMax) throw new Error('the response is too large');
-  }
-  return Buffer.concat(pieces).toString();
+function rangeStartOf({ $metadata, ContentRange = '' }: S3Outputs['GetObject'], requested: number): number {
+  const start = /^bytes (\d+)-/.exec(ContentRange)?.[1];
+  return start !== undefined ? Number(start) : $metadata.httpStatusCode === 206 ? requested : 0;
 }

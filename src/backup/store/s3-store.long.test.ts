@@ -10,7 +10,6 @@ import { type TestContext, test } from 'node:test';
 import { wholeOf } from './object-store.js';
 import { S3Client } from './s3-client.js';
 import { partBytesFor, S3Store } from './s3-store.js';
-import { elementsOf } from './xml.js';
 
 for (const name of Object.keys(process.env)) if (name.startsWith('AWS_')) delete process.env[name];
 Object.assign(process.env, {
@@ -62,6 +61,54 @@ test('passing failures are retried, and refusals are not', async (t) => {
   equal(requests[0]?.headers['x-amz-security-token'], 'token');
 });
 
+test('retries go on after a long outage', async (t) => {
+  const failures = Array.from({ length: 3 * 60 + 1 }, () => xml(503, error('ServiceUnavailable')));
+  const { store } = await scripted(t, [...failures, xml(204)]);
+  for (let i = 0; i < 60; i++) await rejects(store.remove('a'), /ServiceUnavailable/);
+  await store.remove('a');
+});
+
+test("a proxy's error page is reported by its status", async (t) => {
+  const page = xml(502, '<html><body><hr>nginx</body></html>');
+  const { store } = await scripted(t, [page, page, page, xml(403, 'Forbidden by policy')]);
+  await rejects(store.remove('a'), /p\/a: 502 Bad Gateway$/);
+  await rejects(store.remove('a'), /p\/a: 403 Forbidden$/);
+});
+
+test("requests are signed with the store's time if our clock is wrong", async (t) => {
+  const skewed = xml(403, error('RequestTimeTooSkewed'), { Date: 'Sat, 01 Jan 2000 00:00:00 GMT' });
+  const { store, requests } = await scripted(t, [skewed, xml(204)]);
+  await store.remove('a');
+  match(String(requests[1]?.headers['x-amz-date']), /^20000101T/);
+});
+
+test('each request is signed with the current keys', async (t) => {
+  const { store, requests } = await scripted(t, [xml(204), xml(204)]);
+  await store.remove('a');
+  process.env.AWS_ACCESS_KEY_ID = 'rotated';
+  await store.remove('a');
+  match(requests[1]?.headers.authorization ?? '', /Credential=rotated\//);
+});
+
+test("AWS's settings change neither a custom address nor the headers that other stores accept", async (t) => {
+  const settings = {
+    AWS_USE_FIPS_ENDPOINT: 'true',
+    AWS_USE_DUALSTACK_ENDPOINT: 'true',
+    AWS_REQUEST_CHECKSUM_CALCULATION: 'WHEN_SUPPORTED',
+  };
+  Object.assign(process.env, settings);
+  t.after(() => {
+    for (const name of Object.keys(settings)) delete process.env[name];
+  });
+  const { store, requests } = await scripted(t, [xml(200)]);
+  await store.put('a b+é', [Buffer.alloc(3 << 20)], 3 << 20);
+  match(requests[0]?.url ?? '', /^\/bucket\/p\/a%20b%2B%C3%A9(\?|$)/);
+  deepEqual(
+    Object.keys(requests[0]?.headers ?? {}).filter((name) => /checksum|trailer|encoding|expect/.test(name)),
+    [],
+  );
+});
+
 test('an object that keeps failing is unreadable, but not one that fails with the whole store', async (t) => {
   const failures = Array.from({ length: 3 }, () => xml(500, error('InternalError')));
   const listing = xml(200, '<ListBucketResult><Contents><Key>p/a</Key></Contents></ListBucketResult>');
@@ -88,11 +135,22 @@ test('a store that does not answer is given up', async (t) => {
   await rejects(store.remove('a'), /no response/);
 });
 
+test('closing the store ends a request, without a retry', async (t) => {
+  const close = (): void => store.close();
+  const { store, requests } = await scripted(t, [close, xml(204)]);
+  await rejects(store.remove('a'), /^S3Error: /);
+  equal(requests.length, 1);
+});
+
 test('without a configured region, that of the bucket is used', async (t) => {
   const moved = xml(301, error('PermanentRedirect'), { 'x-amz-bucket-region': 'eu-west-1' });
-  const { store, requests } = await scripted(t, [moved, xml(204)]);
-  await store.remove('a');
-  match(requests[1]?.headers.authorization ?? '', /\/eu-west-1\/s3\//);
+  const malformed = xml(400, '<Error><Code>AuthorizationHeaderMalformed</Code><Region>eu-west-1</Region></Error>');
+  for (const first of [moved, malformed]) {
+    const { store, requests } = await scripted(t, [first, xml(204), xml(204)]);
+    await store.remove('a');
+    await store.remove('b');
+    for (const { headers } of requests.slice(1)) match(headers.authorization ?? '', /\/eu-west-1\/s3\//);
+  }
 });
 
 test('a listing goes on after an empty page, and a page that is not a listing is no empty one', async (t) => {
@@ -120,14 +178,15 @@ test('a download continues where its connection broke', async (t) => {
 
 test('an error in a response with status 200 fails an upload, which is then aborted', async (t) => {
   const part = xml(200, '', { ETag: '"e"' });
-  const responses = [xml(200, '<R><UploadId>u</UploadId></R>'), part, part, xml(200, error('InvalidPart')), xml(204)];
+  const late = xml(200, `${error('InvalidPart')}\n`);
+  const responses = [xml(200, '<R><UploadId>u</UploadId></R>'), part, part, late, late, late, xml(204)];
   const { store, requests } = await scripted(t, responses);
   await rejects(store.put('a', [Buffer.alloc(9 << 20)], 9 << 20), /InvalidPart/);
   deepEqual(
     requests.slice(1, 3).map(({ headers }) => Number(headers['content-length']) >> 20),
     [8, 1],
   );
-  equal(`${requests[4]?.method} ${requests[4]?.url}`, 'DELETE /bucket/p/a?uploadId=u');
+  match(`${requests[6]?.method} ${requests[6]?.url}`, /^DELETE \/bucket\/p\/a\?uploadId=u\b/);
   ok(1e12 / partBytesFor(1e12) < 10_000);
 });
 
@@ -165,7 +224,7 @@ test('an upload has an MD5, or else a SHA-256 that a multipart upload announces 
     [digest('md5', 'a'), a, undefined, ab, c, undefined],
   );
   equal(requests[2]?.headers['x-amz-checksum-algorithm'], 'SHA256');
-  deepEqual(elementsOf(String(bodies[5]), 'ChecksumSHA256'), [ab, c]);
+  deepEqual(String(bodies[5]).match(/(?<=<ChecksumSHA256>)[^<]+/g), [ab, c]);
 });
 
 const listingOf = (inner: string) => xml(200, `<ListBucketResult>${inner}</ListBucketResult>`);
@@ -181,7 +240,10 @@ async function namesIn({ store }: { readonly store: S3Store }): Promise<string[]
 
 test('a listing that cannot be used is blamed on the store', async (t) => {
   const list = async (...pages: string[]) => namesIn(await scripted(t, pages.map(listingOf)));
-  deepEqual(await list('<CommonPrefixes><Prefix>p/a/</Prefix><Prefix>p/b/</Prefix></CommonPrefixes>'), ['a', 'b']);
+  const folders = (inner: string) => `<CommonPrefixes>${inner}</CommonPrefixes>`;
+  const [a, b] = ['<Prefix>p/a/</Prefix>', '<Prefix>p/b/</Prefix>'];
+  deepEqual(await list(folders(a) + folders(b)), ['a', 'b']);
+  await rejects(list(folders(a + b)), /^S3Error: .* cannot parse the store's response/);
   await rejects(list(contents('p%2Fa')), /^S3Error: .* the key p%2Fa lacks the prefix p\//);
   await rejects(list('<IsTruncated>true</IsTruncated>'), /^S3Error: .*ListObjectsV2/);
   const late = [contents('p/b') + more('1'), contents('p/c') + more('2'), contents('p/a')];

@@ -3,11 +3,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { visibleText } from '../../base/text/visible-text.js';
 import { Missing, Unreadable } from '../errors.js';
 import { defaultPartBytes, type S3Options } from '../options.js';
+import type { S3Input } from './aws-sdk.js';
 import { type ListedObject, type ObjectStore, type Pieces, wholeOf } from './object-store.js';
-import { checksumOf, multipartHeaders } from './s3-checksum.js';
+import { checksumAlgorithm, checksumOf } from './s3-checksum.js';
 import { type S3Client, S3Error } from './s3-client.js';
 import { sortedListing, UnsortedListing } from './sorted-listing.js';
-import { elementsOf, elementText, escapeXml, unescapeXml } from './xml.js';
 
 /** S3 allows up to 10,000 parts. All but the last must be at least 5 MiB, and some stores require equal sizes. */
 const partsMax = 9000;
@@ -18,15 +18,13 @@ const retryDelaysMs = [50, 200, 750, 2000, 4000];
 export const partBytesFor = (sizeBytes: number, partBytesMin = defaultPartBytes): number =>
   Math.max(partBytesMin, Math.ceil(sizeBytes / partsMax));
 
-type Query = Readonly<Record<string, string>>;
-
 export class S3Store implements ObjectStore {
   readonly name: string;
   readonly #client: S3Client;
   readonly #prefix: string;
   readonly #partBytes: number;
-  /** Server-side encryption headers, sent only when creating an object. S3 rejects them on parts and reads. */
-  readonly #encryptionHeaders: Readonly<Record<string, string>>;
+  /** Server-side encryption, sent only when creating an object. S3 rejects it on parts and reads. */
+  readonly #encryption: S3Input;
 
   constructor(
     client: S3Client,
@@ -37,23 +35,23 @@ export class S3Store implements ObjectStore {
     this.#client = client;
     this.#prefix = prefix;
     this.#partBytes = partBytes ?? defaultPartBytes;
-    this.#encryptionHeaders = {
-      ...((sse || sseKmsKeyId) && { 'x-amz-server-side-encryption': sse || 'aws:kms' }),
-      ...(sseKmsKeyId && { 'x-amz-server-side-encryption-aws-kms-key-id': sseKmsKeyId }),
+    this.#encryption = {
+      ...((sse || sseKmsKeyId) && { ServerSideEncryption: sse || 'aws:kms' }),
+      ...(sseKmsKeyId && { SSEKMSKeyId: sseKmsKeyId }),
     };
   }
 
   prepare(): void {}
 
   list(folder: string): AsyncIterable<ListedObject> {
-    return this.#list(folder, '', { delimiter: '/' });
+    return this.#list(folder, '', { Delimiter: '/' });
   }
 
   walk(folder: string, after: string): AsyncIterable<ListedObject> {
     return this.#list(folder, after, {});
   }
 
-  async *#list(folder: string, after: string, grouping: Query): AsyncIterable<ListedObject> {
+  async *#list(folder: string, after: string, grouping: S3Input): AsyncIterable<ListedObject> {
     try {
       yield* sortedListing(this.#pages(this.#prefix + folder, after, grouping));
     } catch (cause) {
@@ -61,32 +59,29 @@ export class S3Store implements ObjectStore {
     }
   }
 
-  async *#pages(prefix: string, after: string, grouping: Query): AsyncIterable<ListedObject[]> {
+  async *#pages(prefix: string, after: string, grouping: S3Input): AsyncIterable<ListedObject[]> {
     // Start just before `after`. Given an exact name, SeaweedFS skips that folder, and rclone skips unrelated files.
-    let from: Query = after === '' ? {} : { 'start-after': prefix + after.slice(0, -1) };
-    const nameOf = (key: string) => {
+    let from: S3Input = after === '' ? {} : { StartAfter: prefix + after.slice(0, -1) };
+    const nameOf = (key = '') => {
       if (!key.startsWith(prefix)) throw this.#listingError(`the key ${key} lacks the prefix ${prefix}`);
       return key.slice(prefix.length);
     };
     for (;;) {
-      const query = { 'list-type': '2', prefix, ...grouping, ...from };
-      const { xml } = await this.#client.call({ method: 'GET', key: '', query, expects: 'ListBucketResult' });
-      const files = elementsOf(xml, 'Contents').map((object) => ({
-        name: nameOf(elementText(object, 'Key')),
-        isFolder: false,
-        sizeBytes: Number(elementText(object, 'Size')),
+      const page = await this.#client.send('ListObjectsV2', { Prefix: prefix, ...grouping, ...from });
+      const { Contents = [], CommonPrefixes = [], IsTruncated, NextContinuationToken: token } = page;
+      const files = Contents.map(({ Key, Size = 0 }) => ({ name: nameOf(Key), isFolder: false, sizeBytes: Size }));
+      const folders = CommonPrefixes.map(({ Prefix }) => ({
+        name: nameOf(Prefix).replace(/\/$/, ''),
+        isFolder: true,
+        sizeBytes: 0,
       }));
-      const folders = elementsOf(xml, 'CommonPrefixes')
-        .flatMap((common) => elementsOf(common, 'Prefix'))
-        .map((key) => ({ name: nameOf(unescapeXml(key)).replace(/\/$/, ''), isFolder: true, sizeBytes: 0 }));
       // Some tools create an empty object for each folder.
       yield [...files.filter(({ name }) => name > after && !name.endsWith('/')), ...folders];
       // A page may be short, or even empty, without being the last.
-      if (elementText(xml, 'IsTruncated') !== 'true') return;
-      const token = elementText(xml, 'NextContinuationToken');
-      if (token === '' || token === from['continuation-token'])
+      if (!IsTruncated) return;
+      if (!token || token === from.ContinuationToken)
         throw this.#listingError('it does not continue: the store must support ListObjectsV2');
-      from = { 'continuation-token': token };
+      from = { ContinuationToken: token };
     }
   }
 
@@ -122,9 +117,8 @@ export class S3Store implements ObjectStore {
 
   async #exists(path: string): Promise<boolean> {
     const prefix = this.#prefix + path;
-    const query = { 'list-type': '2', prefix, delimiter: '/' };
-    const { xml } = await this.#client.call({ method: 'GET', key: '', query, expects: 'ListBucketResult' });
-    return elementsOf(xml, 'Contents').some((object) => elementText(object, 'Key') === prefix);
+    const { Contents = [] } = await this.#client.send('ListObjectsV2', { Prefix: prefix, Delimiter: '/' });
+    return Contents.some(({ Key }) => Key === prefix);
   }
 
   async put(path: string, pieces: Pieces, sizeBytes: number): Promise<void> {
@@ -132,12 +126,12 @@ export class S3Store implements ObjectStore {
     if (sizeBytes > this.#partBytes)
       return this.#putInParts(key, splitIntoParts(pieces, partBytesFor(sizeBytes, this.#partBytes)));
     const body = await wholeOf(pieces);
-    const headers = { ...this.#encryptionHeaders, ...checksumOf(body).headers };
-    await this.#client.call({ method: 'PUT', key, headers, body });
+    const checksum = { ...checksumAlgorithm(), ...checksumOf(body) };
+    await this.#client.send('PutObject', { Key: key, Body: body, ...this.#encryption, ...checksum });
   }
 
   async remove(path: string): Promise<void> {
-    await this.#client.call({ method: 'DELETE', key: this.#prefix + path }).catch((cause: unknown) => {
+    await this.#client.send('DeleteObject', { Key: this.#prefix + path }).catch((cause: unknown) => {
       if (!isNoSuchKey(cause)) throw cause;
     });
   }
@@ -149,20 +143,19 @@ export class S3Store implements ObjectStore {
   /** Aborts stale multipart uploads, whose parts are billed until then. Each call handles one page of uploads. */
   async removeUnfinished(folder: string, beforeMs: number): Promise<void> {
     const prefix = this.#prefix + folder;
-    const { xml } = await this.#client.call({ method: 'GET', key: '', query: { uploads: '', prefix } });
-    for (const upload of elementsOf(xml, 'Upload')) {
-      const [key, uploadId] = [elementText(upload, 'Key'), elementText(upload, 'UploadId')];
+    const { Uploads = [] } = await this.#client.send('ListMultipartUploads', { Prefix: prefix });
+    for (const { Key: key = '', UploadId: uploadId = '', Initiated } of Uploads) {
       if (!key.startsWith(prefix) || uploadId === '') continue;
       // SeaweedFS does not say when an upload began.
-      const activeMs = Date.parse(elementText(upload, 'Initiated')) || (await this.#lastPartMs(key, uploadId));
+      const activeMs = Initiated?.getTime() || (await this.#lastPartMs(key, uploadId));
       if (activeMs < beforeMs) await this.#abort(key, uploadId);
     }
   }
 
   /** When an upload last received a part, or the current time if it has no parts. */
   async #lastPartMs(key: string, uploadId: string): Promise<number> {
-    const { xml } = await this.#client.call({ method: 'GET', key, query: { uploadId }, expects: 'ListPartsResult' });
-    const times = elementsOf(xml, 'LastModified').map(Date.parse);
+    const { Parts = [] } = await this.#client.send('ListParts', { Key: key, UploadId: uploadId });
+    const times = Parts.flatMap(({ LastModified }) => LastModified?.getTime() ?? []);
     return times.length === 0 ? Date.now() : Math.max(...times);
   }
 
@@ -172,35 +165,26 @@ export class S3Store implements ObjectStore {
 
   async #putInParts(key: string, parts: AsyncIterable<Buffer>): Promise<void> {
     const client = this.#client;
-    const created = await client.call({
-      method: 'POST',
-      key,
-      query: { uploads: '' },
-      headers: { ...this.#encryptionHeaders, ...multipartHeaders() },
-      expects: 'UploadId',
-    });
-    const uploadId = elementText(created.xml, 'UploadId');
+    const algorithm = checksumAlgorithm();
+    const { UploadId } = await client.send('CreateMultipartUpload', { Key: key, ...this.#encryption, ...algorithm });
+    const upload = { Key: key, UploadId };
     try {
-      const listed: string[] = [];
-      for await (const body of parts) {
-        const partNumber = String(listed.length + 1);
-        const { headers, xml } = checksumOf(body);
-        const stored = await client.call({ method: 'PUT', key, query: { partNumber, uploadId }, headers, body });
-        const etag = escapeXml(stored.headers.etag ?? '');
-        listed.push(`<Part><PartNumber>${partNumber}</PartNumber><ETag>${etag}</ETag>${xml}</Part>`);
+      const Parts: object[] = [];
+      for await (const Body of parts) {
+        const [PartNumber, checksum] = [Parts.length + 1, checksumOf(Body)];
+        const { ETag } = await client.send('UploadPart', { ...upload, PartNumber, Body, ...algorithm, ...checksum });
+        Parts.push({ PartNumber, ETag, ChecksumSHA256: checksum.ChecksumSHA256 });
       }
-      const body = Buffer.from(`<CompleteMultipartUpload>${listed.join('')}</CompleteMultipartUpload>`);
-      // Send no checksum header, which S3 would apply to the entire object. The signature protects the body.
-      await client.call({ method: 'POST', key, query: { uploadId }, body, expects: 'CompleteMultipartUploadResult' });
+      await client.send('CompleteMultipartUpload', { ...upload, MultipartUpload: { Parts } });
     } catch (cause) {
       // If this fails too, `removeUnfinished` does it later.
-      await this.#abort(key, uploadId).catch(() => {});
+      await this.#abort(key, UploadId).catch(() => {});
       throw cause;
     }
   }
 
   async #abort(key: string, uploadId: string): Promise<void> {
-    await this.#client.call({ method: 'DELETE', key, query: { uploadId } });
+    await this.#client.send('AbortMultipartUpload', { Key: key, UploadId: uploadId });
   }
 }
 

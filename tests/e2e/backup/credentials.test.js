@@ -123,7 +123,11 @@ test('each source is used in its turn, and keys do not load the libraries for ro
     const { code, stderr } = await run(list, { env: Object.assign(env, variables) });
     equal(code, 0, `${name}: ${stderr.slice(-1000)}`);
     equal(signers.at(-1).split('-')[0], name);
-    equal(/@aws-sdk/.test(stderr), !['shared', 'variable'].includes(name), name);
+    equal(
+      /credential-provider-(imds|http|ini|web-identity)/.test(stderr),
+      !['shared', 'variable'].includes(name),
+      name,
+    );
   }
 });
 

@@ -10,7 +10,6 @@ import { paddedIndex, subfolderOf } from '../../../dist/backup/format/names.js';
 import { wholeOf } from '../../../dist/backup/store/object-store.js';
 import { S3Client } from '../../../dist/backup/store/s3-client.js';
 import { S3Store } from '../../../dist/backup/store/s3-store.js';
-import { elementsOf, elementText } from '../../../dist/backup/store/xml.js';
 import { connect } from '../../../dist/client/index.js';
 import { backupLog, Place, untilSaved, untilVerified } from '../../harness/backup-places.js';
 import { startMember } from '../../harness/member.js';
@@ -82,7 +81,7 @@ async function lifeOfBackup(t, server) {
   deepEqual(others, []);
   ok((await place.repository.snapshots(chain.name)).every(({ sizeBytes }) => sizeBytes > 5 << 20));
 
-  await clientOf(t, server, 'copy').call({ method: 'PUT', key: '', body: Buffer.alloc(0) });
+  await clientOf(t, server, 'copy').send('CreateBucket', {});
   await copyBucket(server, 'copy');
   for (const each of [place, new Place(t, 's3://copy/etcd', { s3, leave() {}, comeBack() {} })]) {
     const { code, stdout, stderr } = await each.tool('verify', keyFlag);
@@ -137,12 +136,12 @@ async function partialTransfers(t, server) {
   equal(String(await wholeOf(client.download('partial/whole', 2))), 'cdef');
 
   const key = 'partial/snapshots/abandoned';
-  const uploadId = elementText((await client.call({ method: 'POST', key, query: { uploads: '' } })).xml, 'UploadId');
-  await client.call({ method: 'PUT', key, query: { partNumber: '1', uploadId }, body: Buffer.of(1) });
+  const { UploadId } = await client.send('CreateMultipartUpload', { Key: key });
+  await client.send('UploadPart', { Key: key, UploadId, PartNumber: 1, Body: Buffer.of(1) });
   const uploadsAfterCleaning = async (/** @type {number} */ beforeMs) => {
     await store.removeUnfinished('snapshots/', beforeMs);
-    const { xml } = await client.call({ method: 'GET', key: '', query: { uploads: '', prefix: 'partial/' } });
-    return elementsOf(xml, 'Upload').length;
+    const { Uploads = [] } = await client.send('ListMultipartUploads', { Prefix: 'partial/' });
+    return Uploads.length;
   };
   equal(await uploadsAfterCleaning(Date.now() - 3_600_000), 1);
   equal(await uploadsAfterCleaning(Date.now() + 3_600_000), 0);

@@ -1,6 +1,6 @@
 // @ts-check
-/** What backups read: their own files and names, the responses of S3, AWS's settings, and the member's log. */
-import { equal, ok } from 'node:assert/strict';
+/** What backups read: their own files and names, AWS's settings, and the member's log. */
+import { ok } from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { dirname } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
@@ -11,7 +11,6 @@ import { EncryptionKey } from '../../../../dist/backup/format/encryption.js';
 import * as names from '../../../../dist/backup/format/names.js';
 import { readIni } from '../../../../dist/backup/store/aws-files.js';
 import { parseLocation } from '../../../../dist/backup/store/location.js';
-import { elementsOf, elementText, escapeXml } from '../../../../dist/backup/store/xml.js';
 import { LogGap, SegmentRecords } from '../../../../dist/backup/upload/segment-records.js';
 import { concatBytes, equalBytes, plainBytes, text, utf8 } from '../../../../dist/base/bytes.js';
 import { checksum } from '../../../../dist/disk/checksum.js';
@@ -144,22 +143,6 @@ const fileNames = anyOf([
   },
 ]);
 
-/** @type {Target} */
-const s3Responses = {
-  words: ['<Contents>', '</Contents>', '<Key>', '</Key>', '<Key ', '&#x', '&#', '&constructor;', '&amp;'],
-  valid: (random) =>
-    some(random, 2, () => '<Contents a="b"><Key>a&amp;&#47;&#xe9;</Key><Size>7</Size></Contents>').join(''),
-  parse(input) {
-    const objects = elementsOf(text(input), 'Contents');
-    for (const object of objects) {
-      const name = elementText(object, 'Key');
-      ok(name.length <= object.length, 'a text is not longer than its XML');
-      equal(elementText(`<Key>${escapeXml(name)}</Key>`, 'Key'), name);
-    }
-    return objects.length > 0;
-  },
-};
-
 /** @type {Target} No error shows the secret. */
 const awsFiles = {
   words: ['[default]', '[profile a]', '[services a]', ' = ', 's3 =\n  '],
@@ -212,6 +195,5 @@ export const targets = {
   'backup-encryption': encryptedFiles,
   'backup-names': { words: ['99', '.enc', '/../', '99999999999999999999999'], ...fileNames },
   'backup-log-reader': growingLog,
-  's3-responses': s3Responses,
   'aws-files': awsFiles,
 };

@@ -200,8 +200,8 @@ test('the core never waits and has no access to the outside', () => {
       file.endsWith('.test.ts')
     )
       continue;
-    // A digest depends only on its input.
-    if (file === 'base/hashes/digest.ts') continue;
+    // A digest depends only on its input, and so does the library for patterns.
+    if (file === 'base/hashes/digest.ts' || file === 'http/ui-api/re2.ts') continue;
     const code = readFileSync(join(source, file), 'utf8')
       .replace(/\/\*[\s\S]*?\*\//g, '')
       .replace(/\/\/.*$/gm, '')

@@ -23,7 +23,7 @@ export const slowFiles = testFiles(`
 
 /** `npm test` gives these files a tenth of their seeds. Their tests must not count on what all seeds cover together. */
 export const filesWithManySeeds = testFiles(`
-  auth/key-ranges cli/ctl/data/relocation http/ui-api/key-search http/ui-api/pattern/pattern http/v2/faults
+  auth/key-ranges cli/ctl/data/relocation http/ui-api/key-search http/ui-api/pattern http/v2/faults
   lease/deadlines lease/store member/snapshot/dump member/state/auto-compaction mvcc/index/paged-key-index mvcc/store
   mvcc/watch/hub mvcc/watch/ranges raft/inflights raft/unstable wire/bolt/bolt wire/grpc/parts wire/grpc/windows
   wire/messages/requests wire/peer/streams wire/raftpb/codec`);

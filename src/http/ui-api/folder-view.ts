@@ -14,10 +14,11 @@ import type { JsonOut } from '../../base/text/json.js';
 import { KeySearch } from './key-search.js';
 import { countWithin, listFolder, type TreeEntry, type TreePage } from './key-tree.js';
 import { checkRevision, type KeyResult, type KeyViewDeps } from './key-view.js';
-import { type CompileResult, compilePattern, literalPattern } from './pattern/pattern.js';
+import { type CompileResult, compilePattern, literalPattern } from './pattern.js';
 import type { Query } from './query.js';
 
 const patternBytesMax = 1000;
+const keyTooLong = 'a key is too long for this pattern: use a shorter pattern, or search another folder';
 
 export function folderView(deps: KeyViewDeps, query: Query, done: (result: KeyResult) => void): void {
   const { store, readable, taskQueue } = deps;
@@ -37,7 +38,7 @@ export function folderView(deps: KeyViewDeps, query: Query, done: (result: KeyRe
   else if (compiled?.ok)
     taskQueue.start(
       new KeySearch(deps, folder, compiled.pattern).slices((page) =>
-        page === undefined ? done({ error: 'the pattern took too long to match' }) : sendPage(page, undefined),
+        page === undefined ? done({ error: keyTooLong }) : sendPage(page, undefined),
       ),
     );
   else {
@@ -63,6 +64,6 @@ function entryJson(entry: TreeEntry): JsonOut {
 function patternIn(query: Query): CompileResult | undefined {
   const [substring, expression] = [query.get('contains'), query.get('matches')];
   if (((substring ?? expression)?.length ?? 0) > patternBytesMax) return { ok: false, error: 'it is too long' };
-  if (substring !== undefined) return literalPattern(substring);
+  if (substring !== undefined) return { ok: true, pattern: literalPattern(substring) };
   return expression && compilePattern(text(expression));
 }

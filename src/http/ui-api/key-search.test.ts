@@ -11,8 +11,7 @@ import { type Task, TaskQueue } from '../../base/tasks/task-queue.js';
 import { MemoryCluster } from '../../server/fixtures/memory-cluster.js';
 import { KeySearch, type SearchDeps } from './key-search.js';
 import type { FolderQuery, TreePage } from './key-tree.js';
-import type { Pattern } from './pattern/pattern.js';
-import { compilePattern } from './pattern/pattern.js';
+import { compilePattern, literalPattern, type Pattern } from './pattern.js';
 
 function memberWith(count: number) {
   const few = new MemoryCluster(1);
@@ -87,24 +86,29 @@ test('a search answers after a second, and the next one goes on', () => {
   deepEqual(page[1], { entries: [], next: undefined });
 });
 
-test('a pattern that always needs new states holds up nobody, and is refused for a key that is too long for it', () => {
-  const few = new MemoryCluster(1);
-  few.untilLeader();
+test('a hard pattern matches one long key in a slice, and is rejected for a key that is too long for it', () => {
+  const { few, store } = memberWith(0);
   const random = new Random(1);
-  const long = Array.from({ length: 100_000 }, () => random.pick(['a', 'b'])).join('');
-  for (const key of ['a', long, 'z']) few.member(1).put(key, 'x');
+  const letters = (length: number) => Array.from({ length }, () => random.pick(['a', 'b'])).join('');
+  for (let i = 0; i < 10; i++) few.member(1).put(`long/${letters(500)}`, 'x');
+  few.member(1).put(`longer/${letters(100_000)}c`, 'x');
   few.settle();
-  const { store } = few.member(1).assembled;
-  const pages: (TreePage | undefined)[] = [];
-  // A slice ends when it asks for the time.
-  let calls = 0;
-  const deps = { store, readable: [allKeys], nowMs: () => 5 * (calls++ % 2) };
-  const folder = { prefix: noBytes, from: noBytes, limit: 9, revision: 0 };
-  const search = startSearch(deps, folder, patternFor('(a|b)*a[ab]{450}c'), (page) => pages.push(page));
-  let steps = 0;
-  for (; pages.length === 0; steps++) search.step(0);
-  deepEqual(pages, [undefined]);
-  equal(steps > 100, true, `${steps} slices`);
+  const searched = (prefix: string, pattern: Pattern) => {
+    const pages: (TreePage | undefined)[] = [];
+    // A slice ends when it asks for the time.
+    let calls = 0;
+    const deps = { store, readable: [allKeys], nowMs: () => 5 * (calls++ % 2) };
+    const folder = { prefix: utf8(prefix), from: noBytes, limit: 9, revision: 0 };
+    const search = startSearch(deps, folder, pattern, (page) => pages.push(page));
+    let slices = 0;
+    for (; pages.length === 0; slices++) search.step(0);
+    return { found: pages[0]?.entries.length, slices };
+  };
+  const hard = patternFor('(a|b)*a[ab]{450}c');
+  deepEqual(searched('long/', hard), { found: 0, slices: 10 });
+  equal(searched('longer/', hard).found, undefined);
+  equal(searched('longer/', patternFor('[ab]c$')).found, 1);
+  equal(searched('longer/', literalPattern(utf8('c'))).found, 1);
 });
 
 test('long keys make short pages, and the next one begins at a short key', () => {

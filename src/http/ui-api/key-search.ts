@@ -17,16 +17,16 @@ import {
   shortestResumeKey,
   type TreePage,
 } from './key-tree.js';
-import type { Pattern } from './pattern/pattern.js';
+import type { Pattern } from './pattern.js';
 
 const sliceMs = 2;
 /** The number of keys between clock checks. */
 const keysPerScan = 500;
 const pageTimeoutMs = 1000;
-/** The pattern's step budget between clock checks. Spending it takes up to a millisecond. */
-const stepsPerScan = 2000;
-/** The search fails if a single key exhausts the budget more often than this. No realistic pattern does. */
-const budgetsPerKeyMax = 500;
+/** The number of the pattern's steps between clock checks. They take up to a millisecond. */
+const stepsPerScan = 50_000;
+/** A match cannot pause, so the search fails at a key that could take more steps than this, or about 20 ms. */
+const stepsPerKeyMax = 1_000_000;
 
 export interface SearchDeps {
   readonly store: Store;
@@ -39,9 +39,7 @@ export class KeySearch {
   readonly #folder: FolderQuery;
   readonly #pattern: Pattern;
   readonly #entries: KeyEntry[] = [];
-  /** How many budgets the current key has used up. */
-  #budgetsUsed = 0;
-  #hasFinishedKey = false;
+  #isKeyTooLong = false;
   #keyBytes = 0;
   /** True if a matching key did not fit in the page. */
   #isPageFull = false;
@@ -52,26 +50,24 @@ export class KeySearch {
     this.#pattern = pattern;
   }
 
-  /** `done` receives undefined if the pattern took too long to match. */
+  /** `done` receives undefined if a key is too long for the pattern. */
   *slices(done: (page: TreePage | undefined) => void): Slices {
     const { prefix, from, limit } = this.#folder;
-    const isDone = () => this.#isPageFull || this.#entries.length >= limit || this.#budgetsUsed > budgetsPerKeyMax;
+    const isDone = () => this.#isPageFull || this.#entries.length >= limit || this.#isKeyTooLong;
     let at: Bytes | undefined = maxKey(prefix, from);
     const sinceMs = yield;
     for (let nowMs = sinceMs; ; nowMs = yield) {
       while (at !== undefined && !isDone() && this.#deps.nowMs() - nowMs < sliceMs) at = this.#scan(at);
-      // The next page restarts at the unfinished key, so finish at least one key to guarantee progress.
-      const isLate = nowMs - sinceMs >= pageTimeoutMs && (this.#hasFinishedKey || this.#budgetsUsed === 0);
-      if (at === undefined || isDone() || isLate) break;
+      if (at === undefined || isDone() || nowMs - sinceMs >= pageTimeoutMs) break;
     }
-    done(this.#budgetsUsed > budgetsPerKeyMax ? undefined : { entries: this.#entries, next: at });
+    done(this.#isKeyTooLong ? undefined : { entries: this.#entries, next: at });
   }
 
   /** Searches a few keys, starting at `from`. Returns the key to continue from. */
   #scan(from: Bytes): Bytes | undefined {
     const { store, readable } = this.#deps;
     const { prefix, revision, limit } = this.#folder;
-    const budget = { left: stepsPerScan };
+    let steps = 0;
     for (const { start, end } of intersectRanges(readable, { start: from, end: endOfPrefix(prefix) })) {
       let stop: Bytes | undefined;
       const resumeKey = store.index.scan(
@@ -79,11 +75,14 @@ export class KeySearch {
         end,
         store.indexRevisionOf(revision),
         (key, state) => {
-          const isMatch = this.#pattern.matches(key, budget);
-          this.#budgetsUsed = isMatch === undefined ? this.#budgetsUsed + 1 : 0;
-          if (isMatch === undefined) stop = key.slice();
-          else this.#hasFinishedKey = true;
-          if (!isMatch) return isMatch === false;
+          const keySteps = key.length * this.#pattern.stepsPerByte;
+          this.#isKeyTooLong = keySteps > stepsPerKeyMax;
+          if (this.#isKeyTooLong || steps >= stepsPerScan) {
+            stop = key.slice();
+            return false;
+          }
+          steps += keySteps;
+          if (!this.#pattern.matches(key)) return true;
           this.#isPageFull = this.#keyBytes >= pageKeyBytesMax;
           if (this.#isPageFull) {
             stop = shortestResumeKey(endOfKey(this.#entries.at(-1)?.key ?? from), key);

@@ -327,7 +327,7 @@ test('keys are found by a part of their names, or by a pattern, as they are or a
   deepEqual(found(`contains=limit&under=app/&revision=${revision}`), ['app/limits']);
   deepEqual(found(`matches=%5E.%7B3%7D/o&revision=${revision}`), ['app/other']);
   const rejection = (query: string) => [get(1, `/quorate/keys?${query}`).status, get(1, `/quorate/keys?${query}`).body];
-  deepEqual(rejection('matches=(a'), [400, 'invalid pattern: unmatched (\n']);
+  deepEqual(rejection('matches=(a'), [400, 'invalid pattern: missing closing ): `(a`\n']);
   for (const future of ['99999', '99999999999999999999'])
     deepEqual(rejection(`revision=${future}`), [400, 'etcdserver: mvcc: required revision is a future revision\n']);
   for (const odd of ['-1', 'now', '1.5']) deepEqual(rejection(`revision=${odd}`), [400, 'revision is not a number\n']);

@@ -24,7 +24,7 @@ import { initialMembers } from '../../../../dist/cluster/initial.js';
 import { memoryLimitBytes } from '../../../../dist/host/process/memory-limit.js';
 import { fdLimit, ProcessWatch } from '../../../../dist/host/process/process-stats.js';
 import { parseRules } from '../../../../dist/host/quotas-file.js';
-import { compilePattern } from '../../../../dist/http/ui-api/pattern/pattern.js';
+import { compilePattern } from '../../../../dist/http/ui-api/pattern.js';
 import { defaultHost } from '../../../../dist/net/default-host.js';
 import { Hosts, namesToTry, parseNsswitch, parseResolvConf } from '../../../../dist/net/dns/config.js';
 import { proxyFor } from '../../../../dist/net/proxy-rules.js';
@@ -176,7 +176,12 @@ const configFile = {
 /** @param {import('../../../../dist/base/bytes.js').Bytes[]} chunks */
 async function linesOf(chunks) {
   const lines = [];
-  for await (const line of textLines(Readable.from(chunks))) lines.push(line);
+  try {
+    for await (const line of textLines(Readable.from(chunks))) lines.push(line);
+  } catch (cause) {
+    if (/invalid UTF-16/.test(String(cause))) return undefined;
+    throw cause;
+  }
   return lines;
 }
 
@@ -230,19 +235,16 @@ const txnLines = anyOf([
 const patternParts = ['a', '.', '[^/é]', '\\d+', '(a|b)*', '[[:alpha:]]{1,2}', '\\xff?', '^', '/$'];
 const patternKey = utf8('a/é1');
 
-/** @type {Target} A search that pauses finds the same as one that does not. */
+/** @type {Target} A pattern is rejected, or compiles to a small program that can be run. */
 const patterns = {
+  bytesMax: 1000,
   words: ['|', '+', '?', '{3}', '{1001}', '(?:', '\\W', '[a-'],
   valid: (random) => some(random, 3, () => random.pick(patternParts)).join(''),
   parse(input) {
     const compiled = compilePattern(text(input));
     if (!compiled.ok) return false;
-    let found;
-    for (let steps = 0; found === undefined; steps++) {
-      ok(steps <= patternKey.length, 'each slice reads a byte');
-      found = compiled.pattern.matches(patternKey, { left: 1 });
-    }
-    equal(compiled.pattern.matches(patternKey, { left: Number.POSITIVE_INFINITY }), found);
+    ok(compiled.pattern.stepsPerByte < 50_000, 'the size is known before compiling');
+    compiled.pattern.matches(patternKey);
     return true;
   },
 };

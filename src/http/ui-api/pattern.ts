@@ -1,0 +1,80 @@
+/**
+ * The patterns that keys are searched for. Regular expressions use RE2, because JavaScript's own can take hours for
+ * `(a+)+b`. RE2 cannot pause, and runs on the member's thread, so the work to compile and to match is limited.
+ */
+import type { Bytes } from '../../base/bytes.js';
+import { errorText } from '../../base/error-text.js';
+import { re2 } from './re2.js';
+
+export interface Pattern {
+  /** The most steps that one byte of a key can cost. A step takes up to 20 ns. */
+  readonly stepsPerByte: number;
+  matches(key: Bytes): boolean;
+}
+
+export type CompileResult =
+  | { readonly ok: true; readonly pattern: Pattern }
+  | { readonly ok: false; readonly error: string };
+
+/** Compiling a pattern of this size takes up to 20 ms. */
+const expandedLengthMax = 20_000;
+/** RE2 rejects nested repetitions whose product is larger. */
+const repetitionsMax = 1000;
+const comparisonsPerStep = 50;
+
+const escapes = /\\x[\da-fA-F]{2}|\\./gs;
+const byteEscape = /^\\x[89a-fA-F]./;
+
+/** Compiles a regular expression. One that names a byte from `\x80` to `\xff` reads keys as bytes instead of UTF-8. */
+export function compilePattern(text: string): CompileResult {
+  const isBinary = text.match(escapes)?.some((each) => byteEscape.test(each)) === true;
+  const error = checkPattern(text, isBinary);
+  if (error !== undefined) return { ok: false, error };
+  const { RE2JS } = re2();
+  try {
+    const expression = RE2JS.compile(text, RE2JS.DISABLE_UNICODE_GROUPS);
+    // `test` would build a cache of up to 8 MB for each search, and its worst case is six times as slow.
+    const matches = (key: Bytes) => expression.matcher(isBinary ? latin1Of(key) : key).find();
+    return { ok: true, pattern: { stepsPerByte: expression.programSize(), matches } };
+  } catch (cause) {
+    return { ok: false, error: errorText(cause).replace('error parsing regexp: ', '') };
+  }
+}
+
+/** Returns a pattern that matches these bytes literally. */
+export function literalPattern(bytes: Bytes): Pattern {
+  const wanted = latin1Of(bytes);
+  return { stepsPerByte: bytes.length / comparisonsPerStep, matches: (key) => latin1Of(key).includes(wanted) };
+}
+
+function checkPattern(text: string, isBinary: boolean): string | undefined {
+  if (expandedLength(text) > expandedLengthMax) return 'it is too long, with its repetitions expanded';
+  // Folding the case of wide ranges takes RE2 up to 400 ms.
+  if (/\(\?[msU]*i/.test(text.replace(escapes, '_'))) return 'the flag i is not supported: write [Aa] for either case';
+  if (isBinary && /\P{ASCII}/u.test(text)) return 'it names bytes, so write characters outside ASCII as bytes too';
+  return undefined;
+}
+
+/**
+ * An upper bound on the length of a pattern with its repetitions written out. RE2 can tell only after it has compiled
+ * the pattern, which takes half a second for a long group with `{1000}`.
+ */
+function expandedLength(text: string): number {
+  let [ofGroups, ofCharacters] = [1, 1];
+  // A repetition after an empty `\Q\E` applies to what comes before, which may be a group.
+  for (const [, groupEnd, min, max] of text.matchAll(/(\)|\\E)?\{(\d+),?(\d*)\}/g)) {
+    const count = Math.max(1, Number(min), Number(max));
+    if (groupEnd === undefined) ofCharacters = Math.max(ofCharacters, count);
+    else ofGroups *= count;
+  }
+  return text.length * Math.min(ofGroups * ofCharacters, repetitionsMax);
+}
+
+/** One character for each byte. `TextDecoder` reads "latin1" as Windows-1252, which moves `\x80` to `\x9f`. */
+function latin1Of(bytes: Bytes): string {
+  const argumentsMax = 8192;
+  let text = '';
+  for (let at = 0; at < bytes.length; at += argumentsMax)
+    text += Reflect.apply(String.fromCharCode, undefined, bytes.subarray(at, at + argumentsMax));
+  return text;
+}

@@ -4,12 +4,12 @@
  * so the cluster could elect two leaders or lose a write.
  *
  * Every member publishes its client URLs through the log when it first runs. So it has run before if any peer's member
- * list has those URLs. It is new if the URLs are missing from a quorum-confirmed list, or from every peer's list.
- * `docs/internals/decisions/first-start.md` has the argument.
+ * list has those URLs. It is new if the URLs are missing from a quorum-confirmed list, or if every other voter has
+ * responded without them. `docs/internals/decisions/first-start.md` has the argument.
  *
- * Invariant: nothing is inferred from a peer that does not respond.
+ * Invariant: nothing is inferred from a peer that does not respond, unless the operator allows that.
  */
-import type { ClusterId } from '../base/ids.js';
+import type { ClusterId, MemberId } from '../base/ids.js';
 import { clusterIdOf } from './ids.js';
 import type { InitialCluster } from './initial.js';
 import type { RunningCluster } from './joining.js';
@@ -19,37 +19,53 @@ import { quorumOf } from './readiness.js';
 export type PeerState =
   /** The peer has no data either. `plannedId` is the cluster that it would create, or undefined if it only joins. */
   | { readonly kind: 'empty'; readonly plannedId: ClusterId | undefined }
+  /** The peer is joining a running cluster, and has not received the log yet. */
+  | { readonly kind: 'joining' }
   /** `isCurrent`: a quorum has confirmed that the list of members is not stale. */
   | { readonly kind: 'running'; readonly cluster: RunningCluster; readonly isCurrent: boolean };
+
+/** A member of a running cluster that has sent a Raft request to this member's peer port. */
+export interface Caller {
+  readonly id: MemberId;
+  readonly clusterId: ClusterId;
+  readonly peerUrls: readonly string[];
+}
 
 export interface FirstStart extends InitialCluster {
   /** `--initial-cluster-state` is `new`. */
   readonly mayCreate: boolean;
-  /**
-   * `--replace-lost-member`. Without it, a majority of empty members creates the cluster while the rest is absent, as
-   * in etcd. The absent members may hold the only copy of an existing cluster. The flag is for members that are
-   * restarted with no operator present, so with it, a member creates a cluster only after every peer has responded.
-   */
+  /** `--replace-lost-member`. */
   readonly replacesLostMember: boolean;
   /** `--initial-cluster-token` is not the default. */
   readonly hasCustomToken: boolean;
+  /** `--allow-absent-members`: responses from a majority suffice, although the rest may hold the only data. */
+  readonly allowsAbsent?: boolean;
 }
 
 export type Decision =
-  /** This member is one of the founders of the cluster that its flags describe. */
+  /** No cluster runs, so this member founds the one that its flags describe. */
   | { readonly kind: 'create' }
-  /** The cluster expects this member as `own`, which has never run. */
+  /**
+   * The cluster expects this member as `own`, which has never run. That includes a founder which starts late. It must
+   * not write the first entries itself: a cluster that etcdutl has restored has the same IDs and first entries as a
+   * new one, so the leader would never send the restored data.
+   */
   | { readonly kind: 'join'; readonly cluster: RunningCluster; readonly own: Member }
   /** This member has run before, as `own`. */
   | { readonly kind: 'lost'; readonly cluster: RunningCluster; readonly own: Member }
-  /** The cluster runs, and this member is not among its voters. Only with `replacesLostMember`. */
+  /** The cluster runs without this member. With `replacesLostMember`, a learner counts as outside too. */
   | { readonly kind: 'outside'; readonly cluster: RunningCluster }
+  /** The flags describe a new cluster, but one that they do not name has a member at this address. */
+  | { readonly kind: 'called'; readonly caller: Caller }
   /** The responses prove nothing yet. `pending` lists the peers whose response could decide. */
   | { readonly kind: 'wait'; readonly pending: readonly Member[] };
 
+type PeerStates = ReadonlyMap<Member, PeerState>;
+
 export const hasRun = ({ clientUrls }: Member): boolean => clientUrls.length > 0;
 
-export const sharesUrl = (a: Member, b: Member): boolean => a.peerUrls.some((url) => b.peerUrls.includes(url));
+export const sharesUrl = (a: Pick<Member, 'peerUrls'>, b: Pick<Member, 'peerUrls'>): boolean =>
+  a.peerUrls.some((url) => b.peerUrls.includes(url));
 
 /** Finds `own` in a running cluster. Its id differs if it was added later, and its URL if it has moved. */
 export function findOwn(own: Member, members: readonly Member[], byName: boolean): Member | undefined {
@@ -68,26 +84,13 @@ export const hasOtherIds = ({ members }: InitialCluster, cluster: RunningCluster
   !cluster.members.some(({ id }) => members.some((initial) => initial.id === id));
 
 /**
- * True if the flags describe a different, new cluster with another token. Added or restored members also have other
- * IDs, so this requires that `cluster` still consists of its founders, i.e. that its ID derives from their IDs.
+ * True if the flags seem to describe a new cluster with another token, which is to replace `cluster`. Added or restored
+ * members also have other IDs, so this requires that `cluster` still consists of its founders, i.e. that its ID derives
+ * from their IDs. It looks the same after all peer URLs have changed, so this is a reason to wait, but not to start.
  */
 export function hasOtherToken(start: FirstStart, cluster: RunningCluster): boolean {
   if (!start.mayCreate || !start.hasCustomToken || start.replacesLostMember) return false;
   return hasOtherIds(start, cluster) && cluster.id === clusterIdOf(cluster.members.map(({ id }) => id));
-}
-
-/** Decides how to start. `states` holds each peer's latest response since this process started. */
-export function decideFirstStart(start: FirstStart, states: ReadonlyMap<Member, PeerState>): Decision {
-  const running = [...states.values()].filter((state) => state.kind === 'running');
-  const views = running.map((state) => ({
-    ...state,
-    own: findOwn(start.own, state.cluster.members, start.replacesLostMember),
-  }));
-  for (const { cluster, own } of views)
-    if (own !== undefined && hasRun(own) && !hasOtherToken(start, cluster)) return { kind: 'lost', cluster, own };
-  const others = start.members.filter((member) => member !== start.own);
-  const pending = others.filter((member) => !states.has(member));
-  return start.replacesLostMember ? decideUnattended(start, states, views) : decideAsEtcd(start, views, pending);
 }
 
 interface PeerView {
@@ -96,40 +99,95 @@ interface PeerView {
   readonly own: Member | undefined;
 }
 
-/** As in etcd, a majority may create the cluster on its own, but only if no peer reports that it has already run. */
-function decideAsEtcd(start: FirstStart, views: readonly PeerView[], pending: readonly Member[]): Decision {
-  const sameCluster = views.filter(({ cluster }) => cluster.id === clusterIdFrom(start));
-  const { length } = start.members;
-  const isUnused = !sameCluster.some(({ cluster }) => cluster.members.some(hasRun));
-  const isNew =
-    pending.length === 0 ||
-    sameCluster.some(({ isCurrent }) => isCurrent) ||
-    (isUnused && length - pending.length >= quorumOf(length));
-  return isNew ? { kind: 'create' } : { kind: 'wait', pending };
+/** Decides how to start. `states` holds each peer's latest response since this process started. */
+export function decideFirstStart(start: FirstStart, states: PeerStates, callers: readonly Caller[] = []): Decision {
+  const views = viewsOf(start, states);
+  for (const { cluster, own } of views)
+    if (own !== undefined && hasRun(own) && !isDisputed(own, cluster, views)) return { kind: 'lost', cluster, own };
+  const first = views.find(({ own }) => own !== undefined) ?? views[0];
+  if (first === undefined) return decideToCreate(start, states, callers);
+  const sameCluster = views.filter(({ cluster }) => cluster.id === first.cluster.id);
+  const { cluster, own, isCurrent } = sameCluster.find((view) => view.isCurrent) ?? first;
+  if (start.replacesLostMember && (own === undefined || own.isLearner)) return { kind: 'outside', cluster };
+  const decision: Decision = own === undefined ? { kind: 'outside', cluster } : { kind: 'join', cluster, own };
+  // A member that only joins needs no proof to give up.
+  if (isCurrent || (own === undefined && !start.mayCreate)) return decision;
+
+  const listed = sameCluster.flatMap((view) => view.cluster.members);
+  const voters = listed.filter(
+    (member, i) => !member.isLearner && listed.findIndex(({ id, isLearner }) => id === member.id && !isLearner) === i,
+  );
+  const others = voters.filter(({ id }) => id !== own?.id);
+  const pending = others.filter((voter) => !isWitness(start, voter, listed, states));
+  // Only a current list shows which of two IDs is in use. Nor is a founder outside by any other list, because a peer that
+  // has just started may not have applied all founding entries yet.
+  if (own === undefined || isDisputed(own, cluster, views)) return { kind: 'wait', pending: others };
+  return mayOmit(start, voters, pending, states, callers) ? decision : { kind: 'wait', pending };
 }
 
-/** Decides under `--replace-lost-member`. Requires a quorum-confirmed member list, or responses from all voters. */
-function decideUnattended(
+/** The member lists of the peers that run, each with its entry for this member. */
+function viewsOf(start: FirstStart, states: PeerStates): readonly PeerView[] {
+  const views = [...states.values()]
+    .filter((state) => state.kind === 'running')
+    .filter(({ cluster }) => !hasOtherToken(start, cluster))
+    .map((state) => ({ ...state, own: findOwn(start.own, state.cluster.members, start.replacesLostMember) }));
+  // After a member was removed and added again, a peer that lags still lists it under the old ID.
+  const isOutdated = ({ cluster, own, isCurrent }: PeerView) =>
+    !isCurrent && own !== undefined && views.some((view) => view.isCurrent && isDisputed(own, cluster, [view]));
+  return views.filter((view) => !isOutdated(view));
+}
+
+/** True if another list of the same cluster has this member under another ID, and only one of the two IDs has run. */
+function isDisputed(own: Member, { id }: RunningCluster, views: readonly PeerView[]): boolean {
+  return views.some(
+    (view) =>
+      view.cluster.id === id && view.own !== undefined && view.own.id !== own.id && hasRun(view.own) !== hasRun(own),
+  );
+}
+
+/** Decides when no peer runs. */
+function decideToCreate(start: FirstStart, states: PeerStates, callers: readonly Caller[]): Decision {
+  // A peer that would found another cluster may do so without this member, which must not found a second one. A peer
+  // that only joins founds nothing, but with `replacesLostMember`, it may have set its data aside to join again.
+  const agrees = (state: PeerState | undefined) =>
+    state?.kind === 'empty' &&
+    (state.plannedId === undefined ? !start.replacesLostMember : state.plannedId === clusterIdFrom(start));
+  const others = start.members.filter((member) => member !== start.own);
+  if (!start.mayCreate) return { kind: 'wait', pending: others };
+  const pending = others.filter((member) => !agrees(states.get(member)));
+  if (!mayOmit(start, start.members, pending, states, callers)) return { kind: 'wait', pending };
+  const caller = callers.find((each) => !others.some((member) => isSame(member, each)));
+  return caller === undefined ? { kind: 'create' } : { kind: 'called', caller };
+}
+
+const isSame = (member: Member, caller: Caller): boolean => member.id === caller.id || sharesUrl(member, caller);
+
+/** Returns the response of the peer at one of `member`'s URLs. */
+export const stateAtUrlsOf = (member: Member, states: PeerStates): PeerState | undefined =>
+  [...states].find(([peer]) => sharesUrl(peer, member))?.[1];
+
+/** True if `voter` has responded, and would know of an earlier run of this member. One that lost its data would not. */
+function isWitness(start: FirstStart, voter: Member, listed: readonly Member[], states: PeerStates): boolean {
+  const state = stateAtUrlsOf(voter, states);
+  if (state === undefined) return false;
+  if (state.kind === 'running') return !hasOtherToken(start, state.cluster);
+  return !listed.some((member) => member.id === voter.id && hasRun(member));
+}
+
+/** True if this member may start without the `pending` voters. One that calls is not absent, and has data. */
+function mayOmit(
   start: FirstStart,
-  states: ReadonlyMap<Member, PeerState>,
-  views: readonly PeerView[],
-): Decision {
-  const plannedId = clusterIdFrom(start);
-  const view = views.find(({ isCurrent }) => isCurrent) ?? views[0];
-  if (view === undefined) {
-    // All peers must agree on --initial-cluster. One that lists fewer members may create its cluster without this member,
-    // which then has to join that cluster instead of creating a second one.
-    const agrees = (state: PeerState | undefined) => state?.kind === 'empty' && state.plannedId === plannedId;
-    const pending = start.members.filter((member) => member !== start.own && !agrees(states.get(member)));
-    return pending.length === 0 && start.mayCreate ? { kind: 'create' } : { kind: 'wait', pending };
-  }
-  const { cluster, own, isCurrent } = view;
-  if (own === undefined || own.isLearner) return { kind: 'outside', cluster };
-  const hasResponded = (member: Member) => [...states.keys()].some((peer) => sharesUrl(peer, member));
-  const pending = cluster.members.filter((member) => member !== own && !member.isLearner && !hasResponded(member));
-  if (!isCurrent && pending.length > 0) return { kind: 'wait', pending };
-  const isFounder = start.mayCreate && cluster.id === plannedId && own.id === start.own.id;
-  return isFounder ? { kind: 'create' } : { kind: 'join', cluster, own };
+  voters: readonly Member[],
+  pending: readonly Member[],
+  states: PeerStates,
+  callers: readonly Caller[],
+): boolean {
+  if (pending.length === 0) return true;
+  const callsOnly = (member: Member) =>
+    stateAtUrlsOf(member, states) === undefined && callers.some((caller) => isSame(member, caller));
+  return (
+    start.allowsAbsent === true && voters.length - pending.length >= quorumOf(voters.length) && !pending.some(callsOnly)
+  );
 }
 
 /**

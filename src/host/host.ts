@@ -25,6 +25,7 @@ import type { Server } from '../server/server.js';
 import { loadBackups } from './backups.js';
 import { type Bootstrap, bootstrapCluster } from './bootstrap/bootstrap.js';
 import { warnIfCopied } from './bootstrap/copied-directory.js';
+import { listenMsOf } from './bootstrap/listen-time.js';
 import { serveWhileComparing } from './bootstrap/peer-states.js';
 import { isEmpty, releaseEntries, type StartState, startStateOf } from './bootstrap/start-state.js';
 import { DirectoryWatch } from './directory-watch.js';
@@ -174,6 +175,7 @@ class LazyBootstrap {
     this.result ??= await bootstrapCluster({
       ...this.options.cluster(),
       isRejoining: replacement !== undefined && hasQuarantine(urls.dataDir),
+      listenMs: this.options.isEmbedded === true ? 0 : listenMsOf(urls.advertisePeerUrls, member.electionMs),
       name: member.name,
       advertisePeerUrls: urls.advertisePeerUrls,
       learnersMax: member.learnersMax,
@@ -197,7 +199,7 @@ function withQuota(
   { recovered }: StartState,
 ): HostOptions {
   const { member, endpoints, isQuotaDefault = false } = options;
-  const isFounder = isFromBackup(recovered) || (bootstrap !== undefined && bootstrap.founders.length > 0);
+  const isFounder = isFromBackup(recovered) || bootstrap?.isFounder === true;
   const hasNoQuota = storage.markNoQuota?.(isFounder ? isQuotaDefault : bootstrap?.hasNoQuota === true) === true;
   const quotaBytes = hasNoQuota && isQuotaDefault ? Number.POSITIVE_INFINITY : member.quotaBytes;
   if (quotaBytes !== member.quotaBytes) storage.liftQuota?.();

@@ -172,7 +172,10 @@ test('a survivor beside members that have bootstrapped again keeps its data, unt
   for (let i = 0; i < 10; i++) await survivor.connect().put(`old/${i}`, 'acknowledged');
   await survivor.stop();
   await all(others, (member) => member.stop('SIGKILL'));
-  for (const { dataDir } of others) fs.rmSync(dataDir, { recursive: true });
+  for (const member of others) {
+    fs.rmSync(member.dataDir, { recursive: true });
+    member.flags = [...member.flags, '--allow-absent-members'];
+  }
   await all(others, (member) => cluster.start(member).ready());
   const etcd = others[0].connect();
   for (let i = 0; i < 50; i++) await etcd.put(`new/${i}`, 'acknowledged');

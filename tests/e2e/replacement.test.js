@@ -20,6 +20,7 @@ import { waitFor } from '../harness/wait.js';
 /** @typedef {[Member, Member, Member]} Three */
 
 const replacing = ['--replace-lost-member'];
+const absent = ['--allow-absent-members'];
 const waiting = 'waiting for peers to confirm whether it has run before';
 const promoted = 'promoted this member';
 
@@ -102,16 +103,86 @@ async function notStarted(scope, flags) {
   return /** @type {Three} */ (members);
 }
 
-test('two of three found a cluster, and the third joins later', async (t) => {
-  const [a, b, c] = await notStarted(t, []);
-  await untilSaid(a.start(), waiting);
+test('two of three wait for the third, and say so', async (t) => {
+  const members = await notStarted(t, []);
+  const [a, b, c] = members;
+  await Promise.all([a, b].map((member) => untilSaid(member.start(), waiting)));
   ok(await pageOf(a.metricsPort, '/livez', 60_000));
   equal(await pageOf(a.metricsPort, '/readyz', 60_000), undefined);
-  await Promise.all([b.start().ready(), a.ready()]);
-  await c.start().ready();
+  const report = JSON.stringify(a.process?.stderr.split('\n').find((line) => line.includes(waiting)));
+  ok(report.includes(`c (${c.peerUrl})`), report);
+  match(report, /--allow-absent-members .* acknowledged writes can be lost/);
+  c.start();
+  await Promise.all(members.map((member) => member.ready()));
 });
 
-test('with the flag, a new cluster waits for all its members', async (t) => {
+test('with --allow-absent-members, two of three found a cluster, and the third joins later', async (t) => {
+  const [a, b, c] = await notStarted(t, absent);
+  await Promise.all([a, b].map((member) => member.start().ready()));
+  match(`${a.process?.stderr}${b.process?.stderr}`, /starting without proof .* acknowledged writes can be lost/);
+  await a.connect().put('kept', 'yes');
+  c.flags = [];
+  await c.start().ready();
+  ok(await c.connect().get('kept'));
+  await a.stop();
+  await untilSaid(a.start(), '--allow-absent-members is set, although this member has data');
+});
+
+test('an added voter that the quorum needs joins only with --allow-absent-members', async (t) => {
+  const cluster = await startCluster(t, { programs: ['quorate', 'quorate'], flags: ['--strict-reconfig-check=false'] });
+  const [a, b] = /** @type {Three} */ (cluster.members);
+  const added = await Member.create(t, { name: 'added' });
+  await a.connect().cluster.add([added.peerUrl]);
+  await a.connect().put('kept', 'yes');
+  await b.stop('SIGKILL');
+  await untilSaid(cluster.join(added), waiting);
+  await added.stop();
+  added.flags = [...added.flags, ...absent];
+  await added.start().ready();
+  ok(await added.connect().get('kept'));
+});
+
+test('two lost disks found no cluster while the third member is down', async (t) => {
+  const { members } = await startWithData(t);
+  const [a, b, c] = members;
+  await c.stop();
+  for (const member of [a, b]) await loseDisk(member);
+  await Promise.all([a, b].map((member) => untilSaid(member.start(), waiting)));
+  c.start();
+  for (const member of [a, b]) await checkRefused(member, /has already been bootstrapped/);
+});
+
+test('a member that lists only itself founds no cluster while its peers call it', async (t) => {
+  for (const program of ['quorate', 'etcd']) {
+    const { members, etcd, before } = await startWithData(t, { programs: [program, program, 'quorate'] });
+    const [, , c] = members;
+    const all = c.initialCluster;
+    await loseDisk(c);
+    c.initialCluster = `${c.name}=${c.peerUrl}`;
+    for (const flags of [[], absent, replacing]) {
+      c.flags = flags;
+      await checkRefused(c.start(), /still expects a member at its peer URL.*list all members in --initial-cluster/);
+    }
+    c.initialCluster = all;
+    await checkReplaced(c.start(), etcd, before);
+  }
+});
+
+for (const tool of /** @type {const} */ (['quorateutl', 'etcdutl'])) {
+  test(`members that ${tool} did not restore receive the restored data`, async (t) => {
+    const { members } = await startWithData(t);
+    const [a, b, c] = members;
+    const file = join(tempDir(t), 'backup.db');
+    await outputOf(commandOf('quoratectl', `--endpoints=${a.url}`, 'snapshot', 'save', file));
+    for (const member of members) await loseDisk(member);
+    const own = [`--name=${a.name}`, `--data-dir=${a.dataDir}`, `--initial-advertise-peer-urls=${a.peerUrl}`];
+    await outputOf(commandOf(tool, 'snapshot', 'restore', file, ...own, `--initial-cluster=${a.initialCluster}`));
+    await Promise.all([b, c, a].map((member) => member.start().ready()));
+    for (const member of members) ok(await member.connect().get('kept'), member.name);
+  });
+}
+
+test('with --replace-lost-member, a new cluster waits for all its members', async (t) => {
   const members = await notStarted(t, replacing);
   const [a, b, c] = members;
   await Promise.all([a, b].map((member) => untilSaid(member.start(), waiting)));
@@ -139,7 +210,8 @@ test('with a new token, the members are rebuilt one at a time as a new cluster',
   for (const member of members) {
     await loseDisk(member);
     member.flags = ['--initial-cluster-token=new'];
-    await untilSaid(member.start(), 'starting local member');
+    member.start();
+    if (member !== members[2]) await untilSaid(member, 'it still runs a cluster that was founded with another token');
   }
   await Promise.all(members.map((member) => member.ready()));
   for (const member of members) equal(await member.connect().get('kept'), undefined);

@@ -26,6 +26,14 @@ const adviceRules = (dataDir: string): readonly (readonly [cause: RegExp, whatTo
     `check --data-dir; if the data is lost, start with --replace-lost-member; see ${troubleshooting}`,
   ],
   [
+    /still expects a member at its peer URL/,
+    `check --data-dir; if the data is lost, list all members in --initial-cluster, and start with --replace-lost-member; to found another cluster here, first remove this member from the old one, or stop that; see ${troubleshooting}`,
+  ],
+  [
+    /its peers run cluster \w+ without it/,
+    'check --initial-cluster; to join that cluster, run `quoratectl member add`, and start with the settings that it prints',
+  ],
+  [
     /no space left|quota exceeded/i,
     `free up space on the disk of ${dataDir}, and restart: no acknowledged write is lost`,
   ],

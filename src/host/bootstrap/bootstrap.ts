@@ -4,6 +4,7 @@
  */
 
 import { noQuotaPath } from '../../apply/quota.js';
+import { check } from '../../base/check.js';
 import { errorText } from '../../base/error-text.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
@@ -11,22 +12,22 @@ import type { Parsed } from '../../base/text/go-text.js';
 import { fieldOf, parseJson } from '../../base/text/json.js';
 import { apiVersion } from '../../base/version.js';
 import { membershipErrors } from '../../cluster/error-texts.js';
-import { clusterIdFrom, hasOtherIds, hasRun } from '../../cluster/first-start.js';
+import { type Caller, clusterIdFrom, type FirstStart, hasOtherIds, hasRun } from '../../cluster/first-start.js';
 import {
   type BootstrapFlags,
   bootstrapMembers,
   defaultClusterToken,
+  formatMembers,
   type InitialCluster,
   joiningMembers,
 } from '../../cluster/initial.js';
-import { checkVersions, findSelf, type Incompatibility } from '../../cluster/joining.js';
+import { checkVersions, findSelf, type Incompatibility, type RunningCluster } from '../../cluster/joining.js';
 import type { Member } from '../../cluster/member.js';
 import { noResolve, type Resolve } from '../../cluster/same-urls.js';
 import { shortVersion } from '../../cluster/version.js';
 import type { Identity } from '../../disk/storage.js';
 import { get, type RequestOptions } from '../../net/http-client.js';
 import { resolverFor } from '../../net/resolve-urls.js';
-import { fetchMembers, membersTimeoutMs } from '../../net/running-cluster.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 import { type Discovery, discover } from './discovery/discovery.js';
 import { pollPeers } from './peer-poll.js';
@@ -46,6 +47,10 @@ export interface BootstrapOptions extends BootstrapFlags {
   readonly state: 'new' | 'existing';
   /** True if the old data is quarantined. Members that were removed together must not create an empty cluster. */
   readonly isRejoining?: boolean;
+  /** `--allow-absent-members`. */
+  readonly allowsAbsent?: boolean;
+  /** How long a founder listens for a cluster that still calls it. */
+  readonly listenMs: number;
   readonly learnersMax: number;
   /** `--replica`. Such a member founds no cluster, and joins one only as a learner. */
   readonly readReplica?: boolean;
@@ -58,6 +63,8 @@ export interface Bootstrap {
   readonly identity: Identity;
   /** The initial members of a new cluster's log. Empty if the cluster is running, because its leader sends the log. */
   readonly founders: readonly Member[];
+  /** True if the flags describe the cluster as it was founded, even if this member starts after the other founders. */
+  readonly isFounder: boolean;
   /** The members to contact until the log provides the membership. */
   readonly members: readonly Member[];
   /** True if a peer reports that the cluster was founded without a quota. */
@@ -76,7 +83,7 @@ export async function bootstrapCluster(options: BootstrapOptions): Promise<Boots
   const bootstrap = await (config.state === 'new' || config.replacement !== undefined
     ? createOrJoin(config)
     : joinCluster(config));
-  if (bootstrap.founders.length > 0) return bootstrap;
+  if (bootstrap.isFounder) return bootstrap;
   return { ...bootstrap, hasNoQuota: await hasNoQuota(bootstrap, options) };
 }
 
@@ -88,7 +95,9 @@ async function hasNoQuota(
   { members, identity }: Bootstrap,
   { requestTimeoutMs, dialing }: BootstrapOptions,
 ): Promise<boolean> {
-  const urls = members.flatMap((member) => (member.id !== identity.memberId && hasRun(member) ? member.peerUrls : []));
+  const others = members.filter(({ id }) => id !== identity.memberId);
+  // Nobody has run yet in a restored cluster that waits for this member.
+  const urls = (others.some(hasRun) ? others.filter(hasRun) : others).flatMap(({ peerUrls }) => peerUrls);
   let hasResponded = urls.length === 0;
   const queryPeer = async (url: string) => {
     const { status, body } = await get(url, noQuotaPath, { timeoutMs: requestTimeoutMs, dialing });
@@ -115,17 +124,28 @@ async function createOrJoin(options: BootstrapOptions): Promise<Bootstrap> {
   const mayCreate = options.state === 'new' && options.readReplica !== true && options.isRejoining !== true;
   if (!mayCreate && members.length === 1) throw new Error('--initial-cluster names no other member to join');
   let isReplacing = false;
-  if (members.length > 1) serveAsEmpty(ports, mayCreate ? clusterId : undefined, () => isReplacing);
-  const hasOwnToken = options.token !== defaultClusterToken;
-  const decision = await pollPeers(
-    { ...config, mayCreate, hasCustomToken: hasOwnToken, replacesLostMember: replacement !== undefined },
-    options,
-  );
-  if (decision.kind === 'create') return { identity: { memberId: own.id, clusterId }, founders: members, members };
-  if (decision.kind === 'join') return joinAs(decision, options);
+  const isAlone = members.length === 1 && options.listenMs === 0;
+  const callers = isAlone ? () => [] : serveAsEmpty(ports, mayCreate ? clusterId : undefined, () => isReplacing);
+  const start: FirstStart = {
+    ...config,
+    mayCreate,
+    hasCustomToken: options.token !== defaultClusterToken,
+    replacesLostMember: replacement !== undefined,
+    allowsAbsent: options.allowsAbsent === true,
+  };
+  const decision = await pollPeers(start, { ...options, callers });
+  const asFounder = { identity: { memberId: own.id, clusterId }, isFounder: true, members };
+  if (decision.kind === 'create') return { ...asFounder, founders: members };
+  if (decision.kind === 'called') throw calledError(decision.caller);
   const { cluster } = decision;
+  if (decision.kind === 'join') {
+    const isFounder = mayCreate && cluster.id === clusterId && decision.own.id === own.id;
+    return isFounder ? { ...asFounder, founders: [], members: cluster.members } : joinAs(decision, options);
+  }
   if (replacement === undefined)
-    throw alreadyBootstrappedError(decision.kind === 'lost' ? decision.own : own, log, hasOtherIds(config, cluster));
+    throw decision.kind === 'lost'
+      ? alreadyBootstrappedError(decision.own, log, hasOtherIds(config, cluster))
+      : outsideError(cluster);
   isReplacing = true;
   if (decision.kind === 'lost')
     log.warn('this member has lost its data and is replacing itself', { 'lost-member-id': idToHex(decision.own.id) });
@@ -160,26 +180,50 @@ function alreadyBootstrappedError({ id }: Member, log: Logger, mayRebuild = fals
   return new Error(`member ${idToHex(id)} has already been bootstrapped${hint}`);
 }
 
+function calledError({ id, clusterId, peerUrls }: Caller): Error {
+  return new Error(
+    `this member has no data, but cluster ${idToHex(clusterId)} still expects a member at its peer URL: member ${idToHex(id)} (${peerUrls.join(', ')}) is calling it`,
+  );
+}
+
+function outsideError({ id, members }: RunningCluster): Error {
+  return new Error(
+    `this member has no data, and its peers run cluster ${idToHex(id)} without it: ${formatMembers(members)}`,
+  );
+}
+
+/** Joins the cluster that this member was added to, once the peers confirm that it has not run under that ID. */
 async function joinCluster(options: BootstrapOptions): Promise<Bootstrap> {
-  const { log, dialing, walIdentity } = options;
+  const { log, ports, walIdentity, allowsAbsent = false } = options;
   const config = unwrap(joiningMembers(options));
-  const fetched = await fetchMembers(urlsOfOthers(config), { timeoutMs: membersTimeoutMs, dialing }, log);
-  if (!fetched.ok) throw new Error(`cannot fetch cluster info from peer urls: ${fetched.why}`);
-  const cluster = fetched.value;
+  const callers = serveAsEmpty(ports, undefined, () => false);
+  const poll = async (named: InitialCluster) => {
+    const start = { ...named, mayCreate: false, hasCustomToken: false, replacesLostMember: false, allowsAbsent };
+    const decision = await pollPeers(start, { ...options, callers, needsPeer: true });
+    check(decision.kind !== 'create' && decision.kind !== 'called', 'a member that only joins founds no cluster');
+    // Unlike etcd, reject a member that has run before, unless its log exists but is empty: it acknowledged nothing.
+    if (decision.kind === 'lost' && walIdentity?.memberId !== decision.own.id)
+      throw alreadyBootstrappedError(decision.own, log);
+    return decision;
+  };
+  const decision = await poll(config);
+  const { cluster } = decision;
   const own = await withResolver(
     (resolve) => findSelf(config, cluster, resolve),
     () => [...cluster.members, ...config.members].flatMap(({ peerUrls }) => peerUrls),
     log,
   );
-  // Unlike etcd, reject a member that has run before, unless its log exists but is empty: it acknowledged nothing.
-  if (hasRun(own) && walIdentity?.memberId !== own.id) throw alreadyBootstrappedError(own, log);
-  return joinAs({ cluster, own }, options);
+  if (decision.kind !== 'outside' && decision.own.id === own.id) return joinAs({ cluster, own }, options);
+  // The cluster lists this member under another name for its address, so the responses were not about it yet.
+  const confirmed = await poll({ own, members: cluster.members });
+  if (confirmed.kind === 'outside') throw outsideError(confirmed.cluster);
+  return joinAs(confirmed, options);
 }
 
 const incompatible = 'incompatible with current running cluster';
 
 async function joinAs({ cluster, own }: JoinResult, options: BootstrapOptions): Promise<Bootstrap> {
-  const { log, learnersMax, requestTimeoutMs, dialing, replacement } = options;
+  const { log, learnersMax, requestTimeoutMs, dialing } = options;
   if (options.readReplica === true && !own.isLearner)
     throw new Error(
       `member ${idToHex(own.id)} was added as a voter: start it without --replica, or remove it and add it again with --replica`,
@@ -187,7 +231,8 @@ async function joinAs({ cluster, own }: JoinResult, options: BootstrapOptions): 
   const others = cluster.members.filter(({ id }) => id !== own.id);
   const error = await checkCompatibility(others, { timeoutMs: requestTimeoutMs, dialing }, log);
   // A cluster that is still waiting for this member has no version yet.
-  if (error !== undefined && (error.bound !== 'unknown' || replacement === undefined)) throw new Error(incompatible);
+  const mayLackVersion = options.replacement !== undefined || !cluster.members.some(hasRun);
+  if (error !== undefined && (error.bound !== 'unknown' || !mayLackVersion)) throw new Error(incompatible);
   if (cluster.members.filter(({ isLearner }) => isLearner).length > learnersMax) {
     throw new Error(membershipErrors.tooManyLearners);
   }
@@ -195,7 +240,12 @@ async function joinAs({ cluster, own }: JoinResult, options: BootstrapOptions): 
 }
 
 function bootstrapOf({ cluster, own }: JoinResult): Bootstrap {
-  return { identity: { memberId: own.id, clusterId: cluster.id }, founders: [], members: cluster.members };
+  return {
+    identity: { memberId: own.id, clusterId: cluster.id },
+    founders: [],
+    isFounder: false,
+    members: cluster.members,
+  };
 }
 
 /** Calls `read` without DNS first, because the names usually match literally. On failure, retries with a resolver. */
@@ -218,13 +268,6 @@ function unwrap<T>(read: Parsed<T>): T {
 function ownUrls(options: BootstrapOptions): readonly string[] {
   const config = joiningMembers(options);
   return config.ok ? config.value.own.peerUrls : [];
-}
-
-function urlsOfOthers({ own, members }: InitialCluster): readonly string[] {
-  return members
-    .filter((member) => member !== own)
-    .flatMap(({ peerUrls }) => peerUrls)
-    .sort();
 }
 
 async function checkCompatibility(others: readonly Member[], http: RequestOptions, log: Logger) {

@@ -5,12 +5,12 @@
  * header, which etcd treats as no response.
  */
 import { errorText } from '../../base/error-text.js';
-import { type ClusterId, idFromHex, idToHex } from '../../base/ids.js';
+import { type ClusterId, idFromHex, idToHex, type MemberId } from '../../base/ids.js';
 import { parseJson } from '../../base/text/json.js';
-import type { PeerState } from '../../cluster/first-start.js';
+import type { Caller, PeerState } from '../../cluster/first-start.js';
 import type { Member } from '../../cluster/member.js';
 import { bodiless, type Serve } from '../../http/exchange.js';
-import { errorResponse, type HttpResponse, notFound, textType } from '../../http/message.js';
+import { errorResponse, type HttpHead, type HttpResponse, notFound, textType } from '../../http/message.js';
 import { countField } from '../../member/damage/status.js';
 import { hashKvPath } from '../../member/peers/peer-hashes.js';
 import { repairPath } from '../../member/repair/survey.js';
@@ -46,8 +46,7 @@ async function stateAt(url: string, http: RequestOptions): Promise<PeerState> {
   if (typeof empty === 'string') return { kind: 'empty', plannedId: idFromHex(empty) as ClusterId | undefined };
   const cluster = parseCluster(response);
   if (!cluster.ok) throw new Error(cluster.why);
-  // The peer has only just joined and does not know the membership yet, so its response is inconclusive.
-  if (cluster.value.members.length === 0) throw new Error('it has not received the log yet');
+  if (cluster.value.members.length === 0) return { kind: 'joining' };
   return { kind: 'running', cluster: cluster.value, isCurrent: false };
 }
 
@@ -56,11 +55,33 @@ export interface EarlyPorts {
   serveMetrics(serve: Serve): void;
 }
 
-/** Responds to peers and probes until the server takes the ports over. */
-export function serveAsEmpty(ports: EarlyPorts, plannedId: ClusterId | undefined, isReplacing: () => boolean): void {
+/** Bounds the memory that requests can take. One caller is enough to prevent a start. */
+const callersMax = 64;
+
+/** Responds to peers and probes until the server takes the ports over. Returns a function that lists the callers. */
+export function serveAsEmpty(
+  ports: EarlyPorts,
+  plannedId: ClusterId | undefined,
+  isReplacing: () => boolean,
+): () => readonly Caller[] {
+  const callers = new Map<MemberId, Caller>();
   const headers = { [emptyHeader]: plannedId === undefined ? 'none' : idToHex(plannedId), Connection: 'close' };
-  ports.servePeers(bodiless((_, respond) => respond(errorResponse(503, waitingText, headers))));
+  const reject = bodiless((_, respond) => respond(errorResponse(503, waitingText, headers)));
+  ports.servePeers((exchange) => {
+    const caller = callerOf(exchange.head);
+    if (caller !== undefined && callers.size < callersMax) callers.set(caller.id, caller);
+    return reject(exchange);
+  });
   ports.serveMetrics(bodiless(({ path }, respond) => respond(probeResponse(path, isReplacing()))));
+  return () => [...callers.values()];
+}
+
+/** Identifies the sender of a Raft request. Returns undefined for any other request. */
+function callerOf({ path, headers }: HttpHead): Caller | undefined {
+  const id = idFromHex(headers['x-server-from'] ?? '') as MemberId | undefined;
+  const clusterId = idFromHex(headers['x-etcd-cluster-id'] ?? '') as ClusterId | undefined;
+  if (!path.startsWith('/raft') || id === undefined || clusterId === undefined) return undefined;
+  return { id, clusterId, peerUrls: headers['x-peerurls']?.split(',') ?? [] };
 }
 
 /**

@@ -16,7 +16,10 @@ export class Victim {
   static async start(t) {
     const victim = new Victim();
     const token = 'garbage';
-    const member = await Member.create(t, { name: 'a', flags: [`--initial-cluster-token=${token}`] });
+    const member = await Member.create(t, {
+      name: 'a',
+      flags: [`--initial-cluster-token=${token}`, '--allow-absent-members'],
+    });
     const ports = [member.peerPort, await freePort(), await freePort()];
     victim.ports = ports;
     const urls = ports.map((port) => `http://127.0.0.1:${port}`);

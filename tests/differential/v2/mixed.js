@@ -54,7 +54,7 @@ export async function startGoFounderLate(judge) {
   const [one, two, three] = cluster.members;
   const initialCluster = cluster.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join();
   for (const member of cluster.members) member.initialCluster = initialCluster;
-  for (const member of [one, two]) member.flags = [...member.flags, '--enable-v2'];
+  for (const member of [one, two]) member.flags = [...member.flags, '--enable-v2', '--allow-absent-members'];
   await Promise.all([one, two].map((member) => member.start().ready()));
   const write = async () => (await ask(one.port, put(1))).body;
   await waitFor('a v2 write while a founder is missing', async () => (await write()).includes('"action":"set"'));

@@ -119,7 +119,10 @@ beside('two of three bootstrap again beside the last copy', { quorate: 10, etcd:
   const [survivor, ...others] = cluster.members;
   for (let i = 0; i < 10; i++) await survivor.connect().put(`old/${i}`, 'acknowledged');
   await cluster.stop();
-  for (const { dataDir } of others) rmSync(dataDir, { recursive: true });
+  for (const member of others) {
+    rmSync(member.dataDir, { recursive: true });
+    if (program === 'quorate') member.flags = [...member.flags, '--allow-absent-members'];
+  }
   await Promise.all(others.map((member) => cluster.start(member).ready()));
   // The new history overtakes the old one in term and length.
   for (let round = 0; round < 4; round++) {

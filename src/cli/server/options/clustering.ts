@@ -37,6 +37,12 @@ export const clustering = {
     text,
     'Distinguishes clusters that were created with the same URLs.',
   ),
+  allowAbsentMembers: option(
+    'allow-absent-members',
+    false,
+    boolean,
+    'Let a member without data start once a majority of the voters has responded, instead of waiting for all. If an absent member holds data of the cluster, acknowledged writes can be lost, so set it for one start only.',
+  ),
   discoveryEndpoints: option(
     'discovery-endpoints',
     none,

@@ -77,6 +77,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
       // A member that `backup restore-once` left empty must join its cluster instead of bootstrapping a new one.
       state:
         config.initialClusterState === 'existing' || existsSync(restoreMarkerIn(config.dataDir)) ? 'existing' : 'new',
+      allowsAbsent: config.allowAbsentMembers,
     }),
     localAddress,
     peerTimeouts: { readMs: config.raftReadTimeoutMs, writeMs: config.raftWriteTimeoutMs },
@@ -97,6 +98,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
     beforeOpen() {
       log.info('starting an etcd server', startFields(config, localAddress));
       warnIgnoredToken(config, log);
+      warnAbsentAllowed(config, log);
     },
     urls: config,
     tls,
@@ -195,6 +197,14 @@ function warnIgnoredToken(config: Config, log: Logger): void {
   if (config.discoveryToken === '' || !logExists(walDir)) return;
   const suffix = 'since cluster already initialized; valid logs are found';
   log.warn(`discovery token is ignored ${suffix}`, { 'wal-dir': walDir });
+}
+
+/** Warns if `--allow-absent-members` is still set after the first start. */
+function warnAbsentAllowed(config: Config, log: Logger): void {
+  if (!config.allowAbsentMembers || !logExists(logFolderOf(config))) return;
+  log.warn('--allow-absent-members is set, although this member has data', {
+    'what-to-do': 'remove the flag; with it, members that lose their disks can start an empty cluster',
+  });
 }
 
 /** Returns the gRPC stream and keepalive limits. As in etcd, 0 selects grpc-go's default. */

@@ -199,8 +199,8 @@ func sortedMembers(text string) string {
 	})
 }
 
-// wrongToken starts a member with a different cluster token. It finds no cluster, the cluster ignores it, and its log
-// says why.
+// wrongToken starts a member with a different cluster token. It serves nothing, and its log says why. Go starts,
+// and the cluster ignores it. Quorate waits until the other cluster is gone.
 func (r *run) wrongToken(list, client, peer string) {
 	said, ends := map[fleet.Kind][]string{}, map[fleet.Kind]string{}
 	for _, kind := range []fleet.Kind{fleet.Go, fleet.Quorate} {
@@ -215,10 +215,10 @@ func (r *run) wrongToken(list, client, peer string) {
 			return
 		}
 		member.WaitEnd(4 * time.Second)
-		// On a busy machine the start may take longer than that. Quorate must say everything that Go says.
+		// On a busy machine the start may take longer than that.
 		for deadline := time.Now().Add(timeout); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
 			said[kind] = saidOfToken(member)
-			if len(said[kind]) > 0 && !slices.ContainsFunc(said[fleet.Go], func(line string) bool { return !slices.Contains(said[kind], line) }) {
+			if len(said[kind]) > 0 {
 				break
 			}
 		}
@@ -227,20 +227,21 @@ func (r *run) wrongToken(list, client, peer string) {
 	}
 	r.s.Count("starts with another token compared", 1)
 	r.s.Say("another token: %q", said[fleet.Go])
-	isUnsaid := func(line string) bool { return !slices.Contains(said[fleet.Quorate], line) }
-	if ends[fleet.Go] != ends[fleet.Quorate] || slices.ContainsFunc(said[fleet.Go], isUnsaid) {
+	if ends[fleet.Go] != ends[fleet.Quorate] || !slices.Equal(said[fleet.Quorate], []string{waitsForOtherToken}) {
 		r.s.Wrong("another token: Go ended with %s and says %q, ours with %s and %q", ends[fleet.Go], said[fleet.Go], ends[fleet.Quorate], said[fleet.Quorate])
 	}
 }
+
+const waitsForOtherToken = "it still runs a cluster that was founded with another token"
 
 // saidOfToken returns which of the lines about a cluster with another token a member has logged.
 func saidOfToken(member *fleet.Member) (said []string) {
 	log := member.Log()
 	for _, line := range []string{
 		"request sent was ignored by remote peer due to cluster ID mismatch", "request sent was ignored; cluster ID mismatch",
-		"request cluster ID mismatch", "published local member to cluster through raft",
+		"request cluster ID mismatch", "published local member to cluster through raft", waitsForOtherToken,
 	} {
-		if strings.Contains(log, `"msg":"`+line) {
+		if strings.Contains(log, line) {
 			said = append(said, line)
 		}
 	}

@@ -24,9 +24,10 @@ import { isFromBackup } from '../member/log/recovered-log.js';
 import type { Server } from '../server/server.js';
 import { loadBackups } from './backups.js';
 import { type Bootstrap, bootstrapCluster } from './bootstrap/bootstrap.js';
-import { warnIfCopied } from './bootstrap/copied-directory.js';
+import { rejectCopied } from './bootstrap/copied-directory.js';
 import { listenMsOf } from './bootstrap/listen-time.js';
 import { serveWhileComparing } from './bootstrap/peer-states.js';
+import { clusterSeenBy } from './bootstrap/start-checks.js';
 import { isEmpty, releaseEntries, type StartState, startStateOf } from './bootstrap/start-state.js';
 import { DirectoryWatch } from './directory-watch.js';
 import { HostDeps } from './host-deps.js';
@@ -81,6 +82,7 @@ async function openServer(options: HostOptions, deps: HostDeps, link: LifecycleL
   const { member, urls, forceNewCluster = false } = options;
   const { log, dialing, ports } = deps;
   const lazyBootstrap = new LazyBootstrap(options, deps);
+  const isReopened = deps.storage !== undefined;
 
   // 4. Open the log and the values. A member without data asks its peers whether the cluster exists already, because a
   //    new log needs the IDs of the member and the cluster. It serves peers and probes meanwhile.
@@ -101,8 +103,9 @@ async function openServer(options: HostOptions, deps: HostDeps, link: LifecycleL
       initialCluster: () => options.cluster().initialCluster,
       bootstrap: () => lazyBootstrap.bootstrap(storage.identity),
     });
-    const { advertisePeerUrls } = urls;
-    warnIfCopied(storage, { name: member.name, advertisePeerUrls, isForced: forceNewCluster }, log);
+    const configured = { name: member.name, advertisePeerUrls: urls.advertisePeerUrls, isForced: forceNewCluster };
+    if (!isReopened)
+      await rejectCopied(storage, configured, { log, clusterSeenBy: (peer) => clusterSeenBy(peer, dialing) });
 
     // 6. Build the server, which loads the key index, the leases and the users, and connect to the peers.
     running = new RunningServer(withQuota(options, storage, lazyBootstrap.result, startState), deps, {

@@ -2,7 +2,7 @@
 // Proves: a member that has lost its disk never votes under its old id. With --replace-lost-member it replaces itself,
 // also when it is killed on the way, with users and TLS, and among Go members. New clusters start in any order.
 import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict';
-import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { quarantineMember } from '../../dist/disk/data-dir/quarantine-member.js';
@@ -181,6 +181,25 @@ for (const tool of /** @type {const} */ (['quorateutl', 'etcdutl'])) {
     for (const member of members) ok(await member.connect().get('kept'), member.name);
   });
 }
+
+test('a copy of a directory starts under another name and URL only after the cluster has moved the member', async (t) => {
+  const { members, etcd, before } = await startWithData(t);
+  const [, , original] = members;
+  await original.stop();
+  const copy = await Member.create(t, { name: 'copy' });
+  cpSync(original.dataDir, copy.dataDir, { recursive: true });
+  await checkRefused(copy.start(), /belongs to member .* no peer confirms that it has moved/);
+  await original.start().ready();
+  copy.flags = [`--name=${original.name}`];
+  await checkRefused(copy.start(), /belongs to member .* still runs at that address/);
+  await loseDisk(original);
+  await waitFor('the move', () =>
+    succeeds(etcd.cluster.update(/** @type {bigint} */ (before[original.name]), [copy.peerUrl])),
+  );
+  copy.flags = [];
+  await copy.start().ready();
+  ok(await copy.connect().get('kept'));
+});
 
 test('with --replace-lost-member, a new cluster waits for all its members', async (t) => {
   const members = await notStarted(t, replacing);

@@ -1,17 +1,17 @@
-// Proves: a member that is started on the directory of another one says so, and a renamed or moved member does not.
-import { equal } from 'node:assert/strict';
+// Proves: a copy of a member's directory does not start as a second server, and a renamed or moved member does.
+import { equal, rejects } from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
 import type { ClusterId, MemberId } from '../../base/ids.js';
-import { encodeMember } from '../../cluster/member.js';
+import { encodeMember, type Member } from '../../cluster/member.js';
 import { buckets } from '../../mvcc/buckets.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import { RecordingLogger } from '../../server/fixtures/recording-logger.js';
 import { startMember } from '../embed.js';
-import { warnIfCopied } from './copied-directory.js';
+import { type ConfiguredMember, rejectCopied } from './copied-directory.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'quorate-copied-'));
 after(() => rmSync(dir, { recursive: true }));
@@ -23,25 +23,59 @@ async function isWarned(name: string, port: number): Promise<boolean> {
   return log.find('this data directory belongs to another member; was it copied?') !== undefined;
 }
 
-test('the directory of another member', async () => {
+test('a sole member starts under any name and URL', async () => {
   equal(await isWarned('a', 1), false);
   equal(await isWarned('a', 2), false);
   equal(await isWarned('renamed', 1), false);
   equal(await isWarned('b', 2), true);
 });
 
-test('a restored directory', () => {
+const identity = { memberId: 1n as MemberId, clusterId: 9n as ClusterId };
+const urlsOf = (n: number) => [`http://127.0.0.1:${n}`];
+const memberOf = (n: number): Member => ({
+  id: BigInt(n) as MemberId,
+  peerUrls: urlsOf(n),
+  isLearner: false,
+  name: `m${n}`,
+  clientUrls: urlsOf(100 + n),
+});
+const three = [1, 2, 3].map(memberOf);
+const moved = three.map((member) => (member.id === identity.memberId ? { ...member, peerUrls: urlsOf(5) } : member));
+const clone = { name: 'm5', advertisePeerUrls: urlsOf(5) };
+
+/** Starts on the directory of `m1`. `lists` has the member list of each member that runs. */
+function start(
+  flags: ConfiguredMember,
+  lists: Record<string, readonly Member[]>,
+  stored = three,
+  id = identity.clusterId,
+) {
   const values = new MemoryValues();
-  const identity = { memberId: 1n as MemberId, clusterId: 9n as ClusterId };
-  const isOthers = (id: bigint) => {
-    const peerUrls = [`http://127.0.0.1:${id}`];
-    const member = { id: id as MemberId, peerUrls, isLearner: false, name: `m${id}`, clientUrls: [] };
-    values.setRecord(buckets.members, utf8(String(id)), encodeMember(member));
-    const log = new RecordingLogger();
-    warnIfCopied({ identity, values }, { name: 'm5', advertisePeerUrls: ['http://127.0.0.1:5'] }, log);
-    return log.find('this data directory belongs to another member; was it copied?') !== undefined;
-  };
-  equal(isOthers(1n), false);
-  // In a cluster, this is the directory that was restored for another member.
-  equal(isOthers(2n), true);
+  for (const member of stored) values.setRecord(buckets.members, utf8(String(member.id)), encodeMember(member));
+  const clusterSeenBy = async ({ name }: Member) => lists[name] && { id, members: lists[name] };
+  return rejectCopied({ identity, values }, flags, { log: new RecordingLogger(), clusterSeenBy });
+}
+
+test('another name and URL need a peer that confirms the move', async () => {
+  const copied = /belongs to member 1 \(m1, http:..127.0.0.1:1\), and no peer confirms/;
+  await rejects(start(clone, {}), copied);
+  await rejects(start(clone, { m2: three, m3: three }), copied);
+  await rejects(start(clone, { m2: moved }, three, 8n as ClusterId), copied);
+  await rejects(start({ name: 'm2', advertisePeerUrls: urlsOf(2) }, { m3: three }), copied, 'swapped volumes');
+  await start(clone, { m2: three, m3: moved });
+  await start({ ...clone, isForced: true }, {});
+  await start({ ...clone, advertisePeerUrls: urlsOf(1) }, { m2: three });
+});
+
+test('the same name at another URL starts, unless the original runs', async () => {
+  const flags = { ...clone, name: 'm1' };
+  await start(flags, { m2: three });
+  await rejects(start(flags, { m1: three, m2: three }), /still runs at that address/);
+  await start(flags, { m1: moved, m2: moved });
+});
+
+test('a restored directory starts, unless it was restored for another member of a cluster', async () => {
+  const restored = three.map((member) => ({ ...member, clientUrls: [] }));
+  await start(clone, {}, restored.slice(0, 1));
+  await rejects(start(clone, {}, restored), /was it copied/);
 });

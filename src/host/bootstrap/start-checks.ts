@@ -24,7 +24,7 @@ function otherMembersOf({ identity, values }: Pick<Storage, 'identity' | 'values
 }
 
 /** Fetches a member's view of its cluster. Resolves to undefined if it does not respond. */
-async function clusterSeenBy({ peerUrls }: Member, dialing: SecureDialing): Promise<RunningCluster | undefined> {
+export async function clusterSeenBy({ peerUrls }: Member, dialing: SecureDialing): Promise<RunningCluster | undefined> {
   const requests = peerUrls.map((url) => fetchCluster(url, { timeoutMs, dialing }).catch(() => undefined));
   for (const found of await Promise.all(requests)) if (found?.ok) return found.value;
   return undefined;

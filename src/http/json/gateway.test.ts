@@ -90,11 +90,15 @@ test('a deadline ends a request that waits', () => {
   deepEqual([second.status, second.json.message], [504, 'context deadline exceeded']);
 });
 
-test('a lock stays held when its connection closes after the response', () => {
+test('a lock that was waited for stays held when its connection closes after the response', () => {
   const servers = new MemoryServers(1);
   const client = new JsonClient(servers);
   const name = base64('lock');
-  const first = client.post('/v3/lock/lock', { name });
+  const earlier = client.post('/v3/lock/lock', { name });
+  const first = client.open('/v3/lock/lock').say({ name }).finish();
+  servers.pass(500);
+  client.post('/v3/lock/unlock', { key: earlier.json.key });
+  servers.until(() => first.ended, 'the lock');
   first.halfClose();
   first.leave();
   const second = client.open('/v3/lock/lock').say({ name }).finish();

@@ -3,8 +3,10 @@
  * the store, at the revision before or after the write, so they can be read while the response is sent. That is
  * impossible only for keys that a transaction changes both before and after it reads them.
  */
-import { type Bytes, compareBytes, concatBytes, noBytes } from '../base/bytes.js';
+import { type Bytes, concatBytes, noBytes } from '../base/bytes.js';
 import { endOfKey } from '../base/keys/range-ends.js';
+import { type KeyInterval, RangeSet } from '../base/keys/range-set.js';
+import { type Budget, cost, type Work } from '../base/tasks/work.js';
 import { type DeleteRangeRequest, type PutRequest, RangeRequest } from '../wire/messages/kv-requests.js';
 import type { RequestOp } from '../wire/messages/txn-request.js';
 import { toIndexEnd } from './compare.js';
@@ -22,11 +24,17 @@ export const noResponseLimits: ResponseLimits = {
   responseBytes: Number.POSITIVE_INFINITY,
 };
 
-type Write = PutRequest | DeleteRangeRequest;
-export type KeyedOp = Write | RangeRequest;
+export type KeyedOp = PutRequest | DeleteRangeRequest | RangeRequest;
 
 const prevKvTags = { put: 0x12, deleteRange: 0x1a } as const;
 const rangeEndOf = (op: KeyedOp): Bytes => (op.kind === 'put' ? noBytes : op.rangeEnd);
+
+/**
+ * A deferred read takes about 512 bytes itself. Under a small memory limit, smaller results are deferred too, so that
+ * those of the widest transaction still fit into `responseBytes`.
+ */
+export const isWorthDeferring = (bytes: number, { bufferedBytesMax }: ResponseLimits): boolean =>
+  bytes >= Math.min(512, bufferedBytesMax / 256);
 
 /** Builds a deferred read of the values that `op` returns at `revision`. Copies the keys out of the request. */
 export function deferOp(op: KeyedOp, revision: number, length: number): DeferredRange {
@@ -38,16 +46,36 @@ export function deferOp(op: KeyedOp, revision: number, length: number): Deferred
   return { request, revision, length, ...(op.kind !== 'range' && { prevKvTag: prevKvTags[op.kind] }) };
 }
 
-/** Whether any of `ops` may change a key of `op`. */
-export function changesKeysOf(op: KeyedOp, ops: readonly (RequestOp | 'end')[]): boolean {
-  return ops.some((other) => isWrite(other) && endsAfter(other, op.key) && endsAfter(op, other.key));
+/** For each operation of a transaction, 1 if its keys may be changed before it, and 1 if by itself or after it. */
+export interface Overlaps {
+  readonly before: Uint8Array;
+  readonly after: Uint8Array;
 }
 
-const isWrite = (op: RequestOp | 'end'): op is Write =>
-  op !== 'end' && (op.kind === 'put' || op.kind === 'deleteRange');
+/** What looking up or adding one range costs in a large set. */
+const rangeSetCost = 32 * cost.comparison;
 
-function endsAfter(op: KeyedOp, key: Bytes): boolean {
-  const rangeEnd = rangeEndOf(op);
-  const end = rangeEnd.length === 0 ? endOfKey(op.key) : toIndexEnd(rangeEnd);
-  return end === undefined || compareBytes(end, key) > 0;
+export function* findOverlaps(ops: readonly (RequestOp | 'end')[], budget: Budget): Work<Overlaps> {
+  const [before, after] = [new Uint8Array(ops.length), new Uint8Array(ops.length)];
+  for (const isForward of [true, false]) {
+    const written = new RangeSet();
+    for (let step = 0; step < ops.length; step++) {
+      const at = isForward ? step : ops.length - 1 - step;
+      const op = ops[at] as RequestOp | 'end';
+      if (op === 'end' || op.kind === 'txn' || op.kind === 'empty') continue;
+      const interval = intervalOf(op);
+      const isWrite = op.kind !== 'range';
+      if (isForward) before[at] = Number(written.overlaps(interval));
+      else after[at] = Number(isWrite || written.overlaps(interval));
+      if (isWrite) written.add([interval]);
+      budget.left -= rangeSetCost;
+      if (budget.left <= 0) yield;
+    }
+  }
+  return { before, after };
+}
+
+function intervalOf(op: KeyedOp): KeyInterval {
+  const [begin, rangeEnd] = [op.key, rangeEndOf(op)];
+  return { begin, end: rangeEnd.length === 0 ? endOfKey(begin) : toIndexEnd(rangeEnd) };
 }

@@ -2,7 +2,7 @@
 // etcd's rules, in one slice or in many. Nothing is visible between slices. Refusals come in etcd's order and change
 // nothing.
 
-import { deepEqual, equal } from 'node:assert/strict';
+import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { type Bytes, concatBytes, noBytes } from '../base/bytes.js';
@@ -427,4 +427,19 @@ test('previous values that are read after the write are those from before it', (
   equal(prevKv && showKv(prevKv), 'a=old 2/2/1 0');
   const { deleted, prevKvs } = fromBinary(DeleteRangeResponseSchema, readFullBody(pair.store, deletion.body));
   deepEqual([deleted, ...prevKvs.map(showKv)], [2n, 'a=new 2/4/2 0', 'b=old 3/3/1 0']);
+});
+
+test('deferring the results of ten times the operations takes about ten times the work', () => {
+  const workOf = (count: number) => {
+    const pair = new Pair(() => 1000);
+    pair.holdAtMost(0);
+    const success = Array.from({ length: count }, (_, i) => ({ key: bytesOf(`k${i}`) })).flatMap((value) => [
+      { request: { case: 'requestPut' as const, value } },
+      { request: { case: 'requestRange' as const, value } },
+    ]);
+    equal(pair.txn(create(TxnRequestSchema, { success })).kind, 'largeRead');
+    return pair.slices;
+  };
+  const [few, many] = [workOf(200), workOf(2000)];
+  ok(few > 0 && many < 15 * few, `${few} and ${many} slices`);
 });

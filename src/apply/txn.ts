@@ -31,7 +31,14 @@ import {
 } from '../wire/messages/txn-body.js';
 import type { RequestOp, TxnRequest } from '../wire/messages/txn-request.js';
 import { Comparer, toIndexEnd } from './compare.js';
-import { changesKeysOf, deferOp, type KeyedOp, type ResponseLimits } from './deferral.js';
+import {
+  deferOp,
+  findOverlaps,
+  isWorthDeferring,
+  type KeyedOp,
+  type Overlaps,
+  type ResponseLimits,
+} from './deferral.js';
 import { Deletion } from './deletion.js';
 import type { Outcome } from './outcome.js';
 import { executePut } from './put.js';
@@ -67,6 +74,10 @@ export class TxnApplier {
   #hasDeferred = false;
   #deferredBytes = 0;
   #ops: TxnPath['ops'] = [];
+  /** The position in `#ops` of the operation that is being executed. */
+  #at = 0;
+  /** Computed when the first result is to be deferred. */
+  #overlaps: Overlaps | undefined;
   readonly #limits: ResponseLimits;
   /** The lowest start key of the open-ended deletes checked so far. */
   #deletedFrom: Bytes | undefined;
@@ -136,6 +147,7 @@ export class TxnApplier {
     this.#deletedFrom = undefined;
     this.#body.reset();
     this.#ops = [];
+    this.#overlaps = undefined;
     return { ops: this.#ops, succeeded: [] };
   }
 
@@ -237,7 +249,8 @@ export class TxnApplier {
     writeSucceeded(body.tail, succeeded[0] === true);
     const nested: BodyPosition[] = [];
     let txnCount = 1;
-    for (const op of ops) {
+    for (this.#at = 0; this.#at < ops.length; this.#at++) {
+      const op = ops[this.#at] as RequestOp | 'end';
       if (op === 'end') {
         if (this.#needsBody) body.close(nested.pop() as BodyPosition, writeOpTxnHead);
       } else if (op.kind === 'txn') {
@@ -246,8 +259,10 @@ export class TxnApplier {
       } else if (op.kind === 'range') {
         source.countRead();
         if (this.#needsBody && !this.#trySmallRange(op, source.revision)) yield* this.#range(op, source.revision);
-      } else if (txn !== undefined && op.kind === 'put') this.#put(txn, op);
-      else if (txn !== undefined && op.kind === 'deleteRange') yield* this.#deleteRange(txn, op);
+      } else if (txn !== undefined && op.kind === 'put') {
+        const prevKv = this.#put(txn, op);
+        if (prevKv !== undefined) yield* this.#returnPrevKv(op, prevKv, txn.revision);
+      } else if (txn !== undefined && op.kind === 'deleteRange') yield* this.#deleteRange(txn, op);
       else if (this.#needsBody) writeOpEmpty(body.tail);
       body.flush();
       if (this.#budget.left <= 0) yield;
@@ -269,18 +284,18 @@ export class TxnApplier {
 
   #exceedsBuffer(moreBytes: number): boolean {
     return (
+      isWorthDeferring(moreBytes, this.#limits) &&
       this.#body.bytes + moreBytes > (this.#isReadOnly ? workSizes.bufferedTxnBytes : this.#limits.bufferedBytesMax)
     );
   }
 
   /** Returns the revision for a deferred read of the result of `op`, or undefined if it must be read now. */
-  #deferredAt(op: KeyedOp, bytes: number, revision: number): number | undefined {
+  *#deferredAt(op: KeyedOp, bytes: number, revision: number): Work<number | undefined> {
     if (!this.#needsBody || !this.#exceedsBuffer(bytes)) return undefined;
     if (this.#isReadOnly || (op.kind === 'range' && op.revision > 0)) return revision;
-    const at = this.#ops.indexOf(op);
-    this.#budget.left -= cost.key * this.#ops.length;
-    if (!changesKeysOf(op, this.#ops.slice(0, at))) return this.#revision;
-    return changesKeysOf(op, this.#ops.slice(at)) ? undefined : revision;
+    this.#overlaps ??= yield* findOverlaps(this.#ops, this.#budget);
+    if (this.#overlaps.before[this.#at] === 0) return this.#revision;
+    return this.#overlaps.after[this.#at] === 0 ? revision : undefined;
   }
 
   #defer(op: KeyedOp, revision: number, bytes: number): void {
@@ -291,7 +306,7 @@ export class TxnApplier {
   *#range(request: RangeRequest, revision: number): Work<void> {
     const [cursor, body] = [this.#cursor, this.#body];
     while (!cursor.planSome()) yield;
-    const deferredAt = this.#deferredAt(request, cursor.bodyBytes, revision);
+    const deferredAt = yield* this.#deferredAt(request, cursor.bodyBytes, revision);
     if (!this.#fitsResponse(cursor.bodyBytes, deferredAt !== undefined)) return cursor.close();
     writeOpRangeHead(body.tail, revision, cursor.bodyBytes);
     let left = cursor.bodyBytes;
@@ -310,20 +325,28 @@ export class TxnApplier {
     }
   }
 
-  #put(txn: WriteTxn, request: PutRequest): void {
+  /** Executes a put and writes its response, unless that may have to be deferred. Then it returns the previous pair. */
+  #put(txn: WriteTxn, request: PutRequest): Bytes | undefined {
     const prevKv = executePut(txn, request, this.#budget);
     this.#budget.left -= cost.change + valueCost(request.valueEnd - request.valueStart);
     const bytes = prevKv === undefined ? 0 : rangeKvSize(prevKv.length);
-    const deferredAt = bytes === 0 ? undefined : this.#deferredAt(request, bytes, txn.revision);
+    if (bytes > 0 && this.#needsBody && this.#exceedsBuffer(bytes)) return prevKv;
+    if (this.#fitsResponse(bytes)) writeOpPut(this.#body.tail, txn.revision, prevKv);
+    return undefined;
+  }
+
+  *#returnPrevKv(request: PutRequest, prevKv: Bytes, revision: number): Work<void> {
+    const bytes = rangeKvSize(prevKv.length);
+    const deferredAt = yield* this.#deferredAt(request, bytes, revision);
     if (!this.#fitsResponse(bytes, deferredAt !== undefined)) return;
-    if (deferredAt === undefined) return writeOpPut(this.#body.tail, txn.revision, prevKv);
-    writeOpPutHead(this.#body.tail, txn.revision, bytes);
+    if (deferredAt === undefined) return writeOpPut(this.#body.tail, revision, prevKv);
+    writeOpPutHead(this.#body.tail, revision, bytes);
     this.#defer(request, deferredAt, bytes);
   }
 
   *#deleteRange(txn: WriteTxn, request: DeleteRangeRequest): Work<void> {
     const size = request.prevKv && this.#needsBody ? yield* this.#deletion.measure(txn, request) : undefined;
-    const deferredAt = size?.keys ? this.#deferredAt(request, size.bytes, txn.revision) : undefined;
+    const deferredAt = size?.keys ? yield* this.#deferredAt(request, size.bytes, txn.revision) : undefined;
     if (size === undefined || !this.#fitsResponse(size.bytes, deferredAt !== undefined)) {
       const deleted = yield* this.#deletion.delete(txn, request, undefined);
       if (this.#needsBody) writeOpDeleteRangeHead(this.#body.tail, txn.revision, deleted, 0);

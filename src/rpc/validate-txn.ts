@@ -10,7 +10,9 @@
  * - A delete with the end "\0", which means "to the last key", counts as an empty range, because its bytes are compared
  *   literally.
  */
-import { type Bytes, compareBytes } from '../base/bytes.js';
+import type { Bytes } from '../base/bytes.js';
+import { endOfKey } from '../base/keys/range-ends.js';
+import { type KeyInterval, RangeSet } from '../base/keys/range-set.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { DeleteRangeRequest, PutRequest } from '../wire/messages/kv-requests.js';
 import { type RequestOp, type TxnRequest, txnDepthMax } from '../wire/messages/txn-request.js';
@@ -65,12 +67,13 @@ function hasDisjointWrites(list: readonly RequestOp[]): boolean {
   return writeSetOf(list) !== undefined;
 }
 
-type WriteSet = { readonly puts: Map<string, Bytes>; readonly deletes: DeletedRanges };
+type WriteSet = { readonly puts: Map<string, Bytes>; readonly deletes: RangeSet };
 
 /** What the list writes; undefined if it writes a key twice. */
 function writeSetOf(list: readonly RequestOp[]): WriteSet | undefined {
   const puts = new Map<string, Bytes>();
-  const deletes = new DeletedRanges(list.filter((op) => op.kind === 'deleteRange').map(intervalOf));
+  const deletes = new RangeSet();
+  deletes.add(list.filter((op) => op.kind === 'deleteRange').map(intervalOf));
   for (const op of list) {
     if (op.kind !== 'txn') continue;
     const then = writeSetOf(op.success);
@@ -103,7 +106,7 @@ function nameAndKey(put: PutRequest): [string, Bytes] {
 function addPuts(
   added: Iterable<[string, Bytes]>,
   puts: Map<string, Bytes>,
-  deletes: DeletedRanges,
+  deletes: RangeSet,
   allowed: ReadonlyMap<string, Bytes>,
 ): boolean {
   for (const [name, key] of added) {
@@ -114,70 +117,7 @@ function addPuts(
   return true;
 }
 
-/** The keys from `begin` up to, but not including, `end`. Empty if `end` is not greater than `begin`. */
-type Interval = { readonly begin: Bytes; readonly end: Bytes };
-
-function intervalOf(deletion: DeleteRangeRequest): Interval {
-  const begin = deletion.key;
-  if (deletion.rangeEndStart !== deletion.rangeEndEnd) return { begin, end: deletion.rangeEnd };
-  const end = new Uint8Array(begin.length + 1);
-  end.set(begin);
-  return { begin, end };
-}
-
-/** Intervals sorted by `begin`. `maxEnds[i]` is the greatest end among the first i + 1. */
-type Run = { readonly intervals: readonly Interval[]; readonly maxEnds: readonly Bytes[] };
-
-/**
- * A set of deleted intervals. One request can hold 100,000, so insertion (amortized) and lookup are both O(log^2 n).
- * The intervals are kept in sorted runs. Each run is more than twice as long as the next, and runs that break this rule
- * are merged.
- */
-class DeletedRanges {
-  readonly #runs: Run[] = [];
-
-  constructor(intervals: readonly Interval[]) {
-    this.#add(intervals);
-  }
-
-  addAll(other: DeletedRanges): void {
-    for (const run of other.#runs) this.#add(run.intervals);
-  }
-
-  #add(intervals: readonly Interval[]): void {
-    if (intervals.length === 0) return;
-    let added = intervals;
-    for (let last = this.#runs.at(-1); last !== undefined && last.intervals.length <= 2 * added.length; ) {
-      added = [...last.intervals, ...added];
-      this.#runs.pop();
-      last = this.#runs.at(-1);
-    }
-    this.#runs.push(runOf(added));
-  }
-
-  contains(key: Bytes): boolean {
-    return this.#runs.some((run) => covers(run, key));
-  }
-}
-
-function runOf(unordered: readonly Interval[]): Run {
-  const intervals = unordered.toSorted((a, b) => compareBytes(a.begin, b.begin));
-  const maxEnds: Bytes[] = [];
-  for (const { end } of intervals) {
-    const before = maxEnds.at(-1);
-    maxEnds.push(before !== undefined && compareBytes(before, end) > 0 ? before : end);
-  }
-  return { intervals, maxEnds };
-}
-
-/** The key is covered if, among the intervals that begin at or before it, the greatest end lies after it. */
-function covers(run: Run, key: Bytes): boolean {
-  let low = 0;
-  let high = run.intervals.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (compareBytes((run.intervals[middle] as Interval).begin, key) <= 0) low = middle + 1;
-    else high = middle;
-  }
-  return low > 0 && compareBytes(run.maxEnds[low - 1] as Bytes, key) > 0;
+/** The end is taken literally, so the interval is empty if it is not greater than the key. */
+function intervalOf({ key, rangeEnd }: DeleteRangeRequest): KeyInterval {
+  return { begin: key, end: rangeEnd.length > 0 ? rangeEnd : endOfKey(key) };
 }

@@ -112,6 +112,15 @@ export type RequestOp = RangeRequest | PutRequest | DeleteRangeRequest | TxnRequ
 const emptyOp = new EmptyOp();
 const reader = new Reader();
 
+/** All empty lists are this one, because a logged entry can have over a million of them. */
+const none: readonly never[] = [];
+
+function appended<Item>(list: readonly Item[], item: Item): readonly Item[] {
+  if (list === none) return [item];
+  (list as Item[]).push(item);
+  return list;
+}
+
 /** Nested transactions that are still to be decoded, in the order of their occurrence. */
 class NestedTxnQueue {
   readonly txns: TxnRequest[] = [];
@@ -129,14 +138,12 @@ class NestedTxnQueue {
 
 export class TxnRequest {
   readonly kind = 'txn';
-  compare: Compare[] = [];
-  success: RequestOp[] = [];
-  failure: RequestOp[] = [];
+  compare: readonly Compare[] = none;
+  success: readonly RequestOp[] = none;
+  failure: readonly RequestOp[] = none;
 
   decode(bytes: Bytes, start: number, end: number): DecodeFailure {
-    this.compare = [];
-    this.success = [];
-    this.failure = [];
+    this.compare = this.success = this.failure = none;
     const pending = new NestedTxnQueue();
     reader.open(bytes, start, end);
     this.#merge(pending, 1);
@@ -153,13 +160,13 @@ export class TxnRequest {
     for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
       switch (tag) {
         case 0x0a:
-          this.compare.push(decodeCompare(depth + 1));
+          this.compare = appended(this.compare, decodeCompare(depth + 1));
           break;
         case 0x12:
-          this.success.push(decodeOp(pending, depth + 1));
+          this.success = appended(this.success, decodeOp(pending, depth + 1));
           break;
         case 0x1a:
-          this.failure.push(decodeOp(pending, depth + 1));
+          this.failure = appended(this.failure, decodeOp(pending, depth + 1));
           break;
         default:
           reader.skip(tag);
@@ -199,7 +206,7 @@ function decodeOp(pending: NestedTxnQueue, depth: number): RequestOp {
       case 0x22: {
         if (op.kind !== 'txn') op = new TxnRequest();
         const stop = reader.bytesField();
-        pending.add(op, reader.fieldStart, stop, depth + 1);
+        if (stop > reader.fieldStart || depth >= messageDepthMax) pending.add(op, reader.fieldStart, stop, depth + 1);
         break;
       }
       default:

@@ -32,6 +32,7 @@ const limits: Readonly<Record<string, number>> = {
   'URL and headers': constant('src/net/http1/connection', 'headBytesMax'),
   'headers of an HTTP/2': grpcDefaults.headerListBytesMax,
   'comparisons in': Number(options.maxTxnOps.fallback),
+  'comparisons and operations at all depths': constant('src/wire/messages/request-filter', 'txnElementsMax'),
   'transaction nesting': constant('src/wire/messages/txn-request', 'txnDepthMax'),
   'protobuf nesting': constant('src/wire/proto/failure', 'messageDepthMax'),
   'JSON nesting': constant('src/http/json/json-scanner', 'depthMax'),

@@ -847,6 +847,20 @@ export const suites = [
     proves: 'every response equals that of Go etcd: to any request, for every kind of caller, and across restarts',
   },
   {
+    name: 'encodings',
+    args: nodeTest('tests/differential/encodings.test.js'),
+    needs: ['go'],
+    release: true,
+    proves: 'unusual protobuf, sent through a member or the proxy, splits no cluster with old and new etcd members',
+  },
+  {
+    name: 'costly-requests',
+    args: nodeTest('tests/chaos/costly-requests.test.js'),
+    needs: [],
+    release: true,
+    proves: 'no single request ends a member or a gRPC proxy of 256 MiB, or takes more than linear time',
+  },
+  {
     name: 'watch-framing',
     args: nodeTest('tests/differential/watch-framing.test.js'),
     needs: ['go'],

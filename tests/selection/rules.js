@@ -75,7 +75,7 @@ export const rules = [
     'the gRPC services',
     'src/rpc/',
     `twin corners grpc* gateway etcd-e2e etcd-common robustness* client* ctl auth leases members snapshot watch-framing
-     limits floods overload neighbors memory turns history renewals usage quotas* guards tracing metrics recipes applications kubernetes`,
+     encodings costly-requests limits floods overload neighbors memory turns history renewals usage quotas* guards tracing metrics recipes applications kubernetes`,
   ),
   rule(
     'the HTTP routes',
@@ -105,7 +105,7 @@ export const rules = [
   rule(
     'the proxies',
     'src/proxy/ src/cli/grpc-proxy/ src/cli/tcp-gateway/',
-    'simulator-applications client-gaps proxy grpc-proxy failover watch-framing limits memory guards certificates-in-programs etcd-e2e',
+    'simulator-applications client-gaps proxy grpc-proxy encodings costly-requests failover watch-framing limits memory guards certificates-in-programs etcd-e2e',
   ),
   rule('quotas', 'src/quotas/', 'quotas* alerts simulator*'),
   rule('the cost of a request', 'bench/cost/ src/raft/ src/mvcc/ src/lease/ src/rpc/ src/disk/ src/net/', 'cost'),

@@ -197,6 +197,7 @@ async function backUp(t, member, root) {
     await member.stop('SIGKILL');
     rmSync(member.dataDir, { recursive: true });
     const flags = [
+      '--bump-revision=0',
       `--data-dir=${member.dataDir}`,
       `--initial-cluster=${member.initialCluster}`,
       `--initial-advertise-peer-urls=${member.peerUrl}`,

@@ -109,6 +109,7 @@ for (const tool of ['quorateutl', 'etcdutl']) {
     await member.stop();
     rmSync(member.dataDir, { recursive: true });
     const names = [`--initial-cluster=${member.initialCluster}`, `--initial-advertise-peer-urls=${member.peerUrl}`];
+    if (tool === 'quorateutl') names.push('--bump-revision=0');
     await outputOf(commandOf(tool, 'snapshot', 'restore', backup, `--data-dir=${member.dataDir}`, ...names));
     equal(await serves(member), false);
     match(member.process.tail, /has the log from before the restore; nothing was changed/);

@@ -72,7 +72,9 @@ for (const [program, utl] of [
     await member.stop();
     rmSync(member.dataDir, { recursive: true });
     const names = [`--initial-cluster=${member.initialCluster}`, `--initial-advertise-peer-urls=${member.peerUrl}`];
-    await outputOf(commandOf(utl, 'snapshot', 'restore', backup, `--data-dir=${member.dataDir}`, ...names));
+    await outputOf(
+      commandOf(utl, 'snapshot', 'restore', backup, '--bump-revision=0', `--data-dir=${member.dataDir}`, ...names),
+    );
     await member.start().ready();
     await proxy.healthy();
     equal(await outcome, true);

@@ -225,6 +225,7 @@ for (const program of ['etcd-3.5', 'etcd-3.6']) {
       await outputOf(commandOf('quoratectl', '--endpoints', member.url, 'snapshot', 'save', backup));
       member = await Member.create(t, { program: next });
       const names = [`--initial-cluster=${member.initialCluster}`, `--initial-advertise-peer-urls=${member.peerUrl}`];
+      if (tool === 'quorateutl') names.push('--bump-revision=0');
       await outputOf(commandOf(tool, 'snapshot', 'restore', backup, `--data-dir=${member.dataDir}`, ...names));
       ok(await serves(member), member.process.tail);
       const found = await readState(member.url, {});

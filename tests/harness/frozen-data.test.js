@@ -43,9 +43,9 @@ async function opens(t, release, item) {
 async function restores(t, release, { kind, files, state }) {
   const dir = tempDir(t);
   unpackFiles(files, dir);
-  const source = kind === 'snapshot' ? [join(dir, 'snapshot.db')] : [dir, '--bump-revision=0'];
+  const source = kind === 'snapshot' ? join(dir, 'snapshot.db') : dir;
   const member = await Member.create(t, { flags: ['--enable-v2'] });
-  await outputOf(commandOf('quorateutl', kind, 'restore', ...source, ...restoreFlagsOf(member)));
+  await outputOf(commandOf('quorateutl', kind, 'restore', source, '--bump-revision=0', ...restoreFlagsOf(member)));
   ok(await serves(member), member.process.tail);
   deepEqual(restorable(await recordedState(member, kindsOf(release))), restorable(state));
 }

@@ -1,5 +1,6 @@
 /** The flags that configure the restored member. */
 
+import { bumpStep } from '../../backup/restore/revision-bump.js';
 import { parseMemberUrls } from '../../base/addresses/urls.js';
 import type { Logger } from '../../base/logger.js';
 import { type Parsed, parsed } from '../../base/text/go-text.js';
@@ -25,13 +26,23 @@ export const restoreFlags: readonly CommandFlag[] = [
   text('name', 'Human-readable name for this member', 'default'),
   bool('skip-hash-check', 'Ignore snapshot integrity hash value (required if copied from data directory)'),
   uint('initial-memory-map-size', 'Accepted for compatibility with etcdutl and ignored', '10737418240'),
-  uint('bump-revision', 'How much to increase the latest revision after restore'),
-  bool(
-    'mark-compacted',
-    'Mark the latest revision after restore as the point of scheduled compaction (required if --bump-revision > 0, disallowed otherwise)',
-  ),
+  uint('bump-revision', `How much to raise the revision; 0 keeps it and its history (default ${bumpStep})`),
+  bool('mark-compacted', 'Accepted for compatibility with etcdutl; a raised revision is always marked compacted'),
   bool('without-auth', 'Turn auth off in the restored data, for example because the root password is lost'),
 ];
+
+/** Returns `--bump-revision`, or undefined if the command should choose the amount. */
+export function givenBump(flags: FlagValues, given: ReadonlySet<string>): Parsed<number | undefined> {
+  const bump = given.has('bump-revision') ? Number(flags.get('bump-revision')) : undefined;
+  if (bump !== undefined && !Number.isSafeInteger(bump)) return { ok: false, why: '--bump-revision is out of range' };
+  if (given.has('mark-compacted') && (flags.get('mark-compacted') === 'true') !== (bump !== 0))
+    return { ok: false, why: '--mark-compacted must match --bump-revision: use --bump-revision 0 to disable both' };
+  return parsed(bump);
+}
+
+/** The line that reports a raised revision. */
+export const bumpText = (bump: number): string =>
+  `The revision is raised by ${bump}, and all earlier revisions are compacted.\n`;
 
 export async function restoreTarget(flags: FlagValues): Promise<Parsed<Omit<RestoreOptions, 'file' | 'bumpRevision'>>> {
   const log = openLogger({ level: 'info', format: 'console', outputs: ['stderr'] });

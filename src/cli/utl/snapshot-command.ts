@@ -1,6 +1,7 @@
 /** `quorateutl snapshot`: describes a snapshot file, or creates a data directory from one. */
 
 import { statSync } from 'node:fs';
+import { bumpStep } from '../../backup/restore/revision-bump.js';
 import { errorText } from '../../base/error-text.js';
 import { printBytes } from '../../base/text/go-text.js';
 import { rejectDatabasePlaceholder } from '../../disk/data-dir/go-data-dir.js';
@@ -11,7 +12,7 @@ import type { Command, FlagValues, Output } from '../command-tree.js';
 import { isFormat } from '../formats.js';
 import { table } from '../table.js';
 import { exitCode, fail } from './failure.js';
-import { restoreFlags, restoreTarget } from './restore-flags.js';
+import { bumpText, givenBump, restoreFlags, restoreTarget } from './restore-flags.js';
 import { saveCommand } from './save-command.js';
 
 const statusCommand: Command = {
@@ -47,18 +48,15 @@ const restoreCommand: Command = {
   use: 'restore <filename> --data-dir {output dir} [options]',
   short: 'Restores an etcd member snapshot to an etcd directory',
   flags: restoreFlags,
-  async run(args, flags, output) {
+  async run(args, flags, output, { given }) {
     const [file] = args;
     if (file === undefined || args.length > 1) {
       return fail(output, exitCode.badArguments, 'snapshot restore requires exactly one argument');
     }
-    const bumpRevision = Number(stringFlag(flags, 'bump-revision'));
-    if (bumpRevision > 0 !== (stringFlag(flags, 'mark-compacted') === 'true')) {
-      return fail(output, exitCode.badArguments, '--mark-compacted required if --revision-bump > 0');
-    }
-    if (!Number.isSafeInteger(bumpRevision))
-      return fail(output, exitCode.badArguments, '--bump-revision is out of range');
-    return restore(file, flags, bumpRevision, output);
+    const bump = givenBump(flags, given);
+    if (!bump.ok) return fail(output, exitCode.badArguments, bump.why);
+    // The amount is fixed, because members that are restored separately must get the same revision.
+    return restore(file, flags, bump.value ?? bumpStep, output);
   },
 };
 
@@ -75,13 +73,13 @@ async function restore(file: string, flags: FlagValues, bumpRevision: number, ou
   try {
     rejectDatabasePlaceholder(file);
     const error = await restoreDirectory({ ...target.value, file, bumpRevision });
-    return error === undefined ? 0 : fail(output, exitCode.failed, error);
+    if (error !== undefined) return fail(output, exitCode.failed, error);
+    if (bumpRevision > 0) output.out(bumpText(bumpRevision));
+    return 0;
   } catch (cause) {
     return fail(output, exitCode.failed, cause instanceof BoltError ? damageText(cause) : errorText(cause));
   }
 }
-
-const stringFlag = (flags: FlagValues, name: string): string => flags.get(name) ?? '';
 
 /** Formats an integrity error. The count is always 1, because the check stops at the first damaged page. */
 function damageText(cause: unknown): string {

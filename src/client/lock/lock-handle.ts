@@ -45,8 +45,8 @@ export class LockHandle implements AsyncDisposable {
    * them reject tokens below the highest they have seen. A holder that has unknowingly lost the lock then cannot do
    * harm.
    *
-   * The token is a revision. If a restore sets the cluster's revision back, new holders can therefore get lower tokens
-   * than earlier holders did. To prevent that, restore with `--bump-revision`.
+   * The token is a revision, which `quorateutl` raises in a restore. After a restore that does not, such as `etcdutl`'s
+   * default, new holders can get lower tokens than earlier holders did.
    */
   get fencingToken(): number {
     return this.entry.revision;

@@ -116,7 +116,7 @@ async function eachRestored(file, more, check) {
 async function restoreAndCompare(file, source, { revision, totalKey }) {
   const wanted = await hashKv(source, revision);
   equal(await count(source, revision), totalKey, 'keys alive in the file');
-  await eachRestored(file, [], async (server, which) => {
+  await eachRestored(file, ['--bump-revision=0'], async (server, which) => {
     equal(await hashKv(server, revision), wanted, which);
     equal(await count(server, revision), totalKey, which);
     match(await ctl(server, 'lease', 'list'), /found 1 leases/);

@@ -26,6 +26,8 @@ const plain = (text) =>
     .replaceAll('quorateutl', 'etcdutl')
     .replaceAll('An administrative command line tool for quorate.', 'An administrative command line tool for etcd3.')
     .replace(/(--initial-memory-map-size uint).*/g, '$1')
+    .replace(/(--bump-revision uint|--mark-compacted) .*/g, '$1')
+    .replace(/^The revision is raised by .*\n/m, '')
     .replace(ownCommands, '')
     .replace(ownFlag, '');
 

@@ -22,7 +22,7 @@ const root = { auth: { user: 'root', password: 'secret' } };
 async function backUp(t, member, etcd) {
   const file = join(tempDir(t), 'backup.db');
   await pipeline(etcd.maintenance.snapshot(), createWriteStream(file));
-  return async (...more) => {
+  return async (more = ['--bump-revision=0']) => {
     await member.stop('SIGKILL');
     rmSync(member.dataDir, { recursive: true });
     const cluster = [`--initial-cluster=${member.initialCluster}`, `--initial-advertise-peer-urls=${member.peerUrl}`];
@@ -116,13 +116,13 @@ for (const program of ['etcd', 'quorate']) {
     ok(lease.isAlive);
   });
 
-  test(`${program}: with --bump-revision, a lock ends and fencing tokens go on rising`, async (t) => {
+  test(`${program}: with a raised revision, a lock ends and fencing tokens go on rising`, async (t) => {
     const member = await startMember(t, { program, flags });
     const etcd = member.connect();
     const restore = await backUp(t, member, etcd);
     await write(etcd, 20);
     const first = await etcd.lock('job', { ttlSeconds: 600 });
-    await restore('--bump-revision=1000', '--mark-compacted');
+    await restore(program === 'quorate' ? [] : ['--bump-revision=1000', '--mark-compacted']);
     if (first.isHeld) await once(first.signal, 'abort');
     ok((await etcd.lock('job')).fencingToken > first.fencingToken);
   });

@@ -134,8 +134,6 @@ export class MovingCluster {
   /** Returns the path of a new backup. */
   async save() {
     const backup = join(tempDir(this.#scope), 'backup.db');
-    // A member saves what it has applied.
-    await this.ask((etcd) => etcd.count({ prefix: '' }));
     await outputOf(this.ctl('snapshot', 'save', backup));
     return backup;
   }
@@ -184,6 +182,7 @@ export class MovingCluster {
         `--name=${name}`,
         `--initial-cluster=${initialCluster}`,
         `--initial-advertise-peer-urls=${peerUrl}`,
+        ...(program === 'quorate' ? ['--bump-revision=0'] : []),
       ];
       await outputOf(commandOf(restorerOf(program), 'snapshot', 'restore', backup, `--data-dir=${dataDir}`, ...names));
     }

@@ -14,7 +14,7 @@ import { pointFlags } from '../../backup-flags.js';
 import { findPoint, pointText, stateText, withPoint, withTempDirectory } from '../../backup-reading.js';
 import { isRelativeTime } from '../../backup-time.js';
 import { removeAbandonedFolders } from '../../scratch-folder.js';
-import { restoreFlags, restoreTarget } from '../restore-flags.js';
+import { bumpText, givenBump, restoreFlags, restoreTarget } from '../restore-flags.js';
 import { BadArguments, backupSubcommand, type Invocation } from './subcommand.js';
 
 const helpOverrides: Readonly<Record<string, string>> = {
@@ -34,7 +34,7 @@ The revision is raised and marked compacted, so that watchers notice the restore
   },
   async (invocation) => {
     const { flags, choice } = invocation;
-    const givenBump = bumpOf(invocation);
+    const bump = bumpOf(invocation);
     const target = await restoreTarget(flags);
     if (!target.ok) throw new BackupError(target.why);
     const { dataDir, founders } = target.value;
@@ -44,7 +44,7 @@ The revision is raised and marked compacted, so that watchers notice the restore
       );
     // Fail early. The restore checks this too, but only after the download.
     if (!flags.get('wal-dir') && !isEmptyDir(dataDir)) throw new BackupError(`data-dir ${quote(dataDir)} is not empty`);
-    await restoreMember(invocation, target.value, givenBump === undefined ? defaultBump : () => givenBump);
+    await restoreMember(invocation, target.value, bump === undefined ? defaultBump : () => bump);
     return 0;
   },
 );
@@ -71,8 +71,7 @@ export async function restoreMember(
     const error = await restoreDirectory({ ...target, file, bumpRevision });
     if (error !== undefined) throw new BackupError(error);
     output.out(`Restored ${stateText(point, restored)} of chain ${point.chain.name} to ${dataDir}\n`);
-    if (bumpRevision > 0)
-      output.out(`The revision is raised by ${bumpRevision}, and all earlier revisions are compacted.\n`);
+    if (bumpRevision > 0) output.out(bumpText(bumpRevision));
     const used = usedRevisionWarning(chains, restored.revision, bumpRevision);
     if (used !== '') output.err(used);
     return { chain: point.chain.name, bumpRevision };
@@ -100,12 +99,10 @@ export const fetchCommand = backupSubcommand(
 );
 
 function bumpOf({ flags, given }: Invocation): number | undefined {
-  const bump = given.has('bump-revision') ? Number(flags.get('bump-revision')) : undefined;
-  if (bump !== undefined && bump > Number.MAX_SAFE_INTEGER / 2)
-    throw new BadArguments('--bump-revision is out of range');
-  if (given.has('mark-compacted') && (flags.get('mark-compacted') === 'true') !== (bump !== 0))
-    throw new BadArguments('--mark-compacted must match --bump-revision: use --bump-revision 0 to disable both');
-  return bump;
+  const bump = givenBump(flags, given);
+  if (!bump.ok) throw new BadArguments(bump.why);
+  if ((bump.value ?? 0) > Number.MAX_SAFE_INTEGER / 2) throw new BadArguments('--bump-revision is out of range');
+  return bump.value;
 }
 
 function usedRevisionWarning(chains: readonly Chain[], revision: number, bump: number): string {

@@ -91,7 +91,7 @@ func (c *cluster) restore(kind fleet.Kind) {
 	defer func() { c.Failures.Add(restored.Failures.Load()) }()
 	m := restored.newMember("restored-from-"+string(kind), kind.Other())
 	initial := fleet.InitialCluster([]*fleet.Member{m})
-	args := []string{"snapshot", "restore", file, "--name=" + m.Name, "--data-dir=" + m.DataDir, "--initial-cluster=" + initial,
+	args := []string{"snapshot", "restore", file, "--bump-revision=0", "--name=" + m.Name, "--data-dir=" + m.DataDir, "--initial-cluster=" + initial,
 		"--initial-advertise-peer-urls=" + m.PeerURL(), "--initial-cluster-token=" + c.fleet.Token}
 	tool := exec.Command(*etcdutl, args...)
 	if m.Kind == fleet.Quorate {

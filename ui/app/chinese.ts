@@ -509,6 +509,8 @@ export const chinese = {
   'It contains all values and all password hashes. Protect it as you protect the cluster.':
     '快照包含所有值和所有密码的哈希。请像保护集群一样保管它。',
   'Download snapshot': '下载快照',
+  'To save this member without confirming that it is up to date, run {command}.':
+    '如需在不确认数据是否最新的情况下保存此成员，请运行 {command}。',
   'The download was interrupted. No file was saved.': '快照传输中断，未保存文件。',
   'Downloaded {size} as backup.db.': '快照大小为 {size}。浏览器将其保存为 backup.db。',
   '{about} became the leader.': '{about} 成为领导者。',
@@ -914,6 +916,15 @@ export const chinese = {
   '{up} of {all} voting members are responding: one more failure will block writes.':
     '{all} 个投票成员中有 {up} 个在响应：再有一个故障，写入就会停止。',
   '{name} was added, but has never started.': '{name} 已添加，但从未启动。',
+  'Start it with the peer URL that was added: {peerUrls}': '使用添加时的对等 URL 启动它：{peerUrls}',
+  'Removing it needs a quorum. If there is none without it and it cannot start, rebuild the cluster from a running member: see "Quorum lost" in docs/how-to/recovery.md.':
+    '移除它需要法定人数。如果缺少它就达不到法定人数，而它又无法启动，请从一个运行中的成员重建集群：参见 docs/how-to/recovery.md 的“Quorum lost”一节。',
+  'Updating the list needs a quorum, so first make a majority reachable at their listed URLs again.':
+    '更新成员列表需要法定人数，因此请先让多数成员能通过列表中的 URL 访问。',
+  'If that is impossible, rebuild the cluster from one member: see "Quorum lost" in docs/how-to/recovery.md.':
+    '如果做不到，请从一个成员重建集群：参见 docs/how-to/recovery.md 的“Quorum lost”一节。',
+  'Further steps need a quorum. Check again when the cluster has one.':
+    '后续步骤需要法定人数。请在集群恢复法定人数后再次检查。',
   'Start it, or remove it:': '启动它，或移除它：',
   '{name} is running, but is not serving clients at {endpoint}.': '{name} 在运行，但没有在 {endpoint} 为客户端服务。',
   'If it has just started, wait. Otherwise, check its log.': '如果它刚启动，请等待。否则查看它的日志。',

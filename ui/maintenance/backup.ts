@@ -21,6 +21,14 @@ export const backup = (): Confirmation => ({
 async function save({ stopped, setProgress }: Operation): Promise<string> {
   const parts: Blob[] = [];
   let [bytes, left] = [0, 0];
+  // A member that is cut off would send a snapshot that lacks acknowledged writes.
+  await send('v3/kv/range', { key: 'AA==', count_only: true }, stopped).catch((cause: Error) => {
+    if (stopped.aborted) throw cause;
+    const advice = t('To save this member without confirming that it is up to date, run {command}.', {
+      command: 'quoratectl snapshot save backup.db --allow-stale',
+    });
+    throw new Error(`${cause.message}. ${advice}`);
+  });
   const response = await send('v3/maintenance/snapshot', {}, stopped);
   for await (const part of resultsIn<{ blob?: string; remaining_bytes?: string }>(response)) {
     const blob = new Blob([fromBase64(part.blob ?? '')]);

@@ -109,7 +109,7 @@ test('a time limit in the environment holds for streams too', async () => {
   try {
     await late('get', 'a');
     await late('get', 'a', '--stream');
-    await late('snapshot', 'save', join(home, 'late.db'));
+    await late('snapshot', 'save', join(home, 'late.db'), '--allow-stale');
   } finally {
     delete process.env.ETCDCTL_COMMAND_TIMEOUT;
   }

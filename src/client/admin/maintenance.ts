@@ -3,6 +3,7 @@ import {
   AlarmRequestAlarmAction,
   AlarmType,
   DowngradeRequestDowngradeAction,
+  kvService,
   maintenanceService,
 } from '../../gen/api.js';
 import type { Caller, CallOptions } from '../caller.js';
@@ -75,10 +76,19 @@ export class Maintenance {
    * Streams a snapshot of a member's data in chunks. Restore the file with `quorateutl snapshot restore` or etcd's
    * `etcdutl`.
    *
+   * It first confirms that the member has every acknowledged write, which needs a quorum and fails on a learner. With
+   * `allowStale`, it saves the member's own state, which may lack such writes.
+   *
    *     await pipeline(etcd.maintenance.snapshot(), createWriteStream('backup.db'));
    */
-  async *snapshot(options: CallOptions = {}): AsyncGenerator<Uint8Array, void, undefined> {
-    for await (const { blob } of responsesTo(this.#caller, maintenanceService.snapshot, {}, options)) yield blob;
+  async *snapshot(
+    options: { readonly allowStale?: boolean } & CallOptions = {},
+  ): AsyncGenerator<Uint8Array, void, undefined> {
+    const { allowStale = false, ...given } = options;
+    // The download must not move to a member that is cut off.
+    const call = allowStale ? given : { requireLeader: true, ...given };
+    if (!allowStale) await this.#caller.call(kvService.range, { key: Uint8Array.of(0), countOnly: true }, call);
+    for await (const { blob } of responsesTo(this.#caller, maintenanceService.snapshot, {}, call)) yield blob;
   }
 
   /**

@@ -1,14 +1,71 @@
-/** Picks the member that `snapshot save` downloads from if several endpoints are given. etcdctl accepts only one. */
-import { clusterService, maintenanceService } from '../../../gen/api.js';
+/**
+ * Picks the member that `snapshot save` downloads from, and confirms that it has every acknowledged write. A member
+ * sends its own state even without a quorum, because disaster recovery needs that. etcdctl accepts only one endpoint,
+ * and confirms nothing.
+ */
+import { errorText } from '../../../base/error-text.js';
+import { EtcdError } from '../../../client/errors.js';
+import { clusterService, kvService, maintenanceService } from '../../../gen/api.js';
+import { grpcCode } from '../../../wire/grpc/service.js';
+import { exitCode, Failure, goErrorText, isExpected, isNoResponse } from '../failure.js';
+import { requestAt } from '../metrics.js';
 import type { Session } from '../session.js';
 
+export const staleFlag = 'allow-stale';
+
+const staleAdvice = `Hint: the member could not confirm that it is up to date, for example because the cluster has no quorum. Add --${staleFlag} to save its own state, which may lack acknowledged writes.`;
+
 const addressOf = (endpoint: string): string => endpoint.replace(/^\w+:\/\/|\/$/g, '');
+
+/** Returns the endpoint to download from. Throws unless it is up to date, or the user accepts stale data. */
+export async function snapshotSource(session: Session, endpoints: readonly string[]): Promise<string> {
+  const [only] = endpoints;
+  const endpoint = endpoints.length === 1 ? only : await pickVoter(session, endpoints);
+  if (endpoint === undefined) {
+    const text = `snapshot must be requested to one selected node, not multiple [${endpoints.join(' ')}]`;
+    const hint = `Hint: name one member. Without a quorum, add --${staleFlag} to save its own state, which may lack acknowledged writes.`;
+    throw new Failure(`${text}\n${hint}`, exitCode.interrupted);
+  }
+  if (!session.isOn(staleFlag)) await confirmRead(session, endpoint);
+  return endpoint;
+}
+
+/** Resolves once the member has applied every write that was acknowledged before the call. */
+async function confirmRead(session: Session, endpoint: string): Promise<void> {
+  try {
+    await session.call(kvService.range, { key: Uint8Array.of(0), countOnly: true }, { endpoint }).catch((cause) => {
+      if (cause instanceof EtcdError && cause.is('notSupportedForLearner')) return confirmAtLearner(session, endpoint);
+      throw cause;
+    });
+  } catch (cause) {
+    if (!isExpected(cause)) throw cause;
+    const needsQuorum =
+      isNoResponse(cause) ||
+      cause instanceof Failure ||
+      (cause instanceof EtcdError && cause.code === grpcCode.unavailable);
+    throw new Failure(needsQuorum ? `${goErrorText(cause)}\n${staleAdvice}` : goErrorText(cause), exitCode.interrupted);
+  }
+}
+
+/**
+ * A learner rejects linearizable reads, and does not list the voters. But its readiness check gets a read index from
+ * the leader, and waits until that is applied. etcd has the same check since 3.5.11.
+ */
+async function confirmAtLearner(session: Session, endpoint: string): Promise<void> {
+  const request = { method: 'GET', path: '/readyz/linearizable_read', timeoutMs: session.connectTimeoutMs } as const;
+  const problem = await requestAt(session, endpoint, request).then(
+    ({ status, body }) => (status === 200 ? undefined : body.trim().split('\n')[0] || `status ${status}`),
+    errorText,
+  );
+  if (problem !== undefined)
+    throw new Failure(`the learner could not confirm a read: ${problem}`, exitCode.interrupted);
+}
 
 /**
  * Returns the endpoint of an up-to-date voter. Returns undefined if there is none, or if the endpoints might belong to
  * different clusters, so that a script never saves stale data or the wrong cluster.
  */
-export async function snapshotSource(session: Session, endpoints: readonly string[]): Promise<string | undefined> {
+async function pickVoter(session: Session, endpoints: readonly string[]): Promise<string | undefined> {
   const timeoutMs = session.durationMs('dial-timeout');
   const calls = await session.memberCalls();
   const statuses = await Promise.all(

@@ -13,7 +13,7 @@ import { exitCode, Failure, goErrorText } from '../failure.js';
 import { groups } from '../groups.js';
 import { inSession, type Session } from '../session.js';
 import { ReceivedSnapshot } from './received-snapshot.js';
-import { snapshotSource } from './snapshot-source.js';
+import { snapshotSource, staleFlag } from './snapshot-source.js';
 
 const example = `  # Save a snapshot of the local member
   quoratectl snapshot save backup.db
@@ -25,18 +25,13 @@ const saveCommand: Command = {
   use: 'save <filename>',
   short: 'Stores an etcd node backend snapshot to a given file',
   example,
-  flags: [],
+  flags: [bool(staleFlag, "Save the member's own state without confirming that it is up to date; needs no quorum")],
   run: inSession(async (session) => {
     const path = session.onlyArgument('snapshot save expects one argument <filename>');
     session.configure();
     const endpoints = await endpointsOf(session);
-    const endpoint = endpoints.length > 1 ? await snapshotSource(session, endpoints) : undefined;
-    if (endpoint !== undefined) session.output.err(`Saving the snapshot of ${visibleText(endpoint)}\n`);
-    else if (endpoints.length !== 1)
-      throw new Failure(
-        `snapshot must be requested to one selected node, not multiple [${endpoints.join(' ')}]`,
-        exitCode.interrupted,
-      );
+    const endpoint = await snapshotSource(session, endpoints);
+    if (endpoints.length > 1) session.output.err(`Saving the snapshot of ${visibleText(endpoint)}\n`);
     const version = await save(session, path, endpoint).catch((cause: unknown) => {
       throw new Failure(diskWriteErrorOf(path, cause)?.message ?? goErrorText(cause), exitCode.interrupted);
     });
@@ -48,7 +43,7 @@ const saveCommand: Command = {
  * Downloads the snapshot and returns the server's version, if reported. It writes to a temporary name first, so that a
  * partial download is never mistaken for a snapshot.
  */
-async function save(session: Session, path: string, endpoint: string | undefined): Promise<string> {
+async function save(session: Session, path: string, endpoint: string): Promise<string> {
   if ((await stat(path).catch(() => undefined))?.isDirectory())
     throw new Error(`${path} is a directory: specify a file path`);
   const tempPath = `${path}.part`;
@@ -68,17 +63,12 @@ async function save(session: Session, path: string, endpoint: string | undefined
   }
 }
 
-async function receive(
-  session: Session,
-  file: FileHandle,
-  folder: string,
-  endpoint: string | undefined,
-): Promise<string> {
+async function receive(session: Session, file: FileHandle, folder: string, endpoint: string): Promise<string> {
   // There is no default timeout, because downloading a large database can take a long time.
   const timeoutMs = session.isGiven('command-timeout') ? session.durationMs('command-timeout') : 0;
   const snapshot = new ReceivedSnapshot(file);
   let version: string | undefined;
-  const options = { timeoutMs, ...(endpoint && { endpoint }) };
+  const options = { timeoutMs, endpoint };
   for await (const response of session.responses(maintenanceService.snapshot, {}, options)) {
     // Check the free space first, so that a doomed download does not fill a disk that a member may share.
     if (version === undefined) requireSpace(folder, response.blob.length + Number(response.remainingBytes));

@@ -1,5 +1,5 @@
 /** Message templates for findings that carry details, in the format of `advice.ts`. `wording.ts` fills them in. */
-import type { Advice } from './advice.js';
+import { type Advice, advice } from './advice.js';
 import type { Details } from './finding.js';
 
 const memberDiffers = 'Data on {name} differs from the rest of the cluster.';
@@ -172,7 +172,28 @@ export const detailedAdvice = {
 
 /** Variants for cases in which the usual template would be wrong. */
 export const variants = {
+  neverStartedWithoutQuorum: {
+    ...detailedAdvice.neverStarted,
+    steps: [
+      { text: 'Start it with the peer URL that was added: {peerUrls}' },
+      {
+        text: 'Removing it needs a quorum. If there is none without it and it cannot start, rebuild the cluster from a running member: see "Quorum lost" in docs/how-to/recovery.md.',
+      },
+    ],
+  },
+  peerUrlsDifferWithoutQuorum: {
+    ...advice.peerUrlsDiffer,
+    steps: [
+      { text: 'Updating the list needs a quorum, so first make a majority reachable at their listed URLs again.' },
+      {
+        text: 'If that is impossible, rebuild the cluster from one member: see "Quorum lost" in docs/how-to/recovery.md.',
+      },
+    ],
+  },
   undecidedAlarm: { ...detailedAdvice.corrupt, title: detailedAdvice.splitData.title },
   receivingSnapshot: { ...detailedAdvice.lagging, text: 'It is receiving a snapshot.' },
   oneStuckWrite: { ...detailedAdvice.stuckDisk, title: '1 write is pending on {name}, and none is reaching its disk.' },
 } as const satisfies Record<string, Advice>;
+
+/** Replaces the steps from the first one that needs a quorum, while there is none. */
+export const postponedText = 'Further steps need a quorum. Check again when the cluster has one.';

@@ -28,6 +28,15 @@ import { speedFindings } from './speed.js';
 import { type ClusterState, type Members, namesOf } from './state.js';
 
 export function diagnose(cluster: ClusterState): readonly Finding[] {
+  const findings = findingsOf(cluster);
+  const voters = cluster.members.filter(({ responds, isLearner }) => responds && !isLearner);
+  // Members that all respond to us may still be unable to reach each other.
+  const isLeaderless = voters.length > 0 && voters.every(({ hasLeader }) => hasLeader === false);
+  const lacksQuorum = isLeaderless || findings.some(({ kind }) => kind === 'noQuorum' || kind === 'splitClusters');
+  return lacksQuorum ? findings.map((finding) => ({ ...finding, lacksQuorum })) : findings;
+}
+
+function findingsOf(cluster: ClusterState): readonly Finding[] {
   const { members } = cluster;
   const clusters = clustersOf(members);
   if (clusters.length > 1 && majorityOf(clusters, members) === undefined) {

@@ -53,7 +53,10 @@ export interface SimpleFinding {
   readonly values: Values;
 }
 
-export type Finding = DetailedFinding | SimpleFinding;
+export type Finding = (DetailedFinding | SimpleFinding) & {
+  /** The cluster cannot commit, so the advice must not include commands that write. */
+  readonly lacksQuorum?: true;
+};
 
 export const isSimple = (finding: Finding): finding is SimpleFinding => 'values' in finding;
 export const risky = (kind: AdviceKind, values: Values = {}): SimpleFinding => ({ kind, level: 'risky', values });

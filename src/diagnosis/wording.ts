@@ -1,7 +1,7 @@
 /** Formats a finding as text, for `doctor`, `top` and the dashboard alike. */
 import { shellCommand } from '../base/text/shell-word.js';
 import { type Advice, advice, fillTemplate, formatValues, stepsOf, type Units, type Values } from './advice.js';
-import { detailedAdvice, variants } from './detailed-advice.js';
+import { detailedAdvice, postponedText, variants } from './detailed-advice.js';
 import { type DetailedFinding, type Finding, isSimple } from './finding.js';
 import { type MemberState, namesOf } from './state.js';
 
@@ -12,7 +12,7 @@ type TextsIn<T> = T extends readonly (infer Step)[]
     }[keyof T];
 type Rows = typeof advice & typeof detailedAdvice & typeof variants;
 /** Every sentence of a finding. The dashboard must have a translation for each. */
-export type Template = { [Kind in keyof Rows]: TextsIn<Rows[Kind]> }[keyof Rows];
+export type Template = { [Kind in keyof Rows]: TextsIn<Rows[Kind]> }[keyof Rows] | typeof postponedText;
 
 export interface Style extends Units {
   /** Fills in a template, after translating it if need be. */
@@ -27,25 +27,34 @@ export interface Wording {
 }
 
 export function wordingOf(finding: Finding, style: Style): Wording {
-  const template: Advice<Template> = isSimple(finding) ? advice[finding.kind] : templateOf(finding);
+  const template: Advice<Template> = templateOf(finding);
   const values = isSimple(finding) ? finding.values : valuesOf(finding);
   // For `otherData`, repeat the steps for each member with wrong data.
   const subjects = finding.kind === 'otherData' ? finding.wrong.map(memberValues) : [values];
   const format = (text: Template | undefined, args: Values) =>
     text === undefined ? '' : style.say(text, formatValues(args, style)).trimEnd();
+  const steps = subjects.flatMap((subject) =>
+    stepsOf(template, subject).map(({ text, command }) => ({
+      text: format(text, subject),
+      ...(command !== undefined && { command: fillTemplate(command, formatValues(subject, style)) }),
+    })),
+  );
+  const blockedAt = steps.findIndex(({ command = '' }) => needsQuorum.test(command));
+  const postponed = { text: format(postponedText, {}) };
   return {
     title: format(template.title, values),
     text: format(template.text, values),
-    steps: subjects.flatMap((subject) =>
-      stepsOf(template, subject).map(({ text, command }) => ({
-        text: format(text, subject),
-        ...(command !== undefined && { command: fillTemplate(command, formatValues(subject, style)) }),
-      })),
-    ),
+    steps: finding.lacksQuorum && blockedAt >= 0 ? [...steps.slice(0, blockedAt), postponed] : steps,
   };
 }
 
-function templateOf(finding: DetailedFinding): Advice<Template> {
+const needsQuorum =
+  /^quoratectl (member (add|remove|update|promote)|alarm disarm|compaction|del|put|lease revoke|user add|auth enable|downgrade|migrate finalize)\b/;
+
+function templateOf(finding: Finding): Advice<Template> {
+  if (finding.lacksQuorum && finding.kind === 'neverStarted') return variants.neverStartedWithoutQuorum;
+  if (finding.lacksQuorum && finding.kind === 'peerUrlsDiffer') return variants.peerUrlsDifferWithoutQuorum;
+  if (isSimple(finding)) return advice[finding.kind];
   if (finding.kind === 'corrupt' && /^0+$/.test(finding.id)) return variants.undecidedAlarm;
   if (finding.kind === 'lagging' && finding.member.receivesSnapshot) return variants.receivingSnapshot;
   return finding.kind === 'stuckDisk' && finding.member.stuckWrites === 1
@@ -62,7 +71,7 @@ export function reachabilityCommand(member: Pick<MemberState, 'peerUrls'> | unde
 function memberValues(member: MemberState): Values {
   const { id, name, fullName = name, endpoint, peerUrls, isLearner, error = '' } = member;
   return {
-    ...{ name, endpoint, fault: error },
+    ...{ name, endpoint, fault: error, peerUrls: peerUrls.join() },
     remove: shellCommand('quoratectl member remove', id),
     add: shellCommand('quoratectl member add', fullName, {
       'peer-urls': peerUrls.join(),

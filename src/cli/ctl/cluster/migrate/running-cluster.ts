@@ -144,7 +144,7 @@ async function healthFindings(session: Session, members: readonly MemberInfo[]):
       .map(({ name }) =>
         obstacle(
           `${name} was added, but has never started.`,
-          `Start it, or remove it: ${shellCommand('quoratectl member remove', name)}`,
+          `Start it, or remove it if the others have a quorum: ${shellCommand('quoratectl member remove', name)}`,
         ),
       ),
     ...data.unknown.map(({ member, error }) =>

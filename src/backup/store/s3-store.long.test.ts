@@ -75,11 +75,12 @@ test("a proxy's error page is reported by its status", async (t) => {
   await rejects(store.remove('a'), /p\/a: 403 Forbidden$/);
 });
 
-test("requests are signed with the store's time if our clock is wrong", async (t) => {
+test("requests are signed with the store's time if our clock is wrong, whatever time a proxy has", async (t) => {
   const skewed = xml(403, error('RequestTimeTooSkewed'), { Date: 'Sat, 01 Jan 2000 00:00:00 GMT' });
-  const { store, requests } = await scripted(t, [skewed, xml(204)]);
-  await store.remove('a');
-  match(String(requests[1]?.headers['x-amz-date']), /^20000101T/);
+  const { store, requests } = await scripted(t, [skewed, xml(204), xml(404, error('NoSuchKey')), xml(204)]);
+  for (let i = 0; i < 3; i++) await store.remove('a');
+  equal(requests.length, 4);
+  for (const { headers } of requests.slice(1)) match(String(headers['x-amz-date']), /^20000101T/);
 });
 
 test('each request is signed with the current keys', async (t) => {

@@ -26,6 +26,8 @@ export class TransportError extends Error {
 /** The response size limit. A page of a listing has 1,000 keys of at most 1 KiB. */
 const responseBytesMax = 8 << 20;
 const writeBytes = 64 << 10;
+/** Stores use different error codes for clock skew. */
+const clockSkewError = /<Code>\w*(Signature|RequestExpired|RequestInTheFuture|RequestTimeTooSkewed)/;
 
 export class S3Transport {
   readonly #agent = new DialerAgent({ keepAlive: true });
@@ -40,7 +42,8 @@ export class S3Transport {
   async handle(request: ServiceRequest, { isStreamed, expects }: ResponseOptions) {
     try {
       const incoming = await this.#open(request);
-      const { statusCode = 0, statusMessage: reason, headers } = incoming;
+      const { statusCode = 0, statusMessage: reason } = incoming;
+      const { date, ...headers } = incoming.headers;
       const isSuccess = statusCode < 300;
       if (isSuccess && isStreamed) return { response: { statusCode, reason, headers, body: incoming } };
       const body = await bodyOf(incoming);
@@ -48,6 +51,8 @@ export class S3Transport {
       const isLateError = isSuccess && body.includes('</Error>');
       if (isSuccess && !isLateError && expects !== undefined && !body.includes(`</${expects}>`))
         throw new Error('the response is not from an S3 store');
+      // AWS's client sets its clock by every date that it sees. Most may come from a proxy, whose clock is irrelevant.
+      if (!isSuccess && clockSkewError.test(body.toString())) headers.date = date;
       return { response: { statusCode: isLateError ? 503 : statusCode, reason, headers, body } };
     } catch (cause) {
       throw new TransportError(dialErrorText(cause as Error));

@@ -19,7 +19,7 @@ export interface ClusterUsage {
   /** Per-second rates, busiest client first. Idle clients are omitted. */
   readonly clients: readonly Rates[];
   readonly prefixes: readonly Rates[];
-  /** The members that did not respond, or that run etcd or an older release. */
+  /** The members that did not respond, or that run etcd. */
   readonly uncounted: readonly string[];
 }
 

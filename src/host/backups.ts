@@ -39,7 +39,7 @@ export async function loadBackups(options: BackupHostOptions): Promise<CreateBac
  * ID's file is lost or cannot be written, the only effect is that the next forced start begins a new chain.
  */
 function loadOrCreateForcedId(dataDir: string, isForced: boolean): string {
-  // Use a dotfile, because 0.4.0's rollback rejects any other file that it does not know.
+  // This name is stored data: released versions have written it.
   const path = join(dataDir, 'member', '.forced-start');
   const newId = randomBytes(6).toString('hex');
   try {

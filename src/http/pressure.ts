@@ -13,7 +13,7 @@ export function pressureRoute(
     if (method !== 'POST') return respond(errorResponse(405, 'Method Not Allowed', { Allow: 'POST' }));
     if (headers['x-etcd-cluster-id'] !== idToHex(clusterId)) return respond(errorResponse(412, 'cluster ID mismatch'));
     const [, id = '', word] = /^(\w+)\/(\w+)$/.exec(path.slice(pressurePrefix.length)) ?? [];
-    const report = [...spaceStatuses, 'short' as const].find((each) => each === word);
+    const report = spaceStatuses.find((each) => each === word);
     const isKnown = report !== undefined && monitor.onPeerReport(id, report);
     respond(isKnown ? okEmpty : errorResponse(400, 'unknown member or report'));
   };

@@ -78,7 +78,7 @@ export class FullDiskExit {
     repair.survey((survey) => boundary.run(() => this.#onSurvey(survey)));
   }
 
-  /** Whether the others can commit alone. Uses pressure reports, because a 0.4.0 survey does not show a full disk. */
+  /** Whether the others can commit alone by their pressure reports, which are checked before and after each survey. */
   get #mayExit(): boolean {
     const { values, resources, repair } = this.#deps;
     return values.space?.isWaiting === true && resources.canOthersCommit && !repair.isActive;

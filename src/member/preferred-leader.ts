@@ -96,7 +96,7 @@ export class PreferredLeader {
     const canLead = canCommit(survey, id, member.memberId) && !(isFull || hasLatentDamage || alarms.corrupt);
     const keepsUp = Math.min(match, state?.kind === 'intact' ? state.applied : match) >= this.#lastCheck.committed;
     const stayedConnected = (peers.activeSinceMs(id) ?? Number.POSITIVE_INFINITY) <= this.#lastCheck.nowMs;
-    // Members that would be cut off if this candidate led. etcd and 0.4.0 do not report their connections.
+    // Members that would be cut off if this candidate led. etcd does not report its connections.
     const unreached = members
       .list()
       .filter(

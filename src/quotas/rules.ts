@@ -49,7 +49,7 @@ export const isForUsers = ({ subject }: Pick<Rule, 'subject'>): boolean => subje
 
 /** Returns a checksum of the rules that does not depend on their order or formatting. */
 export function checksumOf(rules: readonly Rule[]): number {
-  // Release 0.5.0 lacks these two limits, and must report the same checksum for the same file.
+  // Leave out these limits while they are unset, so that the same file has the checksum that 0.8.0 reports.
   const ifSet = (max: number) => (max < Infinity ? max : undefined);
   const lines = rules
     .map((rule) => JSON.stringify({ ...rule, number: 0, leases: ifSet(rule.leases), watches: ifSet(rule.watches) }))

@@ -33,9 +33,9 @@ for (const [command, typed, wanted] of [
     match(shown, wanted);
   });
 
-test('a piped password may come before or after a transaction', () => {
+test('a piped password comes before a transaction', () => {
   const [program, ...args] = ctl('--user=root', 'txn');
-  for (const input of ['secret\n\nput a b\n\n\n', '\nput a b\n\n\nsecret\n'])
-    for (const flags of [[], ['-i']])
-      match(spawnSync(program, [...args, ...flags], { input, encoding: 'utf8' }).stdout, /SUCCESS/);
+  const input = 'secret\n\nput a b\n\n\n';
+  for (const flags of [[], ['-i']])
+    match(spawnSync(program, [...args, ...flags], { input, encoding: 'utf8' }).stdout, /SUCCESS/);
 });

@@ -1,4 +1,4 @@
-/** Compares this member's clock with those of the others. etcd and older releases do not report their time. */
+/** Compares this member's clock with those of the others. etcd does not report its time. */
 import { clockDifferenceMsMax, clockStepMsMax, roundTripMsMax } from '../coverage.js';
 import type { ClockReading } from './source.js';
 

@@ -1,4 +1,4 @@
-/** The status that members exchange at `/quorate/backup`. Release 0.2.0 sends only some of the fields. */
+/** The status that members exchange at `/quorate/backup`. */
 import { text } from '../../base/bytes.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import { parseJson } from '../../base/text/json.js';
@@ -25,8 +25,10 @@ export function parseCommonFields(response: PeerResponse | undefined) {
 /** Parses a peer's status. Returns undefined for etcd, and for members without backups. */
 export function parsePeerStatus(id: MemberId, response: PeerResponse | undefined): PeerStatus | undefined {
   const fields = fieldsOf(response);
-  const { isWorking, isActive = isWorking, chain, savedIndex, savedMs, verifiedMs, suspectIndex, settings } = fields;
+  const { isWorking, isActive, chain, savedIndex, savedMs, verifiedMs, suspectIndex, timedIndex, timedMs, settings } =
+    fields;
   if (!isCount(savedIndex) || !isCount(savedMs) || !isCount(verifiedMs) || !isCount(suspectIndex)) return undefined;
+  if (!isCount(timedIndex) || !isCount(timedMs) || !isSettings(settings)) return undefined;
   if (typeof chain !== 'string' || (chain !== '' && clusterOf(chain) === undefined)) return undefined;
   return {
     id: idToHex(id),
@@ -38,9 +40,9 @@ export function parsePeerStatus(id: MemberId, response: PeerResponse | undefined
     savedMs,
     verifiedMs,
     suspectIndex,
-    timedIndex: countOr(fields.timedIndex, savedIndex),
-    timedMs: countOr(fields.timedMs, savedMs),
-    settings: isSettings(settings) ? settings : undefined,
+    timedIndex,
+    timedMs,
+    settings,
   };
 }
 
@@ -65,8 +67,6 @@ function isSettings(value: unknown): value is SharedSettings {
  */
 export function differingFlags(own: SharedSettings, chain: string, peers: readonly PeerStatus[]): string[] {
   const differs = (name: string, peer: PeerStatus) =>
-    peer.settings !== undefined &&
-    Reflect.get(peer.settings, name) !== Reflect.get(own, name) &&
-    !(name === 'place' && peer.chain === chain);
+    Reflect.get(peer.settings, name) !== Reflect.get(own, name) && !(name === 'place' && peer.chain === chain);
   return Object.entries(flags).flatMap(([name, flag]) => (peers.some((peer) => differs(name, peer)) ? [flag] : []));
 }

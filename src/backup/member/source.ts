@@ -81,8 +81,7 @@ export interface PeerStatus extends Progress {
   readonly isWorking: boolean;
   readonly recordsTimes: boolean;
   readonly suspectIndex: number;
-  /** Undefined for release 0.2.0. */
-  readonly settings: SharedSettings | undefined;
+  readonly settings: SharedSettings;
 }
 
 export interface Report extends Progress {

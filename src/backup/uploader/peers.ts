@@ -30,7 +30,7 @@ export class Peers {
     for (const [id, known] of this.#peerSettings)
       if (receivedMs - known.receivedMs > settingsTtlMs) this.#peerSettings.delete(id);
     for (const { id, chain, isWorking, settings } of peers) {
-      if (settings !== undefined) this.#peerSettings.set(id, { ...settings, receivedMs });
+      this.#peerSettings.set(id, { ...settings, receivedMs });
       if (!isWorking || chain === '') continue;
       const misses = visible.includes(chain) ? 0 : (this.#misses.get(id) ?? 0) + 1;
       this.#misses.set(id, misses);
@@ -71,25 +71,22 @@ export class Peers {
     return this.all.filter((peer) => this.precedes(peer)).length;
   }
 
-  /**
-   * Whether a peer has priority as the uploader. Having a key ranks first, then recording times, then the lowest ID.
-   * Release 0.2.0 uses only the ID.
-   */
+  /** Whether a peer has priority as the uploader. Having a key ranks first, then recording times, then the lowest ID. */
   precedes({ id, settings, recordsTimes }: PeerStatus): boolean {
     const { keyId, memberId } = this.#settings;
-    if (settings !== undefined && (settings.keyId === '') !== (keyId === '')) return keyId === '';
-    if (settings !== undefined && recordsTimes !== this.#recordsTimes) return recordsTimes;
+    if ((settings.keyId === '') !== (keyId === '')) return keyId === '';
+    if (recordsTimes !== this.#recordsTimes) return recordsTimes;
     return compareIds(id, memberId) < 0;
   }
 
   /** Whether to take over from `peer`, because it writes plaintext or leaves gaps and this member would not. */
   shouldReplace(peer: PeerStatus): boolean {
-    const leavesGaps = !peer.recordsTimes && this.#recordsTimes && peer.settings?.keyId === this.#settings.keyId;
+    const leavesGaps = !peer.recordsTimes && this.#recordsTimes && peer.settings.keyId === this.#settings.keyId;
     return peer.isActive && (leavesGaps || this.lacksKey(peer));
   }
 
   lacksKey({ settings }: PeerStatus): boolean {
-    return settings?.keyId === '' && this.#settings.keyId !== '';
+    return settings.keyId === '' && this.#settings.keyId !== '';
   }
 
   /** Returns an error if this member's encryption key rules out a new chain. `previousKeyId` is the backup's key. */
@@ -99,7 +96,7 @@ export class Peers {
     if (keyId === '' && !allowUnencrypted && (previousKeyId !== '' || othersEncrypt))
       return 'the backup is encrypted, but this member has no key: set --backup-encryption-key-file, or --backup-allow-unencrypted to continue without encryption';
     if (previousKeyId === '' || previousKeyId === keyId) return undefined;
-    const holder = this.all.find(({ id, settings }) => settings?.keyId === previousKeyId && this.#mayShare(id));
+    const holder = this.all.find(({ id, settings }) => settings.keyId === previousKeyId && this.#mayShare(id));
     return (
       holder &&
       `the backup uses a different key from this member, and keeps using it until member ${holder.id} has the same --backup-encryption-key-file`

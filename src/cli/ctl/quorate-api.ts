@@ -44,7 +44,7 @@ export class QuorateApi {
       // Keep a permission error, which says more than the failure of a later endpoint.
       if (isDenied) continue;
       isDenied = reply.status === 403;
-      reason = `${endpoint}: ${reply.status === 404 ? 'the endpoint is etcd, a proxy or an older Quorate release' : reply.body.trim().slice(0, 400)}`;
+      reason = `${endpoint}: ${reply.status === 404 ? 'the endpoint is etcd or a proxy' : reply.body.trim().slice(0, 400)}`;
     }
     throw new Failure(visibleText(`cannot fetch ${this.#subject} from ${reason}`), exitCode.error);
   }

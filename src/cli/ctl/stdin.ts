@@ -48,14 +48,6 @@ export async function readLine(): Promise<string> {
   }
 }
 
-/** Returns the next line without consuming it. */
-export async function peekLine(): Promise<string> {
-  const line = await readLine();
-  unread = Buffer.concat([Buffer.from(line), unread]);
-  lineNumber--;
-  return line;
-}
-
 function decode(bytes: Uint8Array): string {
   const text = decodeTextFile(bytes, lineNumber);
   if (!text.ok) throw invalidInput(`standard input: ${text.why}`);

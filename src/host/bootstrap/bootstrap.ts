@@ -89,7 +89,7 @@ export async function bootstrapCluster(options: BootstrapOptions): Promise<Boots
 
 /**
  * Asks the peers whether the cluster runs without a quota. A timeout does not count as "no", because a member with a
- * lower quota than its cluster would stop all writes. etcd and older releases respond with 404.
+ * lower quota than its cluster would stop all writes. etcd responds with 404.
  */
 async function hasNoQuota(
   { members, identity }: Bootstrap,

@@ -119,8 +119,8 @@ export type BackupReport = {
   readonly chain: string;
   readonly isActive: boolean;
   readonly savedMs: number;
-  /** The last log entry that this cluster is known to have saved. Releases up to 0.4.0 omit it. */
-  readonly savedIndex?: number;
+  /** The last log entry that this cluster is known to have saved. */
+  readonly savedIndex: number;
   readonly contents: BackupContents | null;
   readonly error: string;
   readonly lastFailure: { readonly error: string; readonly timeMs: number } | null;

@@ -4,7 +4,7 @@
  *     it has never published     granted, so that a missing founder or a joining member stops no v2 write
  *     it has responded as etcd   revoked, whether it is new or was rolled back. A timeout proves nothing.
  *
- * Every member does this, because the leader may run etcd or an older release. A repeated request is rejected, and does
+ * Every member does this, because the leader may run etcd. A repeated request is rejected, and does
  * no harm. If a late revocation removes the marker of a member with a v2 store, that member grants it again.
  */
 import type { LeaseId, MemberId } from '../../base/ids.js';
@@ -14,7 +14,7 @@ import type { LocalMember } from '../local/local-member.js';
 import { backgroundContext } from '../ports/member-api.js';
 import { fanOut, getRequest, type Peers } from '../ports/peers.js';
 
-/** Every release with a v2 store serves this path, and etcd does not. */
+/** etcd does not serve this path. */
 const quorateOnlyPath = '/quorate/member?seconds=0&minutes=0';
 const retryMs = 1000;
 
@@ -85,7 +85,7 @@ export class PeerMarkers {
     });
   }
 
-  /** True if a connected peer announces no features: it is etcd, an old release, or has only just connected. */
+  /** True if a connected peer announces no features: it is etcd, or has only just connected. */
   #mayBeEtcd(id: MemberId): boolean {
     const { peers } = this.#deps;
     return peers.activeSinceMs(id) !== undefined && !peers.supports(id, 'pressure');

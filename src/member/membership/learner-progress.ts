@@ -7,8 +7,6 @@ import type { LocalMember } from '../local/local-member.js';
 import { getRequest, jsonOf, type Peers } from '../ports/peers.js';
 
 export const progressPath = '/members/progress';
-/** Fallback for older members, whose dashboard endpoint has the same fields. */
-const oldProgressPath = '/quorate/member?seconds=0&minutes=0';
 
 /** The response at `progressPath`. Only a leader lists followers. */
 export function progressJson(
@@ -25,13 +23,13 @@ export function fetchLearnerIndex(
   { leader, learner }: { readonly leader: MemberId; readonly learner: MemberId },
   done: (index: number | undefined) => void,
 ): void {
-  const requestTo = (id: MemberId) => getRequest(peers.supports(id, 'progress') ? progressPath : oldProgressPath, 1000);
-  peers.request(leader, requestTo(leader), (response) => {
+  const request = getRequest(progressPath, 1000);
+  peers.request(leader, request, (response) => {
     const followers = fieldOf(jsonOf(response), 'followers');
     const found = Array.isArray(followers) && followers.find((each) => fieldOf(each, 'id') === idToHex(learner));
     if (found) return done(numberOf(fieldOf(found, 'match')) ?? 0);
     if (peers.activeSinceMs(learner) === undefined) return done(0);
-    peers.request(learner, requestTo(learner), (reply) => done(numberOf(fieldOf(jsonOf(reply), 'committed'))));
+    peers.request(learner, request, (reply) => done(numberOf(fieldOf(jsonOf(reply), 'committed'))));
   });
 }
 

@@ -4,8 +4,8 @@
  * A follower forgets its leader when it campaigns, and then rejects require-leader requests. A learner never campaigns,
  * so a replica forgets a leader that has sent nothing for an election timeout.
  *
- * v2 writes fail while a published member does not keep the v2 store. Members up to 0.6.0 grant no marker for another,
- * so a new replica catches up, and waits for its own marker lease, before it publishes itself.
+ * v2 writes fail while a published member does not keep the v2 store. The voters may grant a new replica's marker lease
+ * late, or not at all if they run etcd. So the replica catches up, and waits for its marker, before it publishes itself.
  */
 import { noMember } from '../../base/ids.js';
 import type { MembershipStore } from '../../cluster/store.js';

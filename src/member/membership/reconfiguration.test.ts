@@ -195,32 +195,26 @@ test('a follower decides by itself if the leader does not know the token', () =>
   ]);
 });
 
-for (const [isAnnounced, expected] of [
-  [true, '/members/progress'],
-  [false, '/quorate/member?seconds=0&minutes=0'],
-] as const) {
-  test(`a follower asks a leader that has ${isAnnounced ? '' : 'not '}announced the route at ${expected}`, () => {
-    const cluster = new MemoryCluster(3);
-    ledBy(cluster, 1);
-    connect(cluster);
-    add(cluster.member(1), { id: id(4), isLearner: true });
-    cluster.settle();
-    cluster.join(id(4));
-    cluster.pass(1000);
-    const { reconfiguration, peers } = cluster.member(2).assembled;
-    peers.supports = () => isAnnounced;
-    const paths: string[] = [];
-    cluster.handlePeer = ({ assembled }, { method, path }, onResponse) => {
-      if (method === 'POST') return onResponse(responseOf(500, ''));
-      if (path === repairPath) return onResponse(undefined);
-      paths.push(path);
-      onResponse(responseOf(200, progressJson(assembled.member, assembled.node)));
-    };
-    const results = resultsOf((waiter) => reconfiguration.promote(id(4), 'forgotten', waiter));
-    cluster.until(() => results.length > 0, 'an answer');
-    deepEqual([results[0], paths[0]], [[1, 2, 3, 4], expected]);
-  });
-}
+test("a follower asks the leader for a learner's progress", () => {
+  const cluster = new MemoryCluster(3);
+  ledBy(cluster, 1);
+  connect(cluster);
+  add(cluster.member(1), { id: id(4), isLearner: true });
+  cluster.settle();
+  cluster.join(id(4));
+  cluster.pass(1000);
+  const { reconfiguration } = cluster.member(2).assembled;
+  const paths: string[] = [];
+  cluster.handlePeer = ({ assembled }, { method, path }, onResponse) => {
+    if (method === 'POST') return onResponse(responseOf(500, ''));
+    if (path === repairPath) return onResponse(undefined);
+    paths.push(path);
+    onResponse(responseOf(200, progressJson(assembled.member, assembled.node)));
+  };
+  const results = resultsOf((waiter) => reconfiguration.promote(id(4), 'forgotten', waiter));
+  cluster.until(() => results.length > 0, 'an answer');
+  deepEqual([results[0], paths[0]], [[1, 2, 3, 4], '/members/progress']);
+});
 
 test('a promotion that is requested without a leader waits for the next one, or times out', () => {
   const cluster = new MemoryCluster(3);

@@ -36,8 +36,11 @@ test('a forwarded proposal that a member could not apply does not reach the log'
   for (const field of [requestField.put, requestField.deleteRange, requestField.txn, requestField.leaseGrant])
     equal(fromOurselves(messageType.prop, proposal(field, cutOff)), error);
   equal(fromOurselves(messageType.prop, proposal(2000 as RequestField)), error);
+});
+
+test('a forwarded proposal of a user whose name is not UTF-8 is accepted, as by etcd', () => {
   const headerWithLatin1User = Uint8Array.of(0xa2, 6, 3, 0x12, 1, 0xe9);
-  equal(fromOurselves(messageType.prop, Uint8Array.of(...proposal(), ...headerWithLatin1User)), error);
+  equal(fromOurselves(messageType.prop, Uint8Array.of(...proposal(), ...headerWithLatin1User)), undefined);
 });
 
 test('a message type of a later version does not reach raft', () => {

@@ -13,7 +13,6 @@ import { decodeConfChange } from '../../raft/conf-change-codec.js';
 import { isKnownType, isLocalMessage, isLocalTarget } from '../../raft/message.js';
 import { InternalRaftRequest } from '../../wire/messages/raft-request.js';
 import { decodeFailure } from '../../wire/proto/failure.js';
-import { hasRawBytes } from '../../wire/proto/raw-text.js';
 import { type Entry, entryType, type Message, messageType } from '../../wire/raftpb/types.js';
 
 /** No real cluster reaches this term or index, and a peer must not push this member close to overflow. */
@@ -66,8 +65,6 @@ function mayLoopBack(type: Message['type']): boolean {
 function isDecodable(entry: Entry): boolean {
   if (entry.type === entryType.normal) {
     if (request.decode(entry.data, 0, entry.data.length) !== decodeFailure.none || request.field === 0) return false;
-    // Reject user names that are not valid UTF-8, because 0.6.0 cannot apply them.
-    if (hasRawBytes(request.username)) return false;
     const kind = kindOf(request.field);
     return kind === undefined || kind.decode(request.bytes, request.start, request.end) !== undefined;
   }

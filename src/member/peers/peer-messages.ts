@@ -77,7 +77,7 @@ export class PeerMessages {
     return true;
   }
 
-  /** Whether a `MsgTimeoutNow` may come from `move-leader`. Assumed for etcd and older releases, which omit that. */
+  /** Whether a `MsgTimeoutNow` may come from `move-leader`. Assumed for etcd, which omits that. */
   mayBeManual({ from, context }: Message): boolean {
     return context?.length === moveLeaderContext.length || !this.#deps.world.peers.supports(from, 'chosen-leader');
   }

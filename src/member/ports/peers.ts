@@ -29,7 +29,7 @@ export interface PeerResponse {
 
 /**
  * What this version adds to etcd's peer protocol. A member announces these to its peers, and each is used only with a
- * peer that has announced it. Go members and version 0.2.0 announce nothing.
+ * peer that has announced it. etcd announces nothing. 0.8.0 tests each of these by name, so none may be dropped.
  */
 export const peerFeatures = [
   'lease-batches',

@@ -15,9 +15,6 @@ const lifetimeMs = 5000;
 /** A voter that sends no report for this long after connecting is assumed to have space. */
 export const reportGraceMs = 2000;
 
-/** A report on the wire. To version 0.3.0, `low` means "reject growth", and `short` means "do not rely on my disk". */
-export type PressureReport = SpaceStatus | 'short';
-
 export interface PressureReportDeps {
   readonly member: { readonly memberId: MemberId; readonly clusterId: ClusterId; nowMs(): number };
   readonly members: Pick<MembershipStore, 'list'>;
@@ -32,7 +29,7 @@ interface Peer {
   hadSpace: boolean;
   received: SpaceStatus;
   receivedMs: number;
-  sent: PressureReport;
+  sent: SpaceStatus;
   sentMs: number;
   /** One request at a time keeps the reports in order. */
   isSending: boolean;
@@ -47,12 +44,10 @@ export class PressureReports {
   }
 
   /** Records a peer's report. Returns false if the cluster has no such member. */
-  onReport(idInHex: string, report: PressureReport): boolean {
+  onReport(idInHex: string, report: SpaceStatus): boolean {
     const { member, members } = this.#deps;
     const id = members.list().find((each) => idToHex(each.id) === idInHex)?.id;
-    // Ignore `short`, which version 0.3.0 sends as an early warning. It sends `low` when growth must stop.
-    const received = report === 'short' ? 'ok' : report;
-    if (id !== undefined) Object.assign(this.#peer(id), { received, receivedMs: member.nowMs() });
+    if (id !== undefined) Object.assign(this.#peer(id), { received: report, receivedMs: member.nowMs() });
     return id !== undefined;
   }
 
@@ -78,19 +73,17 @@ export class PressureReports {
   }
 
   /** Sends the status to each peer whose last report is outdated or about to expire. */
-  send(status: SpaceStatus, rejectsGrowth: boolean): void {
+  send(status: SpaceStatus): void {
     const { member, members, peers } = this.#deps;
     const nowMs = member.nowMs();
-    const legacyReport = status === 'ok' ? status : rejectsGrowth ? 'low' : 'short';
     for (const { id } of members.list()) {
       if (id === member.memberId) continue;
       const peer = this.#peer(id);
-      const report = peers.supports(id, 'room') ? status : legacyReport;
-      const isDue = peer.sent !== report || (report !== 'ok' && nowMs - peer.sentMs >= repeatMs);
+      const isDue = peer.sent !== status || (status !== 'ok' && nowMs - peer.sentMs >= repeatMs);
       if (!isDue || peer.isSending || peers.activeSinceMs(id) === undefined || !peers.supports(id, 'pressure'))
         continue;
-      Object.assign(peer, { sent: report, sentMs: nowMs, isSending: true });
-      const path = `${pressurePrefix}${idToHex(member.memberId)}/${report}`;
+      Object.assign(peer, { sent: status, sentMs: nowMs, isSending: true });
+      const path = `${pressurePrefix}${idToHex(member.memberId)}/${status}`;
       const headers = { 'x-etcd-cluster-id': idToHex(member.clusterId) };
       peers.request(id, { method: 'POST', path, headers, body: noBytes, timeoutMs: 2 * repeatMs }, () => {
         peer.isSending = false;

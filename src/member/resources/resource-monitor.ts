@@ -29,7 +29,7 @@ import {
   type Voter,
   withStatus,
 } from './pressure.js';
-import { type PressureReport, type PressureReportDeps, PressureReports, reportGraceMs } from './pressure-reports.js';
+import { type PressureReportDeps, PressureReports, reportGraceMs } from './pressure-reports.js';
 import { SpaceAlarm, type SpaceAlarmDeps } from './space-alarm.js';
 import { estimateSizeLimit, type SizedState, stateBytesOf } from './state-size.js';
 
@@ -131,7 +131,7 @@ export class ResourceMonitor {
   }
 
   /** Records a peer's pressure report. Returns false if the cluster has no such member. */
-  onPeerReport(idInHex: string, report: PressureReport): boolean {
+  onPeerReport(idInHex: string, report: SpaceStatus): boolean {
     this.#unmeasuredBytes = Number.POSITIVE_INFINITY;
     return this.#reports.onReport(idInHex, report);
   }
@@ -191,7 +191,7 @@ export class ResourceMonitor {
     this.#voters = withStatus(voters, member.memberId, this.#status);
     this.#rejectsGrowth = clusterStatusOf(this.#voters) !== 'ok';
     const isVoter = voters.some(({ id }) => id === member.memberId);
-    this.#reports.send(isVoter ? this.#status : 'ok', this.#rejectsGrowth);
+    this.#reports.send(isVoter ? this.#status : 'ok');
     if (space !== undefined) space.mayUseReserve = !isVoter || !keepsMargin || mayUseReserve(member.memberId, voters);
     counters.stateBytes = this.#stateBytes;
     counters.stateBudgetBytes = Number.isFinite(stateBytesMax) ? stateBytesMax : 0;

@@ -182,7 +182,7 @@ export class IncomingSnapshots {
     return [...removals, ...waiting, { do: 'reportPosition', to: transfer.from, term: database.term }];
   }
 
-  /** Waits for space, unless the sender can still retry in etcd's format (0.5.0 resends the same records). */
+  /** Waits for space, except when value files first fail to fit, because the sender then retries in etcd's format. */
   #waitForSpace({ index, usesFiles }: PostedDatabase): TransferEffect[] {
     const isFinal = !usesFiles || this.#recordsDidNotFit;
     this.#recordsDidNotFit ||= usesFiles;

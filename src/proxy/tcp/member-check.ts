@@ -5,7 +5,7 @@
  * The gateway has no client certificate, so it cannot ask for `/readyz`. It sends the first bytes of a request instead:
  *
  *     protocol    the gateway sends                  a member under repair
- *     plaintext   GET /version                       closes the connection. Version 0.4.0 responds with status 503
+ *     plaintext   GET /version                       closes the connection
  *     TLS         a ClientHello without HTTP/1.1     rejects the protocols that it offers
  *
  * Neither probe makes a healthy member, or etcd 3.7, log a warning.

@@ -135,7 +135,6 @@ for (const [supported, reported] of [
     ['pressure', 'room'],
     ['low', 'full'],
   ],
-  [['pressure'], ['short']],
   [[], []],
 ] as const)
   test(`a small minority stops nobody, and tells members with the features [${supported}] only [${reported}]`, () => {

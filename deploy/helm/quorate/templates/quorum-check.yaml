@@ -3,9 +3,7 @@
 Kubernetes rolls out without regard to the quorum, so a Job checks first. Argo CD also runs it before the first
 installation, so it brings its own account and Role.
 */ -}}
-{{- $tag := toString .Values.image.tag }}
-{{- $lacksCommand := has $tag (list "0.1.0" "0.2.0") }}
-{{- if and .Values.rbac.create (not .Values.skipQuorumCheck) (not $lacksCommand) }}
+{{- if and .Values.rbac.create (not .Values.skipQuorumCheck) }}
 {{- $set := include "quorate.name" . }}
 {{- $name := printf "%s-check" $set }}
 {{- $account := ternary $name (include "quorate.serviceAccount" .) (not (empty .Values.serviceAccount.create)) }}

@@ -21,5 +21,4 @@ test('only a report about a chain from before the restore counts', () => {
 
 test('a cluster that cannot say how far it has saved is not contradicted', () => {
   equal(hasSaved([], ['a'], 7), true);
-  equal(hasSaved([{ chain: 'a' }], ['a'], 7), true);
 });

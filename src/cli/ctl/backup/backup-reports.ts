@@ -36,15 +36,14 @@ export class BackupApi extends QuorateApi {
 
 /**
  * Whether this cluster has uploaded entry `index` to one of `chains`, its chains before the restore. A clone may have
- * forced it onto a later chain. Assumes so without reports (they need root) or without an index (0.4.0 reports none).
+ * forced it onto a later chain. Assumes so without reports, which need root.
  */
 export const hasSaved = (
   reports: readonly Pick<BackupReport, 'chain' | 'savedIndex'>[],
   chains: readonly string[],
   index: number,
 ): boolean =>
-  reports.length === 0 ||
-  reports.some(({ chain, savedIndex = index }) => chains.includes(chain) && savedIndex >= index);
+  reports.length === 0 || reports.some(({ chain, savedIndex }) => chains.includes(chain) && savedIndex >= index);
 
 /** Formats the members' backup errors and mismatched flags. */
 export function problemLines(reports: readonly NamedReport[]): string[] {

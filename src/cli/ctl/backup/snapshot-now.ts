@@ -57,11 +57,7 @@ async function waitForSnapshot(session: Session, api: BackupApi): Promise<NamedR
     const nowMs = performance.now();
     if (active.length > 0) lastActiveMs = nowMs;
     if ((active.length > 0 ? active : reports).every(hasFailed)) throw failure('the snapshot was not saved', reports);
-    if (nowMs - lastActiveMs > noUploaderMsMax)
-      throw failure(
-        'no member is uploading the backup, or the uploader runs 0.2.0, which cannot take snapshots on request',
-        reports,
-      );
+    if (nowMs - lastActiveMs > noUploaderMsMax) throw failure('no member is uploading the backup', reports);
     if (nowMs - startedMs > timeoutMs) throw failure('the snapshot was not saved within --command-timeout', reports);
     // Repeat the request, because the member that received it may have restarted before passing it on.
     if (reports.every(({ wantedIndex }) => wantedIndex < index) && nowMs - startedMs > propagationMs)

@@ -34,7 +34,7 @@ export async function requireLearnerSlot(session: Session, isReplica: boolean): 
   const error = isReplica ? checkReplicaLimit(limits) : checkLearnerLimit(limits);
   if (error === undefined) return limits;
   const advice = error.includes('could not be asked')
-    ? '. Members of etcd and of version 0.4.0 do not report it: check their flags, and then use --learner instead of --replica'
+    ? '. Members of etcd do not report it: check their flags, and then use --learner instead of --replica'
     : '';
   throw new Failure(`${visibleText(error)}; nothing was changed${advice}`, exitCode.error);
 }

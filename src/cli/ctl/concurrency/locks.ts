@@ -68,7 +68,7 @@ The user and the address are those of the client that last renewed the lease. On
 function notesOn({ name, kind, state, behind, pair }: Contender): string[] {
   if (behind === undefined)
     return state === 'unknown' && kind === 'permit' && !parsePermit(text(pair.value))?.size
-      ? [`${name}: the size of this semaphore is unknown, because its clients run 0.4.0 or older.`]
+      ? [`${name}: the size of this semaphore is unknown, because its keys do not record it.`]
       : [];
   const key = visibleText(behind);
   return state === 'waits'

@@ -33,18 +33,12 @@ export class MetricsCollector {
     const { status, endpoint, fault } = member;
     const defaultMs = this.#timeoutMs + Math.round(roundTrips * Math.min(member.tookMs, thresholds.responseMs));
     const getRepair = (timeoutMs = defaultMs) => fetchRepairProgress(this.#session, endpoint, timeoutMs);
-    const getMetrics = (timeoutMs = defaultMs) =>
-      fetchPage(this.#session, endpoint, '/metrics', timeoutMs).catch(() => undefined);
     if (status === undefined) {
-      // A member serves HTTP but not gRPC during a repair or, in 0.4.0, while it waits for disk space. Use a short
-      // timeout if the status request has already timed out.
-      const timeoutMs = fault === '' ? shortTimeoutMs : undefined;
-      const [repair, page] = await Promise.all([getRepair(timeoutMs), getMetrics(timeoutMs)]);
-      const vitals = vitalsOf(parseSamples(page ?? ''));
-      if (vitals.waitsForSpace === 1) return { ...member, vitals, ...releaseIn(page) };
+      // A member serves HTTP but not gRPC during a repair. Use a short timeout if the status request has already timed out.
+      const repair = await getRepair(fault === '' ? shortTimeoutMs : undefined);
       if (repair !== undefined || fault === '') return { ...member, repair };
     }
-    const page = status && (await getMetrics());
+    const page = status && (await fetchPage(this.#session, endpoint, '/metrics', defaultMs).catch(() => undefined));
     const samplesOf = parseSamples(page ?? '');
     const vitals = vitalsOf(samplesOf);
     const hasExpiryMetrics = Object.keys(vitals.certificates ?? {}).length > 0;
@@ -73,6 +67,5 @@ export function releaseIn(page = ''): Pick<MemberInfo, 'release'> {
   const label = (metric: string, name: string) => parseSamples(page)(metric)[0]?.[0][name];
   const [own, etcd] = [label('quorate_build_info', 'version'), label('etcd_server_version', 'server_version')];
   if (own !== undefined) return { release: `Quorate ${own}` };
-  if (/^quorate_/m.test(page)) return { release: 'Quorate 0.4.0 or older' };
   return etcd === undefined ? {} : { release: `etcd ${etcd}` };
 }

@@ -35,9 +35,9 @@ test('in an outage, the archive has the error, the metrics that are served, and 
   doesNotMatch(archive, /hush-hush/);
 });
 
-test('an older Quorate is not taken for etcd', () => {
+test('Quorate is not taken for etcd', () => {
   const ofEtcd = 'etcd_server_version{server_version="3.7.5"} 1\n';
   equal(releaseIn(ofEtcd).release, 'etcd 3.7.5');
-  equal(releaseIn(`${ofEtcd}quorate_disk_pressure 0\n`).release, 'Quorate 0.4.0 or older');
+  equal(releaseIn(`${ofEtcd}quorate_build_info{version="0.8.0"} 1\n`).release, 'Quorate 0.8.0');
   equal(releaseIn(undefined).release, undefined);
 });

@@ -19,7 +19,7 @@ import { groups } from '../groups.js';
 import { messageJson } from '../message-json.js';
 import { messageFormats, type Printable } from '../printable.js';
 import { inSession } from '../session.js';
-import { peekLine, readLine } from '../stdin.js';
+import { readLine } from '../stdin.js';
 import { comparisonOf } from './comparison.js';
 import { delCommand, deleteRequest, formatDelete } from './del.js';
 import { formatRange, getCommand, getRequest } from './get.js';
@@ -47,10 +47,9 @@ Conditions compare create, mod, ver, val or lease of a key by =, !=, < or >.`,
     if (session.args.length > 0) throw badArguments('txn command does not accept argument');
     session.configure();
     const prompt = (text: string) => session.isOn('interactive') && session.print(`${text}\n`);
-    if (process.stdin.isTTY) await session.identity();
+    // Like etcdctl, read the password before the transaction.
+    await session.identity();
     prompt('compares:');
-    // Like etcdctl, read the password first, unless stdin starts with the transaction, as in scripts written for 0.4.0.
-    if (!/^\s*($|\w+\(\s*")/.test(await peekLine())) await session.identity();
     const compare = await readPart<Compare>(async (line) => comparisonOf(line));
     const operation = (line: string) => operationOf(line, session.output);
     prompt('success requests (get, put, del):');

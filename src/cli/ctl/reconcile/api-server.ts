@@ -40,14 +40,13 @@ export async function replicasOf(statefulSet: string, { isPreStop = false } = {}
   return scale && (scale.spec?.replicas ?? 0);
 }
 
-/** Reads the settings that decide how a rollout treats unready pods. An unreadable field is undefined. */
+/** Reads the settings that decide how a rollout treats unready pods. */
 export async function rolloutConfigOf(statefulSet: string): Promise<RolloutConfig> {
-  // Ignore errors, because the RBAC Role of older charts does not allow reading the StatefulSet.
-  const [found, server] = await Promise.all(
-    [read('apis/apps/v1', `statefulsets/${encodeURIComponent(statefulSet)}`), read('', 'version')].map((response) =>
-      response.catch(() => undefined),
-    ),
-  );
+  const [found, server] = await Promise.all([
+    read('apis/apps/v1', `statefulsets/${encodeURIComponent(statefulSet)}`),
+    // The chart's Role cannot grant this path, and a cluster may have closed it.
+    read('', 'version').catch(() => undefined),
+  ]);
   return { maxUnavailable: found?.spec?.updateStrategy?.rollingUpdate?.maxUnavailable, version: server?.gitVersion };
 }
 

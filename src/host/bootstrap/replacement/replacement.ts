@@ -50,7 +50,7 @@ export interface JoinRequest {
   /** `--replica`. */
   readonly readReplica?: boolean | undefined;
   stateOf(member: Member): Promise<PeerState | string>;
-  /** Fetches a member's `--max-learners`. Undefined for etcd and version 0.4.0, which do not report it. */
+  /** Fetches a member's `--max-learners`. Undefined for etcd, which does not report it. */
   learnersMaxOf(member: Member): Promise<number | undefined>;
 }
 

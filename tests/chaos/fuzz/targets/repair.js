@@ -168,7 +168,18 @@ const revisions = {
 
 const peerAnswers = anyOf([
   {
-    valid: () => jsonText({ isWorking: true, chain: '', savedIndex: 9, savedMs: 1, verifiedMs: 0, suspectIndex: 0 }),
+    valid: () =>
+      jsonText({
+        isWorking: true,
+        chain: '',
+        savedIndex: 9,
+        savedMs: 1,
+        verifiedMs: 0,
+        suspectIndex: 0,
+        timedIndex: 9,
+        timedMs: 1,
+        settings: { keyId: '', retentionMs: 0 },
+      }),
     parse(body) {
       const status = parsePeerStatus(id, { status: 200, body });
       ok(status === undefined || (Number.isSafeInteger(status.savedIndex) && !status.chain.includes('/')));

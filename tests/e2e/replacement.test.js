@@ -163,9 +163,27 @@ test('a member that lists only itself founds no cluster while its peers call it'
       c.flags = flags;
       await checkRefused(c.start(), /still expects a member at its peer URL.*list all members in --initial-cluster/);
     }
+    const peers = members.slice(0, 2);
+    for (const peer of peers) await peer.stop('SIGKILL');
+    c.flags = [];
+    await checkRefused(c.start(), /expected a member at its peer URL at an earlier start/);
+    await Promise.all(peers.map((peer) => peer.start().ready()));
+    c.flags = replacing;
     c.initialCluster = all;
     await checkReplaced(c.start(), etcd, before);
   }
+});
+
+test('with --allow-absent-members, a member that was called founds a cluster once the old one is gone', async (t) => {
+  const { members } = await startWithData(t);
+  const [a, b, c] = members;
+  await loseDisk(c);
+  c.initialCluster = `${c.name}=${c.peerUrl}`;
+  await checkRefused(c.start(), /still expects a member/);
+  for (const peer of [a, b]) await peer.stop('SIGKILL');
+  c.flags = absent;
+  await c.start().ready();
+  ok(!existsSync(join(c.dataDir, 'member', 'called-by')));
 });
 
 for (const tool of /** @type {const} */ (['quorateutl', 'etcdutl'])) {

@@ -26,8 +26,8 @@ const adviceRules = (dataDir: string): readonly (readonly [cause: RegExp, whatTo
     `check --data-dir; if the data is lost, start with --replace-lost-member; see ${troubleshooting}`,
   ],
   [
-    /still expects a member at its peer URL/,
-    `check --data-dir; if the data is lost, list all members in --initial-cluster, and start with --replace-lost-member; to found another cluster here, first remove this member from the old one, or stop that; see ${troubleshooting}`,
+    /(still expects|expected) a member at its peer URL/,
+    `check --data-dir; if the data is lost, list all members in --initial-cluster, and start with --replace-lost-member; only if that cluster is gone or has removed this member, --allow-absent-members founds a new, empty one; see ${troubleshooting}`,
   ],
   [
     /its peers run cluster \w+ without it/,

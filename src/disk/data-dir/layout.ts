@@ -14,3 +14,7 @@ export const beforeRestoreName = 'before-restore';
 /** The file in `member` that records the last request handled by `quorateutl backup restore-once`. */
 export const restoreMarkerName = 'restored';
 export const restoreMarkerIn = (dataDir: string): string => join(dataDir, 'member', restoreMarkerName);
+
+/** The file in `member` that records which cluster has called this member while it had no data. */
+export const callRecordName = 'called-by';
+export const callRecordIn = (dataDir: string): string => join(dataDir, 'member', callRecordName);

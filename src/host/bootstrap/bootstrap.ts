@@ -29,6 +29,7 @@ import type { Identity } from '../../disk/storage.js';
 import { get, type RequestOptions } from '../../net/http-client.js';
 import { resolverFor } from '../../net/resolve-urls.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
+import type { CallRecord } from './call-record.js';
 import { type Discovery, discover } from './discovery/discovery.js';
 import { pollPeers } from './peer-poll.js';
 import { type EarlyPorts, learnersMaxOf, serveAsEmpty, stateOf } from './peer-states.js';
@@ -51,6 +52,7 @@ export interface BootstrapOptions extends BootstrapFlags {
   readonly allowsAbsent?: boolean;
   /** How long a founder listens for a cluster that still calls it. */
   readonly listenMs: number;
+  readonly callRecord?: CallRecord;
   readonly learnersMax: number;
   /** `--replica`. Such a member founds no cluster, and joins one only as a learner. */
   readonly readReplica?: boolean;
@@ -83,6 +85,7 @@ export async function bootstrapCluster(options: BootstrapOptions): Promise<Boots
   const bootstrap = await (config.state === 'new' || config.replacement !== undefined
     ? createOrJoin(config)
     : joinCluster(config));
+  options.callRecord?.remove();
   if (bootstrap.isFounder) return bootstrap;
   return { ...bootstrap, hasNoQuota: await hasNoQuota(bootstrap, options) };
 }
@@ -135,8 +138,11 @@ async function createOrJoin(options: BootstrapOptions): Promise<Bootstrap> {
   };
   const decision = await pollPeers(start, { ...options, callers });
   const asFounder = { identity: { memberId: own.id, clusterId }, isFounder: true, members };
-  if (decision.kind === 'create') return { ...asFounder, founders: members };
-  if (decision.kind === 'called') throw calledError(decision.caller);
+  if (decision.kind === 'called') rejectCalled(decision.caller, options);
+  if (decision.kind === 'create') {
+    rejectCalledEarlier(options);
+    return { ...asFounder, founders: members };
+  }
   const { cluster } = decision;
   if (decision.kind === 'join') {
     const isFounder = mayCreate && cluster.id === clusterId && decision.own.id === own.id;
@@ -180,10 +186,18 @@ function alreadyBootstrappedError({ id }: Member, log: Logger, mayRebuild = fals
   return new Error(`member ${idToHex(id)} has already been bootstrapped${hint}`);
 }
 
-function calledError({ id, clusterId, peerUrls }: Caller): Error {
-  return new Error(
-    `this member has no data, but cluster ${idToHex(clusterId)} still expects a member at its peer URL: member ${idToHex(id)} (${peerUrls.join(', ')}) is calling it`,
+function rejectCalled({ id, clusterId, peerUrls }: Caller, { callRecord }: BootstrapOptions): never {
+  const [cluster, member] = [`cluster ${idToHex(clusterId)}`, `member ${idToHex(id)} (${peerUrls.join(', ')})`];
+  callRecord?.write(`${member} of ${cluster}`);
+  throw new Error(
+    `this member has no data, but ${cluster} still expects a member at its peer URL: ${member} is calling it`,
   );
+}
+
+function rejectCalledEarlier({ callRecord, allowsAbsent }: BootstrapOptions): void {
+  const caller = callRecord?.read();
+  if (caller !== undefined && allowsAbsent !== true)
+    throw new Error(`this member has no data, but ${caller} expected a member at its peer URL at an earlier start`);
 }
 
 function outsideError({ id, members }: RunningCluster): Error {

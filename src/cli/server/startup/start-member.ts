@@ -9,6 +9,7 @@ import { printBytes } from '../../../base/text/go-text.js';
 import { logFolderOf, restoreMarkerIn } from '../../../disk/data-dir/layout.js';
 import { logExists } from '../../../disk/wal/wal.js';
 import { bcryptCosts } from '../../../host/bcrypt-hash.js';
+import { CallRecord } from '../../../host/bootstrap/call-record.js';
 import { tokensOf } from '../../../host/credentials/auth-token.js';
 import { startHost } from '../../../host/host.js';
 import type { HostOptions } from '../../../host/host-options.js';
@@ -78,6 +79,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
       state:
         config.initialClusterState === 'existing' || existsSync(restoreMarkerIn(config.dataDir)) ? 'existing' : 'new',
       allowsAbsent: config.allowAbsentMembers,
+      callRecord: new CallRecord(config.dataDir),
     }),
     localAddress,
     peerTimeouts: { readMs: config.raftReadTimeoutMs, writeMs: config.raftWriteTimeoutMs },

@@ -4,8 +4,11 @@
 /** These connect to addresses outside the machine, so they never run. */
 export const leftOut = ['TestEtcdPeerLocalAddr', 'TestCtlV3MemberAddAsLearnerWithOneMemberDown'];
 
+/** In these, the third founder has a certificate that the other two reject, so it never responds to them. */
+const withAbsentFounder = ['TestEtcdPeerCNAuth', 'TestEtcdPeerMultiCNAuth', 'TestEtcdPeerNameAuth'];
+
 /** These fail by waiting for long, so they get a short time limit. */
-export const hanging = ['TestAuthority', 'TestV2DeprecationNotYet'];
+export const hanging = ['TestAuthority', 'TestV2DeprecationNotYet', ...withAbsentFounder];
 
 /**
  * These need a member to fall behind while its peer port is blocked. That happens only to a leader, also in etcd: a
@@ -76,6 +79,7 @@ export const differences = [
       'TestPeriodicCheckDetectsCorruption',
     ],
   },
+  { documented: 'a founder is absent', tests: withAbsentFounder },
   { documented: 'a batch of a compaction is slow', tests: ['TestReproduce19406'] },
   { documented: '`--snapshot-count` entries have been applied', tests: ['TestV2DeprecationSnapshotMatches'] },
   {

@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { parse } from 'yaml';
 import { root } from '../../../tools/run.js';
+import { waitFor } from '../../harness/wait.js';
 import { Machines } from './machines.js';
 
 const work = mkdtempSync(join(tmpdir(), 'quorate-deploy-'));
@@ -34,11 +35,7 @@ async function systemd() {
   const dir = machines.dirOf('service');
   mkdirSync(join(dir, 'etc'));
   writeFileSync(join(dir, 'etc', 'quorate.yaml'), await machines.moved('service', read('quorate.yaml')));
-  const socket = join(dir, 'notify');
-  const supervisor = spawn('python3', ['-c', receiver, socket], { stdio: ['ignore', 'pipe', 'inherit'] });
-  process.on('exit', () => supervisor.kill());
-  const lines = createInterface({ input: supervisor.stdout })[Symbol.asyncIterator]();
-  equal((await lines.next()).value, 'listening');
+  const { socket, lines } = await superviseOn('service');
   const member = await machines.start('service', [join(prefix, 'bin', command)], {
     ...variables,
     NOTIFY_SOCKET: socket,
@@ -49,6 +46,47 @@ async function systemd() {
   // Once it is ready, it serves.
   await machines.checkCluster(['service']);
   await machines.stop([member]);
+}
+
+/** Three services with the cluster settings of `deploy/quorate.default`, each started when the one before it waits. */
+async function units() {
+  const hosts = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
+  const settings = [
+    ...read('quorate.default').matchAll(/^#?(ETCD_(?:DATA_DIR|NAME|\w+_URLS|INITIAL_CLUSTER))=(.*)$/gm),
+  ];
+  const members = [];
+  const notices = [];
+  for (const [i, host] of hosts.entries()) {
+    // Here, both client URLs would be the same port.
+    const ownValue = (name, value) =>
+      name === 'ETCD_INITIAL_CLUSTER'
+        ? value
+        : value
+            .split(',')[0]
+            .replace('10.0.0.1', host)
+            .replace(/^m1$/, `m${i + 1}`);
+    const variables = Object.fromEntries(settings.map(([, name, value]) => [name, ownValue(name, value)]));
+    const { socket, lines } = await superviseOn(host);
+    const member = await machines.start(host, program, { ...variables, NOTIFY_SOCKET: socket });
+    members.push(member);
+    notices.push(lines.next());
+    if (host === hosts.at(-1)) break;
+    await waitFor(`${host} to wait for m3`, () => /"waiting-for":.*"m3 \(/.test(readFileSync(member.log, 'utf8')));
+    equal(await Promise.race([...notices, 'none is ready']), 'none is ready');
+  }
+  for (const { value } of await Promise.all(notices)) match(value, /\bREADY=1\b/);
+  await machines.checkCluster(hosts);
+  await machines.stop(members);
+}
+
+/** Returns the notification socket of a service on `host`, and the messages that arrive there. */
+async function superviseOn(host) {
+  const socket = join(machines.dirOf(host), 'notify');
+  const supervisor = spawn('python3', ['-c', receiver, socket], { stdio: ['ignore', 'pipe', 'inherit'] });
+  process.on('exit', () => supervisor.kill());
+  const lines = createInterface({ input: supervisor.stdout })[Symbol.asyncIterator]();
+  equal((await lines.next()).value, 'listening');
+  return { socket, lines };
 }
 
 /** Stands for systemd, because Node has no unix datagram sockets. Prints each message as one line. */
@@ -79,7 +117,7 @@ async function compose() {
   await machines.stop(members);
 }
 
-const deployments = { systemd, compose };
+const deployments = { systemd, units, compose };
 try {
   install();
   for (const [name, check] of Object.entries(deployments)) {

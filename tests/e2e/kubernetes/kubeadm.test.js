@@ -3,7 +3,9 @@
 // servers. No acknowledged write is lost, and no watcher misses an event or has to list again.
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { cpSync, existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
+import { archiveFolder } from '../../harness/release-artifacts.js';
 import { waitFor } from '../../harness/wait.js';
 import { ApiServer } from './api-server.js';
 import { startControlPlane } from './control-plane.js';
@@ -120,6 +122,22 @@ test('a control plane of kubeadm', async (t) => {
 
   await step('renews its certificates', async () => {
     for (const machine of machines) await follow(machine, 'Renew the certificates');
+    await membersAgree();
+  });
+
+  await step('serves no empty cluster on a node that has lost its disk', async () => {
+    // `kubeadm init` leaves flags in which the first member lists only itself.
+    const { command } = first.manifest('etcd').spec.containers[0];
+    ok(command.includes(`--initial-cluster=${first.name}=https://${first.address}:2380`));
+    // The stand-in for the kubelet tolerates no exit, so the pod's command runs outside it.
+    const output = await first.shell(`cd /etc/kubernetes; mv manifests/etcd.yaml etcd.stopped.yaml
+      while pgrep -f -- --data-dir=/var/lib/etcd > /dev/null; do sleep 1; done
+      mv /var/lib/etcd/member /var/lib/etcd-kept
+      timeout 60 ${join(archiveFolder, 'quorate')} ${command.slice(1).join(' ')} 2>&1 || echo "exit code $?"
+      rm -rf /var/lib/etcd/member; mv /var/lib/etcd-kept /var/lib/etcd/member; mv etcd.stopped.yaml manifests/etcd.yaml`);
+    match(output, /still expects a member at its peer URL.*exit code 1$/s);
+    await first.untilReady('etcd');
+    await runs(first, 'quorate');
     await membersAgree();
   });
 

@@ -1,5 +1,6 @@
 // Proves: containerd runs the image with a memory limit, a read-only root and another user. A real kubelet runs kubeadm's
 // static pod with its probes, through the manual's migration, certificate renewal and way back, without a restart.
+// With a wiped disk, the pod does not start beside a peer.
 import { equal, match, notEqual } from 'node:assert/strict';
 import { once } from 'node:events';
 import { after } from 'node:test';
@@ -111,4 +112,24 @@ step('it takes renewed certificates without a restart', async () => {
 step('it goes back to etcd', async () => {
   await follow(node, 'Go back to etcd');
   await runs(etcdImage);
+});
+
+step('a node that has lost its disk serves no empty cluster beside its peer', async () => {
+  await follow(node, 'Switch a node to Quorate');
+  const container = (await runs(imageName)).replace('containerd://', '');
+  const [url, peerUrl] = [2379, 12380].map((port) => `https://${guestAddress}:${port}`);
+  await node.shell(`cd /etc/kubernetes/pki/etcd
+    quoratectl --endpoints ${url} --cacert ca.crt --cert peer.crt --key peer.key member add peer --learner --peer-urls ${peerUrl}
+    systemd-run --unit peer --same-dir ${filesFolder}/release/quorate --name peer --data-dir /var/lib/peer \\
+      --listen-client-urls http://127.0.0.1:12379 --advertise-client-urls http://127.0.0.1:12379 \\
+      --listen-peer-urls ${peerUrl} --initial-advertise-peer-urls ${peerUrl} --initial-cluster-state existing \\
+      --initial-cluster peer=${peerUrl},node=https://${guestAddress}:2380 \\
+      --peer-cert-file peer.crt --peer-key-file peer.key --peer-trusted-ca-file ca.crt
+    until curl -sf http://127.0.0.1:12379/version; do sleep 1; done
+    ctr -n k8s.io task kill --signal STOP ${container}
+    mv /var/lib/etcd/member /var/lib/etcd-lost
+    ctr -n k8s.io task kill --signal KILL ${container}`);
+  const log = () => vm.shell('cat /var/log/pods/kube-system_etcd-*/etcd/*.log || true');
+  await vm.waitFor('the refusal', async () => (await log()).includes('still expects a member at its peer URL'), 2000);
+  equal(await vm.shell('ls /var/lib/etcd/member/wal 2>/dev/null || true'), '');
 });

@@ -232,13 +232,13 @@ const txnLines = anyOf([
   ),
 ]);
 
-const patternParts = ['a', '.', '[^/é]', '\\d+', '(a|b)*', '[[:alpha:]]{1,2}', '\\xff?', '^', '/$'];
+const patternParts = ['a', '.', '[^/é]', '\\d+', '(a|b)*', '[[:alpha:]]{1,2}', '\\x7f?', '^', '/$'];
 const patternKey = utf8('a/é1');
 
 /** @type {Target} A pattern is rejected, or compiles to a small program that can be run. */
 const patterns = {
   bytesMax: 1000,
-  words: ['|', '+', '?', '{3}', '{1001}', '(?:', '\\W', '[a-'],
+  words: ['|', '+', '?', '{3}', '{1001}', '(?:', '\\W', '[a-', '\\xff', '\\Q\\E'],
   valid: (random) => some(random, 3, () => random.pick(patternParts)).join(''),
   parse(input) {
     const compiled = compilePattern(text(input));

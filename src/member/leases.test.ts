@@ -108,6 +108,42 @@ test('the proposals that a leader makes by itself are dropped if it is deposed w
   cluster.until(() => own.length > 0, 'an answer');
 });
 
+for (const via of ['leader', 'follower'] as const)
+  for (const how of ['a client', 'an earlier expiry'] as const)
+    test(`an expiry spares the next lease with its ID, if ${how} ends the first, and the ${via} grants the next`, () => {
+      const { cluster, leader } = led();
+      const member = via === 'leader' ? leader : cluster.member(leader.id === 1n ? 2 : 1);
+      grant(leader, lease, 5n);
+      cluster.settle();
+      // Entries are not committed, but heartbeats still confirm the leader.
+      cluster.pass(4000);
+      cluster.lose = ({ type }) => type === messageType.appResp;
+      if (how === 'a client') member.propose(requestField.leaseRevoke, revocation(lease));
+      else cluster.pass(2000);
+      const results = grant(member, lease, 600n);
+      cluster.pass(4000);
+      cluster.lose = () => false;
+      cluster.until(() => results.length > 0, 'the grant');
+      cluster.pass(1000);
+      deepEqual(holders(cluster), [1, 2, 3]);
+    });
+
+test('an expiry spares a lease that is granted again in the same turn', () => {
+  const { cluster, leader } = led();
+  grant(leader, lease, 5n);
+  cluster.settle();
+  const { leaseTasks } = leader.assembled;
+  const { tick } = leaseTasks.expiry;
+  leaseTasks.expiry.tick = () => {};
+  cluster.pass(6000);
+  leader.propose(requestField.leaseRevoke, revocation(lease));
+  grant(leader, lease, 600n);
+  tick.call(leaseTasks.expiry, cluster.nowMs);
+  equal(leader.localMember.pendingProposals, 3);
+  cluster.pass(1000);
+  deepEqual(holders(cluster), [1, 2, 3]);
+});
+
 test('after a leader hung, it asks a quorum before it expires a lease', () => {
   const { cluster, leader } = led();
   grant(leader, lease, 5n);

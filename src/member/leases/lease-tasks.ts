@@ -24,7 +24,8 @@ import { PendingRevocations, type UnappliedLog } from './pending-revocations.js'
 
 export interface LeaseTaskDeps {
   readonly guard: Guard;
-  readonly member: LeadershipMember & Pick<LocalMember, 'memberId' | 'applied' | 'propose' | 'proposeAsLeader'>;
+  readonly member: LeadershipMember &
+    Pick<LocalMember, 'memberId' | 'applied' | 'propose' | 'proposeAsLeader' | 'findOutdated'>;
   readonly raftLog: UnappliedLog;
   readonly log: Logger;
   readonly leases: LeaseStore;
@@ -60,6 +61,8 @@ export class LeaseTasks {
       revoke: (id) => this.#revoke(id),
       keyCountOf: (id) => store.keyCountOf(store.slotOf(id)),
     });
+    const isExpired = (id: LeaseId) => deadlines.isLeader && store.has(id) && deadlines.isExpired(store.slotOf(id));
+    member.findOutdated = (queued) => this.revocations.findOutdated(queued, isExpired);
     if (intervalMs === 0) return;
     const propose = (checkpoints: readonly LeaseCheckpoint[]) => this.#submitCheckpoints(checkpoints);
     this.#checkpointer = new Checkpointer({ store, deadlines, intervalMs, propose });

@@ -3,16 +3,17 @@
  * disk, so a client may already have seen such a revocation.
  */
 import { requestField } from '../../apply/request-field.js';
+import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import type { LeaseId } from '../../base/ids.js';
-import { LeaseRevokeRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
+import { LeaseGrantRequestSchema, LeaseRevokeRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import type { RaftLog } from '../../raft/raft-log.js';
 import { decodeGenerated } from '../../wire/messages/generated.js';
 import { InternalRaftRequest } from '../../wire/messages/raft-request.js';
 import { type Entry, entryType } from '../../wire/raftpb/types.js';
 import type { LocalMember } from '../local/local-member.js';
 
-export type UnappliedLog = Pick<RaftLog, 'committed' | 'slice'>;
+export type UnappliedLog = Pick<RaftLog, 'committed' | 'slice' | 'lastIndex'>;
 
 export class PendingRevocations {
   readonly #member: Pick<LocalMember, 'applied'>;
@@ -46,15 +47,45 @@ export class PendingRevocations {
     return this.#indexes.has(id);
   }
 
+  /**
+   * Says of each entry that is about to enter the log whether it is a revocation that would not hit an expired lease.
+   *
+   * An entry names a lease only by its ID, which clients may use again. If one earlier entry revokes the expired lease
+   * and another grants its ID, the leader's revocation would delete the new lease and its keys.
+   */
+  findOutdated(queued: readonly Bytes[], isExpired: (id: LeaseId) => boolean): boolean[] {
+    const [revoked, grantedAgain] = [new Set<LeaseId>(), new Set<LeaseId>()];
+    const visit = (data: Bytes): LeaseId | undefined => {
+      const change = this.#decode(data);
+      if (change?.isGrant === false) revoked.add(change.id);
+      else if (change !== undefined && revoked.has(change.id)) grantedAgain.add(change.id);
+      return change?.isGrant === false ? change.id : undefined;
+    };
+    const log = this.#log;
+    const uncommitted = log.slice(log.committed + 1, log.lastIndex() + 1, Number.POSITIVE_INFINITY);
+    check(typeof uncommitted !== 'string', 'uncommitted entries are in memory');
+    for (const { type, data } of uncommitted) if (type === entryType.normal) visit(data);
+    return queued.map((data) => {
+      const id = visit(data);
+      return id !== undefined && (grantedAgain.has(id) || !isExpired(id) || this.has(id));
+    });
+  }
+
   #scan({ type, index, data }: Entry): void {
+    const change = type === entryType.normal ? this.#decode(data) : undefined;
+    if (change === undefined || change.isGrant) return;
+    this.#indexes.delete(change.id);
+    this.#indexes.set(change.id, index);
+  }
+
+  /** Returns the lease that an entry grants or revokes. */
+  #decode(data: Bytes): { readonly id: LeaseId; readonly isGrant: boolean } | undefined {
     const request = this.#request;
-    if (type !== entryType.normal) return;
     request.decode(data, 0, data.length);
-    if (request.field !== requestField.leaseRevoke) return;
-    const decoded = decodeGenerated(LeaseRevokeRequestSchema, request.bytes, request.start, request.end);
-    if (!decoded.ok) return;
-    const id = decoded.message.ID as LeaseId;
-    this.#indexes.delete(id);
-    this.#indexes.set(id, index);
+    const isGrant = request.field === requestField.leaseGrant;
+    if (!isGrant && request.field !== requestField.leaseRevoke) return undefined;
+    const schema = isGrant ? LeaseGrantRequestSchema : LeaseRevokeRequestSchema;
+    const decoded = decodeGenerated(schema, request.bytes, request.start, request.end);
+    return decoded.ok ? { id: decoded.message.ID as LeaseId, isGrant } : undefined;
   }
 }

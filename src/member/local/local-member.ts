@@ -29,7 +29,7 @@ import type { Mode } from '../ports/mode.js';
 import type { World } from '../ports/world.js';
 import { AdmissionDecisions } from '../proposals/admission.js';
 import { ConfChangeProposals } from '../proposals/conf-change-proposals.js';
-import { ProposalBatch } from '../proposals/proposal-batch.js';
+import { type OutdatedCheck, ProposalBatch } from '../proposals/proposal-batch.js';
 import { ProposalForwarding } from '../proposals/proposal-forwarding.js';
 import { Proposals } from '../proposals/proposals.js';
 import { Proposer } from '../proposals/proposer.js';
@@ -84,6 +84,8 @@ export class LocalMember implements MemberApi {
   readonly inbox: Inbox;
   /** Set once, after construction, because the listener depends on this member. */
   listener: MemberListener | undefined;
+  /** Checks the requests of `proposeAsLeader` just before raft takes them. Set once, like `listener`. */
+  findOutdated: OutdatedCheck = () => [];
   turns = 0;
   readonly #loop: RaftLoop;
   readonly #node: RawNode;
@@ -351,6 +353,7 @@ export class LocalMember implements MemberApi {
     this.#hasNewRequests = false;
     // A message of this turn may have deposed this leader, and the loop has not handled that yet.
     if (this.#node.raft.role !== 'leader') this.#proposer.dropLeaderOnly();
+    else this.#proposer.dropOutdated(this.findOutdated);
     if (this.leader !== noMember) {
       const taken = this.#writes.holdsBack(this.#deps.committer.durable) ? 0 : this.#forwarding.offer();
       if (taken > 0) this.#deps.counters.batchProposals.observe(taken);

@@ -22,6 +22,9 @@ const forwardedBytesMax = 1 << 20;
  */
 const entriesPerOfferMax = 8192;
 
+/** Says of each queued entry whether a leader's reason to propose it has ended. */
+export type OutdatedCheck = (queued: readonly Bytes[]) => readonly boolean[];
+
 export class ProposalBatch {
   readonly #ids: RequestIds;
   readonly #entryBytesMax: number;
@@ -97,6 +100,12 @@ export class ProposalBatch {
   /** Marks the request `id`, which was just added, as one that only a leader may propose. */
   markLeaderOnly(id: number): void {
     this.#leaderOnly.add(id);
+  }
+
+  /** Returns the ids of the outdated requests among those that only a leader may propose, and clears their marks. */
+  takeOutdated(findOutdated: OutdatedCheck): number[] {
+    const isOutdated = findOutdated(this.#entries);
+    return this.#entryIds.filter((id, at) => isOutdated[at] === true && this.#leaderOnly.delete(id));
   }
 
   /** Returns the ids of the requests that only a leader may propose, and clears their marks. */

@@ -8,7 +8,7 @@ import type { Bytes } from '../../base/bytes.js';
 import type { ErrorName } from '../../wire/errors.js';
 import { type ProposalWaiter, type RequestField, rejectIfStale } from '../ports/member-api.js';
 import { type AdmissionDecisions, admitProposal } from './admission.js';
-import type { ProposalBatch } from './proposal-batch.js';
+import type { OutdatedCheck, ProposalBatch } from './proposal-batch.js';
 import type { Proposals } from './proposals.js';
 import type { RequestIds } from './request-ids.js';
 import { TracedProposal } from './traced-proposal.js';
@@ -70,6 +70,17 @@ export class Proposer {
     if (!batch.hasLeaderOnly) return;
     for (const id of batch.takeLeaderOnly()) proposals.failed(id, 'notLeader');
     this.#dropAbandoned();
+  }
+
+  /** Drops the leader's expiries that must no longer enter the log. Their waiters may queue others. */
+  dropOutdated(findOutdated: OutdatedCheck): void {
+    const { batch, proposals } = this.#deps;
+    while (batch.hasLeaderOnly) {
+      const ids = batch.takeOutdated(findOutdated);
+      if (ids.length === 0) return;
+      for (const id of ids) proposals.failed(id, 'leaseNotFound');
+      this.#dropAbandoned();
+    }
   }
 
   /** Fails timed-out writes. Only those that raft never took get `contextDeadlineExceeded`, which Go retries. */

@@ -79,6 +79,7 @@ const cases: readonly (readonly [string, Record<string, PeerState>, string, stri
   ['all lists lack it', { b: knowing('b'), c: empty }, 'join', 'join', 'join'],
   ['the only other witness has lost its data', { b: knowing('bc'), c: empty }, 'wait', 'wait', 'join'],
   ['one has joined, and has no log yet', { b: knowing(''), c: { kind: 'joining' } }, 'join', 'join', 'join'],
+  ['one is empty, and one belongs to a cluster', { b: empty, c: { kind: 'joining' } }, 'wait', 'wait', 'wait'],
   [
     'both have joined a cluster that is out of reach',
     { b: { kind: 'joining' }, c: { kind: 'joining' } },

@@ -19,7 +19,7 @@ import { quorumOf } from './readiness.js';
 export type PeerState =
   /** The peer has no data either. `plannedId` is the cluster that it would create, or undefined if it only joins. */
   | { readonly kind: 'empty'; readonly plannedId: ClusterId | undefined }
-  /** The peer is joining a running cluster, and has not received the log yet. */
+  /** The peer belongs to a cluster, but has no list yet: it has not received the log, or was restored and waits. */
   | { readonly kind: 'joining' }
   /** `isCurrent`: a quorum has confirmed that the list of members is not stale. */
   | { readonly kind: 'running'; readonly cluster: RunningCluster; readonly isCurrent: boolean };
@@ -155,6 +155,8 @@ function decideToCreate(start: FirstStart, states: PeerStates, callers: readonly
   const others = start.members.filter((member) => member !== start.own);
   if (!start.mayCreate) return { kind: 'wait', pending: others };
   const pending = others.filter((member) => !agrees(states.get(member)));
+  // A peer that belongs to a cluster is not absent.
+  if (pending.some((member) => states.get(member)?.kind === 'joining')) return { kind: 'wait', pending };
   if (!mayOmit(start, start.members, pending, states, callers)) return { kind: 'wait', pending };
   const caller = callers.find((each) => !others.some((member) => isSame(member, each)));
   return caller === undefined ? { kind: 'create' } : { kind: 'called', caller };

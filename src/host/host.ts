@@ -95,6 +95,7 @@ async function openServer(options: HostOptions, deps: HostDeps, link: LifecycleL
     const startState = await startStateOf(storage, {
       log,
       dialing,
+      ports,
       forceNewCluster,
       dataDir: urls.dataDir,
       peerUrls: urls.advertisePeerUrls,

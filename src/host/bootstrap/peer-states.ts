@@ -9,6 +9,7 @@ import { type ClusterId, idFromHex, idToHex, type MemberId } from '../../base/id
 import { parseJson } from '../../base/text/json.js';
 import type { Caller, PeerState } from '../../cluster/first-start.js';
 import type { Member } from '../../cluster/member.js';
+import type { PeerReport } from '../../cluster/stored-start.js';
 import { bodiless, type Serve } from '../../http/exchange.js';
 import { errorResponse, type HttpHead, type HttpResponse, notFound, textType } from '../../http/message.js';
 import { countField } from '../../member/damage/status.js';
@@ -19,6 +20,9 @@ import { parseCluster } from '../../net/running-cluster.js';
 
 /** Marks a member without data. The value is the ID of the cluster that the member would create, or `none`. */
 const emptyHeader = 'x-quorate-empty-member';
+/** Marks a restored member that waits for its peers. The value is the ID of its cluster. */
+const restoredHeader = 'x-quorate-restored-member';
+const restoredText = 'this member was restored from a backup and is waiting for its peers';
 const waitingText = 'this member has no data yet and is waiting for its peers';
 
 /** Fetches a member's state from any of its peer URLs. Resolves to an error message if none responds. */
@@ -44,10 +48,25 @@ async function stateAt(url: string, http: RequestOptions): Promise<PeerState> {
   const response = await get(url, '/members', http);
   const empty = response.headers[emptyHeader];
   if (typeof empty === 'string') return { kind: 'empty', plannedId: idFromHex(empty) as ClusterId | undefined };
+  if (response.headers[restoredHeader] !== undefined) return { kind: 'joining' };
   const cluster = parseCluster(response);
   if (!cluster.ok) throw new Error(cluster.why);
   if (cluster.value.members.length === 0) return { kind: 'joining' };
   return { kind: 'running', cluster: cluster.value, isCurrent: false };
+}
+
+/** Fetches what a member with data needs to know of a peer. Resolves to undefined if that does not respond. */
+export function reportOf({ peerUrls }: Member, http: RequestOptions): Promise<PeerReport | undefined> {
+  const reports = peerUrls.map(async (url): Promise<PeerReport> => {
+    const response = await get(url, '/members', http);
+    if (response.headers[emptyHeader] !== undefined) return { kind: 'empty' };
+    const clusterId = idFromHex(String(response.headers[restoredHeader] ?? '')) as ClusterId | undefined;
+    if (clusterId !== undefined) return { kind: 'restored', clusterId };
+    const cluster = parseCluster(response);
+    if (!cluster.ok) throw new Error(cluster.why);
+    return { kind: 'running', cluster: cluster.value };
+  });
+  return Promise.any(reports).catch(() => undefined);
 }
 
 export interface EarlyPorts {
@@ -76,6 +95,13 @@ export function serveAsEmpty(
   return () => [...callers.values()];
 }
 
+/** Responds to peers and probes while a restored member waits for its peers. */
+export function serveAsRestored(ports: EarlyPorts, clusterId: ClusterId): void {
+  const headers = { [restoredHeader]: idToHex(clusterId), Connection: 'close' };
+  ports.servePeers(bodiless((_, respond) => respond(errorResponse(503, restoredText, headers))));
+  ports.serveMetrics(bodiless(({ path }, respond) => respond(probeResponse(path, false, restoredText))));
+}
+
 /** Identifies the sender of a Raft request. Returns undefined for any other request. */
 function callerOf({ path, headers }: HttpHead): Caller | undefined {
   const id = idFromHex(headers['x-server-from'] ?? '') as MemberId | undefined;
@@ -95,10 +121,10 @@ export function serveWhileComparing(ports: Pick<EarlyPorts, 'servePeers'>, serve
 }
 
 /** Responds to a health probe. Liveness passes, because a restart would not help. */
-function probeResponse(path: string, isReplacing: boolean): HttpResponse {
+function probeResponse(path: string, isReplacing: boolean, reason = waitingText): HttpResponse {
   const page = (body: string, type = textType) => ({ status: 200, headers: { 'Content-Type': type }, body });
   if (path.startsWith('/livez')) return page('ok\n');
-  if (path.startsWith('/readyz')) return errorResponse(503, waitingText);
+  if (path.startsWith('/readyz')) return errorResponse(503, reason);
   if (path === '/health') return errorResponse(503, JSON.stringify({ health: 'false', reason: 'RAFT NO LEADER' }));
   if (path !== '/metrics') return notFound;
   const gauge = (name: string, value: number) => `# TYPE ${name} gauge\n${name} ${value}\n`;

@@ -18,9 +18,9 @@ import { isFromBackup, type RecoveredLog } from '../../member/log/recovered-log.
 import { loadMembers } from '../../member/records/recorded-members.js';
 import { ForeignLogError } from '../../member/supervisor.js';
 import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
-import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 import type { Bootstrap } from './bootstrap.js';
-import { rejectLoneRestore, requireOthersStopped } from './start-checks.js';
+import { requireOthersStopped, storedMembersOf } from './start-checks.js';
+import { checkStoredStart, type StoredStartDeps } from './stored-start.js';
 
 export interface StartState {
   readonly recovered: RecoveredLog;
@@ -30,11 +30,8 @@ export interface StartState {
   readonly seedMembers: readonly ClusterMember[];
 }
 
-export interface StartStateDeps {
-  readonly log: Logger;
+export interface StartStateDeps extends StoredStartDeps {
   readonly dataDir: string;
-  readonly forceNewCluster: boolean;
-  readonly dialing: SecureDialing;
   readonly peerUrls: readonly string[];
   /** True with `--replace-lost-member`. The member's ID can then change between starts. */
   readonly isReplacing: boolean;
@@ -55,10 +52,10 @@ export async function startStateOf(storage: Storage, deps: StartStateDeps): Prom
     rejectForeignLog(storage.identity, bootstrap, deps);
     return { recovered, founders: () => bootstrap.founders, seedMembers: bootstrap.members };
   }
-  if (isFromBackup(recovered)) {
-    const named = initialMembers(deps.initialCluster(), '');
-    await rejectLoneRestore(storage, deps.dialing, { members: named.ok ? named.value : [], ownUrls: deps.peerUrls });
-  }
+  const named = initialMembers(deps.initialCluster(), '');
+  const members = { stored: storedMembersOf(storage), configured: named.ok ? named.value : [] };
+  const own = { ...storage.identity, advertisePeerUrls: deps.peerUrls, isRestored: isFromBackup(recovered) };
+  await checkStoredStart({ ...own, ...members }, deps);
   const noBootstrap = { founders: () => [], seedMembers: [] };
   if (!deps.forceNewCluster) return { recovered, ...noBootstrap };
   await requireOthersStopped(storage, deps.dialing);

@@ -1,0 +1,99 @@
+/** Asks the peers whether a restored directory, or one that lacks the configured peers, may start. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { idToHex } from '../../base/ids.js';
+import type { Logger } from '../../base/logger.js';
+import { Unservable } from '../../base/storage/unservable.js';
+import { shellCommand } from '../../base/text/shell-word.js';
+import type { Member } from '../../cluster/member.js';
+import {
+  decideStoredStart,
+  type PeerReport,
+  peersToAsk,
+  type StoredDecision,
+  type StoredStart,
+  storedPeers,
+} from '../../cluster/stored-start.js';
+import type { SecureDialing } from '../../net/tls/secure-dialing.js';
+import { type EarlyPorts, reportOf, serveAsRestored } from './peer-states.js';
+import { peerTimeoutMs } from './start-checks.js';
+
+/** How long a restored member waits for the rest of its peers once a majority has responded. They may be starting. */
+const graceMs = 3000;
+const pauseMs = 200;
+const firstReportMs = 5000;
+const reportIntervalMs = 30_000;
+
+export interface StoredStartDeps {
+  readonly log: Logger;
+  readonly dialing: SecureDialing;
+  readonly ports: EarlyPorts;
+  /** `--force-new-cluster`, which needs no majority. */
+  readonly forceNewCluster: boolean;
+}
+
+/** Resolves once the member may start. Rejects if it must not. */
+export async function checkStoredStart(start: StoredStart, deps: StoredStartDeps): Promise<void> {
+  const peers = peersToAsk(start);
+  if (peers.length === 0) return;
+  if (start.isRestored) serveAsRestored(deps.ports, start.clusterId);
+  const startedMs = performance.now();
+  let reportAtMs = firstReportMs;
+  for (; ; await sleep(pauseMs)) {
+    // The timeout grows, to allow for a slow name server.
+    const timeoutMs = peerTimeoutMs + Math.min(Math.round(performance.now() - startedMs), reportIntervalMs);
+    const reports = await reportsOf(peers, { timeoutMs, dialing: deps.dialing });
+    const decision = decideStoredStart(start, reports);
+    if (decision.kind !== 'start' && decision.kind !== 'wait') throw rejection(start, decision);
+    const elapsedMs = performance.now() - startedMs;
+    const expectsMore =
+      start.isRestored && elapsedMs < graceMs && storedPeers(start).some((peer) => !reports.has(peer));
+    if (!expectsMore && (decision.kind === 'start' || deps.forceNewCluster)) return;
+    if (decision.kind === 'start' || elapsedMs < reportAtMs) continue;
+    reportAtMs = elapsedMs + reportIntervalMs;
+    deps.log.warn('this member was restored from a backup; waiting for a majority of its cluster', {
+      'waiting-for': decision.pending.map((peer) => explain(peer, reports.get(peer))),
+      'what-to-do': 'restore the same backup on every voter, with the same flags, and start them',
+    });
+  }
+}
+
+async function reportsOf(peers: readonly Member[], http: Parameters<typeof reportOf>[1]) {
+  const reports = new Map<Member, PeerReport>();
+  const ask = async (peer: Member) => {
+    const report = await reportOf(peer, http);
+    if (report !== undefined) reports.set(peer, report);
+  };
+  await Promise.all(peers.map(ask));
+  return reports;
+}
+
+function explain({ name, peerUrls }: Member, report: PeerReport | undefined): string {
+  const reasons = {
+    running: 'it runs another cluster',
+    restored: 'it was restored from another backup, or with other flags',
+    empty: 'it has no data',
+  };
+  return `${name} (${peerUrls.join(', ')}): ${report === undefined ? 'no response' : reasons[report.kind]}`;
+}
+
+function rejection(start: StoredStart, decision: Extract<StoredDecision, { cluster: unknown }>): Unservable {
+  const { cluster, own } = decision;
+  const others = cluster.members.filter((member) => member !== own).flatMap(({ clientUrls }) => clientUrls);
+  const ctl = shellCommand('quoratectl', { endpoints: others.join() || 'URL' });
+  const removeStep = own === undefined ? '' : `${shellCommand(`${ctl} member remove`, idToHex(own.id))}, then `;
+  const advice = `on another member: ${removeStep}${ctl} member add; start this one on an empty directory with --initial-cluster-state=existing`;
+  if (decision.kind === 'restoredTwice')
+    return new Unservable(
+      `member ${idToHex(start.memberId)} has run in this cluster since the backup was restored, so starting it from the backup again would lose writes that it acknowledged`,
+      advice,
+    );
+  if (start.isRestored)
+    return new Unservable(
+      `this member was restored from a backup, but the other members still run as cluster ${idToHex(cluster.id)} with their own data`,
+      `to go back to the backup, stop and restore all members. To keep their data, ${advice}`,
+    );
+  return new Unservable(
+    `this data directory belongs to another cluster (${idToHex(start.clusterId)}) than the peers in --initial-cluster, whose cluster ${idToHex(cluster.id)} has a member at this peer URL`,
+    "check --data-dir and the volume that is mounted there. To serve this directory's data instead, take the other cluster's members out of --initial-cluster. To join them, keep this directory, and see docs/how-to/recovery.md on replacing a member",
+  );
+}

@@ -1,7 +1,7 @@
 // Proves: the oldest key holds a lock or an election, the next one takes over when that key is deleted, a client that
-// gives up waiting leaves no key behind, and rejections use etcd's texts.
+// gives up waiting leaves no key behind and never takes the name from its retry, and rejections use etcd's texts.
 
-import { deepEqual, equal, ok } from 'node:assert/strict';
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, type DescMessage, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import { requestField } from '../apply/request-field.js';
@@ -27,6 +27,11 @@ import { testAdmission } from '../server/fixtures/test-admission.js';
 import { grpcCode } from '../wire/grpc/service.js';
 import { electionMethods } from './election.js';
 import { lockMethods } from './lock.js';
+
+const services = {
+  lock: ['/v3lockpb.Lock/Lock', LockRequestSchema],
+  campaign: ['/v3electionpb.Election/Campaign', CampaignRequestSchema],
+} as const;
 
 class Server {
   readonly guard = Object.assign(new RecordingGuard(), { allowsAll: true });
@@ -71,6 +76,26 @@ class Server {
     return call;
   }
 
+  /** Holds back what `action` proposes, as a paused member does. The returned function lets it through. */
+  delayProposalsOf(action: () => void): () => void {
+    const { member } = this;
+    const { propose } = member;
+    const delayed: Parameters<typeof propose>[] = [];
+    member.propose = (...proposal) => void delayed.push(proposal);
+    action();
+    member.propose = propose;
+    return () => {
+      for (const proposal of delayed) member.propose(...proposal);
+      member.settle();
+    };
+  }
+
+  /** Reports a cancellation even if the call has ended. */
+  notifyCanceled(call: RecordingCall): void {
+    this.#methods.get(services.lock[0])?.canceled?.(call);
+    this.member.settle();
+  }
+
   lock(lease: bigint, name = 'l') {
     return this.call('/v3lockpb.Lock/Lock', LockRequestSchema, { name: utf8(name), lease });
   }
@@ -109,7 +134,6 @@ function led(bytes: Uint8Array | undefined): string {
 test('a lock passes from the oldest key to the next, one at a time', () => {
   const server = new Server();
   equal(locked(server.lock(server.lease(0xa1n))), 'l/a1@2');
-  equal(locked(server.lock(0xa1n)), 'l/a1@2');
   const second = server.lock(server.lease(0xa2n));
   const third = server.lock(server.lease(0xa3n));
   server.member.settle();
@@ -227,20 +251,90 @@ test('a client that stops campaigning leaves no key behind', () => {
 for (const [method, error] of [
   ['lock', 'mutex: session is expired'],
   ['campaign', 'election: not leader'],
-] as const)
+] as const) {
+  /** Lease 1 holds the name. Lease 2 has called twice, and lease 3 waits behind it. */
+  const queueWithRetry = () => {
+    const server = new Server();
+    const acquire = (lease: bigint) => server[method](lease, 'e');
+    acquire(server.lease(1n));
+    const [first, second, next] = [acquire(server.lease(2n)), acquire(2n), acquire(server.lease(3n))];
+    return { server, acquire, first, second, next };
+  };
+
   for (const fate of ['deleted', 'deleted and created again'])
-    test(`a repeated ${method} does not win beside the next caller after its key was ${fate}`, () => {
-      const server = new Server();
-      const acquire = (lease: bigint) => server[method](lease, 'e');
-      acquire(server.lease(1n));
-      const [timedOut, repeated, next] = [acquire(server.lease(2n)), acquire(2n), acquire(server.lease(3n))];
-      timedOut.cancel();
+    test(`a ${method} does not win beside the next caller after its key was ${fate}`, () => {
+      const { server, acquire, first, second, next } = queueWithRetry();
+      second.cancel();
       server.member.settle();
       if (fate !== 'deleted') acquire(2n);
       server.unlock('e/1');
       equal(next.status?.code, 0);
-      deepEqual(repeated.status, { code: 2, text: error });
+      deepEqual(first.status, { code: 2, text: error });
     });
+
+  test(`a canceled ${method} leaves its place in the queue to its retry`, () => {
+    const { server, first, second, next } = queueWithRetry();
+    first.cancel();
+    server.unlock('e/1');
+    equal(second.status?.code, 0);
+    equal(next.ended, false);
+  });
+
+  test(`a ${method} leaves no key behind if its retry is canceled too`, () => {
+    const { server, first, second } = queueWithRetry();
+    first.cancel();
+    second.cancel();
+    server.member.settle();
+    deepEqual(server.keys(), ['e/1', 'e/3']);
+  });
+
+  // Requests can overtake each other, so the abandoned call may be the one that wrote last.
+  for (const [abandoned, retry] of [
+    ['first', 'second'],
+    ['second', 'first'],
+  ] as const)
+    test(`the late cancellation of the ${abandoned} of two ${method} calls does not take the name from the other`, () => {
+      const queue = queueWithRetry();
+      const { server, next } = queue;
+      const release = server.delayProposalsOf(() => queue[abandoned].cancel());
+      server.unlock('e/1');
+      equal(queue[retry].status?.code, 0);
+      release();
+      deepEqual(server.keys(), ['e/2', 'e/3']);
+      equal(next.ended, false);
+    });
+
+  test(`a ${method} that is canceled after it has won keeps the name`, () => {
+    const { server, acquire, first, second } = queueWithRetry();
+    server.unlock('e/1');
+    for (const call of [first, second, acquire(2n)]) {
+      equal(call.status?.code, 0);
+      server.notifyCanceled(call);
+    }
+    deepEqual(server.keys(), ['e/2', 'e/3']);
+  });
+
+  test(`a ${method} joins the queue anew if its key is deleted just after it has found it`, () => {
+    const server = new Server();
+    server[method](server.lease(1n), 'e');
+    const first = server[method](server.lease(2n), 'e');
+    const [path, schema] = services[method];
+    const retry = server.begin(path, toBinary(schema, create(schema, { name: utf8('e'), lease: 2n })));
+    first.cancel();
+    server.unlock('e/1');
+    equal(retry.status?.code, 0);
+    deepEqual(server.keys(), ['e/2']);
+  });
+}
+
+test('an abandoned campaign that wins late does not bring back its value', () => {
+  const server = new Server();
+  server.campaign(server.lease(1n), 'a');
+  server.campaign(server.lease(2n), 'old');
+  server.campaign(2n, 'new');
+  server.unlock('e/1');
+  match(led(server.leader().sent[0]), /^e\/2=new@/);
+});
 
 test('observe sends the current leader, each new value and each new leader', () => {
   const server = new Server();
@@ -309,12 +403,10 @@ test('a leader is found among very many keys in slices, and followed from then o
   deepEqual(observer.sent.slice(1).map(led), [`e/030000=again@${contestants + 2}`]);
 });
 
-for (const [method, path, schema] of [
-  ['lock', '/v3lockpb.Lock/Lock', LockRequestSchema],
-  ['campaign', '/v3electionpb.Election/Campaign', CampaignRequestSchema],
-] as const)
+for (const method of ['lock', 'campaign'] as const)
   test(`a ${method} that ends while its key is being created leaves that key to its retry`, () => {
     const server = new Server();
+    const [path, schema] = services[method];
     const request = toBinary(schema, create(schema, { name: utf8('e'), lease: server.lease(1n) }));
     server.begin(path, request).cancel();
     const retry = server.send(path, request);

@@ -1,16 +1,6 @@
 /**
- * The protocol that Lock and Election share: a caller acquires a name by owning the oldest key under it.
- *
- * Each caller puts a key under the name. The key is named after the caller's lease, and the key that was created first
- * holds the name. Every other caller waits for the deletion of the key that was created just before its own, so a
- * release wakes only one of them. In etcd, a client inside the server takes these steps.
- *
- *     name/694d7a2f   created at 5   holds the name
- *     name/694d7a31   created at 8   waits for the key above
- *     name/694d7a2c   created at 9   waits for the key above
- *
- * Rule: as in etcd, a key is deleted only if its caller cancels while it waits for older keys. In any other case, a
- * retry with the same lease may already hold that key, and a late deletion would let a second caller hold the name.
+ * The steps that the Lock and Election services share: transactions, searches and waits, with the caller's permissions.
+ * In etcd, a client inside the server takes these steps. `contender.ts` has the protocol that is built from them.
  */
 
 import { create, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
@@ -77,7 +67,8 @@ export type SearchResult = {
 type KeyRange = { readonly key: Bytes; readonly end: Bytes };
 /** Ranks a key by its create revision. The search picks the lowest rank, and skips keys ranked `Infinity`. */
 type Rank = (created: number) => number;
-type TxnInit = MessageInitShape<typeof TxnRequestSchema>;
+export type TxnInit = MessageInitShape<typeof TxnRequestSchema>;
+type ProposalOptions = { readonly newLease?: LeaseId; readonly outlivesCall?: boolean };
 
 export function prefixOf(name: Bytes): Bytes {
   return concatBytes([name, utf8('/')]);
@@ -114,7 +105,6 @@ export class Acquisition {
   readonly #caller: Caller;
   readonly #call: Call;
   readonly #watchCount = new WatchCount();
-  #outlivesCall = false;
 
   constructor(deps: AcquisitionDeps, caller: Caller, call: Call) {
     this.deps = deps;
@@ -144,12 +134,6 @@ export class Acquisition {
     this.#watchCount.moveTo(undefined);
   }
 
-  /** Lets later steps run after the call has ended, so that they can delete the key of a canceled waiter. */
-  outliveCall(): this {
-    this.#outlivesCall = true;
-    return this;
-  }
-
   /** Authenticates the caller and creates its `Acquisition`. Returns undefined if the call was rejected. */
   static of(
     deps: AcquisitionDeps,
@@ -177,7 +161,7 @@ export class Acquisition {
     const ID = this.deps.nextLeaseId();
     const request = create(LeaseGrantRequestSchema, { ID, TTL: sessionTtlSeconds });
     const granted: Callbacks<Outcome> = { done: () => callbacks.done(ID), failed: (error) => callbacks.failed(error) };
-    this.#propose(requestField.leaseGrant, toBinary(LeaseGrantRequestSchema, request), granted, ID);
+    this.#propose(requestField.leaseGrant, toBinary(LeaseGrantRequestSchema, request), granted, { newLease: ID });
   }
 
   /** Proposes a transaction. `putBytes` is the size of the key and value that it puts. */
@@ -205,6 +189,17 @@ export class Acquisition {
     });
   }
 
+  /** Deletes the key of a call that has given up, unless the key was written after `modRevision`. */
+  withdraw(key: Bytes, modRevision: number): void {
+    const targetUnion = { case: 'modRevision', value: BigInt(modRevision) } as const;
+    const request = create(TxnRequestSchema, {
+      compare: [{ key, target: CompareTarget.MOD, result: CompareResult.EQUAL, targetUnion }],
+      success: [{ request: { case: 'requestDeleteRange', value: { key } } }],
+    });
+    const ignored = { done() {}, failed() {} };
+    this.#propose(requestField.txn, toBinary(TxnRequestSchema, request), ignored, { outlivesCall: true });
+  }
+
   /**
    * Waits for a linearizable read index, and checks that the caller may read these keys. Reports the store's revision.
    */
@@ -216,11 +211,11 @@ export class Acquisition {
     responder.member.readIndex({ context, confirmed, failed: (error) => callbacks.failed(error) });
   }
 
-  /** Whether a key still has its place in the queue. Its lease may have ended, or another call may have deleted it. */
-  isQueued(key: Bytes, created: number): boolean {
+  /** The revisions at which a key was created and last written, or undefined if it does not exist. */
+  revisionsOf(key: Bytes): Pick<KeyState, 'create' | 'main'> | undefined {
     const { store } = this.deps;
     const state = new KeyState();
-    return store.index.findAt(key, store.revision, state) && state.create === created;
+    return store.index.findAt(key, store.revision, state) ? state : undefined;
   }
 
   /** Finds the live key under `prefix` that was created first. */
@@ -266,13 +261,14 @@ export class Acquisition {
     return { revision, found: best && { key: best.key, kv: store.getStored(best.main, best.sub).slice() } };
   }
 
-  #propose(field: RequestField, bytes: Bytes, callbacks: Callbacks<Outcome>, newLease?: LeaseId): void {
+  #propose(field: RequestField, bytes: Bytes, callbacks: Callbacks<Outcome>, options: ProposalOptions = {}): void {
+    const { newLease, outlivesCall = false } = options;
     const { member, guard } = this.deps.responder;
     const caller = guard.refresh(this.#caller);
     if (typeof caller === 'string') return callbacks.failed(caller);
     const call = this.#call;
     const waiter: ProposalWaiter = {
-      context: this.#outlivesCall ? { ...backgroundContext, caller, span: call.span } : new CallContext(call, caller),
+      context: outlivesCall ? { ...backgroundContext, caller, span: call.span } : new CallContext(call, caller),
       applied: (outcome) => (outcome.kind === 'rejected' ? callbacks.failed(outcome.error) : callbacks.done(outcome)),
       failed: (error) => callbacks.failed(error),
     };
@@ -300,6 +296,10 @@ export class DeletionWaiter implements WatchSink {
     this.#callbacks = callbacks;
     this.#stream = acquisition.deps.hub.open(this);
     this.#findPredecessor();
+  }
+
+  get isDone(): boolean {
+    return this.#isDone;
   }
 
   cancel(): void {

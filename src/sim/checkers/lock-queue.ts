@@ -11,7 +11,6 @@ export class LockQueue {
   readonly #store: NaiveStore;
   /** Oldest first. */
   readonly #queued = new Set<string>();
-  readonly #firstCreated = new Map<string, number>();
   readonly #owners: Ownership[] = [{ revision: 0, key: undefined }];
   #historyOffset = 0;
 
@@ -34,18 +33,12 @@ export class LockQueue {
     return this.#owners.slice(from).some((owner) => owner.key === key);
   }
 
-  wasQueuedAtOrBefore(key: string, revision: number): boolean {
-    this.#catchUp();
-    return (this.#firstCreated.get(key) ?? Number.POSITIVE_INFINITY) <= revision;
-  }
-
   #catchUp(): void {
     const { history } = this.#store;
     for (const { key, value, main } of history.slice(this.#historyOffset)) {
       if (!key.startsWith(`${this.name}/`)) continue;
       if (value === undefined) this.#queued.delete(key);
       else this.#queued.add(key);
-      if (!this.#firstCreated.has(key)) this.#firstCreated.set(key, main);
       const [oldest] = this.#queued;
       if (oldest !== this.#owners.at(-1)?.key) this.#owners.push({ revision: main, key: oldest });
     }

@@ -73,6 +73,24 @@ export const pastFaults = {
     },
   },
 
+  /** A canceled Lock or Campaign call deletes its key, even if a retry has written the key since. */
+  canceledWaiterDeletesRetrysKey: {
+    profile: 'contention',
+    violations: [/was granted and not released/],
+    plant({ assembled: { member } }) {
+      const { propose } = member;
+      member.propose = (field, bytes, start, end, waiter) => {
+        const txn = field === requestField.txn ? fromBinary(TxnRequestSchema, bytes.subarray(start, end)) : undefined;
+        const [compare] = txn?.compare ?? [];
+        const isWithdrawal =
+          compare?.targetUnion.case === 'modRevision' && /^(Lock|Election)\//.test(text(compare.key));
+        if (txn === undefined || !isWithdrawal) return propose.call(member, field, bytes, start, end, waiter);
+        const unconditional = toBinary(TxnRequestSchema, { ...txn, compare: [] });
+        return propose.call(member, field, unconditional, 0, unconditional.length, waiter);
+      };
+    },
+  },
+
   /** A write that waits for a leader is proposed although its client has given up. */
   abandonedWriteProposed: {
     profile: 'unstableLeaders',

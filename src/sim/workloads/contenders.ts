@@ -5,7 +5,7 @@
  *     a caller that is told that it holds the name     had the oldest key at some time during its call
  *     from then on                                     keeps it, until it releases the name or its lease ends
  *
- * One exception, as in etcd: canceling a waiting call deletes its key, even if a retry holds the lock with that key.
+ * That holds although a member may learn of a cancellation late, when the retry at another member has already won.
  */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { noBytes, utf8 } from '../../base/bytes.js';
@@ -66,8 +66,6 @@ interface Contender {
   readonly key: string;
   attempt: Attempt | undefined;
   isHolder: boolean;
-  /** True if a call was canceled on a member that had applied the key, and may therefore delete it. */
-  mayLoseKey: boolean;
 }
 
 interface Attempt {
@@ -104,7 +102,7 @@ export class Contenders implements Workload {
     for (const contender of this.#contenders) {
       const { attempt } = contender;
       if (attempt?.host === host && attempt.call?.ended === true) this.#onResponse(contender, attempt, attempt.call);
-      if (!contender.isHolder || contender.mayLoseKey || !this.#hasLease(contender)) continue;
+      if (!contender.isHolder || !this.#hasLease(contender)) continue;
       const { key } = this.#queue.current;
       assert(key === contender.key, () => `${contender.key} was granted and not released, but the holder is ${key}`);
     }
@@ -135,7 +133,7 @@ export class Contenders implements Workload {
     // Randomize the high bits, so that keys do not sort in creation order.
     const lease = (BigInt(1 + this.#random.below(255)) << 32n) + BigInt(clients.exchange.number);
     const key = `${this.#queue.name}/${lease.toString(16)}`;
-    const contender = { lease, key, attempt: undefined, isHolder: false, mayLoseKey: false };
+    const contender = { lease, key, attempt: undefined, isHolder: false };
     this.#contenders.add(contender);
     clients.leases.grant(lease, leaseSeconds, { host, ended: () => schedule.after(0, () => this.#acquire(contender)) });
   }
@@ -163,10 +161,11 @@ export class Contenders implements Workload {
     if (contender.attempt !== attempt) return;
     const { host } = attempt;
     this.#retry(contender);
-    this.#cluster.enter(host, () => {
-      contender.mayLoseKey ||= this.#queue.wasQueuedAtOrBefore(contender.key, this.#cluster.checker.revisionOn(host));
-      if (attempt.call?.ended === false) attempt.call.cancel();
-    });
+    const cancel = () => this.#cluster.enter(host, () => attempt.call?.ended === false && attempt.call.cancel());
+    // A paused member or a lost packet delays the cancellation.
+    const isLate = this.#cluster.plan.givesUpEarly && this.#random.oneIn(2);
+    if (isLate) this.#cluster.schedule.after(this.#random.below(this.#random.pick([20, 200])), cancel);
+    else cancel();
   }
 
   #retry(contender: Contender): void {

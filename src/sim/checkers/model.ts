@@ -182,9 +182,10 @@ export class Model {
     return `${line} @${this.store.revision}`;
   }
 
-  #putOp({ key, value, lease, prevKv }: PutRequest): string {
+  #putOp({ key, value, lease, prevKv, ignoreValue }: PutRequest): string {
+    const kept = ignoreValue ? this.store.at(keyText(key), this.store.inner)?.value : undefined;
     const previous = prevKv ? this.store.at(keyText(key), this.store.inner) : undefined;
-    this.store.put(keyText(key), text(value), lease);
+    this.store.put(keyText(key), kept ?? text(value), lease);
     return previous === undefined ? 'put' : `put over ${factLine(previous)}`;
   }
 

@@ -55,6 +55,11 @@ export interface EmbedOptions {
   /** The tokens that users get when they log in: `simple`, which is the default, or `jwt,sign-method=...`. */
   readonly authToken?: string;
   /**
+   * The origins whose web pages may call the member, such as `['https://admin.example.com']`, or `['*']` for all.
+   * Default: the pages of `localhost`, and all pages once the cluster has users.
+   */
+  readonly cors?: readonly string[];
+  /**
    * Backs up the cluster continuously, as `--backup-to` does. It needs `dir`.
    *
    *     backup: { to: 's3://bucket/prefix', encryptionKeyFile: 'backup.key' }
@@ -84,6 +89,7 @@ const checks: Readonly<Record<keyof EmbedOptions, Validator>> = {
     value === 'new' || value === 'existing' ? undefined : mustBe('"new" or "existing"', value),
   initialClusterToken: (value) => (typeof value === 'number' ? undefined : checkString(value)),
   authToken: checkString,
+  cors: checkOrigins,
   isBackground: checkBoolean,
   backup: checkBackup,
   tls: checkTlsFields,
@@ -173,6 +179,12 @@ function checkUrls(value: unknown): Problem {
   if (typeof value !== 'string') return mustBe('a comma-separated string of URLs', value);
   const bad = value.split(',').find((url) => !URL.canParse(url));
   return bad === undefined || value === '' ? undefined : mustBe('a URL such as "http://127.0.0.1:2379"', bad);
+}
+
+function checkOrigins(value: unknown): Problem {
+  if (!Array.isArray(value)) return mustBe('an array of origins', value);
+  const bad = value.findIndex((each) => typeof each !== 'string' || !/^(\*|https?:\/\/[^/\s*]+)$/.test(each));
+  return bad < 0 ? undefined : mustBe('"*" or an origin such as "https://admin.example.com"', value[bad]);
 }
 
 function checkBoolean(value: unknown): Problem {

@@ -61,7 +61,12 @@ export async function startEmbedded(
     tokens: options.authToken === undefined ? undefined : tokensOf(options.authToken, log),
     grpc: {},
     isQuotaDefault: options.member?.quotaBytes === undefined,
-    endpoints: { rules: { cors: ['*'], hostWhitelist: ['*'] }, extensiveMetrics: false, gateway: true, features: [] },
+    endpoints: {
+      rules: { cors: options.cors ?? [], hostWhitelist: ['*'] },
+      extensiveMetrics: false,
+      gateway: true,
+      features: [],
+    },
   };
   const host = await startHost(settings, log).catch((cause: unknown) => {
     lock?.release();

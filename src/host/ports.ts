@@ -6,6 +6,7 @@
  */
 import type { Logger } from '../base/logger.js';
 import type { Serve } from '../http/exchange.js';
+import { withoutBrowsers } from '../http/web-pages.js';
 import { isSecure, type NetAddress } from '../net/address.js';
 import type { ConnectionLimiter } from '../net/connection-limiter.js';
 import { type Http1Limits, type Http1Serve, Http1Server } from '../net/http1/server.js';
@@ -108,7 +109,7 @@ export class Ports {
       halfCloseMs: undefined,
     };
     // This must not refer to `serve`, which would keep the first server's state in memory after a repair.
-    const latest: Http1Serve = (exchange) => (this.#servePeers as Http1Serve)(exchange);
+    const latest: Http1Serve = withoutBrowsers((exchange) => (this.#servePeers as Http1Serve)(exchange));
     this.#peer.serve({ http1: new Http1Server(latest, limits, this.#turn) });
   }
 

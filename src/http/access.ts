@@ -1,6 +1,6 @@
 /**
- * The first checks on every client port request. Rewrites old gateway paths, and adds CORS headers. Without TLS, it
- * rejects unknown host names, because otherwise a web page could reach the store by DNS rebinding.
+ * The first checks on every client port request. Rewrites old gateway paths, adds CORS headers, and rejects foreign web
+ * pages. Without TLS, it also rejects the host names that `--host-whitelist` omits.
  */
 
 import { splitHostPort } from '../base/addresses/urls.js';
@@ -8,29 +8,20 @@ import type { Logger } from '../base/logger.js';
 import { quote } from '../base/text/go-text.js';
 import { isFromDashboard } from './dashboard-requests.js';
 import { bodiless, type Serve } from './exchange.js';
-import { errorResponse, type HttpHead, okEmpty } from './message.js';
+import { errorResponse, okEmpty } from './message.js';
+import { type AccessRules, type AccessState, browserOrigin, isCrossSite, pageCheck } from './web-pages.js';
 
-export type AccessRules = {
-  /** Empty or `*` allows all. */
-  readonly cors: readonly string[];
-  /** Empty or `*` allows all. */
-  readonly hostWhitelist: readonly string[];
-};
+export type { AccessRules };
 
 const oldPrefix = '/v3beta/';
 
-export function withAccess(rules: AccessRules, log: Logger, inner: Serve): Serve {
+export function withAccess(rules: AccessRules, state: AccessState, log: Logger, inner: Serve): Serve {
   const anyOrigin = allowsAll(rules.cors);
-  const corsByOrigin = new Map(rules.cors.map((origin) => [origin, corsHeadersOf(origin)]));
+  const corsByOrigin = new Map(rules.cors.map(browserOrigin).map((origin) => [origin, corsHeadersOf(origin)]));
   const anyHost = allowsAll(rules.hostWhitelist);
   const hosts = new Set(rules.hostWhitelist);
-  return (exchange) => {
-    const { path, secure, headers } = exchange.head;
-    const host = secure || anyHost ? undefined : hostName(exchange.head.host);
-    if (host !== undefined && !hosts.has(host)) {
-      log.warn('rejecting HTTP request to prevent DNS rebinding attacks', { host });
-      return bodiless((_, respond) => respond(errorResponse(421, unknownHostText(host))))(exchange);
-    }
+  const serve = withPageCheck(rules, state, log, (exchange) => {
+    const { path, headers } = exchange.head;
     const { origin = '' } = headers;
     const corsHeaders = anyOrigin ? anyOriginHeaders : corsByOrigin.get(origin);
     if (corsHeaders !== undefined) exchange.addHeaders(corsHeaders);
@@ -45,14 +36,24 @@ export function withAccess(rules: AccessRules, log: Logger, inner: Serve): Serve
       exchange.head = { ...exchange.head, path: newPath, escapedPath: undefined };
     }
     return exchange.head.method === 'OPTIONS' ? preflight(exchange) : inner(exchange);
+  });
+  return (exchange) => {
+    const host = exchange.head.secure || anyHost ? undefined : hostName(exchange.head.host);
+    if (host === undefined || hosts.has(host)) return serve(exchange);
+    log.warn('rejecting HTTP request to prevent DNS rebinding attacks', { host });
+    return bodiless((_, respond) => respond(errorResponse(421, unknownHostText(host))))(exchange);
   };
 }
 
-/** Falls back to `Origin`, because a WebSocket handshake has no `Sec-Fetch-Site`. */
-export function isCrossSite({ headers, host }: Pick<HttpHead, 'headers' | 'host'>): boolean {
-  const { origin, 'sec-fetch-site': site } = headers;
-  if (site !== undefined) return site === 'cross-site' || site === 'same-site';
-  return origin !== undefined && origin.replace(/^[a-z]+:\/\//, '') !== host;
+/** Rejects the requests of web pages that may not call. */
+export function withPageCheck(rules: AccessRules, state: AccessState, log: Logger, inner: Serve): Serve {
+  const check = pageCheck(rules, state);
+  return (exchange) => {
+    const reason = check(exchange.head);
+    if (reason === undefined) return inner(exchange);
+    log.warn('rejected a request from a web page', { reason });
+    return bodiless((_, respond) => respond(errorResponse(403, reason)))(exchange);
+  };
 }
 
 const preflight = bodiless((_, respond) => respond(okEmpty));

@@ -51,6 +51,7 @@ function portOf(probe: HealthProbe): ClientPort {
     log: silentLogger,
     guard: allowAllGuard,
     versions: () => ({ cluster: '3.7.0', storage: '3.7.0' }),
+    clientUrls: () => [],
     gzip: undefined,
     debug: undefined,
     families: () => [],
@@ -271,7 +272,7 @@ test('/debug/vars', () => {
 });
 
 test('health checks are counted in the metrics; metrics sockets serve only metrics and health', () => {
-  const handler = metricsPort(portOf(new Probe()));
+  const handler = metricsPort(portOf(new Probe()), anyone);
   ask(handler, request('GET', '/health'));
   ask(handler, request('GET', '/livez'));
   const metrics = ask(handler, request('POST', '/metrics'));
@@ -284,10 +285,11 @@ test('health checks are counted in the metrics; metrics sockets serve only metri
   equal(metrics.headers['Access-Control-Allow-Origin'], undefined);
 });
 
+const withUsers = { hasUsers: () => true, clientUrls: () => [] };
 const echo = buffered((_, respond) => respond(okEmpty));
 
 test('unknown host names are refused without TLS', () => {
-  const handler = withAccess({ cors: ['*'], hostWhitelist: ['good', '::1'] }, silentLogger, echo);
+  const handler = withAccess({ cors: ['*'], hostWhitelist: ['good', '::1'] }, withUsers, silentLogger, echo);
   const bad = ask(handler, request('GET', '/', { host: 'evil:2379' }));
   equal(bad.status, 421);
   match(String(bad.body), /^\netcd received your request, but the Host header was unrecognized\./);
@@ -298,7 +300,7 @@ test('unknown host names are refused without TLS', () => {
 });
 
 test('only listed origins are allowed', () => {
-  const handler = withAccess({ cors: ['http://a:1'], hostWhitelist: ['*'] }, silentLogger, echo);
+  const handler = withAccess({ cors: ['http://a:1'], hostWhitelist: ['*'] }, withUsers, silentLogger, echo);
   const from = (origin: string) => ask(handler, request('GET', '/', { headers: { origin } })).headers;
   equal(from('http://a:1')['Access-Control-Allow-Origin'], 'http://a:1');
   equal(from('http://b:1')['Access-Control-Allow-Origin'], undefined);
@@ -306,7 +308,7 @@ test('only listed origins are allowed', () => {
 
 test("a certificate's name counts for another site only if --cors names it", () => {
   const named = buffered(({ commonName = 'nobody' }, respond) => respond({ ...okEmpty, body: commonName }));
-  const handler = withAccess({ ...anyone, cors: ['*', 'https://admin'] }, silentLogger, named);
+  const handler = withAccess({ ...anyone, cors: ['*', 'https://admin'] }, withUsers, silentLogger, named);
   const userOf = (headers: Record<string, string>) =>
     ask(handler, request('GET', '/', { headers, commonName: 'root' })).body;
   equal(userOf({}), 'root');
@@ -319,7 +321,7 @@ test("a certificate's name counts for another site only if --cors names it", () 
 
 test('old gateway paths are rewritten', () => {
   const seen: string[] = [];
-  const handler = withAccess(anyone, silentLogger, (exchange) => {
+  const handler = withAccess(anyone, withUsers, silentLogger, (exchange) => {
     seen.push(exchange.head.path);
     return echo(exchange);
   });

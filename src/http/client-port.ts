@@ -3,7 +3,7 @@ import type { Guard } from '../auth/guard.js';
 import type { Logger } from '../base/logger.js';
 import { type JsonOut, jsonText } from '../base/text/json.js';
 import { apiVersion } from '../base/version.js';
-import { type AccessRules, withAccess } from './access.js';
+import { type AccessRules, withAccess, withPageCheck } from './access.js';
 import { type DebugDeps, debugRoutes } from './debug/debug-pages.js';
 import { logLevelHandler, logLevelPath } from './debug/log-level.js';
 import type { Serve } from './exchange.js';
@@ -14,6 +14,7 @@ import type { Family } from './metrics/metrics-text.js';
 import { type Gzip, scrapeHandler } from './metrics/scrape.js';
 import { bodilessRoutes, bufferedRoutes, onlyGet, portRouter, type Routes } from './router.js';
 import { pagePath, withRootRedirect } from './ui-api/page.js';
+import type { AccessState } from './web-pages.js';
 
 /** What the endpoints need from the member and the process. Nothing is cached between requests. */
 export interface ClientPort {
@@ -23,6 +24,8 @@ export interface ClientPort {
   readonly guard: Guard;
   /** `3.7.0`; undefined until the version of the cluster, or of the storage, is known. */
   versions(): { readonly cluster: string | undefined; readonly storage: string | undefined };
+  /** The client URLs of all members. */
+  clientUrls(): readonly string[];
   readonly gzip: Gzip | undefined;
   /** Missing if there are no debug pages. */
   readonly debug: DebugDeps | undefined;
@@ -39,13 +42,19 @@ export function clientPort(port: ClientPort, rules: AccessRules, gateway?: Serve
   const all = new Map([...bodilessRoutes(routes), ...withBody, ...debug, ...extra]);
   if (gateway !== undefined) all.set('/v3/', gateway);
   const serve = portRouter('client', all);
-  return withAccess(rules, port.log, all.has(pagePath) ? withRootRedirect(serve) : serve);
+  return withAccess(rules, accessStateOf(port), port.log, all.has(pagePath) ? withRootRedirect(serve) : serve);
 }
 
-/** Serves only metrics and health, to any client. */
-export function metricsPort(port: ClientPort): Serve {
-  return portRouter('metrics', bodilessRoutes(metricsRoutes(port)));
+/** Serves only metrics and health, without a login. */
+export function metricsPort(port: ClientPort, rules: AccessRules): Serve {
+  const serve = portRouter('metrics', bodilessRoutes(metricsRoutes(port)));
+  return withPageCheck(rules, accessStateOf(port), port.log, serve);
 }
+
+const accessStateOf = (port: ClientPort): AccessState => ({
+  hasUsers: () => !port.guard.allowsAll,
+  clientUrls: () => port.clientUrls(),
+});
 
 function metricsRoutes(port: ClientPort): readonly (readonly [string, Handler])[] {
   const { probe, health: counters, log } = port;

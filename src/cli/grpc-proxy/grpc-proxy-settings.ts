@@ -1,6 +1,6 @@
 /** Parses the flags of `quorate grpc-proxy start`, using etcd's error messages where they exist. */
 
-import { splitHostPort } from '../../base/addresses/urls.js';
+import { parseUrls, splitHostPort } from '../../base/addresses/urls.js';
 import { type Parsed, parseDurationMs, parsed, parseFailure, quote } from '../../base/text/go-text.js';
 import { checkCipherSuites } from '../../net/tls/cipher-suites.js';
 import type { TlsSettings, TlsVersion } from '../../net/tls/tls-settings.js';
@@ -24,6 +24,8 @@ export interface GrpcProxySettings {
   /** Where the proxy registers itself, or undefined if it does not. */
   readonly resolver: { readonly prefix: string; readonly ttlSeconds: number } | undefined;
   readonly namespace: string;
+  /** The origins whose web pages may call. */
+  readonly cors: readonly string[];
   readonly hasPprof: boolean;
   readonly sentBytesMax: number;
   readonly receivedBytesMax: number;
@@ -58,6 +60,8 @@ export function readGrpcProxySettings(flags: FlagValues): Parsed<GrpcProxySettin
   const ms = (name: string): number => parseDurationMs(value(name)) ?? 0;
   const error = validateFlags(value, list('listen-cipher-suites'));
   if (error !== undefined) return parseFailure(error);
+  const cors = ['', '*'].includes(value('cors')) ? parsed(list('cors')) : parseUrls(value('cors'));
+  if (!cors.ok) return parseFailure(`invalid cors ${quote(value('cors'))}: ${cors.why}`);
   const upstream = { cert: file('cert'), key: file('key'), ca: file('cacert') };
   const listen = { cert: file('cert-file'), key: file('key-file'), ca: file('trusted-ca-file') };
   const versions = {
@@ -83,6 +87,7 @@ export function readGrpcProxySettings(flags: FlagValues): Parsed<GrpcProxySettin
         ? undefined
         : { prefix: value('resolver-prefix'), ttlSeconds: Number(value('resolver-ttl')) },
     namespace: value('namespace'),
+    cors: cors.value,
     hasPprof: isOn('enable-pprof'),
     // As in etcd, 0 selects the default limit.
     sentBytesMax: Number(value('max-send-bytes')) || 2 << 20,

@@ -29,6 +29,7 @@ export const grpcProxyCommand: Command = {
     text('advertise-client-url', 'advertise address to register (must be reachable by client)', '127.0.0.1:23790'),
     text('resolver-prefix', 'prefix to use for registering proxy (must be shared with other grpc-proxy members)'),
     int('resolver-ttl', 'specify TTL, in seconds, when registering proxy endpoints'),
+    text('cors', 'comma separated origins that browsers may call from, or * for all (default: those of localhost)'),
     text('namespace', 'string to prefix to all keys for namespacing requests'),
     bool('enable-pprof', 'Enable runtime profiling data via HTTP server. Address is at client URL + "/debug/pprof/"'),
     text('data-dir', 'Data directory for persistent data', 'default.proxy'),

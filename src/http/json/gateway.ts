@@ -58,8 +58,8 @@ export class Gateway {
     if (reason !== undefined) return rejectAfterBody(exchange, { code: grpcCode.invalidArgument, text: reason });
     const head = new GatewayHead(endpoint, exchange.head);
     if (endpoint.method.kind === 'bidi') return new RequestStream(exchange, head);
-    // Do not cache the route for a client with a certificate: it may be rejected once authentication is enabled.
-    if (commonName === '') exchange.cacheRoute((next) => new UnaryRequest(next, head));
+    // Do not cache the route for a certificate or a web page. Either may be rejected once authentication is switched.
+    if (commonName === '' && headers.origin === undefined) exchange.cacheRoute((next) => new UnaryRequest(next, head));
     return new UnaryRequest(exchange, head);
   };
 

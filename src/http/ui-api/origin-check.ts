@@ -1,15 +1,9 @@
 /**
- * Rejects cross-site browser requests under `/quorate/`. Without authentication, anyone who can reach a member can read
- * it. A web page that such a person opens could do so in two ways:
- *
- * - It sends a request to the member. The browser then names the site in `Sec-Fetch-Site` or `Origin`.
- * - It points its own host name at the member's address (DNS rebinding). Only `Host` reveals this.
- *
- * With authentication, the page would need a token, which browsers never send automatically.
+ * Rejects cross-site requests under `/quorate/`. This is stricter than `../web-pages.ts`, because only the dashboard needs
+ * these routes: `--cors=*` does not open them, and the check of the host name applies to every client.
  */
-import { splitHostPort } from '../../base/addresses/urls.js';
-import { type AccessRules, isCrossSite } from '../access.js';
 import type { HttpHead } from '../message.js';
+import { type AccessRules, browserOrigin, hostNameOf, isCrossSite, isTrustedHost } from '../web-pages.js';
 
 export interface OriginPolicy {
   readonly rules: AccessRules;
@@ -24,12 +18,11 @@ type RequestOrigin = Pick<HttpHead, 'headers' | 'host' | 'secure'>;
 /** Returns the reason if the request must be rejected. */
 export function checkOrigin({ headers, host, secure }: RequestOrigin, { rules, hasUsers, clientUrls }: OriginPolicy) {
   const { origin } = headers;
-  if (origin !== undefined && rules.cors.includes(origin)) return undefined;
+  if (origin !== undefined && rules.cors.some((each) => browserOrigin(each) === origin)) return undefined;
   if (isCrossSite({ headers, host })) return crossSiteError;
-  if (secure || hasUsers || rules.hostWhitelist.some((name) => name !== '*')) return undefined;
-  const name = hostNameOf(host);
-  const isKnown = isIpAddress(name) || isLocal(name) || clientUrls.some((url) => hostNameOf(url) === name);
-  return isKnown ? undefined : unknownHostError(name);
+  return hasUsers || isTrustedHost({ host, secure }, rules, clientUrls)
+    ? undefined
+    : unknownHostError(hostNameOf(host));
 }
 
 const crossSiteError = 'this request comes from another site, which --cors does not allow';
@@ -37,10 +30,3 @@ const crossSiteError = 'this request comes from another site, which --cors does 
 const unknownHostError = (name: string): string =>
   `${name} is not a known host name of this cluster. A web page could use it to read cluster data (DNS rebinding).
 Enable authentication, serve clients over TLS, or add the host to --advertise-client-urls or --host-whitelist.`;
-
-const isIpAddress = (name: string) => /^[\d.]+$/.test(name) || name.includes(':');
-const isLocal = (name: string) => name === 'localhost' || name.endsWith('.localhost') || name === '';
-
-const hostOf = (url: string) => url.replace(/^[a-z]+:\/\//, '');
-/** Browsers always send host names in lower case. */
-const hostNameOf = (url: string) => (splitHostPort(hostOf(url))?.host ?? hostOf(url)).toLowerCase();

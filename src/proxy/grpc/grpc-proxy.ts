@@ -13,6 +13,7 @@ import { allowAllGuard } from '../../auth/guard.js';
 import type { Logger } from '../../base/logger.js';
 import { Counters } from '../../base/metrics/counters.js';
 import { Etcd } from '../../client/etcd.js';
+import { withAccess, withPageCheck } from '../../http/access.js';
 import type { Serve } from '../../http/exchange.js';
 import { nonGrpcHandler } from '../../http/http2.js';
 import { Gateway } from '../../http/json/gateway.js';
@@ -49,6 +50,8 @@ export interface GrpcProxyOptions extends ServiceOptions {
   readonly self: Etcd | undefined;
   /** Additional HTTP routes. */
   readonly pages?: Routes;
+  /** The origins whose web pages may call. Default: those of the browser's own machine. */
+  readonly cors?: readonly string[];
   /** Logs every unary call. */
   readonly logsCalls?: boolean;
   /** Metrics of the process. */
@@ -104,17 +107,21 @@ export class GrpcProxy {
       ],
     });
     const httpLimits = http1Limits(calls.messageBytesMax);
-    const http1 = (routes: Routes) => new Http1Server(router(routes), httpLimits, turn);
-    const routes = new Map([...pages, ...(options.pages ?? []), ...gatewayRoutes(this.#gateway)]);
-    const plain = nonGrpcHandler(router(routes), httpLimits);
+    const http1 = (serve: Serve) => new Http1Server(serve, httpLimits, turn);
+    const rules = { cors: options.cors ?? [], hostWhitelist: [] };
+    // A proxy cannot tell whether the cluster has users.
+    const state = { hasUsers: () => false, clientUrls: () => [advertised] };
+    const routes = new Map([...pages, ...(options.pages ?? []), ['/v3/', this.#gateway.serve]]);
+    const serveClients = withAccess(rules, state, log, router(routes));
+    const plain = nonGrpcHandler(serveClients, httpLimits);
     const warnings = tlsWarnings(log, 'client');
     this.#clientListener = new Listener({ turn, warnings, ...(connections && { connections }) });
     this.#clientListener.serve({
       grpc: createGrpcServer(methods, { ...calls, plain, inflate: inflaters, ...limits }),
-      http1: http1(routes),
+      http1: http1(serveClients),
     });
     this.#metricsListener = new Listener({ turn, warnings });
-    this.#metricsListener.serve({ http1: http1(pages) });
+    this.#metricsListener.serve({ http1: http1(withPageCheck(rules, state, log, router(pages))) });
     this.#timer = setInterval(() => this.#tick(performance.now()), tickMs).unref();
   }
 
@@ -151,19 +158,6 @@ export class GrpcProxy {
     await this.#options.self?.close();
     await this.#cluster.close();
   }
-}
-
-/** Like a member, the proxy also serves the JSON API under its etcd 3.3 path. */
-function gatewayRoutes({ serve }: Gateway): Routes {
-  const serveV3Beta: Serve = (exchange) => {
-    const { head } = exchange;
-    exchange.head = { ...head, path: head.path.replace('/v3beta/', '/v3/'), escapedPath: undefined };
-    return serve(exchange);
-  };
-  return new Map([
-    ['/v3/', serve],
-    ['/v3beta/', serveV3Beta],
-  ]);
 }
 
 /** Logs a call. A streamed response is reported at its start and its end, so the first report is skipped. */

@@ -14,6 +14,7 @@ import { parseBoolean } from '../../base/text/go-text.js';
 import { jsonText } from '../../base/text/json.js';
 import { buffered, type Exchange, type Receiver, type Serve } from '../../http/exchange.js';
 import type { HttpHead } from '../../http/message.js';
+import { checkedByProxyHeader } from '../../http/web-pages.js';
 import type { PeerHttp } from '../../net/peers/peer-http.js';
 import { Attempt, type AttemptTimeouts } from './attempt.js';
 import type { DropReason, ProxyCounts } from './counts.js';
@@ -187,6 +188,7 @@ function headersFor({ headers, host, peer = '' }: HttpHead, body: Bytes, name: s
   const prior = headers['x-forwarded-for'];
   if (client !== undefined) forwarded['x-forwarded-for'] = prior === undefined ? client : `${prior}, ${client}`;
   forwarded.via = headers.via === undefined ? `1.1 ${name}` : `${headers.via}, 1.1 ${name}`;
+  forwarded[checkedByProxyHeader] = '1';
   if (body.length > 0) forwarded['content-length'] = String(body.length);
   return host === '' ? forwarded : { ...forwarded, host };
 }

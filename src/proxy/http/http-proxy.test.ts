@@ -101,6 +101,7 @@ test('a request and its response keep everything but what concerns a single conn
     'content-length': '7',
     host: `127.0.0.1:${port}`,
     'x-forwarded-for': '10.0.0.1, 127.0.0.1',
+    'sec-quorate-page-checked': '1',
   });
 });
 

@@ -13,7 +13,7 @@ import { errorText } from '../../base/error-text.js';
 import type { Logger } from '../../base/logger.js';
 import { jsonText } from '../../base/text/json.js';
 import { timerDelayMs } from '../../base/timers/timer-limit.js';
-import { type AccessRules, withAccess } from '../../http/access.js';
+import { type AccessRules, withAccess, withPageCheck } from '../../http/access.js';
 import { bodiless, type Serve } from '../../http/exchange.js';
 import { textType } from '../../http/message.js';
 import type { Family } from '../../http/metrics/metrics-text.js';
@@ -128,10 +128,13 @@ export class HttpProxy {
         ['/v2/config/local/proxy', configHandler],
       ]),
     );
-    const checked = withAccess(rules, log, inner);
+    // A proxy cannot tell whether the cluster has users.
+    const state = { hasUsers: () => false, clientUrls: () => [] };
+    const checked = withAccess(rules, state, log, inner);
     const all: Serve = (exchange) =>
       isReadonly && exchange.head.method !== 'GET' ? rejectWrite(exchange) : checked(exchange);
-    const metrics = bodiless(scrapeHandler(() => [...counts.families(), ...families()], undefined));
+    const scrape = bodiless(scrapeHandler(() => [...counts.families(), ...families()], undefined));
+    const metrics = withPageCheck(rules, state, log, scrape);
     return (exchange) => (exchange.head.path === '/metrics' ? metrics : all)(exchange);
   }
 }

@@ -62,7 +62,9 @@ function differencesOf(theirs, ours) {
     const [value, our] = [theirs.values[name], ours.values[name]];
     // etcd leaves out an empty local address.
     const isSame = isDeepStrictEqual(value, our) || (value === undefined && our === '');
-    if (!isSame && !ownValues.test(name)) lines.push(lineOf(name, value, our));
+    // Without `--cors`, etcd allows every origin.
+    const isDefaultCors = name === 'cors' && isDeepStrictEqual([value, our], [['*'], []]);
+    if (!isSame && !isDefaultCors && !ownValues.test(name)) lines.push(lineOf(name, value, our));
   }
   return lines;
 }

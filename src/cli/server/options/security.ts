@@ -122,7 +122,12 @@ export const security = {
     text,
     'Maximum TLS version: TLS1.2 or TLS1.3. Empty means the highest available.',
   ),
-  cors: option('cors', ['*'], origins, 'Origins that browsers may call from. * allows all.'),
+  cors: option(
+    'cors',
+    [],
+    origins,
+    'Origins that browsers may call from. * allows all. Without it: localhost, and all once there are users.',
+  ),
   hostWhitelist: option(
     'host-whitelist',
     ['*'],

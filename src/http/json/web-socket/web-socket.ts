@@ -82,8 +82,8 @@ class MessageExchange extends Exchange {
 
   constructor(outer: Exchange) {
     const { head, bodyBytesMax } = outer;
-    const { origin, referer } = head.headers;
-    const headers = { origin, referer, authorization: authorizationOf(head.headers) };
+    const { origin, referer, 'grpc-timeout': timeout } = head.headers;
+    const headers = { origin, referer, 'grpc-timeout': timeout, authorization: authorizationOf(head.headers) };
     super({ ...head, method: 'POST', headers }, bodyBytesMax);
     this.#outer = outer;
   }

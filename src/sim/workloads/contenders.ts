@@ -164,7 +164,7 @@ export class Contenders implements Workload {
     const cancel = () => this.#cluster.enter(host, () => attempt.call?.ended === false && attempt.call.cancel());
     // A paused member or a lost packet delays the cancellation.
     const isLate = this.#cluster.plan.givesUpEarly && this.#random.oneIn(2);
-    if (isLate) this.#cluster.schedule.after(this.#random.below(this.#random.pick([20, 200])), cancel);
+    if (isLate) this.#cluster.schedule.after(this.#random.below(this.#random.pick([20, 300, 1000])), cancel);
     else cancel();
   }
 

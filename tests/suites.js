@@ -417,6 +417,18 @@ export const suites = [
       'certificates promote at followers, passwords work without a quorum, and no program shows a secret or opens a debugger',
   },
   {
+    name: 'call-endings',
+    args: nodeTest('tests/e2e/ways-in/endings.test.js'),
+    proves:
+      'over every protocol and proxy, a call that ends keeps the lock or lease that it won, and leaves nothing else',
+  },
+  {
+    name: 'web-pages',
+    args: nodeTest('tests/e2e/ways-in/pages.test.js'),
+    needs: ['chromium'],
+    proves: 'a web page of another site gets into no program unless --cors names it, also after DNS rebinding',
+  },
+  {
     name: 'limits',
     args: [
       '--test',

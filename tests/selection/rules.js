@@ -75,13 +75,13 @@ export const rules = [
     'the gRPC services',
     'src/rpc/',
     `twin corners grpc* gateway etcd-e2e etcd-common robustness* client* ctl auth leases members snapshot watch-framing
-     encodings costly-requests limits floods overload neighbors memory turns history renewals usage quotas* guards tracing metrics recipes applications kubernetes`,
+     encodings costly-requests limits floods overload neighbors memory turns history renewals usage quotas* guards call-endings tracing metrics recipes applications kubernetes`,
   ),
   rule(
     'the HTTP routes',
     'src/http/',
     `gateway v2 ctl-v2 watch-framing metrics alerts etcd-e2e peers bad-peers members leases mixed repair scrub floods limits
-     guards usage quotas operators screens documents helm* ${dashboards}`,
+     guards call-endings web-pages usage quotas operators screens documents helm* ${dashboards}`,
   ),
   rule(
     'storage',
@@ -94,7 +94,7 @@ export const rules = [
     'connections and TLS',
     'src/net/',
     `h2spec grpc* gateway v2 proxy network tls certificates* guards peers bad-peers mixed failures matrix* failover catch-up discovery
-     floods limits memory neighbors overload watch-framing client* ctl etcd-e2e etcd-common documents tracing`,
+     floods limits memory neighbors overload call-endings watch-framing client* ctl etcd-e2e etcd-common documents tracing`,
   ),
   rule(
     'the client',
@@ -105,7 +105,7 @@ export const rules = [
   rule(
     'the proxies',
     'src/proxy/ src/cli/grpc-proxy/ src/cli/tcp-gateway/',
-    'simulator-applications client-gaps proxy grpc-proxy encodings costly-requests failover watch-framing limits memory guards certificates-in-programs etcd-e2e',
+    'simulator-applications client-gaps proxy grpc-proxy encodings costly-requests failover watch-framing limits memory guards call-endings web-pages certificates-in-programs etcd-e2e',
   ),
   rule('quotas', 'src/quotas/', 'quotas* alerts simulator*'),
   rule('the cost of a request', 'bench/cost/ src/raft/ src/mvcc/ src/lease/ src/rpc/ src/disk/ src/net/', 'cost'),

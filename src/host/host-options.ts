@@ -46,7 +46,7 @@ export interface HostOptions extends Omit<ServerOptions, 'member' | 'hasHttpPort
   readonly backup?: HostBackup | undefined;
   /** `--replace-lost-member`. With `rejoins`, a member also rejoins if it finds at startup that it was removed. */
   readonly replacement?: { readonly credentials: Credentials; readonly rejoins: boolean } | undefined;
-  /** Returns the initial cluster settings. Called only if the log has no membership, or was just restored. */
+  /** Returns the initial cluster settings. */
   cluster(): Pick<BootstrapOptions, 'initialCluster' | 'token' | 'discovery' | 'state' | 'allowsAbsent' | 'callRecord'>;
   /** Storage options for `urls.dataDir`. Undefined for an in-memory member. */
   readonly disk: Omit<DiskStorageOptions, 'dir' | 'servesV2' | 'forceNewCluster' | 'log' | 'counters'> | undefined;

@@ -1,7 +1,8 @@
 /**
  * Prevents a leader with a different history from changing this member, or from confirming its reads. Each message is
  * checked against the committed entries, and the leader is asked whether it has the last committed entry: after an
- * election, after a reconnect, and before each snapshot. If it cannot tell, the snapshot itself is compared.
+ * election, after a reconnect, and before each snapshot. If it cannot tell, the snapshot itself is compared. Appends and
+ * read confirmations wait for the response in an `AppendGate`.
  *
  * Invariant: raft accepts a snapshot only if its database has been stored.
  */
@@ -17,6 +18,7 @@ import type { Inbox } from '../local/inbox.js';
 import type { LocalMember } from '../local/local-member.js';
 import type { Mode } from '../ports/mode.js';
 import type { World } from '../ports/world.js';
+import { AppendGate } from './append-gate.js';
 import { contradictedRevision } from './snapshot-history.js';
 import { surveyPeer } from './survey.js';
 
@@ -30,7 +32,7 @@ export interface HistoryGuardDeps {
   readonly node: Pick<RawNode, 'raft'>;
   readonly store: Store;
   readonly mode: Mode;
-  readonly world: Pick<World, 'peers' | 'sampleReceived' | 'hasReceived'>;
+  readonly world: Pick<World, 'send' | 'peers' | 'sampleReceived' | 'hasReceived'>;
   readonly boundary: ErrorBoundary;
   readonly directory: RepairDirectory | undefined;
   /** Whether this member's hash differed from a quorum's. If so, its values are not used in history checks. */
@@ -60,11 +62,19 @@ export class HistoryGuard {
   #leader = noMember;
   #term = 0;
   #wasConnected = true;
+  #checkedMs = 0;
+  /** The leader has shown that it knows this member's log to reach this index. */
+  #matched = 0;
+  readonly #gate: AppendGate;
   #check: HistoryCheck | undefined;
   #released: Message | undefined;
 
   constructor(deps: HistoryGuardDeps) {
     this.#deps = deps;
+    this.#gate = new AppendGate({
+      send: (message) => deps.world.send(message.to, message),
+      deliver: (message) => deps.boundary.run(() => deps.inbox.received(message)),
+    });
   }
 
   get heldIndex(): number | undefined {
@@ -77,22 +87,42 @@ export class HistoryGuard {
     const { raft } = this.#deps.node;
     const { log } = raft;
     if (term < raft.term) return true;
+    const isRead = type === messageType.readIndexResp;
+    if (!isRead && type !== messageType.app && type !== messageType.heartbeat && type !== messageType.snap) return true;
+    if (this.#mayBeAnotherLeader(message)) this.#startCheck(from, term);
     // Drop a read index that is already committed here, unless an entry of the leader's term is too. The read retries.
-    if (type === messageType.readIndexResp)
-      return message.index > log.committed || log.termOrZero(log.committed) === term;
-    if (type !== messageType.app && type !== messageType.heartbeat && type !== messageType.snap) return true;
-    if (this.#term !== term || this.#leader !== from) this.#startCheck(from, term);
+    if (isRead)
+      return this.#gate.admits(message) && (message.index > log.committed || log.termOrZero(log.committed) === term);
     // A second leader in one term has a divergent history. Ignore it, because a response would confirm its reads.
     if (term === raft.term && raft.lead !== noMember && raft.lead !== from) return false;
-    if (type === messageType.heartbeat) return true;
+    if (type === messageType.heartbeat) return this.#gate.admits(message);
     const index = findContradiction(message, log);
     if (index !== undefined) {
       const error = `entry ${index} of leader ${idToHex(from)} contradicts what this member has committed`;
       this.#report(error, this.#mark());
       return false;
     }
+    if (type === messageType.snap) return this.#admitsSnapshot(message);
     // Drop appends while a snapshot is held. Raft would reject them, and the leader would resend the database.
-    return type === messageType.snap ? this.#admitsSnapshot(message) : this.#check?.held === undefined;
+    return this.#check?.held === undefined && this.#gate.admits(message);
+  }
+
+  /**
+   * A leader may return with another disk, and lead the same term again. It then has new connections, and no longer
+   * knows how much of its log this member has. Both are checked on each message, because a member that was paused can
+   * get the first one before its next tick, and may not have seen the old connections end.
+   */
+  #mayBeAnotherLeader({ type, from, term, index, commit }: Message): boolean {
+    const sinceMs = this.#deps.world.peers.activeSinceMs(from);
+    const position = type === messageType.heartbeat ? commit : type === messageType.app ? index : this.#matched;
+    const isSameConnection =
+      sinceMs === undefined ? !this.#wasConnected : this.#wasConnected && sinceMs <= this.#checkedMs;
+    const isSame = term === this.#term && from === this.#leader && isSameConnection && position >= this.#matched;
+    this.#wasConnected = sinceMs !== undefined;
+    // Not while the gate is closed, or a held append could start one check after another.
+    if (!isSame) this.#matched = 0;
+    else if (type === messageType.heartbeat && this.#gate.isOpen) this.#matched = commit;
+    return !isSame;
   }
 
   #admitsSnapshot(message: Message): boolean {
@@ -109,19 +139,18 @@ export class HistoryGuard {
     const { directory, member, node } = this.#deps;
     this.#leader = leader;
     this.#term = term;
+    this.#checkedMs = member.nowMs();
     if (directory === undefined || node.raft.log.committed === 0) return;
     // A pending check keeps its mark, because later entries may already be those of another history.
     const mark = this.#check?.mark ?? this.#mark();
     const held = this.#check?.held?.term === term ? this.#check.held : undefined;
     this.#check = { mark, sinceMs: member.nowMs(), isInFlight: false, held };
+    this.#gate.close();
     this.#send(this.#check);
   }
 
   tick(): void {
-    const isConnected = this.#deps.world.peers.activeSinceMs(this.#leader) !== undefined;
-    // Recheck after a disconnect, because the leader may return with another disk and lead the same term again.
-    if (this.#wasConnected && !isConnected) this.#term = 0;
-    this.#wasConnected = isConnected;
+    this.#gate.tick();
     if (this.#check?.isInFlight === false) this.#send(this.#check);
   }
 
@@ -136,6 +165,10 @@ export class HistoryGuard {
       if (history === 'conflict')
         return this.#report(`leader ${idToHex(leader)} lacks what this member has committed`, mark);
       check.isInFlight = false;
+      if (check !== this.#check) return;
+      // A leader that cannot tell yet may first need this member's help to commit an entry, so any response opens the gate.
+      if (state.kind === 'etcd') this.#gate.askForEntry(mark.entryIndex);
+      else if (state.kind !== 'unresponsive') this.#gate.open();
       const isUndecided = history === 'behind' || state.kind === 'unresponsive' || state.kind === 'repairing';
       if (check !== this.#check || (isUndecided && member.nowMs() - check.sinceMs < unverifiedMsMax)) return;
       const { held } = check;

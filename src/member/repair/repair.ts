@@ -23,7 +23,6 @@ import type { RaftLoop } from '../local/raft-loop.js';
 import type { LogWriter } from '../log/log-writer.js';
 import type { MemberApi } from '../ports/member-api.js';
 import type { Mode } from '../ports/mode.js';
-import type { World } from '../ports/world.js';
 import type { ResourceMonitor } from '../resources/resource-monitor.js';
 import type { OutgoingSnapshots } from '../snapshot/outgoing-snapshots.js';
 import type { ReplicatedState } from '../state/replicated-state.js';
@@ -41,7 +40,7 @@ const missingTicksMax = 3;
 export interface RepairDeps extends Pick<ReplicatedState, 'store' | 'alarms' | 'members'> {
   readonly link: LifecycleLink | undefined;
   readonly boundary: ErrorBoundary;
-  readonly world: Pick<World, 'send'> & HistoryGuardDeps['world'];
+  readonly world: HistoryGuardDeps['world'];
   readonly log: Logger;
   readonly member: MemberApi & Pick<LocalMember, 'applied' | 'isStalled' | 'abandon'>;
   readonly inbox: Pick<Inbox, 'received' | 'historyGuard'>;

@@ -55,7 +55,7 @@ export function checkLearnerLimit(members: Limits): string | undefined {
 /** Names the members whose limit an operator has to check. */
 export const unknownLimitNames = (members: Limits): readonly string[] => members.filter(hasUnknownLimit).map(nameOf);
 
-/** The highest reported limit, because a new member replays additions that any of the others may have accepted. */
+/** The highest reported limit, because a new member must accept the additions that any of the others would. */
 export function limitForNewMember(members: readonly Partial<Pick<MemberLimit, 'learnersMax'>>[]): number | undefined {
   const limits = members.flatMap(({ learnersMax }) => learnersMax ?? []);
   return limits.length === 0 ? undefined : Math.max(...limits);

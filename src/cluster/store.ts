@@ -60,6 +60,11 @@ export class MembershipStore {
     return this.#removed.has(id);
   }
 
+  /** Whether the member has a name. A member that was added gets one when it has started and caught up. */
+  hasPublished(id: MemberId): boolean {
+    return Boolean(this.#members.get(id)?.name);
+  }
+
   /** Returns the members sorted by id. */
   list(): readonly Member[] {
     this.#sorted ??= [...this.#members.values()].sort((a, b) => ascending(a.id, b.id));

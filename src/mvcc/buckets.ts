@@ -94,6 +94,7 @@ export const v2TakenKey = utf8('taken');
 
 // Keys in `local`.
 export const skippedEntriesKey = utf8('skippedEntries');
+export const pastLearnersKey = utf8('pastLearners');
 export const carriedV2Key = utf8('carriedV2');
 export const appliedRevisionKey = utf8('appliedRevision');
 export const compactionSamplesKey = utf8('compactionSamples');

@@ -28,13 +28,14 @@ import type { RawNode } from '../../raft/raw-node.js';
 import { errors } from '../../wire/errors.js';
 import { InternalRaftRequest } from '../../wire/messages/raft-request.js';
 import { decodeFailure } from '../../wire/proto/failure.js';
-import { type ConfState, type Entry, entryType } from '../../wire/raftpb/types.js';
+import { type ConfChange, type ConfState, type Entry, entryType } from '../../wire/raftpb/types.js';
 import type { AppliedPosition } from '../log/recovered-log.js';
 import { encodeConfState } from '../records/conf-state-record.js';
 import type { ClusterEvents } from '../state/cluster-events.js';
 import type { CommittedState } from '../state/state-committer.js';
 import { recordAppliedRevision } from './applied-revision.js';
 import { entryRef } from './entry-ref.js';
+import type { PastLearners } from './past-learners.js';
 import type { SkippedEntries } from './skipped-entries.js';
 
 /** How many entries `revisionAt` remembers: more than a busy member applies within two heartbeats. */
@@ -48,6 +49,7 @@ export class Applier implements CommittedState {
   readonly #events: ClusterEvents;
   readonly #log: Logger;
   readonly #skipped: SkippedEntries;
+  readonly #pastLearners: PastLearners;
   /** The last request that was applied. */
   readonly request = new InternalRaftRequest();
   applied: number;
@@ -72,6 +74,7 @@ export class Applier implements CommittedState {
       readonly events: ClusterEvents;
       readonly log: Logger;
       readonly skipped: SkippedEntries;
+      readonly pastLearners: PastLearners;
     },
     from: AppliedPosition,
   ) {
@@ -81,6 +84,7 @@ export class Applier implements CommittedState {
     this.#events = deps.events;
     this.#log = deps.log;
     this.#skipped = deps.skipped;
+    this.#pastLearners = deps.pastLearners;
     this.applied = from.index;
     this.appliedTerm = from.term;
     this.confState = from.confState;
@@ -138,6 +142,8 @@ export class Applier implements CommittedState {
     check(this.#partialEntry === undefined, 'an entry is finished before the next one is begun');
     check(entry.index === this.applied + 1, 'entries are applied in order, exactly once');
     this.field = 0;
+    const addition = this.#pastLearners.takeConfirmed(entry);
+    if (addition !== undefined) this.#changeMembers(addition, entry.index, node);
     if (entry.type !== entryType.normal) return this.#recordOutcome(entry, this.#applyConfChange(entry, node));
     try {
       if (this.#skipped.shouldSkip(entry)) return this.#recordOutcome(entry, this.#skipRequest(entry));
@@ -209,7 +215,7 @@ export class Applier implements CommittedState {
       entry: entryRef(entry),
       request: entryText(field, bytes, start, end),
       error: cause.message,
-      'what-to-do': `start with --plain-index; if that does not help, start all members with ${this.#skipped.flagWith(entry)}; see docs/how-to/recovery.md`,
+      'what-to-do': `start with --plain-index; if that does not help, replace this member if the others have a quorum; only if no member has applied this request, start all members with ${this.#skipped.flagWith(entry)}; see docs/how-to/recovery.md`,
     });
   }
 
@@ -235,20 +241,24 @@ export class Applier implements CommittedState {
     this.idHi = Number((change.id >> 32n) & 0xffffffffn);
     this.idLo = Number(change.id & 0xffffffffn);
     const { revision } = this;
-    const error = this.#members.validate(change);
+    const error = this.#pastLearners.validate(change);
     if (error !== undefined) {
       this.#events.onConfChangeRejected(errors[error].text);
       // Raft must see every membership change. A change without a node id has no effect.
       node.applyConfChange({ ...change, nodeId: noMember });
       return { kind: 'rejected', error, revision };
     }
+    this.#changeMembers(change, entry.index, node);
+    return { kind: 'done', revision };
+  }
+
+  #changeMembers(change: ConfChange, index: number, node: RawNode): void {
     // Raft adopts a snapshot's configuration immediately, so do not pass it older changes that are still queued.
-    const isInSnapshot = entry.index < node.raft.log.firstIndex();
+    const isInSnapshot = index < node.raft.log.firstIndex();
     this.confState = isInSnapshot ? confStateAfter(this.confState, asV2(change)) : node.applyConfChange(change);
     const before = this.#members.member(change.nodeId);
     recordMembership(this.#values, this.#members.apply(change));
     this.#events.onConfChange(change, before);
-    return { kind: 'done', revision };
   }
 
   record(): void {

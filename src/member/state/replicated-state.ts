@@ -91,7 +91,8 @@ export class ReplicatedState {
     countLeases(this.leases, counters.lease);
     this.members = new MembershipStore(learnersMax);
     loadMembers(values, this.members);
-    rejectTooManyLearners(this.members, learnersMax);
+    // A member that is still joining may be at a point in the log where the cluster had more learners.
+    if (this.members.hasPublished(options.memberId)) rejectTooManyLearners(this.members, learnersMax);
     this.alarms = new AlarmStore(values);
     this.v2 = new V2Store(values);
     while (!this.loadV2(Number.POSITIVE_INFINITY));

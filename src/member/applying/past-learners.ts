@@ -1,0 +1,122 @@
+/**
+ * Decides which additions of learners a joining member accepts while it replays the cluster's log.
+ *
+ * The log also has the additions that the cluster rejected, and `--max-learners` may have been different then. So this
+ * member's own limit cannot tell. An addition next to another learner is therefore decided by evidence:
+ *
+ * - It is accepted if the cluster listed that learner when this member joined.
+ * - Otherwise it is deferred, until an entry shows that the learner existed: it publishes itself, or is promoted,
+ *   updated or removed. The ID of a rejected learner is never returned to a client, so no such entry follows.
+ *
+ * Additions after the member's own are checked against its limit, as on all members, and deferred if they exceed it.
+ * All of this ends when the member has published itself, because it got the list before that.
+ */
+import { text, utf8 } from '../../base/bytes.js';
+import type { MemberId } from '../../base/ids.js';
+import { fieldOf, jsonText, parseJson } from '../../base/text/json.js';
+import { decodeContext, encodeContext, type Member, memberJson, membersOfJson } from '../../cluster/member.js';
+import { MembershipStore } from '../../cluster/store.js';
+import { buckets, pastLearnersKey } from '../../mvcc/buckets.js';
+import type { ValueStore } from '../../mvcc/value-store.js';
+import { isV2 } from '../../raft/conf-change.js';
+import { decodeConfChange } from '../../raft/conf-change-codec.js';
+import type { ErrorName } from '../../wire/errors.js';
+import { type ConfChange, confChangeType, type Entry, entryType } from '../../wire/raftpb/types.js';
+import { replayMembers } from '../records/etcd-membership.js';
+
+export interface PastLearnersDeps {
+  readonly members: MembershipStore;
+  readonly values: Pick<ValueStore, 'getRecord' | 'setRecord' | 'deleteRecord'>;
+}
+
+const additionOf = (member: Member): ConfChange => ({
+  id: 0n,
+  type: confChangeType.addLearnerNode,
+  nodeId: member.id,
+  context: encodeContext({ member, isPromote: false }),
+});
+
+const addsMember = ({ type, context }: ConfChange): boolean =>
+  type === confChangeType.addLearnerNode ||
+  (type === confChangeType.addNode && context !== undefined && !decodeContext(context).isPromote);
+
+export class PastLearners {
+  readonly #self: MemberId;
+  readonly #deps: PastLearnersDeps;
+  /** The members at the time of joining. Empty if the member crashed before it had recorded them. */
+  readonly #listed: readonly Member[];
+  #deferred: readonly Member[];
+  #isJoining = true;
+
+  /** `listed` is empty after a restart. */
+  constructor(self: MemberId, listed: readonly Member[], deps: PastLearnersDeps) {
+    this.#self = self;
+    this.#deps = deps;
+    const record = deps.values.getRecord(buckets.local, pastLearnersKey);
+    const recorded = (name: string) => (record && membersOfJson(fieldOf(parseJson(text(record)), name))) ?? [];
+    this.#listed = listed.length > 0 ? listed : recorded('listed');
+    this.#deferred = recorded('deferred');
+  }
+
+  /** Call this before each entry. Returns a deferred addition that `entry` confirms, which must be applied first. */
+  takeConfirmed(entry: Entry): ConfChange | undefined {
+    if (!this.#isJoining) return undefined;
+    const { members } = this.#deps;
+    if (members.hasPublished(this.#self)) return void this.#finish();
+    if (this.#deferred.length === 0) return undefined;
+    const id = entry.type === entryType.normal ? this.#publisherOf(entry) : subjectOf(entry);
+    const learner = this.#deferred.find((each) => each.id === id);
+    if (learner === undefined) return undefined;
+    this.#record(this.#deferred.filter((each) => each !== learner));
+    const isKnown = members.member(learner.id) !== undefined || members.isRemoved(learner.id);
+    return isKnown ? undefined : additionOf(learner);
+  }
+
+  /** Like `MembershipStore.validate`, but gives the result that the cluster had. */
+  validate(change: ConfChange): ErrorName | undefined {
+    const { members } = this.#deps;
+    const error = members.validate(change);
+    if (!this.#isJoining) return error;
+    // IDs derive from the URL and the time in seconds, so a member that was added instead may have the same ID.
+    const others = this.#deferred.filter(({ id }) => id !== change.nodeId);
+    const needsCapacity = error === 'tooManyLearners' || (error === undefined && this.#isFurtherLearner(change));
+    const isListed = this.#listed.some(({ id, isLearner }) => id === change.nodeId && isLearner);
+    const isPast = this.#listed.length > 0 && members.member(this.#self) === undefined;
+    if (needsCapacity && !isListed && (isPast || error !== undefined) && change.context !== undefined) {
+      this.#record([...others, decodeContext(change.context).member]);
+      return 'tooManyLearners';
+    }
+    this.#record(others);
+    return needsCapacity ? undefined : error;
+  }
+
+  #isFurtherLearner({ type }: ConfChange): boolean {
+    return type === confChangeType.addLearnerNode && this.#deps.members.list().some(({ isLearner }) => isLearner);
+  }
+
+  #publisherOf(entry: Entry): MemberId | undefined {
+    const candidates = new MembershipStore(Number.POSITIVE_INFINITY);
+    for (const learner of this.#deferred) candidates.apply(additionOf(learner));
+    replayMembers(candidates, [entry]);
+    return this.#deferred.find(({ id }) => candidates.hasPublished(id))?.id;
+  }
+
+  #record(deferred: readonly Member[]): void {
+    this.#deferred = deferred;
+    const json = jsonText({ listed: this.#listed.map(memberJson), deferred: deferred.map(memberJson) });
+    this.#deps.values.setRecord(buckets.local, pastLearnersKey, utf8(json));
+  }
+
+  #finish(): void {
+    const { values } = this.#deps;
+    this.#isJoining = false;
+    if (values.getRecord(buckets.local, pastLearnersKey) !== undefined)
+      values.deleteRecord(buckets.local, pastLearnersKey);
+  }
+}
+
+/** The member that a promotion, an update or a removal names. */
+function subjectOf(entry: Entry): MemberId | undefined {
+  const change = decodeConfChange(entry);
+  return change === undefined || isV2(change) || addsMember(change) ? undefined : change.nodeId;
+}

@@ -46,7 +46,7 @@ export const rules = [
     'consensus',
     'src/raft/',
     `raft* transcripts codec simulator* peers bad-peers members mixed failures robustness* matrix* soak stalled-disk preferred-leader
-     catch-up forced-cluster repair replacement replicas* departures upgrade etcd-e2e etcd-common`,
+     catch-up forced-cluster safe-recovery repair replacement replicas* departures upgrade etcd-e2e etcd-common`,
   ),
   rule(
     'the key-value store',
@@ -88,7 +88,7 @@ export const rules = [
     'src/disk/',
     `wal crash damage* repair scrub soak failpoints robustness* matrix* failover formats upgrade directories *-disk in-place moving*
      migrate-check snapshot utl runbooks procedures replacement catch-up memory overload limits departures platform* wine vm-power-*
-     backup-repair backup-restore forced-cluster etcd-e2e`,
+     backup-repair backup-restore forced-cluster safe-recovery etcd-e2e`,
   ),
   rule(
     'connections and TLS',

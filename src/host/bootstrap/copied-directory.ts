@@ -81,6 +81,6 @@ function warnOfStaleUrls(member: Member, advertised: readonly string[], log: Log
   log.warn('the member list has different peer URLs for this member, so peers may not reach it', {
     'member-peer-urls': member.peerUrls,
     'configured-peer-urls': advertised,
-    'what-to-do': `if it has moved, run this before you add a member: ${updateCommand(member, advertised)}`,
+    'what-to-do': `if it has moved, run this before you add a member: ${updateCommand(member, advertised)}; that needs a quorum, so if most members have moved, give them their old addresses back first, or see "Quorum lost" in docs/how-to/recovery.md`,
   });
 }

@@ -5,6 +5,7 @@ import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BackupService } from '../backup/member/service.js';
 import type { Storage } from '../disk/storage.js';
+import { type MembersOnlyDeps, membersOnly } from '../http/members-only.js';
 import type { LifecycleLink } from '../member/lifecycle/error-boundary.js';
 import type { World } from '../member/ports/world.js';
 import { http1Limits } from '../net/http1/server.js';
@@ -12,6 +13,7 @@ import { inflaters } from '../net/inflate.js';
 import type { PeerEvents } from '../net/peers/peer-deps.js';
 import type { PeerTransport } from '../net/peers/transport.js';
 import { Server } from '../server/server.js';
+import { isAuthEnabled } from '../v2/users.js';
 import type { StartState } from './bootstrap/start-state.js';
 import { watchCertificates } from './credentials/certificate-watch.js';
 import { watchPeerTrust } from './credentials/peer-trust.js';
@@ -77,7 +79,11 @@ export class RunningServer {
     if (this.#backups !== undefined) storage.holdLog?.(this.#backups.holdsLog);
     const { store, members } = server.assembled;
     this.#lifecycleLog.restored(storage.identity, store.revision, members.version);
-    ports.servePeers((exchange) => this.#peers.serve(exchange) ?? server.http.peer(exchange));
+    const peerRoutes = membersOnly(
+      { users: () => this.#users(), verifySender: (headers, done) => this.#peers.verifySender(headers, done) },
+      server.http.peer,
+    );
+    ports.servePeers((exchange) => this.#peers.serve(exchange) ?? peerRoutes(exchange));
     this.#lifecycleLog.servingPeers(ports.peerAddresses);
     startStorageTasks(storage, server, link, { io: this.#deps.io, isEmbedded: this.#options.isEmbedded === true });
   }
@@ -122,6 +128,13 @@ export class RunningServer {
 
   disconnect(): void {
     this.#peers.stop();
+  }
+
+  #users(): ReturnType<MembersOnlyDeps['users']> {
+    const { mode, guard, v2 } = this.server.assembled;
+    if (mode.current !== 'running') return 'unknown';
+    if (!guard.allowsAll) return 'v3';
+    return isAuthEnabled(v2) ? 'v2' : 'none';
   }
 
   #createServer(): Server {

@@ -9,6 +9,7 @@ import type { DamagedFile } from '../disk/damage.js';
 import { damageFromError } from '../disk/data-dir/repair-directory.js';
 import { stoppedFiles } from '../disk/scrub/stopped-files.js';
 import { bodiless, type Serve } from '../http/exchange.js';
+import { membersOnly } from '../http/members-only.js';
 import { scrapeHandler } from '../http/metrics/scrape.js';
 import { repairFamilies, repairingPort, stoppedPeerPort } from '../http/repair.js';
 import { requestTimeoutMsOf } from '../member/config/options.js';
@@ -96,7 +97,13 @@ export class SupervisedHost implements Host, SupervisedMachine {
       replaces,
       readReplica,
     });
-    this.#stoppedPeerHandler = stoppedPeerPort(this.#supervisor);
+    this.#stoppedPeerHandler = membersOnly(
+      {
+        users: () => 'unknown',
+        verifySender: (headers, done) => (this.#peers ? this.#peers.verifySender(headers, done) : done(false)),
+      },
+      stoppedPeerPort(this.#supervisor),
+    );
     this.#ticker = new Ticker(heartbeatMs, () => this.#guard(() => this.#supervisor.tick()));
     if (options.isBackground === true) this.#ticker.unref();
     if (directory?.knowsPeers === true && options.forceNewCluster !== true) this.#holdClients(directory, electionMs);

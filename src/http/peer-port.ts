@@ -28,7 +28,7 @@ export interface PeerPort {
   downgradeEnabled(): boolean;
 }
 
-const promotePrefix = '/members/promote/';
+export const promotePrefix = '/members/promote/';
 const idMax = 2n ** 64n - 1n;
 
 export function peerRoutes(port: PeerPort): readonly (readonly [path: string, handler: Handler])[] {

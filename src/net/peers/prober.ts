@@ -19,6 +19,8 @@ const driftMsMax = 1000;
 /** Weight of the newest sample in the smoothed round-trip time. */
 const smoothingFactor = 0.125;
 
+export const probePath = '/raft/probing';
+
 export type RoundTripper = 'ROUND_TRIPPER_RAFT_MESSAGE' | 'ROUND_TRIPPER_SNAPSHOT';
 
 export class Prober {
@@ -73,7 +75,7 @@ export class Prober {
     const sentMs = performance.now();
     const request = {
       method: 'GET',
-      path: '/raft/probing',
+      path: probePath,
       headers: {},
       body: undefined,
       timeoutMs: probeEveryMs,
@@ -114,7 +116,7 @@ export class Prober {
 }
 
 /** Reads the peer's time from a valid response. */
-function parsePeerTime(body: string): number | undefined {
+export function parsePeerTime(body: string): number | undefined {
   try {
     const health = parseJson(body);
     if (typeof health !== 'object' || health === null || !('OK' in health) || health.OK !== true) return undefined;

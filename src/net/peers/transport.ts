@@ -6,16 +6,19 @@
  */
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Receiver } from '../../http/exchange.js';
+import type { HttpHead } from '../../http/message.js';
 import type { DatabaseDump } from '../../member/ports/database-dump.js';
 import type { PeerFeature, PeerRequest, PeerResponse, Peers } from '../../member/ports/peers.js';
 import type { Message } from '../../wire/raftpb/types.js';
 import type { Http1Exchange } from '../http1/exchange.js';
+import { MemberProofs } from './member-proofs.js';
 import { Peer } from './peer.js';
 import { type PeerDeps, parsePriority, streamTimeoutMsMin } from './peer-deps.js';
 import { PeerHttp } from './peer-http.js';
 import { PeerStatus } from './peer-status.js';
 import { type PeerAddress, UrlPicker } from './peer-url.js';
 import { Pipeline } from './pipeline.js';
+import { probePath } from './prober.js';
 import { RaftEndpoints } from './raft-endpoints.js';
 
 /** Maximum number of remotes. Anyone who knows the cluster's id can claim to be a member. */
@@ -29,6 +32,7 @@ export class PeerTransport implements Peers {
   readonly #remotes = new Map<MemberId, Remote>();
   readonly #announcedUrls = new Map<MemberId, readonly string[]>();
   readonly #endpoints: RaftEndpoints;
+  readonly #proofs: MemberProofs;
   #stopped = false;
 
   constructor(deps: PeerDeps) {
@@ -36,6 +40,8 @@ export class PeerTransport implements Peers {
     // Limit the dial time, because Raft pauses replication while a snapshot is pending. Add time for the TLS handshake.
     this.#http = new PeerHttp(deps.dialing, deps.dialTimeoutMs + streamTimeoutMsMin);
     this.#endpoints = new RaftEndpoints(deps, this);
+    const addresses = () => new Map([...this.#peers].map(([id, { picker }]) => [id, picker.addresses]));
+    this.#proofs = new MemberProofs({ memberId: deps.memberId, http: this.#http, addresses });
   }
 
   add(id: MemberId, peerUrls: readonly string[]): void {
@@ -124,7 +130,10 @@ export class PeerTransport implements Peers {
     const peer = this.#peers.get(id);
     // Callers' timeouts assume low latency, so add the four round trips of a request on a new TLS connection.
     const timeoutMs = request.timeoutMs && request.timeoutMs + 4 * Math.floor(peer?.minRoundTripMs ?? 0);
-    if (addresses.length > 0) this.#requestAt(addresses, { ...request, timeoutMs }, onResponse);
+    // Anyone can announce a URL, so no proof goes there.
+    const proof = request.triesAnnouncedUrls === true ? {} : this.#proofs.requestHeaders(id);
+    const headers = { ...request.headers, ...proof };
+    if (addresses.length > 0) this.#requestAt(addresses, { ...request, headers, timeoutMs }, onResponse);
     else setImmediate(onResponse, undefined);
   }
 
@@ -143,8 +152,18 @@ export class PeerTransport implements Peers {
     });
   }
 
+  /** Reports whether a request with these headers comes from a member. */
+  verifySender(headers: HttpHead['headers'], done: (isMember: boolean) => void): void {
+    this.#proofs.verify(headers, (isMember) => {
+      done(isMember && !this.#stopped);
+      if (!this.#stopped) this.#deps.turn.begin();
+    });
+  }
+
   /** Serves the requests under `/raft`. Returns undefined for others. */
   serve(exchange: Http1Exchange): Receiver | undefined {
+    const { path, headers } = exchange.head;
+    if (path === probePath) exchange.addHeaders(this.#proofs.probeHeaders(headers));
     return this.#endpoints.serve(exchange);
   }
 

@@ -12,13 +12,14 @@ import { root } from './run.js';
 const chart = join(root, 'deploy', 'helm', 'quorate');
 
 /**
- * Earlier manifests kept all history, and applying these must not begin to delete it. Hooks need Helm.
+ * These may be applied to a running cluster, so they are rendered as an upgrade, which closes no port. Earlier manifests
+ * kept all history, and applying these must not begin to delete it. Hooks need Helm.
  *
  * @param {string} what
- * @param {...string} values
+ * @param {...string} flags
  */
-function rendered(what, ...values) {
-  const settings = ['compaction.mode=none', ...values].flatMap((value) => ['--set', value]);
+function rendered(what, ...flags) {
+  const settings = ['--is-upgrade', '--set=compaction.mode=none', ...flags];
   const args = ['template', 'quorate', chart, '--no-hooks', '--kube-version=1.33.0', ...settings];
   const documents = execFileSync('helm', args, { encoding: 'utf8' }).split(/^---\n/m);
   // Versions of Helm differ in the blank lines around a document.
@@ -42,8 +43,14 @@ const files = {
     `# Copied from deploy/prometheus by tools/manifests.js.\n${readFileSync(join(root, 'deploy/prometheus/alerts.yml'), 'utf8')}`,
   'deploy/kubernetes/plain/quorate.yaml': () =>
     rendered('A cluster of three members. Clients use http://quorate:2379.'),
+  'deploy/kubernetes/plain-closed/network-policy.yaml': () =>
+    rendered(
+      'Who may reach the members.',
+      '--set=networkPolicy.enabled=true',
+      '--show-only=templates/network-policy.yaml',
+    ),
   'deploy/kubernetes/tls/quorate.yaml': () =>
-    rendered('A cluster of three members with TLS. Clients use https://quorate:2379.', 'tls.enabled=true'),
+    rendered('A cluster of three members with TLS. Clients use https://quorate:2379.', '--set=tls.enabled=true'),
 };
 
 try {

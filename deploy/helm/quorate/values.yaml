@@ -28,6 +28,19 @@ service:
   # By default the full name with "-members". This cannot be changed.
   headlessName: ""
 
+# Only members reach the peer port. Unless clients need a password or a certificate, only this namespace reaches the
+# client port.
+networkPolicy:
+  # With "auto", a new cluster gets the policy, and an upgrade, a restore or a takeover adds none. Argo CD and
+  # `helm template` take every release for a new one, so set true or false there.
+  enabled: auto
+  # Further sources, as in the `from` of a NetworkPolicy. Either list turns "auto" into true.
+  # Such as { namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: shop } } }. With this list, clients
+  # from elsewhere are kept out even if they could log in.
+  clientsFrom: []
+  # Members outside this release, such as { ipBlock: { cidr: 10.1.0.0/24 } }.
+  peersFrom: []
+
 clusterDomain: cluster.local
 # Members advertise client URLs that also resolve in other namespaces. Certificates must be valid for them.
 advertiseFullNames: false
@@ -88,7 +101,7 @@ tls:
   # Another such Secret for the connections between members. By default they use the same one.
   peerSecretName: ""
   # Only certificates with this common name may connect to the peer port. With cert-manager, it is set for you.
-  # Otherwise set this or peerSecretName, or any user's certificate can read all data at that port.
+  # Otherwise a new cluster needs this or peerSecretName, because any user's certificate could read all data there.
   peerCommonName: ""
   # Clients must present a certificate from ca.crt.
   clientCertAuth: true

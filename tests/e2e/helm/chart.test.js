@@ -1,7 +1,7 @@
 // @ts-check
 // Proves: the generated files are current, wrong values are refused by name, and the server accepts the settings that
 // the chart renders.
-import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict';
+import { deepEqual, doesNotMatch, equal, match, notEqual, ok } from 'node:assert/strict';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -13,17 +13,21 @@ import { tempDir } from '../../harness/scope.js';
 const chart = join(root, 'deploy', 'helm', 'quorate');
 const read = (/** @type {string} */ path) => readFileSync(join(root, path), 'utf8');
 
-/** @param {object} values */
-const template = (values) =>
-  run(['helm', 'template', 'db', chart, '--namespace=shop', '--values=-'], { input: JSON.stringify(values) });
+/**
+ * @param {object} values
+ * @param {...string} flags
+ */
+const template = (values, ...flags) =>
+  run(['helm', 'template', 'db', chart, '--namespace=shop', '--values=-', ...flags], { input: JSON.stringify(values) });
 
 /**
  * Returns a function that finds the first object of a kind.
  *
  * @param {object} values
+ * @param {...string} flags
  */
-async function render(values) {
-  const { code, stdout, stderr } = await template(values);
+async function render(values, ...flags) {
+  const { code, stdout, stderr } = await template(values, ...flags);
   equal(code, 0, stderr);
   const objects = parseAllDocuments(stdout).map((document) => document.toJS());
   return (/** @type {string} */ kind) => objects.find((object) => object?.kind === kind);
@@ -35,14 +39,15 @@ async function render(values) {
  *
  * @param {import('node:test').TestContext} t
  * @param {object} values
+ * @param {...string} flags
  * @returns {Promise<string>}
  */
-async function notesOf(t, values) {
+async function notesOf(t, values, ...flags) {
   const copy = tempDir(t);
   cpSync(chart, copy, { recursive: true });
   const manifest = 'notes: {{ include (print .Template.BasePath "/NOTES.txt") . | toJson }}';
   writeFileSync(join(copy, 'templates', 'notes.yaml'), manifest);
-  const command = ['helm', 'template', 'db', copy, '--show-only=templates/notes.yaml', '--values=-'];
+  const command = ['helm', 'template', 'db', copy, '--show-only=templates/notes.yaml', '--values=-', ...flags];
   const { code, stdout, stderr } = await run(command, { input: JSON.stringify(values) });
   equal(code, 0, stderr);
   return parse(stdout).notes;
@@ -202,8 +207,74 @@ test("a restore gets the members' settings, after their sidecars have started", 
     ok(args.includes(`--${flag}`), flag);
 });
 
+/**
+ * Who may reach each port of the voters. Null means everyone.
+ *
+ * @param {object} values
+ * @param {...string} flags
+ */
+async function sourcesOf(values, ...flags) {
+  /** @type {{ ports: { port: number }[], from?: object[] }[]} */
+  const rules = (await render(values, ...flags))('NetworkPolicy').spec.ingress;
+  return Object.fromEntries(rules.flatMap(({ ports, from = null }) => ports.map(({ port }) => [port, from])));
+}
+
+test('a new cluster admits only members at the peer port, and other namespaces only with a login', async () => {
+  const pods = (/** @type {string} */ app) => ({ podSelector: { matchLabels: { app } } });
+  const [voters, ownNamespace, site] = [pods('db-quorate'), { podSelector: {} }, { ipBlock: { cidr: '10.1.0.0/24' } }];
+  const closed = { 2379: [ownNamespace], 2380: [voters], 2381: null };
+  const tls = { enabled: true, peerCommonName: 'member' };
+  for (const values of [{}, { tls: { enabled: true, clientCertAuth: false } }, { tls: { custom: { clients: true } } }])
+    deepEqual(await sourcesOf(values), closed);
+  for (const values of [{ auth: withAuth }, { tls }]) deepEqual(await sourcesOf(values), { ...closed, 2379: null });
+  deepEqual((await sourcesOf(everything))[2380], [voters, pods('db-quorate-replica')]);
+  const extraContainers = [{ name: 'sidecar', image: 'x', ports: [{ containerPort: 9000 }] }];
+  deepEqual(await sourcesOf({ extraContainers }), { ...closed, 9000: null });
+  deepEqual(await sourcesOf({ networkPolicy: { enabled: true } }, '--is-upgrade'), closed);
+  const networkPolicy = { clientsFrom: [site], peersFrom: [site] };
+  deepEqual(await sourcesOf({ tls, networkPolicy }, '--is-upgrade'), {
+    ...closed,
+    ...{ 2379: [ownNamespace, site], 2380: [voters, site] },
+  });
+  equal((await render({ networkPolicy: { enabled: false } }))('NetworkPolicy'), undefined);
+});
+
+test('an upgrade, a restore and a takeover close no port, and their notes say how to', async (t) => {
+  const takeover = { enabled: true, etcdVersion: '3.6', podTemplate: { spec: { containers: [{ name: 'etcd' }] } } };
+  const backup = { ...everything.backup, restoreTo: 'latest' };
+  for (const [more, flags] of /** @type {[object, string[]][]} */ ([
+    [{}, ['--is-upgrade']],
+    [{ backup }, []],
+    [{ takeover }, []],
+  ])) {
+    const values = { tls: { enabled: true }, ...more };
+    equal((await render(values, ...flags))('NetworkPolicy'), undefined);
+    match(await notesOf(t, values, ...flags), /networkPolicy.enabled=true.*set tls.peerCommonName/s);
+  }
+});
+
+test('each way to keep users off the peer port is taken', async (t) => {
+  for (const values of [
+    ...[{ peerCommonName: 'member' }, { peerSecretName: 'peers' }, { certManager: { enabled: true } }].map((tls) => ({
+      tls: { enabled: true, ...tls },
+    })),
+    { tls: { enabled: true }, extraArgs: ['--peer-cert-allowed-hostname=db-quorate'] },
+    { tls: { enabled: true }, extraEnv: [{ name: 'ETCD_PEER_CERT_ALLOWED_CN', value: 'member' }] },
+  ])
+    doesNotMatch(await notesOf(t, values), /WARNING/);
+});
+
 /** @type {[object, RegExp][]} */
 const refusals = [
+  [{ tls: { enabled: true } }, /opens the peer port.*set tls.peerCommonName/],
+  [{ tls: { enabled: true, clientCertAuth: false }, auth: withAuth }, /opens the peer port/],
+  [{ tls: { enabled: true, certManager: { enabled: true }, peerSecretName: 'db-quorate-tls' } }, /opens the peer port/],
+  [
+    { tls: { enabled: true, peerCommonName: 'a' }, auth: { ...withAuth, users: [{ name: 'a' }] } },
+    /members' common name/,
+  ],
+  [{ networkPolicy: { enabled: false, peersFrom: [{ podSelector: {} }] } }, /networkPolicy.enabled is false/],
+  [{ networkPolicy: { clientsFrom: [{ namespaceSelector: { name: 'shop' } }] } }, /networkPolicy.clientsFrom/],
   [{ replicaCount: 2 }, /replicaCount.*1, 3, 5/],
   [{ replicas: 5 }, /replicas.* not allowed/],
   [{ persistence: { size: '10' } }, /persistence.size/],

@@ -148,6 +148,49 @@ test('the closed overlay keeps users off the peer port of a running cluster', as
   await checkWrites();
 });
 
+test('a release stays as open or as closed as it was installed', async (t) => {
+  const { helm, kubectl, putSecret } = await plane.createNamespace('policy');
+  const dir = tempDir(t);
+  const apply = (/** @type {string[]} */ ...flags) => helm('upgrade', '--install', 'quorate', '--no-hooks', ...flags);
+  /** @type {() => Promise<boolean>} */
+  const isClosed = async () =>
+    (await kubectl('get', 'networkpolicy', '--output=jsonpath={..spec.podSelector.matchLabels.app}')) === 'quorate';
+  const restore = '--set=backup.to=s3://bucket,backup.credentialsSecret=s3,backup.restoreTo=latest';
+
+  for (const name of ['quorate-tls', 'peers']) await putSecret(name, { 'ca.crt': 'one CA' });
+  await rejects(apply(chart, '--set=tls.enabled=true,tls.peerSecretName=peers'), /the same ca.crt/);
+  await apply(chart);
+  ok(await isClosed());
+  await apply(chart);
+  ok(await isClosed());
+  await helm('uninstall', 'quorate');
+  await apply(chart, restore);
+  await apply(chart);
+  ok(await isClosed());
+  await apply(chart, '--set=networkPolicy.enabled=false');
+  ok(!(await isClosed()));
+  await apply(chart, '--reset-values');
+  equal(await kubectl('get', 'networkpolicy', '--output=name'), '');
+  await helm('uninstall', 'quorate');
+
+  await outputOf(['sh', '-c', 'git archive 0a690a24:deploy/helm | tar -x -C "$0"', dir], { cwd: root });
+  await apply(join(dir, 'quorate'), '--set=tls.enabled=true');
+  match(await apply(chart, '--reuse-values'), /networkPolicy.enabled=true.*set tls.peerCommonName/s);
+  ok(!(await isClosed()));
+  await apply(chart, '--reuse-values', '--set=networkPolicy.enabled=true');
+  ok(await isClosed());
+  await helm('rollback', 'quorate', '1', '--no-hooks');
+  ok(!(await isClosed()));
+
+  // The volumes remain, and so may their clients.
+  await waitFor('a claim', () => kubectl('get', 'persistentvolumeclaim', '--output=name'));
+  await helm('uninstall', 'quorate');
+  await apply(chart, '--set=tls.enabled=true');
+  ok(!(await isClosed()));
+  await helm('uninstall', 'quorate');
+  await kubectl('apply', '--dry-run=server', '--kustomize', join(root, 'deploy', 'kubernetes', 'plain-closed'));
+});
+
 test('a rollout stops no member that the quorum needs', async (t) => {
   const { helm, kubectl } = await plane.createNamespace('rollout');
   const node = new Node(t, plane, { namespace: 'rollout', service: 'quorate' });

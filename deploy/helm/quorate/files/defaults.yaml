@@ -13,6 +13,10 @@ service:
   annotations: {}
   existing: false
   headlessName: ""
+networkPolicy:
+  enabled: auto
+  clientsFrom: []
+  peersFrom: []
 clusterDomain: cluster.local
 advertiseFullNames: false
 peerDomain: ""

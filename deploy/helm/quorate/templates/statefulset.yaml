@@ -1,6 +1,7 @@
 {{- include "quorate.defaults" . -}}
 {{- include "quorate.check" . -}}
 {{- include "quorate.checkReplicas" . -}}
+{{- include "quorate.checkAccess" . -}}
 {{- range prepend .replicaSets . }}
 ---
 apiVersion: apps/v1

@@ -1,0 +1,29 @@
+# Who may reach the members.
+# Generated from deploy/helm/quorate by tools/manifests.js.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: quorate-ports
+  labels:
+    app: "quorate"
+    app.kubernetes.io/name: quorate
+    app.kubernetes.io/instance: "quorate"
+spec:
+  podSelector:
+    matchLabels:
+      app: "quorate"
+  policyTypes: [Ingress]
+  ingress:
+    # The peer port serves all data, and checks no user.
+    - ports: [{ protocol: TCP, port: 2380 }]
+      from:
+        - podSelector:
+            matchLabels:
+              app: "quorate"
+    - ports: [{ protocol: TCP, port: 2379 }]
+      from:
+        # Every pod of this namespace.
+        - podSelector: {}
+    # Metrics, probes and sidecars.
+    - ports:
+        - { protocol: TCP, port: 2381 }

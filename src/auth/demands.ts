@@ -10,6 +10,8 @@
  *     write       a user who may write them
  *     readWrite   both, each for the keys that the request reads or writes
  *
+ * While only the v2 API has users, most of root's methods need its root: see v2/root-access.ts.
+ *
  * For a lease, these are the keys attached to it. Source: etcd's `api/v3rpc`, `v3_server.go` and `apply/auth.go`.
  */
 export type Requirement = 'nothing' | 'token' | 'user' | 'root' | 'read' | 'write' | 'readWrite';
@@ -152,7 +154,8 @@ export const routeDemands = {
     '/v2/stats/store': 'nothing',
   },
   metrics: metricsRoutes,
-  // Other members are not users. They are authenticated by their certificates and the id of the cluster.
+  // Other members are not users. They are authenticated by their certificates and the id of the cluster. With users,
+  // some requests also need proof that they come from a member: see http/members-only.ts.
   peer: {
     '/version': 'nothing',
     '/members': 'nothing',
@@ -168,7 +171,7 @@ export const routeDemands = {
     '/leases/batch': 'nothing',
     // The database is sent only to the peer URL of a member.
     '/quorate/repair': 'nothing',
-    // Serves stored values to a damaged member. The Raft streams on this port already expose the same data.
+    // Serves stored values to a damaged member.
     '/quorate/revisions': 'nothing',
     // Only triggers an early hash check, and is rate-limited.
     '/quorate/check-hash': 'nothing',

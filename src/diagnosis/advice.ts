@@ -372,10 +372,13 @@ export const advice = {
   },
   onlyV2Auth: {
     title: 'Authentication is enabled for the v2 API, but not for v3.',
-    text: 'Any client can save a v3 snapshot, which contains the v2 keys and password hashes.',
+    text: 'Any client can use the v3 API, and fill the quota that both APIs share.',
     steps: [
-      { text: 'Create v3 users for root and for any v3 clients:', command: 'quoratectl user add root' },
-      { command: 'quoratectl auth enable' },
+      {
+        text: "With the password of v2's root, create v3 users for root and for any v3 clients:",
+        command: 'quoratectl --user root user add root',
+      },
+      { command: 'quoratectl --user root auth enable' },
     ],
   },
   quotasUnusable: {

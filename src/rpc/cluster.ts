@@ -55,7 +55,8 @@ export function clusterMethods({ responder, members, changes }: ClusterDeps): [s
     changes.update(request.ID as MemberId, request.peerURLs, changeWaiter(reply)),
   );
   const promote = generatedMethod(responder, MemberPromoteRequestSchema, MemberPromoteResponseSchema, ({ ID }, reply) =>
-    changes.promote(ID as MemberId, tokenOf(reply.call), changeWaiter(reply)),
+    // Without v3 users, the leader needs no token, and one of v2's root would show it the password.
+    changes.promote(ID as MemberId, responder.guard.allowsAll ? undefined : tokenOf(reply.call), changeWaiter(reply)),
   );
   return [
     [path('MemberList'), list],

@@ -94,7 +94,7 @@ export function unguardedMethod<Request extends DescMessage, Response extends De
       if (responder.rejectIfNoLeader(call)) return;
       const decoded = decodeGenerated(request, bytes, start, end);
       if (!decoded.ok) return rejectMalformed(call, decoded.failure);
-      handle(decoded.message, new Reply(call, responder, response));
+      responder.afterV2Login(call, () => handle(decoded.message, new Reply(call, responder, response)));
     },
   };
 }

@@ -24,7 +24,7 @@ interface LoggedRange {
 interface ResponseOptions {
   readonly taskQueue: TaskQueue;
   /** Rechecked after each slice. Set only for reads. */
-  readonly permission?: CallPermission | undefined;
+  readonly permission?: Pick<CallPermission, 'error'> | undefined;
   readonly range?: LoggedRange;
 }
 

@@ -4,6 +4,7 @@
  *     read index -> check the password -> propose the name -> applied on every member -> token
  *
  * If the user's password has changed in the meantime, it is checked again.
+ * While only the v2 API has users, its root may log in: see `v2/root-access.ts`.
  * A local login needs neither the read index nor the log: see `auth/local-logins.ts`.
  */
 
@@ -15,9 +16,11 @@ import type { Passwords } from '../auth/passwords.js';
 import type { AuthStore } from '../auth/store.js';
 import type { Tokens } from '../auth/tokens.js';
 import { text } from '../base/bytes.js';
+import { noMember } from '../base/ids.js';
 import type { Logger } from '../base/logger.js';
 import { InternalAuthenticateRequestSchema } from '../gen/etcdserverpb/raft_internal_pb.js';
 import { AuthenticateRequestSchema, AuthenticateResponseSchema } from '../gen/etcdserverpb/rpc_pb.js';
+import type { V2RootAccess } from '../v2/root-access.js';
 import { type ErrorName, errors } from '../wire/errors.js';
 import type { Method } from '../wire/grpc/service.js';
 import { generatedHeader, type Reply, unguardedMethod } from './generated-method.js';
@@ -31,6 +34,7 @@ export interface LoginDeps {
   readonly store: AuthStore;
   readonly tokens: Tokens;
   readonly localLogins: LocalLogins;
+  readonly v2Root: V2RootAccess;
   readonly passwords: Passwords;
   readonly log: Logger;
   /** Whether some other member is not known to run Quorate. */
@@ -42,7 +46,8 @@ export function loginMethods(deps: LoginDeps): [string, Method][] {
   const method = (isLocal: boolean) =>
     unguardedMethod(responder, AuthenticateRequestSchema, AuthenticateResponseSchema, ({ name, password }, reply) => {
       const login = new Login(deps, reply, { name, password, isLocal });
-      if (isLocal) login.checkPassword();
+      // As in the v2 API itself, its root needs no quorum, so that it can save a snapshot of a surviving member.
+      if (isLocal || (deps.v2Root.isRequired && responder.member.leader === noMember)) login.checkPassword();
       else reply.afterReadIndex(() => login.checkPassword());
     });
   return [
@@ -70,9 +75,10 @@ class Login {
   }
 
   checkPassword(): void {
-    const { store, passwords } = this.#deps;
+    const { store, passwords, v2Root } = this.#deps;
     const { call } = this.#reply;
     if (call.ended) return;
+    if (v2Root.isRequired && !this.#isLocal) return this.#logInToV2();
     if (!store.isEnabled) return this.#reply.reject('authNotEnabled');
     const user = store.user(this.#name);
     if (user?.options?.noPassword === true) return this.#reject('noPasswordUser');
@@ -82,6 +88,14 @@ class Login {
       else if (!isCorrect) this.#reject('authFailed');
       else if (this.#isLocal) this.#issueLocalToken(hash);
       else this.#propose(hash);
+    });
+  }
+
+  #logInToV2(): void {
+    const { responder, v2Root } = this.#deps;
+    v2Root.logIn(this.#reply.call, { name: this.#name, password: this.#password }, (result) => {
+      if (typeof result === 'string') this.#reply.reject(result);
+      else this.#reply.send({ header: generatedHeader(responder), token: result.token });
     });
   }
 

@@ -15,6 +15,7 @@ import type { Bytes } from '../base/bytes.js';
 import { noMember } from '../base/ids.js';
 import type { MemberApi } from '../member/ports/member-api.js';
 import { type InternalLeases, noInternalLeases } from '../v2/internal-leases.js';
+import type { V2RootAccess } from '../v2/root-access.js';
 import { type ErrorName, errors } from '../wire/errors.js';
 import { retryableMethods } from '../wire/grpc/retryable-methods.js';
 import { type Call, grpcCode } from '../wire/grpc/service.js';
@@ -31,17 +32,19 @@ export class Responder {
   readonly internalLeases: InternalLeases;
   readonly header: ResponseHeader;
   readonly #localLogins: LocalLogins | undefined;
+  readonly #v2Root: V2RootAccess | undefined;
   #writer = new Writer(4096);
 
   constructor(
     member: MemberApi,
     guard: Guard = allowAllGuard,
     internalLeases = noInternalLeases,
-    localLogins?: LocalLogins,
+    { localLogins, v2Root }: { readonly localLogins?: LocalLogins; readonly v2Root?: V2RootAccess } = {},
   ) {
     this.member = member;
     this.guard = guard;
     this.#localLogins = localLogins;
+    this.#v2Root = v2Root;
     this.internalLeases = internalLeases;
     this.header = new ResponseHeader(member.clusterId, member.memberId);
   }
@@ -81,15 +84,36 @@ export class Responder {
    */
   requireCaller(call: Call, required: Requirement = methodDemands[call.path] ?? 'root'): Caller | undefined {
     const caller = this.#localLogins?.callerOf(call) ?? this.callerOf(call);
-    if (caller === undefined || this.guard.allowsAll || required === 'token') return caller;
-    const error = required === 'root' ? this.guard.checkRoot(caller) : this.guard.checkUser(caller);
+    if (caller === undefined || required === 'token') return caller;
+    if (this.guard.allowsAll && required !== 'root') return caller;
+    const error = required === 'root' ? this.#checkRoot(call, caller) : this.guard.checkUser(caller);
     return error === undefined ? caller : void reject(call, error);
   }
 
   /** Returns an error unless the caller has the role root. */
   checkRoot(call: Call): AuthError {
     const caller = this.#localLogins?.callerOf(call) ?? this.guard.identify(call);
-    return typeof caller === 'string' ? caller : this.guard.checkRoot(caller);
+    return typeof caller === 'string' ? caller : this.#checkRoot(call, caller);
+  }
+
+  #checkRoot(call: Call, caller: Caller): AuthError {
+    return this.guard.allowsAll ? this.checkV2Root(call) : this.guard.checkRoot(caller);
+  }
+
+  /** Returns an error if the method needs v2's root now, and `afterV2Login` has not found the caller to be it. */
+  checkV2Root(call: Call): AuthError {
+    return this.#v2Root?.protects(call.path) === true ? this.#v2Root.check(call) : undefined;
+  }
+
+  /** Runs `then` once the caller's v2 password has been checked, or at once if the method needs none. */
+  afterV2Login(call: Call, then: () => void): void {
+    if (this.#v2Root?.protects(call.path) !== true) return then();
+    this.#v2Root.verify(call, call, (error) => {
+      if (call.ended) return;
+      // The method decides on other errors, because some of its requests need no root.
+      if (error === 'tooManyRequests') reject(call, error);
+      else then();
+    });
   }
 
   /** Returns an error unless the caller may read these keys. */

@@ -55,10 +55,23 @@ class SnapshotMethod extends LargeResponseMethod implements Method {
   }
 
   message(call: Call): void {
+    const { responder } = this.#deps;
+    if (!responder.rejectIfNoLeader(call)) responder.afterV2Login(call, () => this.#start(call));
+  }
+
+  #start(call: Call): void {
     const { responder, taskQueue } = this.#deps;
-    if (responder.rejectIfNoLeader(call)) return;
-    const permission = responder.authorizeCall(call, (caller) => responder.guard.checkRoot(caller));
-    if (permission !== undefined) LargeResponse.start(call, sendSnapshot(call, this.#deps), { taskQueue, permission });
+    const v3 = responder.authorizeCall(
+      call,
+      (caller) => responder.guard.checkRoot(caller) ?? responder.checkV2Root(call),
+    );
+    if (v3 === undefined) return;
+    const permission = {
+      get error() {
+        return v3.error ?? responder.checkV2Root(call);
+      },
+    };
+    LargeResponse.start(call, sendSnapshot(call, this.#deps), { taskQueue, permission });
   }
 }
 

@@ -40,6 +40,7 @@ import { ServedMethod } from '../rpc/served-method.js';
 import { snapshotMethods } from '../rpc/snapshot.js';
 import { WatchMethod, watchMethods } from '../rpc/watch.js';
 import { internalLeases } from '../v2/internal-leases.js';
+import { V2RootAccess } from '../v2/root-access.js';
 import type { Services } from '../wire/grpc/service.js';
 import { RequestFilter, singleRequestMethods, txnElementsMax } from '../wire/messages/request-filter.js';
 
@@ -75,7 +76,8 @@ export function memberServices(
   const { maxTxnOps, progressNotifyMs, random, passwords } = options;
   const lifetimeMs = assembled.options.tokenLifetimeMs;
   const localLogins = new LocalLogins({ store: auth, lifetimeMs, nowMs: () => member.nowMs(), random });
-  const responder = new Responder(member, guard, internalLeases(assembled), localLogins);
+  const v2Root = new V2RootAccess({ v2: assembled.v2, guard, passwords });
+  const responder = new Responder(member, guard, internalLeases(assembled), { localLogins, v2Root });
   const decisions = new AdmissionDecisions(counters.server, log);
   const quotas = options.quotas && quotasOf(assembled, taskQueue, options.quotas);
   const userLimits = quotas && new UserLimits({ quotas, guard, leases, decisions });
@@ -107,7 +109,7 @@ export function memberServices(
       grantedBytesMax: assembled.budget.permissionBytesMax,
       mayHaveEtcd,
     }),
-    ...loginMethods({ responder, store: auth, tokens, localLogins, passwords, log, mayHaveEtcd }),
+    ...loginMethods({ responder, store: auth, tokens, localLogins, v2Root, passwords, log, mayHaveEtcd }),
     ...kvMethods({
       responder,
       store,
@@ -193,6 +195,7 @@ export function memberServices(
     corruptionChecks: corruptionChecks(corruption, log, assembled.options),
     hashCheck,
     localLogins,
+    v2Root,
     meter,
     renewers,
     shares,

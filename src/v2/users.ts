@@ -4,6 +4,8 @@
  * All texts and rules are etcd's. An unset list is null, not empty: etcd returns the two differently, and treats a
  * switch between them as a change.
  */
+import { base64Decode } from '@bufbuild/protobuf/wire';
+import { text } from '../base/bytes.js';
 import { jsonText } from '../base/text/json.js';
 import { privateRoot } from './node.js';
 import type { V2Store } from './store.js';
@@ -44,6 +46,25 @@ export const isEmpty = (permissions: Permissions | undefined): boolean =>
 export function withRootRole<Named extends User>(user: Named): Named {
   if (user.user !== rootName || user.roles?.includes(rootName) === true) return user;
   return { ...user, roles: [...(user.roles ?? []), rootName] };
+}
+
+export const usersPath = `${privateRoot}/users`;
+
+export function storedUser(v2: V2Store, name: string): User | undefined {
+  const json = v2.valueOf(`${usersPath}/${name}`);
+  return json === undefined ? undefined : withRootRole(JSON.parse(json) as User);
+}
+
+export type Login = { readonly name: string; readonly password: string };
+
+/** Matches only complete base64 groups, because others cannot be decoded. */
+const basicAuthPattern = /^basic ((?:[\w+/]{4})*(?:[\w+/]{2}==|[\w+/]{3}=)?)$/i;
+
+/** Parses an `Authorization` header of HTTP's basic authentication. */
+export function parseBasicAuth(header: string): Login | undefined {
+  const [, encoded] = basicAuthPattern.exec(header) ?? [];
+  const [, name, password] = /^([^:]*):(.*)$/s.exec(encoded === undefined ? '' : text(base64Decode(encoded))) ?? [];
+  return name === undefined || password === undefined ? undefined : { name, password };
 }
 
 /** Applies a change to a user. `password` is the hash of a new password, if there is one. */

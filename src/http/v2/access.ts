@@ -2,12 +2,10 @@
  * Access control for the v2 API. If v2 authentication is enabled, its users and roles apply. Otherwise the API is open,
  * unless v3 authentication is enabled, in which case only the v3 root may use it.
  */
-import { base64Decode } from '@bufbuild/protobuf/wire';
 import { lostStore } from '../../apply/v2-requests.js';
 import { Caller } from '../../auth/caller.js';
 import { isSamePassword, type PasswordCall, type Passwords } from '../../auth/passwords.js';
-import { text } from '../../base/bytes.js';
-import { guestName, type KeyAccess, permits, rootName, type User } from '../../v2/users.js';
+import { guestName, type KeyAccess, parseBasicAuth, permits, rootName, type User } from '../../v2/users.js';
 import { always, type Exchange } from '../exchange.js';
 import { rootCaller } from '../root-access.js';
 import type { V2Deps } from './deps.js';
@@ -25,9 +23,6 @@ export interface AccessDeps extends Pick<V2Deps, 'guard' | 'mode' | 'v2'> {
 /** What a request requires: access to a key, the root role, or (for `members`) that role and `mayChangeMembers`. */
 type Requirement = KeyAccess | 'root' | 'members';
 type Identity = Caller | User | 'guest' | undefined;
-
-/** Matches only complete base64 groups, because others cannot be decoded. */
-const basicAuthPattern = /^basic ((?:[\w+/]{4})*(?:[\w+/]{2}==|[\w+/]{3}=)?)$/i;
 
 const modeTexts = {
   halted: 'etcdserver: server stopped',
@@ -134,9 +129,9 @@ export class AccessControl {
     const { store, passwords } = this.#deps;
     const { headers } = exchange.head;
     if (!headers.authorization) return identified(this.#certificateUserOrGuest(exchange));
-    const [, encoded] = basicAuthPattern.exec(headers.authorization) ?? [];
-    const [, name, password] = /^([^:]*):(.*)$/s.exec(encoded === undefined ? '' : text(base64Decode(encoded))) ?? [];
-    if (name === undefined || password === undefined) return identified(undefined);
+    const login = parseBasicAuth(headers.authorization);
+    if (login === undefined) return identified(undefined);
+    const { name, password } = login;
     const user = store.user(name);
     const checked = (isValid?: boolean) => {
       if (isValid === undefined) return exchange.respond(v2ErrorResponse(toV2Error('tooManyRequests')));

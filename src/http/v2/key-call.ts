@@ -11,6 +11,7 @@ import type { Task } from '../../base/tasks/task-queue.js';
 import { workSizes } from '../../base/tasks/work-sizes.js';
 import { jsonText } from '../../base/text/json.js';
 import { isV2Error, type V2Result } from '../../v2/store.js';
+import { isAuthEnabled } from '../../v2/users.js';
 import { defaultV2Request, type V2Request } from '../../wire/messages/v2-request.js';
 import { clientUsageOf } from '../audited-routes.js';
 import { BufferedBody, type Exchange } from '../exchange.js';
@@ -80,13 +81,14 @@ export class KeyCall extends BufferedBody implements Write {
   }
 
   #recordUsage({ path, value }: KeyRequest): void {
-    const { meter } = this.#keys.deps;
+    const { meter, guard, v2 } = this.#keys.deps;
     const bytes = path.length + value.length;
     this.#usage = clientUsageOf(meter, this.exchange);
     this.#usage.requests++;
     this.#usage.receivedBytes += bytes;
     const weight = meter.sampleWeight();
-    if (weight > 0) meter.countKey(utf8(path), weight, bytes);
+    // Without v3 users, everyone may list the busiest prefixes, so they must not name keys that need a v2 login.
+    if (weight > 0 && !(guard.allowsAll && isAuthEnabled(v2))) meter.countKey(utf8(path), weight, bytes);
   }
 
   get #methodLabel(): string {

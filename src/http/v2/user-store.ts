@@ -6,13 +6,21 @@ import { utf8 } from '../../base/bytes.js';
 import { jsonText } from '../../base/text/json.js';
 import { privateRoot } from '../../v2/node.js';
 import { isV2Error, type V2Result } from '../../v2/store.js';
-import { enabledPath, isAuthEnabled, type Role, rootName, rootRole, type User, withRootRole } from '../../v2/users.js';
+import {
+  enabledPath,
+  isAuthEnabled,
+  type Role,
+  rootName,
+  rootRole,
+  storedUser,
+  type User,
+  usersPath,
+} from '../../v2/users.js';
 import { defaultV2Request, type V2Request } from '../../wire/messages/v2-request.js';
 import type { Exchange } from '../exchange.js';
 import type { V2Deps } from './deps.js';
 import type { WriteProposer } from './writes.js';
 
-const usersPath = `${privateRoot}/users`;
 const rolesPath = `${privateRoot}/roles`;
 
 type Done = (result: V2Result) => void;
@@ -31,8 +39,7 @@ export class UserStore {
   }
 
   user(name: string): User | undefined {
-    const json = this.#deps.v2.valueOf(`${usersPath}/${name}`);
-    return json === undefined ? undefined : withRootRole(JSON.parse(json) as User);
+    return storedUser(this.#deps.v2, name);
   }
 
   role(name: string): Role | undefined {

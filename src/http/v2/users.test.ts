@@ -2,6 +2,7 @@
 // `tests/differential/v2` compares all of their endpoints with etcd.
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
+import { Auth } from '../../gen/etcdserverpb/rpc_pb.js';
 import { MemoryCluster } from '../../server/fixtures/memory-cluster.js';
 import { MemoryServers } from '../../server/fixtures/memory-servers.js';
 import { requestV2, serveV2 } from '../../server/fixtures/v2-member.js';
@@ -109,7 +110,10 @@ test('the root of v2 changes members only while v3 has no users', () => {
   asRoot('PUT', '/auth/users/root', '{"user":"root","password":"v2"}');
   equal(asRoot('PUT', '/auth/enable'), 200);
   equal(asRoot('DELETE', '/members/99'), 404);
-  servers.enableAuth('ada');
+  const token = servers.login(1, 'root', 'v2');
+  servers.request(1, Auth.method.userAdd, { name: 'root', password: 'v3' }, token);
+  servers.request(1, Auth.method.userGrantRole, { user: 'root', role: 'root' }, token);
+  servers.request(1, Auth.method.authEnable, {}, token);
   for (const method of ['POST', 'PUT', 'DELETE']) equal(asRoot(method, '/members/99'), 401);
   equal(asRoot('GET', '/members'), 200);
 });

@@ -89,7 +89,7 @@ export class V2Tasks {
     this.hasOnlyV2Auth = isAuthEnabled(v2) && guard.allowsAll;
     if (!this.hasOnlyV2Auth || hasWarned) return;
     log.warn(
-      'only the v2 API has authentication, so any client can read its keys and password hashes in a v3 snapshot',
+      'only the v2 API has authentication, so any client can use the v3 API, and fill the quota that both share',
       {
         'what-to-do': 'enable v3 authentication too; see docs/how-to/auth.md',
       },

@@ -111,7 +111,10 @@ test('v2 authentication is reported until v3 has it too', async (t) => {
   await waitFor('the warning', () => member.process.stderr.includes('only the v2 API has authentication'));
   match(await doctor(member), /enabled for the v2 API, but not for v3/);
   for (const line of ['user add root:secret', 'auth enable'])
-    equal((await run(commandOf('quoratectl', `--endpoints=${member.url}`, ...line.split(' ')))).code, 0);
+    equal(
+      (await run(commandOf('quoratectl', `--endpoints=${member.url}`, '--user=root:secret', ...line.split(' ')))).code,
+      0,
+    );
   await waitFor('the metric', async () => (await member.metric('quorate_auth_v2_only')) === 0);
   equal(member.process.stderr.match(/only the v2 API/g).length, 1);
 });

@@ -1,0 +1,28 @@
+/** The routes outside `/v2/` that need v2's root while only the v2 API has users. */
+import type { V2RootAccess } from '../v2/root-access.js';
+import { type ErrorName, errors } from '../wire/errors.js';
+import { CheckedRequest, type RequestCheck } from './checked-request.js';
+import { logLevelPath } from './debug/log-level.js';
+import type { Serve } from './exchange.js';
+import { errorResponse } from './message.js';
+import { credentialsOf } from './root-access.js';
+import { passwordCall } from './v2/access.js';
+
+/** A heap snapshot contains the v2 store. */
+const paths: ReadonlySet<string> = new Set(['/debug/pprof/heap.heapsnapshot', logLevelPath]);
+
+export function withV2Root(v2Root: V2RootAccess, serve: Serve): Serve {
+  return (exchange) => {
+    if (!paths.has(exchange.head.path)) return serve(exchange);
+    const check: RequestCheck = (_, done) => {
+      if (!v2Root.isRequired) return done(undefined);
+      v2Root.verify(passwordCall(exchange), credentialsOf(exchange.head), (error) => done(error && rejection(error)));
+    };
+    return new CheckedRequest(exchange, check, serve);
+  };
+}
+
+const rejection = (error: ErrorName) =>
+  error === 'tooManyRequests'
+    ? errorResponse(429, errors[error].text)
+    : errorResponse(403, 'this needs the name and password of a v2 user with the role root');

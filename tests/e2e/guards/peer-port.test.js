@@ -94,7 +94,10 @@ test('members of both releases repair their values from each other during an upg
     await ctl(member, 'get key');
     await member.stop();
     const folder = join(member.dataDir, 'member', 'snap', 'values');
-    const path = join(folder, readdirSync(folder).find((name) => name.endsWith('.values')));
+    const path = join(
+      folder,
+      readdirSync(folder).find((name) => name.endsWith('.values')),
+    );
     const bytes = readFileSync(path);
     bytes[5000] ^= 1;
     writeFileSync(path, bytes);

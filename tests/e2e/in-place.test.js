@@ -108,10 +108,10 @@ const untilAccepted = (what, ask) =>
   );
 
 /** Adds a member as a learner, and promotes it. */
-async function grow(t, members, program, more = []) {
+async function grow(t, members, program, more = [], clientOptions = {}) {
   const flags = [...quick, ...more, '--initial-cluster-state=existing'];
   const next = await Member.create(t, { program, name: `m${members.length}`, flags });
-  const { cluster } = members[0].connect();
+  const { cluster } = members[0].connect(clientOptions);
   await untilAccepted('the learner to be added', () => cluster.add([next.peerUrl], { isLearner: true }));
   next.initialCluster = [...members, next].map(({ name, peerUrl }) => `${name}=${peerUrl}`).join();
   next.start();
@@ -322,7 +322,7 @@ for (const [program, count, rounds] of [
     const users = async (auth) => (await v2(member, 'GET', 'auth/users', auth)).status;
     deepEqual([await users(), await users('root:wrong'), await users('root:pw')], [401, 401, 200]);
     const members = [member];
-    await grow(t, members, 'quorate', ['--enable-v2']);
+    await grow(t, members, 'quorate', ['--enable-v2'], { auth: { user: 'root', password: 'pw' } });
     deepEqual(await v2Keys(members[1]), keys);
     await waitFor('a write', async () => (await v2(members[1], 'PUT', 'keys/new?value=1')).ok);
   });

@@ -411,10 +411,15 @@ export const suites = [
   },
   {
     name: 'guards',
-    args: [...nodeTest('tests/e2e/guards/cluster.test.js'), 'tests/e2e/guards/programs.test.js'],
+    args: [
+      ...nodeTest('tests/e2e/guards/cluster.test.js'),
+      'tests/e2e/guards/programs.test.js',
+      'tests/e2e/guards/peer-port.test.js',
+      'tests/e2e/guards/v2-root.test.js',
+    ],
     needs: ['go'],
     proves:
-      'certificates promote at followers, passwords work without a quorum, and no program shows a secret or opens a debugger',
+      "certificates promote at followers, passwords work without a quorum, stored data needs a login or a member's proof, and no program shows a secret or opens a debugger",
   },
   {
     name: 'call-endings',

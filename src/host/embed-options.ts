@@ -52,6 +52,11 @@ export interface EmbedOptions {
   readonly initialClusterState?: 'new' | 'existing';
   /** Distinguishes clusters whose members have the same URLs. */
   readonly initialClusterToken?: string;
+  /**
+   * Lets a member without data start once a majority of the voters has responded, instead of waiting for all. If an
+   * absent member holds data of the cluster, acknowledged writes can be lost, so set it for one start only.
+   */
+  readonly allowAbsentMembers?: boolean;
   /** The tokens that users get when they log in: `simple`, which is the default, or `jwt,sign-method=...`. */
   readonly authToken?: string;
   /**
@@ -88,6 +93,7 @@ const checks: Readonly<Record<keyof EmbedOptions, Validator>> = {
   initialClusterState: (value) =>
     value === 'new' || value === 'existing' ? undefined : mustBe('"new" or "existing"', value),
   initialClusterToken: (value) => (typeof value === 'number' ? undefined : checkString(value)),
+  allowAbsentMembers: checkBoolean,
   authToken: checkString,
   cors: checkOrigins,
   isBackground: checkBoolean,

@@ -178,6 +178,14 @@ test('a member cannot bootstrap twice, and an unknown member cannot join', async
   });
 });
 
+test('with allowAbsentMembers, two of three found a cluster', async (t) => {
+  const cluster = new Cluster(t, ['a', 'b', 'c'], await freeUrls(3));
+  const starts = ['a', 'b'].map((name) => startMember({ ...cluster.optionsOf(name, 3), allowAbsentMembers: true }));
+  cluster.members.push(...(await Promise.all(starts)));
+  const { members } = await listOf(await cluster.leader());
+  deepEqual(members.map(({ name }) => name).sort(), ['a', 'b', 'c']);
+});
+
 test('the last member to stop does not wait for a lost quorum', async (t) => {
   const cluster = new Cluster(t, ['a', 'b', 'c'], await freeUrls(3));
   await cluster.found(3);

@@ -38,6 +38,7 @@ export async function startEmbedded(
       token: options.initialClusterToken ?? defaultClusterToken,
       discovery: options.discovery,
       state: options.initialClusterState ?? 'new',
+      allowsAbsent: options.allowAbsentMembers ?? false,
     }),
     disk: dir === 'memory' ? undefined : { walDir: '', unsafeNoFsync: false, walsMax: 5, snapshotsMax: 5 },
     async lockDataDir() {

@@ -15,6 +15,7 @@ export class PeerStatus {
   /** The features that the peer announced on its most recent stream. */
   features: readonly string[] = [];
   readonly snapshotAttempts = new SendAttempts();
+  onActivated = () => {};
 
   constructor(
     readonly id: MemberId,
@@ -28,6 +29,7 @@ export class PeerStatus {
     this.counters.active = 1;
     this.counters.seen = true;
     this.log.info('peer became active', { 'peer-id': idToHex(this.id) });
+    this.onActivated();
   }
 
   deactivate(channel: Channel, action: 'dial' | 'read' | 'write' | 'heartbeat' | 'post', reason: string): void {

@@ -14,6 +14,7 @@ import { IncomingStream } from './incoming-stream.js';
 import { OutgoingStream } from './outgoing-stream.js';
 import { linkHeartbeatMs, type PeerDeps } from './peer-deps.js';
 import type { PeerHttp } from './peer-http.js';
+import { checkPeerRelease } from './peer-release.js';
 import { PeerStatus } from './peer-status.js';
 import { UrlPicker } from './peer-url.js';
 import { Pipeline } from './pipeline.js';
@@ -48,6 +49,7 @@ export class Peer {
     this.status = new PeerStatus(id, log, counters);
     this.picker = new UrlPicker(urls);
     const { status, picker } = this;
+    status.onActivated = () => checkPeerRelease(http, picker, status);
     this.#pipeline = new Pipeline(deps, status, picker, http);
     this.#snapshots = new SnapshotSender(deps, status, picker, http);
     this.#appends = new OutgoingStream(deps, status, 'stream MsgApp v2', () => new AppendEncoder());

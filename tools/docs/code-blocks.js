@@ -17,9 +17,8 @@ export const textOf = (page) => readFileSync(join(root, page), 'utf8');
 
 const fence = /^( *)```(\w*)\n(.*?)^\1```$/gms;
 
-/** @type {(page: string) => { place: string, language: string, code: string }[]} */
-export function blocksOf(page) {
-  const text = textOf(page);
+/** @type {(page: string, text?: string) => { place: string, language: string, code: string }[]} */
+export function blocksOf(page, text = textOf(page)) {
   return [...text.matchAll(fence)].map(({ 1: indent, 2: language = '', 3: code = '', index }) => ({
     place: `${page}:${text.slice(0, index).split('\n').length}`,
     language,

@@ -1,5 +1,6 @@
 // Proves: in a new project with the packages installed, each TypeScript example of the manual compiles under `strict`, runs on
 // Node 20, and prints what its comments say. The first ones that a reader meets need only the settings of `tsc --init`.
+// The examples of the last release's manual still work too.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,6 +10,7 @@ import { blocksOf, pages } from '../../../tools/docs/code-blocks.js';
 import { freePort, startMember } from '../../harness/member.js';
 import { outputOf, run } from '../../harness/processes.js';
 import { root } from '../../harness/programs.js';
+import { lastRelease } from '../../harness/releases.js';
 import { env, newProject, npmInstall, pack } from './project.js';
 import { runtimes } from './tools.js';
 
@@ -52,6 +54,28 @@ for (const page of pages.filter((each) => !each.endsWith('-reference.md') && exa
     return checkExamples(t, examplesOf(page), { ...JSON.parse(settings.code).compilerOptions, strict: true });
   });
 }
+
+test("the last release's examples that have since been changed or removed", async (t) => {
+  const git = (...args) => outputOf(['git', ...args], { cwd: root });
+  const blocksAt = async (page) => blocksOf(page, await git('show', `${lastRelease.commit}:${page}`));
+  const names = (await git('ls-tree', '-r', '--name-only', lastRelease.commit)).split('\n');
+  const released = [];
+  for (const page of names.filter((name) => /^((docs|examples|deploy)\/.*|[^/]*)(?<!-reference)\.md$/.test(name)))
+    released.push(...(await blocksAt(page)).filter(({ language }) => language === 'ts'));
+  ok(released.length > 0);
+  const current = new Set(
+    pages
+      .filter((page) => !page.endsWith('-reference.md'))
+      .flatMap(examplesOf)
+      .map(({ code }) => code),
+  );
+  const gone = released.filter(({ code }) => !current.has(code));
+  t.diagnostic(`${gone.length} of ${released.length} examples`);
+  const settings = (await blocksAt(clientPage)).find(({ language }) => language === 'json');
+  // The first example always runs, because tsc rejects an empty list of files.
+  const examples = [...new Set([released[0], ...gone])];
+  await checkExamples(t, examples, { ...JSON.parse(settings.code).compilerOptions, strict: true });
+});
 
 /**
  * Compiles the examples, and runs each against a member without keys. Only their ports are changed.

@@ -1032,7 +1032,7 @@ export const suites = [
   {
     name: 'examples',
     args: oneByOne('tests/e2e/packages/manual.test.js', 'tests/e2e/packages/using.test.js'),
-    needs: ['npm'],
+    needs: ['git', 'npm'],
     alone: 'ports',
     proves: "the manual's TypeScript compiles under strict against the packages, and prints what it says on Node 20",
   },

@@ -39,7 +39,7 @@ const settings = {
   format: 'cjs',
   target: 'es2023',
   // These packages have native parts or are rarely needed.
-  external: ['lmdb', '@node-rs/bcrypt', '@node-rs/crc32', 'fs-native-extensions', 'pprof-format', 'yaml'],
+  external: ['@node-rs/bcrypt', '@node-rs/crc32', 'fs-native-extensions', 'pprof-format', 'yaml'],
   define: { 'import.meta.url': 'moduleUrl' },
   logLevel: 'warning',
 };

@@ -10,7 +10,7 @@ import type { Member } from './member.js';
 export const replicasMax = 5;
 
 export interface MemberLimit extends Pick<Member, 'name' | 'peerUrls' | 'clientUrls' | 'isLearner'> {
-  /** Undefined if the member does not respond, or does not report its limit, like etcd and version 0.4.0. */
+  /** Undefined if the member does not respond, or does not report its limit, like etcd. */
   readonly learnersMax: number | undefined;
 }
 

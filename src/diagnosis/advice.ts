@@ -392,7 +392,7 @@ export const advice = {
   quotasMissing: {
     title: 'No quota rules are reported by {name}.',
     text: 'Clients of a member without the rules are not limited.',
-    steps: [{ text: 'Give every member the same --quotas-file. etcd and Quorate 0.4.0 or older cannot enforce it.' }],
+    steps: [{ text: 'Give every member the same --quotas-file. etcd cannot enforce it.' }],
   },
   quotasDiffer: {
     title: 'The members have different quota rules: {groups}.',

@@ -780,8 +780,8 @@ export const chinese = {
     '请修正该文件。成员日志中有具体错误，修正后无需重启。',
   'No quota rules are reported by {name}.': '{name} 未报告任何配额规则。',
   'Clients of a member without the rules are not limited.': '成员若没有这些规则，其客户端将不受限制。',
-  'Give every member the same --quotas-file. etcd and Quorate 0.4.0 or older cannot enforce it.':
-    '请为每个成员设置相同的 --quotas-file。etcd 以及 Quorate 0.4.0 及更早版本无法执行配额。',
+  'Give every member the same --quotas-file. etcd cannot enforce it.':
+    '请为每个成员设置相同的 --quotas-file。etcd 无法执行配额。',
   'The members have different quota rules: {groups}.': '各成员的配额规则不一致：{groups}。',
   'Give every member the same file. It is reloaded without a restart.':
     '请为每个成员提供相同的文件。文件会自动重新加载，无需重启。',

@@ -141,8 +141,8 @@ export class Repair {
   }
 
   /**
-   * Asks the connected members for their state, and adds this member's own. Merges in the pressure reports, because
-   * version 0.4.0 reports a shortage only there.
+   * Asks the connected members for their state, and adds this member's own. Merges in the pressure reports, so that
+   * a member counts as full if either its survey or its last report says so.
    */
   surveyAll(done: (survey: Survey) => void): void {
     const { member, members } = this.#deps;

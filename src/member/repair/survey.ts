@@ -72,7 +72,7 @@ export type PeerState =
   | { readonly kind: 'unresponsive' }
   /** It votes, and sends its database on request. `revision` is 0 if it does not report this. */
   | { readonly kind: 'intact'; readonly applied: number; readonly revision: number; readonly isLeader: boolean }
-  /** It votes, but only sends its data as a leader: etcd, or an older Quorate. */
+  /** It votes, but only sends its data as a leader: it is etcd. */
   | { readonly kind: 'etcd' }
   /** It does not vote: its server does not run, or it abstains. */
   | { readonly kind: 'repairing'; readonly hasLog: boolean };

@@ -1,5 +1,6 @@
 // Proves: the TLS examples work with the tutorial's users, and keep their certificates off the peer port. Settings that let
 // users bypass their permissions keep working, and the log and `doctor` report them. The suite `helm-pods` tries the chart and the manifests.
+
 import { doesNotMatch, equal, match, ok } from 'node:assert/strict';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,6 +12,7 @@ import { Member, startMember } from '../../harness/member.js';
 import { peerPortAccepts } from '../../harness/peer-port.js';
 import { run } from '../../harness/processes.js';
 import { commandOf, root } from '../../harness/programs.js';
+import { releasedProgram } from '../../harness/releases.js';
 import { tempDir } from '../../harness/scope.js';
 import { waitFor } from '../../harness/wait.js';
 
@@ -85,9 +87,9 @@ for (const [name, argumentsOf] of Object.entries(examples))
     match((await as('shop', 'get', 'other')).stderr, /permission denied/);
   });
 
-test('a cluster of 0.5.0 with one CA is upgraded, warned and closed, and keeps its quorum', async (t) => {
+test('a cluster of the last release with one CA is upgraded, warned and closed, and keeps its quorum', async (t) => {
   const certificates = new Certificates(tempDir(t));
-  const { members } = await startCluster(t, { programs: Array(3).fill('quorate-a0706f30'), certificates });
+  const { members } = await startCluster(t, { programs: Array(3).fill(releasedProgram), certificates });
   for (const flags of [[], ['--peer-cert-allowed-cn=m1,m2,m3']]) {
     const isOpen = flags.length === 0;
     for (const [i, member] of members.entries()) {

@@ -1,9 +1,10 @@
 // @ts-check
 // Proves: a real API server accepts the chart and the manifests. The pods that the real controllers create form a
 // cluster, and lose no write in a rolling restart, while scaling, or with a wiped volume. No kubelet runs them.
+
 import { deepEqual, equal, match, notEqual, ok, rejects } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -15,6 +16,7 @@ import { ControlPlane, nodeAddress } from '../../harness/kubernetes/control-plan
 import { peerPortAccepts } from '../../harness/peer-port.js';
 import { outputOf } from '../../harness/processes.js';
 import { root } from '../../harness/programs.js';
+import { lastRelease } from '../../harness/releases.js';
 import { defer, tempDir } from '../../harness/scope.js';
 import { waitFor } from '../../harness/wait.js';
 import { Node } from './node.js';
@@ -82,11 +84,9 @@ function keepWriting(scope, etcd) {
  */
 async function releasedManifests(scope) {
   const dir = tempDir(scope);
-  for (const file of ['plain/kustomization', 'plain/quorate', 'tls/kustomization', 'tls/statefulset']) {
-    mkdirSync(join(dir, file, '..'), { recursive: true });
-    const content = await outputOf(['git', 'show', `9825c776:deploy/kubernetes/${file}.yaml`], { cwd: root });
-    writeFileSync(join(dir, `${file}.yaml`), content);
-  }
+  await outputOf(['sh', '-c', `git archive ${lastRelease.commit}:deploy/kubernetes | tar -x -C "$0"`, dir], {
+    cwd: root,
+  });
   return dir;
 }
 
@@ -202,7 +202,7 @@ test('a rollout stops no member that the quorum needs', async (t) => {
   await kubectl('apply', '--filename', hook);
   await kubectl('wait', '--for=condition=complete', '--timeout=3m', 'job/quorate-check');
 
-  await outputOf(['sh', '-c', 'git archive 2b833e84:deploy/helm | tar -x -C "$0"', dir], { cwd: root });
+  await outputOf(['sh', '-c', `git archive ${lastRelease.commit}:deploy/helm | tar -x -C "$0"`, dir], { cwd: root });
   await helm('install', 'quorate', join(dir, 'quorate'));
   await node.settled();
   const checkWrites = keepWriting(t, clientOf(t));

@@ -614,6 +614,15 @@ export const suites = [
     proves: 'a cluster that this version, 0.8.0 or etcd forced to one member grows to three under load, and all agree',
   },
   {
+    name: 'safe-recovery',
+    args: oneByOne(
+      ...['snapshots', 'past-learners', 'paused-member'].map((name) => `tests/e2e/recovery/${name}.test.js`),
+    ),
+    needs: ['go'],
+    release: true,
+    proves: 'default flags give no stale snapshot, reused revision, mixed history or wrong membership, also with etcd',
+  },
+  {
     name: 'neighbors',
     args: nodeTest('tests/e2e/limits/neighbors.test.js'),
     needs: ['go', 'chrt'],

@@ -11,7 +11,8 @@ import { commandOf } from '../../harness/programs.js';
 import { tempDir } from '../../harness/scope.js';
 import { waitFor } from '../../harness/wait.js';
 
-const save = (urls, file, ...flags) => commandOf('quoratectl', `--endpoints=${urls}`, 'snapshot', 'save', file, ...flags);
+const save = (urls, file, ...flags) =>
+  commandOf('quoratectl', `--endpoints=${urls}`, 'snapshot', 'save', file, ...flags);
 const revisionIn = async (file) =>
   JSON.parse(await outputOf(commandOf('quorateutl', 'snapshot', 'status', file, '-w', 'json'))).revision;
 

@@ -20,7 +20,7 @@ import { Writer } from '../wire/proto/writer.js';
 import { errorResponse, type Handler, type HttpResponse, type Respond } from './message.js';
 
 /** Source: etcd's `maxLeaseHTTPRequestSize`. */
-const bodyBytesMax = 64 * 1024;
+export const leaseBodyBytesMax = 64 * 1024;
 
 const wrongMethod = errorResponse(405, 'Method Not Allowed');
 const tooLarge = errorResponse(413, 'request body too large');
@@ -45,7 +45,7 @@ export function leasePeerRoutes(deps: LeasePeerDeps): readonly (readonly [path: 
 function onlyPost(handle: (body: Uint8Array, respond: Respond) => void): Handler {
   return ({ method, body }, respond) => {
     if (method !== 'POST') return respond(wrongMethod);
-    if (body.length > bodyBytesMax) return respond(tooLarge);
+    if (body.length > leaseBodyBytesMax) return respond(tooLarge);
     handle(body, respond);
   };
 }

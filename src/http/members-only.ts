@@ -11,6 +11,7 @@ import { revisionsPath } from '../member/repair/revisions.js';
 import { decodeGenerated } from '../wire/messages/generated.js';
 import { CheckedRequest, type RequestCheck } from './checked-request.js';
 import type { Serve } from './exchange.js';
+import { leaseBodyBytesMax } from './lease-peers.js';
 import { errorResponse, type HttpHead } from './message.js';
 import { promotePrefix } from './peer-port.js';
 
@@ -45,6 +46,8 @@ function needsProof(path: string, body: Bytes, deps: MembersOnlyDeps): boolean {
 }
 
 function asksForKeys(body: Bytes): boolean {
+  // The route rejects a larger body, which could take gigabytes to decode.
+  if (body.length > leaseBodyBytesMax) return false;
   const decoded = decodeGenerated(LeaseInternalRequestSchema, body, 0, body.length);
   return decoded.ok && decoded.message.LeaseTimeToLiveRequest?.keys === true;
 }

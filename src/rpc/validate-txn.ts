@@ -10,11 +10,11 @@
  * - A delete with the end "\0", which means "to the last key", counts as an empty range, because its bytes are compared
  *   literally.
  */
-import type { Bytes } from '../base/bytes.js';
+import { type Bytes, compareBytes, equalBytes } from '../base/bytes.js';
 import { endOfKey } from '../base/keys/range-ends.js';
 import { type KeyInterval, RangeSet } from '../base/keys/range-set.js';
 import type { ErrorName } from '../wire/errors.js';
-import type { DeleteRangeRequest, PutRequest } from '../wire/messages/kv-requests.js';
+import type { DeleteRangeRequest } from '../wire/messages/kv-requests.js';
 import { type RequestOp, type TxnRequest, txnDepthMax } from '../wire/messages/txn-request.js';
 import { validateDeleteRange, validatePut, validateRange } from './validate.js';
 
@@ -67,54 +67,34 @@ function hasDisjointWrites(list: readonly RequestOp[]): boolean {
   return writeSetOf(list) !== undefined;
 }
 
-type WriteSet = { readonly puts: Map<string, Bytes>; readonly deletes: RangeSet };
+type WriteSet = { readonly puts: RangeSet; readonly deletes: RangeSet };
 
 /** What the list writes; undefined if it writes a key twice. */
 function writeSetOf(list: readonly RequestOp[]): WriteSet | undefined {
-  const puts = new Map<string, Bytes>();
-  const deletes = new RangeSet();
+  let puts = new RangeSet();
+  let deletes = new RangeSet();
   deletes.add(list.filter((op) => op.kind === 'deleteRange').map(intervalOf));
+  const isWritten = (keys: RangeSet) => RangeSet.overlap(keys, puts) || RangeSet.overlap(keys, deletes);
   for (const op of list) {
     if (op.kind !== 'txn') continue;
     const then = writeSetOf(op.success);
     const otherwise = writeSetOf(op.failure);
     if (then === undefined || otherwise === undefined) return undefined;
-    if (!addPuts(then.puts, puts, deletes, noPuts)) return undefined;
-    if (!addPuts(otherwise.puts, puts, deletes, then.puts)) return undefined;
-    deletes.addAll(then.deletes);
-    deletes.addAll(otherwise.deletes);
+    if (isWritten(then.puts) || isWritten(otherwise.puts)) return undefined;
+    puts = RangeSet.merge(puts, RangeSet.merge(then.puts, otherwise.puts));
+    deletes = RangeSet.merge(deletes, RangeSet.merge(then.deletes, otherwise.deletes));
   }
-  return addPuts(putsOf(list), puts, deletes, noPuts) ? { puts, deletes } : undefined;
+  const own = ownPutsOf(list);
+  return own === undefined || isWritten(own) ? undefined : { puts: RangeSet.merge(puts, own), deletes };
 }
 
-const noPuts: ReadonlyMap<string, Bytes> = new Map();
-
-/** The puts of the list itself. A key that is put twice is yielded twice. */
-function* putsOf(list: readonly RequestOp[]): Generator<[string, Bytes]> {
-  for (const op of list) if (op.kind === 'put') yield nameAndKey(op);
-}
-
-// Each byte becomes one character, so different keys have different names.
-const latin1 = new TextDecoder('latin1');
-
-function nameAndKey(put: PutRequest): [string, Bytes] {
-  const key = put.key;
-  return [latin1.decode(key), key];
-}
-
-/** Returns false if a key of `added` was put before and is not in `allowed`, or if it is deleted. */
-function addPuts(
-  added: Iterable<[string, Bytes]>,
-  puts: Map<string, Bytes>,
-  deletes: RangeSet,
-  allowed: ReadonlyMap<string, Bytes>,
-): boolean {
-  for (const [name, key] of added) {
-    if (puts.has(name) && !allowed.has(name)) return false;
-    if (deletes.contains(key)) return false;
-    puts.set(name, key);
-  }
-  return true;
+/** The keys that the list itself puts; undefined if it puts one twice. */
+function ownPutsOf(list: readonly RequestOp[]): RangeSet | undefined {
+  const keys = list.flatMap((op) => (op.kind === 'put' ? [op.key] : [])).sort(compareBytes);
+  if (keys.some((key, i) => i > 0 && equalBytes(key, keys[i - 1] as Bytes))) return undefined;
+  const puts = new RangeSet();
+  puts.add(keys.map((key) => ({ begin: key, end: endOfKey(key) })));
+  return puts;
 }
 
 /** The end is taken literally, so the interval is empty if it is not greater than the key. */

@@ -1,11 +1,11 @@
 /**
- * A growing set of key ranges that tells whether a key or another range meets any of them.
+ * A growing set of key ranges that tells whether another range overlaps any of them.
  *
  * One transaction can have 100,000 ranges, so insertion (amortized) and lookup are both O(log^2 n). The ranges are kept
  * in sorted runs. Each run is more than twice as long as the next, and runs that break this rule are merged.
  */
 import { type Bytes, compareBytes } from '../bytes.js';
-import { compareEnds, endOfKey } from './range-ends.js';
+import { compareEnds } from './range-ends.js';
 
 /** The keys from `begin` up to, but not including, `end`. Without an `end`, all later keys. */
 export type KeyInterval = { readonly begin: Bytes; readonly end: Bytes | undefined };
@@ -15,9 +15,11 @@ type Run = { readonly intervals: readonly KeyInterval[]; readonly maxEnds: reado
 
 export class RangeSet {
   readonly #runs: Run[] = [];
+  #size = 0;
 
   add(intervals: readonly KeyInterval[]): void {
     if (intervals.length === 0) return;
+    this.#size += intervals.length;
     let added = intervals;
     for (let last = this.#runs.at(-1); last !== undefined && last.intervals.length <= 2 * added.length; ) {
       added = [...last.intervals, ...added];
@@ -27,12 +29,17 @@ export class RangeSet {
     this.#runs.push(runOf(added));
   }
 
-  addAll(other: RangeSet): void {
-    for (const run of other.#runs) this.add(run.intervals);
+  /** Adds the smaller set to the larger one, and returns that. A range thus moves at most log n times. */
+  static merge(a: RangeSet, b: RangeSet): RangeSet {
+    const [smaller, larger] = a.#size < b.#size ? [a, b] : [b, a];
+    for (const run of smaller.#runs) larger.add(run.intervals);
+    return larger;
   }
 
-  contains(key: Bytes): boolean {
-    return this.#runs.length > 0 && this.overlaps({ begin: key, end: endOfKey(key) });
+  /** Whether the sets overlap. It takes one lookup for each range of the smaller one. */
+  static overlap(a: RangeSet, b: RangeSet): boolean {
+    const [smaller, larger] = a.#size < b.#size ? [a, b] : [b, a];
+    return smaller.#runs.some((run) => run.intervals.some((interval) => larger.overlaps(interval)));
   }
 
   overlaps(interval: KeyInterval): boolean {

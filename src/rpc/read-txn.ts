@@ -6,13 +6,14 @@
 import type { KvApplier } from '../apply/kv-applier.js';
 import type { Outcome } from '../apply/outcome.js';
 import type { TxnApplier } from '../apply/txn.js';
+import type { Bytes } from '../base/bytes.js';
 import type { TaskQueue } from '../base/tasks/task-queue.js';
 import type { Work } from '../base/tasks/work.js';
 import { workSizes } from '../base/tasks/work-sizes.js';
 import { atOneRevision } from '../mvcc/one-revision.js';
 import type { Store } from '../mvcc/store.js';
 import type { Call } from '../wire/grpc/service.js';
-import type { TxnRequest } from '../wire/messages/txn-request.js';
+import { TxnRequest } from '../wire/messages/txn-request.js';
 import { LargeResponse, type ResponseSlices } from './large-response.js';
 import type { Responder } from './responder.js';
 
@@ -23,12 +24,24 @@ export interface ReadTxnDeps {
   readonly responder: Responder;
 }
 
+/** Only one transaction above this size is computed at a time, because each can take tens of megabytes. */
+const wideTxnBytes = 32 << 10;
+
+type Done = (request: TxnRequest, outcome: Outcome) => void;
+
+export function decodeValidTxn(bytes: Bytes): TxnRequest {
+  const request = new TxnRequest();
+  request.decode(bytes, 0, bytes.length);
+  return request;
+}
+
 export class ReadTxns {
   readonly #deps: ReadTxnDeps;
   readonly #applier: TxnApplier;
   /** The unused part of this turn's slice. */
   #budgetLeft = 0;
   #budgetTurn = -1;
+  #isWideTxnRunning = false;
 
   constructor(deps: ReadTxnDeps) {
     this.#deps = deps;
@@ -55,23 +68,29 @@ export class ReadTxns {
     return undefined;
   }
 
-  /** Computes the outcome over many turns. The bytes of `request` must not change before it is done. */
-  runLater(call: Call, request: TxnRequest, done: (outcome: Outcome) => void): void {
+  /** Computes the outcome over many turns. `bytes` must not change before it is done. */
+  runLater(call: Call, bytes: Bytes, done: Done): void {
     const { taskQueue } = this.#deps;
-    LargeResponse.start(call, this.#readInSlices(call, request, done), { taskQueue });
+    LargeResponse.start(call, this.#readInSlices(call, bytes, done), { taskQueue });
   }
 
-  *#readInSlices(call: Call, request: TxnRequest, done: (outcome: Outcome) => void): ResponseSlices {
-    // Restore the request's bytes to `call.state` at the end, because the log of slow calls needs them.
-    const requestBytes = call.state;
+  *#readInSlices(call: Call, bytes: Bytes, done: Done): ResponseSlices {
+    const isWide = bytes.length > wideTxnBytes;
+    let request: TxnRequest;
     let outcome: Outcome;
+    let hasTurn = false;
     try {
-      yield;
+      do yield;
+      while (isWide && this.#isWideTxnRunning);
+      if (isWide) this.#isWideTxnRunning = hasTurn = true;
+      request = decodeValidTxn(bytes);
       outcome = yield* atOneRevision(this.#deps.store, () => this.#read(request), oldestRevisionOf(request));
     } finally {
-      call.state = requestBytes;
+      if (hasTurn) this.#isWideTxnRunning = false;
+      // The log of slow calls needs the request's bytes.
+      call.state = bytes;
     }
-    return void done(outcome);
+    return void done(request, outcome);
   }
 
   *#read(request: TxnRequest): Work<Outcome> {

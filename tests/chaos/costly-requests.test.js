@@ -7,6 +7,7 @@ import { Random } from '../../dist/base/random.js';
 import { Auth, KV } from '../../dist/gen/etcdserverpb/rpc_pb.js';
 import { singleRequestMethods, txnElementsMax } from '../../dist/wire/messages/request-filter.js';
 import { Client } from '../harness/client.js';
+import { createCluster } from '../harness/cluster.js';
 import { ControlGroup } from '../harness/control-group.js';
 import { freePort, Member } from '../harness/member.js';
 import { startProcess } from '../harness/processes.js';
@@ -172,6 +173,55 @@ test('a member applies a wider transaction, as etcd or an earlier release may ha
     Buffer.concat([field(2, field(2, field(1, 'a'))), nested([14, 30, 30, 30])]),
   );
   equal((await member.connect().get('a'))?.version, 1);
+});
+
+test('a member checks the keys of a deep and wide transaction quickly', async (t) => {
+  const member = await startLimited(t);
+  await requireLogin(member);
+  const send = await senderTo(t, member);
+  let next = 0;
+  const write = () => field(2 + (next++ % 2), field(1, ((next * 7919) % 1_000_003).toString(36)));
+  const tree = ([width, ...below]) =>
+    Buffer.concat(
+      [2, 3].flatMap((list) =>
+        Array.from({ length: width }, () => field(list, below.length > 0 ? field(4, tree(below)) : write())),
+      ),
+    );
+  const secondsAtDepth = async (depth) => {
+    let txn = tree([2, 2, 2, 2, 3, 3, 4]);
+    for (let level = 0; level < depth; level++) txn = field(2, field(4, txn));
+    const before = cpuSeconds(`${member.process.pid}`);
+    equal((await send('the transaction', KV.method.txn, txn)).text, 'etcdserver: user name is empty');
+    return cpuSeconds(`${member.process.pid}`) - before;
+  };
+  const [shallow, deep] = [await secondsAtDepth(0), await secondsAtDepth(105)];
+  ok(deep < 3 * shallow, `${shallow} and ${deep} s of CPU time`);
+});
+
+test('a follower serves many wide read-only transactions that arrive together', async (t) => {
+  requireRoot('a control group');
+  const cluster = await createCluster(t);
+  for (const member of cluster.members) new ControlGroup(t, 'memory', member).limitMemory(limitBytes);
+  await cluster.boot();
+  const leader = await cluster.leader();
+  const send = await senderTo(
+    t,
+    cluster.members.find((member) => member !== leader),
+  );
+  const tree = ([width, ...below]) =>
+    times(width, field(2, below.length > 0 ? field(4, tree(below)) : field(1, field(1, 'a'))));
+  const results = await Promise.all(
+    Array.from({ length: 16 }, () => send('the gets', KV.method.txn, tree([4, 30, 30, 26]))),
+  );
+  ok(results.some(({ code }) => code === 0));
+});
+
+test("a large body for a lease's route on the peer port is rejected without being decoded", async (t) => {
+  const member = await startLimited(t);
+  await requireLogin(member);
+  const body = times(1_800_000, Buffer.from([0x78, 1]));
+  for (const path of ['/leases', '/leases/internal'])
+    equal((await fetch(member.peerUrl + path, { method: 'POST', body })).status, 413);
 });
 
 for (const flags of [[], ['--namespace=n/']]) {

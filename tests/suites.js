@@ -90,6 +90,13 @@ export const suites = [
     proves: 'in 100 simulated runs, a cluster that was forced to one member grows again without the dropped entries',
   },
   {
+    name: 'simulator-mistakes',
+    args: ['tools/sim-mistakes.js', '--seed', '{seed}', '--seeds', '200'],
+    needs: [],
+    release: true,
+    proves: 'in 200 simulated runs, no member takes part on a wiped, restored, swapped or cloned volume',
+  },
+  {
     name: 'simulator-applications',
     args: ['tools/sim-applications.js', '--planted', '--seed', '{seed}', '--seeds', '300'],
     needs: [],
@@ -241,6 +248,12 @@ export const suites = [
     args: nodeTest('tests/e2e/runbooks.test.js'),
     needs: ['go', 'git', 'npm'],
     proves: 'a copied database, a lone or repeated restore, a moved member and a rejected certificate are reported',
+  },
+  {
+    name: 'mistakes',
+    args: ['tests/chaos/mistakes/run.js'],
+    needs: ['go'],
+    proves: "operators' mistakes with volumes and restores lose no write, unless no member can know of the danger",
   },
   {
     name: 'procedures',

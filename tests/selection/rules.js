@@ -67,7 +67,7 @@ export const rules = [
   rule(
     'membership',
     'src/cluster/ src/cli/discovery/',
-    `members discovery replacement replicas* mixed moving* migrate-check in-place snapshot runbooks procedures repair upgrade etcd-e2e
+    `members mistakes discovery replacement replicas* mixed moving* migrate-check in-place snapshot runbooks procedures repair upgrade etcd-e2e
      etcd-common helm*`,
   ),
   rule('the v2 API', 'src/v2/ src/cli/ctl-v2/', 'v2 ctl-v2 proxy discovery formats upgrade in-place backup-restore'),
@@ -88,7 +88,7 @@ export const rules = [
     'src/disk/',
     `wal crash damage* repair scrub soak failpoints robustness* matrix* failover formats upgrade directories *-disk in-place moving*
      migrate-check snapshot utl runbooks procedures replacement catch-up memory overload limits departures platform* wine vm-power-*
-     backup-repair backup-restore forced-cluster safe-recovery etcd-e2e`,
+     backup-repair backup-restore mistakes forced-cluster safe-recovery etcd-e2e`,
   ),
   rule(
     'connections and TLS',

@@ -1,0 +1,175 @@
+// @ts-check
+/** Volumes that are swapped, copied or shared, so that a member starts on data that is not its own. */
+
+/** @import { Member } from '../../harness/member.js' */
+/** @import { Mistake, Trial } from './trial.js' */
+
+const belongsToAnother = /belongs to member/;
+
+/**
+ * Gives each stopped member the volume of the next one.
+ *
+ * @param {Trial} trial
+ * @param {...Member} members
+ */
+function rotate(trial, ...members) {
+  const copies = members.map((member) => trial.copyOf(member));
+  for (const [i, member] of members.entries()) trial.replace(member, String(copies[(i + 1) % copies.length]));
+}
+
+/** @type {Mistake[]} */
+export const misplaced = [
+  {
+    what: "Two members get each other's volumes",
+    async make(trial, a, b, c) {
+      await trial.stop(b, c);
+      rotate(trial, b, c);
+      trial.start(b, c);
+      await trial.observe({ error: belongsToAnother });
+      await trial.kill(b, c);
+      rotate(trial, b, c);
+      trial.start(b, c);
+      await trial.observe({ serving: [a, b, c] });
+    },
+  },
+  {
+    what: "All members get each other's volumes",
+    async make(trial, ...members) {
+      await trial.kill(...members);
+      rotate(trial, ...members);
+      trial.start(...members);
+      await trial.observe({ error: belongsToAnother });
+    },
+  },
+  {
+    what: "One member gets the volume of another cluster's sole member",
+    async make(trial, a, b, c) {
+      const other = await trial.newMachine('default');
+      trial.start(other);
+      await trial.call(other, 'maintenance/status');
+      await trial.stop(other, c);
+      trial.replace(c, other.dataDir);
+      trial.start(c);
+      await trial.observe({ serving: [a, b], error: /belongs to another cluster/ });
+    },
+  },
+  {
+    what: 'One member gets the volume of its namesake in another cluster, which runs',
+    async make(trial, a, b, c) {
+      const others = [];
+      for (const { name } of [a, b, c]) others.push(await trial.newMachine(name));
+      const initialCluster = others.map((each) => each.initialCluster).join();
+      for (const other of others) Object.assign(other, { initialCluster }).start();
+      for (const other of others) await trial.call(other, 'kv/range', { key: 'AA==' });
+      const namesake = /** @type {Member} */ (others[2]);
+      await trial.stop(namesake, c);
+      // Clients of this cluster do not use the other one.
+      trial.cluster.members.splice(-others.length);
+      trial.replace(c, namesake.dataDir);
+      trial.start(c);
+      await trial.observe({ serving: [a, b], error: /belongs to another cluster/ });
+    },
+  },
+  ...[false, true].map(
+    /** @returns {Mistake} */ (keepsName) => ({
+      what: `A stopped member's clone runs elsewhere under ${keepsName ? 'the same' : 'another'} name, before the original returns`,
+      ...(keepsName && { accepted: 'It looks like a move, and the original is then a volume that was rolled back' }),
+      async make(trial, a, b, c) {
+        await trial.stop(c);
+        const clone = await trial.newMachine(keepsName ? c.name : 'clone');
+        trial.replace(clone, c.dataDir);
+        trial.start(clone);
+        await trial.observe(keepsName ? { serving: [a, b] } : { serving: [a, b], error: belongsToAnother });
+        // Only the clone can now make a quorum with `a`.
+        await trial.kill(b);
+        await trial.observe({});
+        await trial.kill(a, clone);
+        trial.start(b, c);
+        await trial.observe({ serving: [b, c] });
+      },
+    }),
+  ),
+  {
+    what: "A running member's clone starts elsewhere under the same name",
+    async make(trial, a, b, c) {
+      await trial.stop(c);
+      const clone = await trial.newMachine(c.name);
+      trial.replace(clone, c.dataDir);
+      trial.start(c);
+      await trial.write(c);
+      trial.start(clone);
+      await trial.observe({ serving: [a, b, c], error: belongsToAnother });
+      await trial.kill(b, c);
+      await trial.observe({});
+      await trial.kill(a, clone);
+      trial.start(b, c);
+      await trial.observe({ serving: [b, c] });
+    },
+  },
+  {
+    what: "One member's directory is copied to a second",
+    async make(trial, a, b, c) {
+      await trial.stop(b, c);
+      trial.replace(c, b.dataDir);
+      trial.start(c);
+      await trial.observe({ error: belongsToAnother });
+      await trial.kill(a, c);
+      trial.start(a, b);
+      await trial.observe({ serving: [a, b] });
+    },
+  },
+  {
+    what: "One member's directory is copied to both others",
+    async make(trial, a, b, c) {
+      await trial.kill(a, b, c);
+      for (const member of [b, c]) trial.replace(member, a.dataDir);
+      trial.start(a, b, c);
+      await trial.observe({ error: belongsToAnother });
+    },
+  },
+  {
+    what: "A second server starts on a running member's directory",
+    size: 1,
+    async make(trial, a) {
+      const second = await trial.newMachine(a.name);
+      second.dataDir = a.dataDir;
+      trial.start(second);
+      await trial.observe({ serving: [a], error: /flocked by another process/ });
+      await trial.kill(a, second);
+      trial.start(a);
+      await trial.observe({ serving: [a] });
+    },
+  },
+  {
+    what: 'A member that was removed and added again starts on its old directory',
+    async make(trial, a, b, c) {
+      const { header } = await trial.call(c, 'maintenance/status');
+      await trial.stop(c);
+      await trial.call(a, 'cluster/member/remove', { ID: header.member_id });
+      await trial.call(a, 'cluster/member/add', { peerURLs: [c.peerUrl] });
+      await trial.write(a, b);
+      trial.cluster.join(c);
+      await trial.observe({ serving: [a, b], error: /permanently removed/ });
+    },
+  },
+  {
+    what: 'A member with default flags joins a cluster that once had two learners',
+    size: 1,
+    async make(trial, a) {
+      const limit = '--max-learners=2';
+      a.flags = [limit];
+      await a.restart();
+      const learners = [await trial.add(a, 'm2', true), await trial.add(a, 'm3', true)];
+      for (const learner of learners) {
+        learner.flags = [...learner.flags, limit];
+        learner.initialCluster = String(learners[1]?.initialCluster);
+        trial.start(learner);
+        await trial.call(learner, 'maintenance/status');
+      }
+      for (const { id } of learners) await trial.call(a, 'cluster/member/promote', { ID: id });
+      const added = await trial.add(a, 'm4');
+      trial.start(added);
+      await trial.observe({ serving: trial.cluster.members });
+    },
+  },
+];

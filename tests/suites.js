@@ -437,6 +437,7 @@ export const suites = [
   {
     name: 'call-endings',
     args: nodeTest('tests/e2e/ways-in/endings.test.js'),
+    needs: [],
     proves:
       'over every protocol and proxy, a call that ends keeps the lock or lease that it won, and leaves nothing else',
   },

@@ -39,7 +39,7 @@ test('a destructive command is found unless it depends on all earlier ones', () 
 });
 
 test('the blocks of the how-to guides stop before a destructive command', () => {
-  const blocks = pages.filter((page) => page.startsWith('docs/how-to/')).flatMap(blocksOf);
+  const blocks = pages.filter((page) => page.startsWith('docs/how-to/')).flatMap((page) => blocksOf(page));
   const scripts = blocks.filter(({ language }) => language === 'sh');
   deepEqual(
     scripts.flatMap(({ place, code }) => unguardedIn(code).map((statement) => `${place}: ${statement}`)),

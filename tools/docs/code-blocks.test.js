@@ -6,7 +6,7 @@ import { parseAllDocuments } from 'yaml';
 import { blocksOf, pages, sessionOf, spansOf, textOf } from './code-blocks.js';
 import { commandFaults } from './command-lines.js';
 
-const blocks = pages.flatMap(blocksOf);
+const blocks = pages.flatMap((page) => blocksOf(page));
 const inLanguage = (...languages) => blocks.filter(({ language }) => languages.includes(language));
 const shellBlocks = inLanguage('', 'sh', 'bash', 'shell', 'console');
 

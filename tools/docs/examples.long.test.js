@@ -58,7 +58,7 @@ for (const page of pages.filter((each) => each.startsWith('docs/reference/'))) {
   });
 }
 
-const blocks = pages.flatMap(blocksOf);
+const blocks = pages.flatMap((page) => blocksOf(page));
 const inLanguage = (...languages) => blocks.filter(({ language }) => languages.includes(language));
 
 test('shell blocks are valid scripts', () => {

@@ -163,6 +163,11 @@ export function buffered(handler: Handler): Serve {
   return (exchange) => new BufferedRequest(exchange, handler, true);
 }
 
+/** Like `buffered`, for a route that takes a few parameters. Parsing them can take 40 times the size of the body. */
+export function bufferedSmall(handler: Handler): Serve {
+  return (exchange) => new SmallRequest(exchange, handler, true);
+}
+
 /** Like `buffered`, but discards the body, because one HTTP/2 client may send thousands of bodies at once. */
 export function bodiless(handler: Handler): Serve {
   return (exchange) => new BufferedRequest(exchange, handler, false);
@@ -233,5 +238,11 @@ class BufferedRequest extends BufferedBody {
   protected handle(body: Bytes): void {
     const { exchange } = this;
     this.#handler({ ...exchange.head, body: body.slice() }, (response) => exchange.respond(response));
+  }
+}
+
+class SmallRequest extends BufferedRequest {
+  protected override get bytesMax(): number {
+    return Math.min(super.bytesMax, 128 << 10);
   }
 }

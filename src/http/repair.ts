@@ -13,7 +13,7 @@ import type { Mode } from '../member/ports/mode.js';
 import type { Repair } from '../member/repair/repair.js';
 import { encodeRevisions, parseRange, revisionsPath } from '../member/repair/revisions.js';
 import { historyHeader, type RepairReport, repairPath, reportJson } from '../member/repair/survey.js';
-import { bodiless, buffered, pendingReceiver, type Serve } from './exchange.js';
+import { bodiless, bufferedSmall, pendingReceiver, type Serve } from './exchange.js';
 import { errorResponse, type Handler, type HttpHead, type HttpResponse, jsonResponse, textType } from './message.js';
 import type { Family, Sample } from './metrics/metrics-text.js';
 
@@ -133,7 +133,7 @@ export const requireStore = (mode: Mode, routes: readonly Route[]): Route[] =>
 
 /** Serves the peer port while raft is stopped. */
 export function stoppedPeerPort(repair: Pick<Repair, 'describe' | 'revisions'>): Serve {
-  const revisions = buffered(revisionsRoute(repair)[1]);
+  const revisions = bufferedSmall(revisionsRoute(repair)[1]);
   const others = bodiless(({ method, path }, respond) =>
     respond(
       method === 'GET' && path === repairPath ? jsonResponse(jsonText(reportJson(repair.describe()))) : unavailable,

@@ -3,7 +3,7 @@
 import { type Port, routeDemands } from '../auth/demands.js';
 import { check } from '../base/check.js';
 import { cleanPath } from '../base/text/go-text.js';
-import { bodiless, buffered, type Serve } from './exchange.js';
+import { bodiless, bufferedSmall, type Serve } from './exchange.js';
 import { type Handler, type HttpHead, type HttpResponse, methodNotAllowed, notFound } from './message.js';
 
 /** Exact paths. A path that ends with a slash also matches everything below it, unless a longer one does. */
@@ -49,7 +49,7 @@ export function portRouter(port: Port, routes: Routes): Serve {
 type HandlerRoutes = Iterable<readonly [path: string, handler: Handler]>;
 
 export function bufferedRoutes(routes: HandlerRoutes): Routes {
-  return new Map([...routes].map(([path, handler]) => [path, buffered(handler)]));
+  return new Map([...routes].map(([path, handler]) => [path, bufferedSmall(handler)]));
 }
 
 export function bodilessRoutes(routes: HandlerRoutes): Routes {

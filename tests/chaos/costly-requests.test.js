@@ -15,6 +15,7 @@ import { commandOf } from '../harness/programs.js';
 import { cpuSeconds } from '../harness/resource-usage.js';
 import { requireRoot } from '../harness/root.js';
 import { defer } from '../harness/scope.js';
+import { waitFor } from '../harness/wait.js';
 
 const seed = Number(process.env.SEED ?? 1);
 const requests = Number(process.env.REQUESTS ?? 100);
@@ -198,26 +199,40 @@ test('a member checks the keys of a deep and wide transaction quickly', async (t
   ok(deep < 3 * shallow, `${shallow} and ${deep} s of CPU time`);
 });
 
-test('a follower serves many wide read-only transactions that arrive together', async (t) => {
+test('a follower serves many wide read-only transactions that wait for a read index together', async (t) => {
   requireRoot('a control group');
   const cluster = await createCluster(t);
   for (const member of cluster.members) new ControlGroup(t, 'memory', member).limitMemory(limitBytes);
   await cluster.boot();
   const leader = await cluster.leader();
-  const send = await senderTo(
-    t,
-    cluster.members.find((member) => member !== leader),
-  );
+  const follower = cluster.members.find((member) => member !== leader);
+  const others = cluster.members.filter((member) => member !== follower);
+  const send = await senderTo(t, follower);
   const tree = ([width, ...below]) =>
     times(width, field(2, below.length > 0 ? field(4, tree(below)) : field(1, field(1, 'a'))));
-  const results = await Promise.all(
-    Array.from({ length: 16 }, () => send('the gets', KV.method.txn, tree([4, 30, 30, 26]))),
+  const received = () => follower.metric('etcd_network_client_grpc_received_bytes_total');
+  const [txn, before] = [tree([4, 30, 30, 26]), await received()];
+  for (const member of others) member.pause();
+  const sent = Promise.all(Array.from({ length: 16 }, () => send('the gets', KV.method.txn, txn)));
+  sent.catch(() => {});
+  await waitFor(
+    'all requests',
+    async () => !follower.process.isRunning || (await received()) >= before + 16 * txn.length,
   );
-  ok(results.some(({ code }) => code === 0));
+  for (const member of others) member.resume();
+  await sent;
+  await waitFor('a read', async () => (await send('the gets', KV.method.txn, txn)).code === 0);
 });
 
-test("a large body for a lease's route on the peer port is rejected without being decoded", async (t) => {
+test('a large body for a route that takes a few parameters is rejected without being decoded', async (t) => {
   const member = await startLimited(t);
+  const json = `[${'{},'.repeat(1_150_000)}{}]`;
+  for (const url of [
+    `${member.url}/config/local/log`,
+    `${member.peerUrl}/members/hashkv`,
+    `${member.peerUrl}/quorate/revisions`,
+  ])
+    equal((await fetch(url, { method: 'PUT', body: json })).status, 413);
   await requireLogin(member);
   const body = times(1_800_000, Buffer.from([0x78, 1]));
   for (const path of ['/leases', '/leases/internal'])

@@ -61,3 +61,10 @@ test('writes during a hash do not change the revision in its header', (t) => {
   const revisions = calls.map(({ responses: [hash] }) => [hash?.header?.revision, hash?.hashRevision]);
   deepEqual([put, ...revisions], [['put'], [100n, 100n], [100n, 50n]]);
 });
+
+test('an alarm of an unknown type can be cleared, but not raised', () => {
+  const servers = new MemoryServers(1);
+  const errorOf = (action: number) =>
+    servers.request(1, Maintenance.method.alarm, { action, alarm: 7 as AlarmType }).error;
+  deepEqual([errorOf(1), errorOf(2)], ['etcdserver: unknown alarm type', '']);
+});

@@ -65,6 +65,8 @@ export function maintenanceMethods(
       unguardedMethod(responder, AlarmRequestSchema, AlarmResponseSchema, (request, reply) => {
         if (reply.requireCaller(request.action === AlarmAction.GET ? 'user' : undefined) === undefined) return;
         if (AlarmAction[request.action] === undefined) return reply.reject('unknownAlarmAction');
+        if (request.action === AlarmAction.ACTIVATE && AlarmType[request.alarm] === undefined)
+          return reply.reject('unknownAlarmType');
         reply.propose(requestField.alarm, toBinary(AlarmRequestSchema, request), (outcome) => {
           const alarms = outcome.kind === 'alarm' ? outcome.alarms : [];
           reply.send({ header: generatedHeader(responder, outcome.revision), alarms: alarms.map(alarmMember) });

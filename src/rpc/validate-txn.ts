@@ -10,8 +10,9 @@
  * - A delete with the end "\0", which means "to the last key", counts as an empty range, because its bytes are compared
  *   literally.
  */
+import { toIndexEnd } from '../apply/compare.js';
 import { type Bytes, compareBytes, equalBytes } from '../base/bytes.js';
-import { endOfKey } from '../base/keys/range-ends.js';
+import { compareEnds, endOfKey } from '../base/keys/range-ends.js';
 import { type KeyInterval, RangeSet } from '../base/keys/range-set.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { DeleteRangeRequest } from '../wire/messages/kv-requests.js';
@@ -22,7 +23,8 @@ import { validateDeleteRange, validatePut, validateRange } from './validate.js';
 export function validateTxn(txn: TxnRequest, opsMax: number): ErrorName | undefined {
   const error = validateOps(txn, opsMax, 1);
   if (error !== undefined) return error;
-  return hasDisjointWrites(txn.success) && hasDisjointWrites(txn.failure) ? undefined : 'duplicateKey';
+  if (!hasDisjointWrites(txn.success) || !hasDisjointWrites(txn.failure)) return 'duplicateKey';
+  return openDeletionsOf(txn, undefined) === 'keepsDeletedKey' ? 'keyNotFound' : undefined;
 }
 
 function validateOps(txn: TxnRequest, opsMax: number, depth: number): ErrorName | undefined {
@@ -54,6 +56,34 @@ function validateOp(op: RequestOp, opsMax: number, depth: number): ErrorName | u
       return 'keyNotFound';
   }
 }
+
+/** The lowest key from which a deletion may have removed all later keys, or undefined if there is no such deletion. */
+type DeletedFrom = Bytes | undefined;
+
+/**
+ * Finds a put that keeps the value or the lease of a key which an earlier deletion "to the last key" removes. The
+ * duplicate-key rule misses that, and every version of etcd crashes when it applies such an entry.
+ */
+function openDeletionsOf({ success, failure }: TxnRequest, before: DeletedFrom): DeletedFrom | 'keepsDeletedKey' {
+  const [then, otherwise] = [openDeletionsIn(success, before), openDeletionsIn(failure, before)];
+  return then === 'keepsDeletedKey' || otherwise === 'keepsDeletedKey' ? 'keepsDeletedKey' : lower(then, otherwise);
+}
+
+function openDeletionsIn(list: readonly RequestOp[], before: DeletedFrom): DeletedFrom | 'keepsDeletedKey' {
+  let from = before;
+  for (const op of list) {
+    if (op.kind === 'txn') {
+      const after = openDeletionsOf(op, from);
+      if (after === 'keepsDeletedKey') return after;
+      from = after;
+    } else if (op.kind === 'deleteRange' && toIndexEnd(op.rangeEnd) === undefined) from = lower(from, op.key);
+    else if (op.kind === 'put' && (op.ignoreValue || op.ignoreLease) && compareEnds(from, op.key) <= 0)
+      return 'keepsDeletedKey';
+  }
+  return from;
+}
+
+const lower = (a: DeletedFrom, b: DeletedFrom): DeletedFrom => (compareEnds(a, b) <= 0 ? a : b);
 
 /** Whether no key is written twice. Most lists have at most one write, and then the keys need no check. */
 function hasDisjointWrites(list: readonly RequestOp[]): boolean {

@@ -127,6 +127,21 @@ test('duplicate keys, quirk by quirk', () => {
   equal(validate(opTxn([opPut('a'), opPut('a')])), 'duplicateKey');
 });
 
+test('a put cannot keep the value or the lease of a key that an open-ended deletion has removed', () => {
+  const validate = (...success: OpInit[]) => validateTxn(txn({ success }), 128);
+  for (const keeps of [{ ignoreValue: true }, { ignoreLease: true }]) {
+    const put = (name: string): OpInit => ({ request: { case: 'requestPut', value: { key: utf8(name), ...keeps } } });
+    const deletion = opDelete('k', '\0');
+    equal(validate(deletion, put('k')), 'keyNotFound');
+    equal(validate(opTxn([], [deletion]), opTxn([put('z')])), 'keyNotFound');
+    equal(validateTxn(txn({ failure: [opDelete('x', '\0'), deletion, put('m')] }), 128), 'keyNotFound');
+    equal(validate(deletion, put('j')), undefined);
+    equal(validate(put('k'), deletion), undefined);
+    equal(validate(opTxn([deletion], [put('k')])), undefined);
+    equal(validate(deletion, opPut('k')), undefined);
+  }
+});
+
 test('keys that are not valid text are distinguished', () => {
   const bytes = (...key: number[]): OpInit => ({
     request: { case: 'requestPut', value: { key: Uint8Array.from(key) } },

@@ -153,6 +153,8 @@ export const errors = {
   unknownMethod: { code: unknown, text: 'etcdserver: unknown method' },
   /** Not in etcd, which crashes on an unknown alarm action. */
   unknownAlarmAction: { code: invalidArgument, text: 'etcdserver: unknown alarm action' },
+  /** Not in etcd, which crashes when it raises an alarm of an unknown type. */
+  unknownAlarmType: { code: invalidArgument, text: 'etcdserver: unknown alarm type' },
   unknownHealthService: { code: notFound, text: 'unknown service' },
 
   // Lock and Election.

@@ -23,8 +23,13 @@ function requestsOf(random) {
   const some = (draw) => Array.from({ length: random.below(3) }, draw);
   const key = () => random.pick(keys);
   const lease = () => BigInt(1 + random.below(3));
-  const span = () => ({ key: key(), rangeEnd: random.oneIn(8) ? key() : undefined });
-  const put = () => ({ key: key(), value: maybe(key()), lease: maybe(lease()), prevKv: maybe(true) });
+  const span = () => ({ key: key(), rangeEnd: random.oneIn(6) ? random.pick([key(), zero]) : undefined });
+  const put = () => ({
+    key: key(),
+    ...(random.oneIn(8) ? { ignoreValue: true } : { value: maybe(key()) }),
+    ...(random.oneIn(8) ? { ignoreLease: true } : { lease: maybe(lease()) }),
+    prevKv: maybe(true),
+  });
   const deletion = () => ({ ...span(), prevKv: maybe(true) });
   const range = () => ({ ...span(), limit: maybe(2n), keysOnly: maybe(true) });
   const compare = () => {
@@ -54,6 +59,7 @@ function requestsOf(random) {
     [Lease.method.leaseGrant, () => ({ ID: lease(), TTL: 3600n })],
     [Lease.method.leaseRevoke, () => ({ ID: lease() })],
     [Maintenance.method.alarm, () => ({ action: random.pick([0, 2]), memberID: maybe(5n), alarm: random.below(2) })],
+    [Maintenance.method.alarm, () => ({ action: 1, memberID: 5n, alarm: 7 })],
     [Lock.method.unlock, () => ({ key: key() })],
     [Election.method.proclaim, () => ({ leader: leader(), value: maybe(key()) })],
     [Election.method.resign, () => ({ leader: leader() })],
@@ -70,6 +76,11 @@ function requestsOf(random) {
   ];
   return { range, next: () => random.pick(random.oneIn(3) ? rare : frequent) };
 }
+
+const keepsSomething = ({ success, failure }) =>
+  [...success, ...failure].some(({ request: { case: kind, value } }) =>
+    kind === 'requestTxn' ? keepsSomething(value) : value.ignoreValue || value.ignoreLease,
+  );
 
 const encoded = (method, fields) => toBinary(method.input, create(method.input, fields));
 
@@ -105,7 +116,9 @@ test(`2,000 unusual requests leave a mixed cluster in one state (seed ${seed})`,
     const [method, draw] = requests.next();
     const fields = method === KV.method.compact ? draw(revision) : draw();
     const bytes = unusualEncoding(random, method.input, encoded(method, fields));
-    const { code, text } = await (count % 5 === 0 ? proxy : clients[0]).ask(method, bytes);
+    // The proxy leaves it to its member to reject the values that crash etcd.
+    const mayCrash = method === Maintenance.method.alarm || (method === KV.method.txn && keepsSomething(fields));
+    const { code, text } = await (count % 5 === 0 && !mayCrash ? proxy : clients[0]).ask(method, bytes);
     ok(![13, 14].includes(code), `${method.name} ${Buffer.from(bytes).toString('hex')}: ${text}`);
     if (code === 0) succeeded.add(method.name);
     if (count % 50 !== 0) continue;

@@ -76,7 +76,9 @@ export function memberServices(
   const { maxTxnOps, progressNotifyMs, random, passwords } = options;
   const lifetimeMs = assembled.options.tokenLifetimeMs;
   const localLogins = new LocalLogins({ store: auth, lifetimeMs, nowMs: () => member.nowMs(), random });
-  const v2Root = new V2RootAccess({ v2: assembled.v2, guard, passwords });
+  const afterInstall = (callback: () => void) => assembled.restorer.afterInstall(callback);
+  const v2Root = new V2RootAccess({ v2: assembled.v2, guard, passwords, afterInstall });
+  assembled.restorer.addListener(v2Root);
   const responder = new Responder(member, guard, internalLeases(assembled), { localLogins, v2Root });
   const decisions = new AdmissionDecisions(counters.server, log);
   const quotas = options.quotas && quotasOf(assembled, taskQueue, options.quotas);

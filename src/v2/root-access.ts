@@ -17,7 +17,7 @@ import { isSamePassword, type PasswordCall, type Passwords } from '../auth/passw
 import { type Bytes, equalBytes, utf8 } from '../base/bytes.js';
 import { sha256 } from '../base/hashes/digest.js';
 import type { V2Store } from './store.js';
-import { isAuthEnabled, type Login, parseBasicAuth, rootName, storedUser, type User } from './users.js';
+import { isAuthEnabled, type Login, parseBasicAuth, rootName, storedUser, type User, usersPath } from './users.js';
 
 /** Root's methods that stay open, because they neither reveal nor stop the v2 store, and v3 clients call them routinely. */
 const openMethods: ReadonlySet<string> = new Set([
@@ -30,20 +30,35 @@ export interface V2RootDeps {
   readonly v2: V2Store;
   readonly guard: Pick<Guard, 'allowsAll' | 'identify'>;
   readonly passwords: Pick<Passwords, 'check'>;
+  /** See `Restorer`. */
+  afterInstall(callback: () => void): void;
 }
 
 export class V2RootAccess {
   readonly #deps: V2RootDeps;
   /** By user: the digest of the password that was last found correct, and the hash that it was checked against. */
   readonly #verified = new Map<string, { readonly digest: Bytes; readonly hash: string | undefined }>();
+  /** Stands in for the v2 store while a snapshot replaces it, because an empty store would let everyone in. */
+  #beforeInstall: { readonly isEnabled: boolean; readonly users: ReadonlyMap<string, User | undefined> } | undefined;
 
   constructor(deps: V2RootDeps) {
     this.#deps = deps;
   }
 
+  restoreStarted(): void {
+    const { v2 } = this.#deps;
+    const isEnabled = isAuthEnabled(v2);
+    const names = isEnabled ? v2.namesIn(usersPath) : [];
+    this.#beforeInstall = { isEnabled, users: new Map(names.map((name) => [name, storedUser(v2, name)])) };
+  }
+
+  restoreEnded(): void {
+    this.#beforeInstall = undefined;
+  }
+
   /** Whether only the v2 API has users. */
   get isRequired(): boolean {
-    return this.#deps.guard.allowsAll && isAuthEnabled(this.#deps.v2);
+    return this.#deps.guard.allowsAll && (this.#beforeInstall?.isEnabled ?? isAuthEnabled(this.#deps.v2));
   }
 
   /** Whether a gRPC method needs v2's root now. */
@@ -80,7 +95,7 @@ export class V2RootAccess {
   }
 
   #root(name: string): User | undefined {
-    const user = storedUser(this.#deps.v2, name);
+    const user = this.#beforeInstall ? this.#beforeInstall.users.get(name) : storedUser(this.#deps.v2, name);
     return user?.roles?.includes(rootName) === true ? user : undefined;
   }
 
@@ -96,7 +111,8 @@ export class V2RootAccess {
     // Never skip this for a known password, or guesses would no longer be slow.
     this.#deps.passwords.check(call, login.password, hash, (isCorrect) => {
       if (isCorrect === true) this.#verified.set(login.name, { digest: digestOf(login.password), hash });
-      done(isCorrect === undefined ? 'tooManyRequests' : undefined);
+      // An install may have begun during the check, and `done` goes on to use the store.
+      this.#deps.afterInstall(() => done(isCorrect === undefined ? 'tooManyRequests' : undefined));
     });
   }
 }

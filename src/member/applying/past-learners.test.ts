@@ -2,6 +2,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, toBinary } from '@bufbuild/protobuf';
+import { forSeeds } from '../../base/fixtures/seeds.js';
 import type { MemberId } from '../../base/ids.js';
 import { encodeContext, type Member } from '../../cluster/member.js';
 import { MembershipStore } from '../../cluster/store.js';
@@ -22,7 +23,8 @@ function change(type: ConfChangeType, n: number, { url = n, isPromote = false } 
   const context = encodeContext({ member, isPromote });
   return { ...encodeConfChange({ id: 1n, type, nodeId: id, context }), term: 1, index: 1 };
 }
-const voter = (n: number) => change(confChangeType.addNode, n);
+const voter = (n: number, url = n) => change(confChangeType.addNode, n, { url });
+const update = (n: number, url: number) => change(confChangeType.updateNode, n, { url });
 const learner = (n: number, url = n) => change(confChangeType.addLearnerNode, n, { url });
 const promote = (n: number) => change(confChangeType.addNode, n, { isPromote: true });
 const remove = (n: number) => change(confChangeType.removeNode, n);
@@ -46,35 +48,69 @@ const histories: Record<string, readonly Entry[]> = {
     ...[publish(4), promote(4), promote(2)],
   ],
   'it was rejected, and added as a voter with the same ID': [learner(2), rejected(learner(3)), voter(3), publish(3)],
+  "a voter with the second learner's URL was rejected": [learner(2), learner(3), rejected(voter(4, 3)), remove(3)],
+  "an update to the second learner's URL was rejected": [learner(2), learner(3), rejected(update(1, 3)), remove(3)],
+  'a learner was rejected, because the second one still counted': [
+    ...[learner(2), learner(3), remove(2)],
+    ...[rejected(learner(4)), remove(3)],
+  ],
 };
 
-for (const [name, history] of Object.entries(histories)) {
-  test(name, () => {
-    const entries = [voter(1), ...history, voter(9), publish(9), publish(1)];
-    const cluster = new MembershipStore(9);
-    replayMembers(
-      cluster,
-      entries.filter((entry) => !('isRejected' in entry)),
-    );
-    for (const limit of [0, 1, 2, 6]) {
-      for (const restarts of [false, true]) {
-        const deps = { members: new MembershipStore(limit), values: new MemoryValues() };
-        const start = (listed: readonly Member[]) => new PastLearners(self, listed, deps);
-        let past = start(cluster.list());
-        for (const entry of entries) {
-          const confirmed = past.takeConfirmed(entry);
-          if (confirmed !== undefined) deps.members.apply(confirmed);
-          const decoded = entry.type === 0 ? undefined : (decodeConfChange(entry) as ConfChange);
-          if (decoded === undefined) replayMembers(deps.members, [entry]);
-          else if (past.validate(decoded) === undefined) deps.members.apply(decoded);
-          if (restarts) past = start([]);
-        }
-        deepEqual([deps.members.list(), deps.members.removed], [cluster.list(), cluster.removed], `limit ${limit}`);
-        equal(deps.values.getRecord(buckets.local, pastLearnersKey), undefined);
+function checkJoinAfter(history: readonly Entry[]): void {
+  const entries = [voter(1), ...history, voter(9), publish(9), publish(1)];
+  const cluster = new MembershipStore(99);
+  replayMembers(
+    cluster,
+    entries.filter((entry) => !('isRejected' in entry)),
+  );
+  for (const limit of [0, 1, 2, 6]) {
+    for (const restarts of [false, true]) {
+      const deps = { members: new MembershipStore(limit), values: new MemoryValues() };
+      const start = (listed: readonly Member[]) => new PastLearners(self, listed, deps);
+      let past = start(cluster.list());
+      for (const entry of entries) {
+        const confirmed = past.takeConfirmed(entry);
+        if (confirmed !== undefined) deps.members.apply(confirmed);
+        const decoded = entry.type === 0 ? undefined : (decodeConfChange(entry) as ConfChange);
+        if (decoded === undefined) replayMembers(deps.members, [entry]);
+        else if (past.validate(decoded) === undefined) deps.members.apply(decoded);
+        if (restarts) past = start([]);
       }
+      deepEqual([deps.members.list(), deps.members.removed], [cluster.list(), cluster.removed], `limit ${limit}`);
+      equal(deps.values.getRecord(buckets.local, pastLearnersKey), undefined);
     }
-  });
+  }
 }
+
+for (const [name, history] of Object.entries(histories)) test(name, () => checkJoinAfter(history));
+
+test('any commands, accepted or rejected, under a limit that changes', () => {
+  forSeeds(300, (random) => {
+    const history: Entry[] = [];
+    const accepted = [voter(1)];
+    for (let id = 10; id < 30; id++) {
+      const cluster = new MembershipStore(1 + random.below(3));
+      for (const entry of accepted)
+        if (entry.type === 0) replayMembers(cluster, [entry]);
+        else cluster.apply(decodeConfChange(entry) as ConfChange);
+      const some = Number(random.pick(cluster.list()).id);
+      const url = 1 + random.below(6);
+      const commands = [
+        voter(id, url),
+        learner(id, url),
+        learner(id, url),
+        update(some, url),
+        publish(some),
+        promote(some),
+      ];
+      const entry = random.pick(some === 1 ? commands : [...commands, remove(some), remove(some)]);
+      const isValid = entry.type === 0 || cluster.validate(decodeConfChange(entry) as ConfChange) === undefined;
+      if (isValid) accepted.push(entry);
+      history.push(isValid ? entry : rejected(entry));
+    }
+    checkJoinAfter(history);
+  });
+});
 
 test('a member that has joined applies its own limit, as etcd does', () => {
   const members = new MembershipStore(1);

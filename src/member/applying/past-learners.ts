@@ -8,6 +8,9 @@
  * - Otherwise it is deferred, until an entry shows that the learner existed: it publishes itself, or is promoted,
  *   updated or removed. The ID of a rejected learner is never returned to a client, so no such entry follows.
  *
+ * From the first deferral on, this member cannot tell which URLs were in use, or how many learners there were. So it
+ * decides all further additions in the same way, and accepts only the updates that set the listed URLs.
+ *
  * Additions after the member's own are checked against its limit, as on all members, and deferred if they exceed it.
  * All of this ends when the member has published itself, because it got the list before that.
  */
@@ -31,7 +34,7 @@ export interface PastLearnersDeps {
 
 const additionOf = (member: Member): ConfChange => ({
   id: 0n,
-  type: confChangeType.addLearnerNode,
+  type: member.isLearner ? confChangeType.addLearnerNode : confChangeType.addNode,
   nodeId: member.id,
   context: encodeContext({ member, isPromote: false }),
 });
@@ -46,6 +49,7 @@ export class PastLearners {
   /** The members at the time of joining. Empty if the member crashed before it had recorded them. */
   readonly #listed: readonly Member[];
   #deferred: readonly Member[];
+  #hasDeferred: boolean;
   #isJoining = true;
 
   /** `listed` is empty after a restart. */
@@ -53,9 +57,11 @@ export class PastLearners {
     this.#self = self;
     this.#deps = deps;
     const record = deps.values.getRecord(buckets.local, pastLearnersKey);
-    const recorded = (name: string) => (record && membersOfJson(fieldOf(parseJson(text(record)), name))) ?? [];
+    const json = record && parseJson(text(record));
+    const recorded = (name: string) => membersOfJson(fieldOf(json, name)) ?? [];
     this.#listed = listed.length > 0 ? listed : recorded('listed');
     this.#deferred = recorded('deferred');
+    this.#hasDeferred = fieldOf(json, 'hasDeferred') === true;
   }
 
   /** Call this before each entry. Returns a deferred addition that `entry` confirms, which must be applied first. */
@@ -77,17 +83,25 @@ export class PastLearners {
     const { members } = this.#deps;
     const error = members.validate(change);
     if (!this.#isJoining) return error;
+    const isPast = this.#listed.length > 0 && members.member(this.#self) === undefined;
+    const needsEvidence =
+      error === 'tooManyLearners' ||
+      (error === undefined && isPast && this.#isFurtherLearner(change)) ||
+      ((error === undefined || error === 'peerUrlExists') && isPast && this.#hasDeferred);
+    const described = needsEvidence && change.context !== undefined ? decodeContext(change.context).member : undefined;
+    const listed = this.#listed.find(({ id }) => id === change.nodeId);
+    if (described !== undefined && change.type === confChangeType.updateNode)
+      return listed?.peerUrls.join() === described.peerUrls.join() ? undefined : 'peerUrlExists';
+    if (!addsMember(change)) return error;
     // IDs derive from the URL and the time in seconds, so a member that was added instead may have the same ID.
     const others = this.#deferred.filter(({ id }) => id !== change.nodeId);
-    const needsCapacity = error === 'tooManyLearners' || (error === undefined && this.#isFurtherLearner(change));
-    const isListed = this.#listed.some(({ id, isLearner }) => id === change.nodeId && isLearner);
-    const isPast = this.#listed.length > 0 && members.member(this.#self) === undefined;
-    if (needsCapacity && !isListed && (isPast || error !== undefined) && change.context !== undefined) {
-      this.#record([...others, decodeContext(change.context).member]);
-      return 'tooManyLearners';
+    // A listed voter may have been promoted. That entry confirms it.
+    if (described !== undefined && listed?.isLearner !== described.isLearner) {
+      this.#record([...others, described]);
+      return error ?? 'tooManyLearners';
     }
     this.#record(others);
-    return needsCapacity ? undefined : error;
+    return needsEvidence ? undefined : error;
   }
 
   #isFurtherLearner({ type }: ConfChange): boolean {
@@ -103,7 +117,12 @@ export class PastLearners {
 
   #record(deferred: readonly Member[]): void {
     this.#deferred = deferred;
-    const json = jsonText({ listed: this.#listed.map(memberJson), deferred: deferred.map(memberJson) });
+    this.#hasDeferred ||= deferred.length > 0;
+    const json = jsonText({
+      listed: this.#listed.map(memberJson),
+      deferred: deferred.map(memberJson),
+      hasDeferred: this.#hasDeferred,
+    });
     this.#deps.values.setRecord(buckets.local, pastLearnersKey, utf8(json));
   }
 

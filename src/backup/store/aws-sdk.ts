@@ -59,8 +59,11 @@ export interface S3Outputs {
   CreateBucket: unknown;
 }
 
+type Handler = (request: object) => Promise<unknown>;
+
 export interface AwsS3Client {
   readonly config: S3ClientConfig;
+  readonly middlewareStack: { add(middleware: (next: Handler) => Handler, position: object): void };
   /** Passes `options` on to the request handler. */
   send(command: object, options: object): Promise<unknown>;
 }

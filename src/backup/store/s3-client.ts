@@ -20,7 +20,7 @@ import {
   type S3Outputs,
   type ServiceError,
 } from './aws-sdk.js';
-import { type ResponseOptions, S3Transport } from './s3-transport.js';
+import { clockSkewCodes, type ResponseOptions, S3Transport } from './s3-transport.js';
 
 export class S3Error extends BackupError {
   override readonly name = 'S3Error';
@@ -52,18 +52,20 @@ const operations: Record<Operation, { readonly method: string } & ResponseOption
   GetObject: { method: 'GET', isStreamed: true },
   PutObject: { method: 'PUT' },
   DeleteObject: { method: 'DELETE' },
-  ListObjectsV2: { method: 'GET', expects: 'ListBucketResult' },
-  CreateMultipartUpload: { method: 'POST', expects: 'UploadId' },
+  ListObjectsV2: { method: 'GET', expects: /<\/ListBucketResult>(?!\s*<\/)/ },
+  CreateMultipartUpload: { method: 'POST', expects: /<\/UploadId>/ },
   UploadPart: { method: 'PUT' },
-  CompleteMultipartUpload: { method: 'POST', expects: 'CompleteMultipartUploadResult' },
+  CompleteMultipartUpload: { method: 'POST', expects: /<\/CompleteMultipartUploadResult>/ },
   AbortMultipartUpload: { method: 'DELETE' },
   ListMultipartUploads: { method: 'GET' },
-  ListParts: { method: 'GET', expects: 'ListPartsResult' },
+  ListParts: { method: 'GET', expects: /<\/ListPartsResult>/ },
   CreateBucket: { method: 'PUT' },
 };
 
 /** Errors that trigger a credential refresh. Credentials can be revoked early, and our clock may be behind. */
 const expiredCodes = ['ExpiredToken', 'InvalidToken', 'TokenRefreshRequired', 'InvalidAccessKeyId'];
+
+const transientCodes = ['OperationAborted', 'InternalError', 'ServiceUnavailable'];
 
 interface Connection {
   readonly config: AwsConfig;
@@ -181,14 +183,16 @@ export class S3Client {
 
   #targetAt(address: Address, requestHandler: S3Transport): Target {
     const url = new URL(address.url.href.slice(0, -1));
+    const authSchemes = [{ name: 'sigv4', signingName: 's3', signingRegion: address.signingRegion }];
     const client = new (awsSdk().s3().S3Client)({
       // The address is final, so the client must not apply any settings to it again.
       endpoint: url.origin,
-      endpointProvider: () => ({ url }),
+      endpointProvider: () => ({ url, properties: { authSchemes } }),
       forcePathStyle: true,
       useFipsEndpoint: false,
       useDualstackEndpoint: false,
-      region: address.signingRegion,
+      // The client would reject a region that is no host name, or that begins with "fips-". It signs by `authSchemes`.
+      region: defaultRegion,
       // The mode "auto" would ask the instance metadata service for its region.
       defaultsMode: 'standard',
       // The client keeps credentials until they expire, and would miss rotated keys.
@@ -205,12 +209,23 @@ export class S3Client {
     const attempts = async () => (this.#isClosed ? 1 : this.#limits.attempts);
     client.config.retryStrategy = async () =>
       new ConfiguredRetryStrategy(attempts, (attempt) => this.#backoffMs(attempt));
+    client.middlewareStack.add((next) => (request) => next(request).catch(markRetryable), {
+      step: 'deserialize',
+      priority: 'high',
+    });
     return { address, client };
   }
 
   #backoffMs(attempt: number): number {
     return exponentialMs(this.#limits.backoffMs, attempt - 1) * (0.5 + Math.random() / 2);
   }
+}
+
+/** Adds to the errors that AWS's client retries. It retries for clock skew only if our clock is still far off. */
+function markRetryable(cause: ServiceError): never {
+  const code = String(cause.Code);
+  const isRetryable = cause.$response?.statusCode === 408 || transientCodes.includes(code) || clockSkewCodes.test(code);
+  throw isRetryable ? Object.assign(cause, { $retryable: {} }) : cause;
 }
 
 /** The bucket's region, if the store says that the request went to another. */

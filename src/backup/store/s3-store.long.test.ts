@@ -61,6 +61,50 @@ test('passing failures are retried, and refusals are not', async (t) => {
   equal(requests[0]?.headers['x-amz-security-token'], 'token');
 });
 
+test('a timeout, a conflict and a rejected clock are retried, and share one limit with other failures', async (t) => {
+  const codes = ['OperationAborted', 'InternalError', 'ServiceUnavailable', 'RequestTimeTooSkewed'];
+  for (const failure of [xml(408), xml(408, '<html><hr></html>'), ...codes.map((code) => xml(409, error(code)))]) {
+    const { store, requests } = await scripted(t, [failure, xml(204), xml(503), failure, failure, xml(204)]);
+    await store.remove('a');
+    await rejects(store.remove('a'), /^S3Error: /);
+    equal(requests.length, 5);
+  }
+});
+
+test('a request is retried after our clock has been corrected', async (t) => {
+  for (const code of ['RequestTimeTooSkewed', 'SignatureDoesNotMatch']) {
+    const skewed = xml(403, error(code), { Date: 'Sat, 01 Jan 2000 00:00:00 GMT' });
+    const { store, requests } = await scripted(t, [skewed, xml(204), xml(403, error(code)), xml(204)]);
+    await store.remove('a');
+    await store.remove('a');
+    deepEqual(
+      requests.map(({ headers }) => String(headers['x-amz-date']).startsWith('2000')),
+      [false, true, true, false],
+    );
+  }
+});
+
+test("a custom store's region need not be a valid one at AWS", async (t) => {
+  t.after(() => delete process.env.AWS_REGION);
+  for (const region of ['my_region', 'fips-us-east-1', 'us-gov-west-1-fips', 'aws-global']) {
+    process.env.AWS_REGION = region;
+    const { store, requests } = await scripted(t, [xml(204)]);
+    await store.remove('a');
+    match(requests[0]?.headers.authorization ?? '', new RegExp(`/${region}/s3/`));
+  }
+});
+
+test('a malformed header that we do not use fails no download', async (t) => {
+  const headers = { 'Last-Modified': '2024-01-01T00:00:00Z', 'x-amz-object-lock-retain-until-date': '1893456000' };
+  const { store } = await scripted(t, [xml(200, 'abc', headers)]);
+  equal(String(await wholeOf(store.get('a'))), 'abc');
+});
+
+test('a listing inside another element is no empty one', async (t) => {
+  const wrapped = xml(200, `<Response><ListBucketResult>${contents('p/a')}</ListBucketResult></Response>`);
+  await rejects(namesIn(await scripted(t, [wrapped, wrapped, wrapped])), /not from an S3 store/);
+});
+
 test('retries go on after a long outage', async (t) => {
   const failures = Array.from({ length: 3 * 60 + 1 }, () => xml(503, error('ServiceUnavailable')));
   const { store } = await scripted(t, [...failures, xml(204)]);

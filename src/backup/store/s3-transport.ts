@@ -13,8 +13,8 @@ import { awsSdk, type ServiceRequest } from './aws-sdk.js';
 export interface ResponseOptions {
   /** Whether the body of a successful response is returned as a stream. */
   readonly isStreamed?: boolean;
-  /** An element that a successful response must have. AWS's client would take any web page for an empty listing. */
-  readonly expects?: string;
+  /** What the body of a successful response must match. AWS's client would take any web page for an empty listing. */
+  readonly expects?: RegExp;
 }
 
 /** A request that got no usable response. */
@@ -27,7 +27,10 @@ export class TransportError extends Error {
 const responseBytesMax = 8 << 20;
 const writeBytes = 64 << 10;
 /** Stores use different error codes for clock skew. */
-const clockSkewError = /<Code>\w*(Signature|RequestExpired|RequestInTheFuture|RequestTimeTooSkewed)/;
+export const clockSkewCodes = /Signature|RequestExpired|RequestInTheFuture|RequestTimeTooSkewed/;
+const clockSkewError = new RegExp(`<Code>\\w*(${clockSkewCodes.source})`);
+/** AWS's client parses every header that it knows, and fails on a malformed one. So it gets only those that we use. */
+const usedHeaders = ['content-range', 'etag', 'retry-after', 'x-amz-bucket-region'];
 
 export class S3Transport {
   readonly #agent = new DialerAgent({ keepAlive: true });
@@ -43,16 +46,18 @@ export class S3Transport {
     try {
       const incoming = await this.#open(request);
       const { statusCode = 0, statusMessage: reason } = incoming;
-      const { date, ...headers } = incoming.headers;
+      const headers = Object.fromEntries(
+        Object.entries(incoming.headers).filter(([name]) => usedHeaders.includes(name)),
+      );
       const isSuccess = statusCode < 300;
       if (isSuccess && isStreamed) return { response: { statusCode, reason, headers, body: incoming } };
       const body = await bodyOf(incoming);
       // S3 sends its status before a slow request has finished. AWS's client misses an error with a final line break.
       const isLateError = isSuccess && body.includes('</Error>');
-      if (isSuccess && !isLateError && expects !== undefined && !body.includes(`</${expects}>`))
+      if (isSuccess && !isLateError && expects !== undefined && !expects.test(body.toString()))
         throw new Error('the response is not from an S3 store');
       // AWS's client sets its clock by every date that it sees. Most may come from a proxy, whose clock is irrelevant.
-      if (!isSuccess && clockSkewError.test(body.toString())) headers.date = date;
+      if (!isSuccess && clockSkewError.test(body.toString())) headers.date = incoming.headers.date;
       return { response: { statusCode: isLateError ? 503 : statusCode, reason, headers, body } };
     } catch (cause) {
       throw new TransportError(dialErrorText(cause as Error));

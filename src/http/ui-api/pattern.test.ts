@@ -1,5 +1,5 @@
 // Proves: patterns find what JavaScript's expressions find, and stay fast on those that make JavaScript backtrack.
-import { equal, match } from 'node:assert/strict';
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
@@ -96,10 +96,13 @@ test('a pattern that is invalid, or slow to compile, says why', () => {
     ['[\\x80-é]', /outside ASCII/],
     ['a{10000}', /invalid repeat count/],
     ['('.repeat(100_000), /too long/],
-    ['((a{999}){999}){999}', /invalid repeat count/],
+    ['(a{40}){40}', /invalid repeat count/],
+    ['((a{999}){999}){999}', /too long/],
     [`${group}{1000}`, /too long/],
     [`(${group}{1,10}){10,}`, /too long/],
     [`${group}\\Q\\E{10}\\Q\\E{10}`, /too long/],
+    [`${group}(?s){1000}`, /too long/],
+    [`${group}*\\Q\\E{1000}`, /too long/],
     ['a{1000}'.repeat(100), /too long/],
   ];
   for (const [text, error] of invalid) {
@@ -108,4 +111,26 @@ test('a pattern that is invalid, or slow to compile, says why', () => {
   }
   const uuid = [8, 4, 4, 4, 12].map((count) => `[0-9a-f]{${count}}`).join('-');
   equal(isIn(`^(\\d{1,3}\\.){3}\\d{1,3}/${uuid}\\(?i`, '10.0.0.1/123e4567-e89b-12d3-a456-426614174000i'), true);
+});
+
+test('a repetition counts only for what it repeats', () => {
+  const uuid = [8, 4, 4, 4, 12].map((count) => `([0-9a-f]){${count}}`).join('-');
+  equal(isIn(uuid, '123e4567-e89b-12d3-a456-426614174000'), true);
+  equal(isIn('^/registry/pods/([a-z0-9-]{1,63}/){2}[a-z0-9.-]{1,253}$', '/registry/pods/a/b/c'), true);
+  equal(isIn('^/users/[\\x{3040}-\\x{3096}]+\\x{3041}$', '/users/あぁ'), true);
+  equal(isIn('^/sessions/[^/]+/.{1000}', `/sessions/a/${'b'.repeat(1000)}`), true);
+});
+
+test('no quoted or bracketed parenthesis hides the size of a group', () => {
+  const pieces = String.raw`( ) ( ) [ [ ] ] ^ - - + 😀 [:alpha:] \d \ \x2b \x{2b} \53 \Q \E (?s) {2} {02} ?`.split(' ');
+  forSeeds(5000, (random) => {
+    const noise = Array.from({ length: 1 + random.below(7) }, () => random.pick(pieces)).join('');
+    const found = compilePattern(`(${'a'.repeat(50)}${noise}){500}`);
+    ok(!found.ok || found.pattern.stepsPerByte < 25_000, noise);
+  });
+  for (const noise of ['[(]', '[](]', '[^](]', '[\\d-[:alpha:](]', '[+-[:alpha:]', '[+-\\x2b-[:alpha:](]', '\\Q(\\E'])
+    deepEqual(compilePattern(`(${'a'.repeat(50)}${noise}){500}`), {
+      ok: false,
+      error: 'it is too long, with its repetitions expanded',
+    });
 });

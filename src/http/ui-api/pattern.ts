@@ -4,6 +4,7 @@
  */
 import type { Bytes } from '../../base/bytes.js';
 import { errorText } from '../../base/error-text.js';
+import { expandedLength } from './expanded-length.js';
 import { re2 } from './re2.js';
 
 export interface Pattern {
@@ -18,8 +19,6 @@ export type CompileResult =
 
 /** Compiling a pattern of this size takes up to 20 ms. */
 const expandedLengthMax = 20_000;
-/** RE2 rejects nested repetitions whose product is larger. */
-const repetitionsMax = 1000;
 const comparisonsPerStep = 50;
 
 const escapes = /\\x[\da-fA-F]{2}|\\./gs;
@@ -53,21 +52,6 @@ function checkPattern(text: string, isBinary: boolean): string | undefined {
   if (/\(\?[msU]*i/.test(text.replace(escapes, '_'))) return 'the flag i is not supported: write [Aa] for either case';
   if (isBinary && /\P{ASCII}/u.test(text)) return 'it names bytes, so write characters outside ASCII as bytes too';
   return undefined;
-}
-
-/**
- * An upper bound on the length of a pattern with its repetitions written out. RE2 can tell only after it has compiled
- * the pattern, which takes half a second for a long group with `{1000}`.
- */
-function expandedLength(text: string): number {
-  let [ofGroups, ofCharacters] = [1, 1];
-  // A repetition after an empty `\Q\E` applies to what comes before, which may be a group.
-  for (const [, groupEnd, min, max] of text.matchAll(/(\)|\\E)?\{(\d+),?(\d*)\}/g)) {
-    const count = Math.max(1, Number(min), Number(max));
-    if (groupEnd === undefined) ofCharacters = Math.max(ofCharacters, count);
-    else ofGroups *= count;
-  }
-  return text.length * Math.min(ofGroups * ofCharacters, repetitionsMax);
 }
 
 /** One character for each byte. `TextDecoder` reads "latin1" as Windows-1252, which moves `\x80` to `\x9f`. */

@@ -5,6 +5,8 @@ interface Rules {
   readonly names: Readonly<Record<string, readonly string[]>>;
   /** Maps a piece of advice to the unsupported options that trigger it. */
   readonly absent?: Readonly<Record<string, readonly string[]>>;
+  /** The options of other calls that the same object may hold. If this is set, every other name is rejected. */
+  readonly shared?: readonly string[];
 }
 
 const adviceCacheSizeMax = 256;
@@ -24,15 +26,16 @@ export function optionsChecker(callName: string, rules: Rules): (options: object
   };
 }
 
-/** Returns the advice for a misspelled or unsupported option, or '' for any other name. */
-function adviceFor(name: string, { names, absent = {} }: Rules): string {
-  if (Object.hasOwn(names, name)) return '';
+/** Returns the advice for a misspelled or unsupported option, or '' for a name that is accepted. */
+function adviceFor(name: string, { names, absent = {}, shared }: Rules): string {
+  if (Object.hasOwn(names, name) || shared?.includes(name)) return '';
   const normalized = normalize(name);
   const isAmong = (others: readonly string[]) => others.some((other) => normalize(other) === normalized);
   for (const [expected, others] of Object.entries(names))
     if (isAmong([expected, ...others]) || isTypoOf(normalized, normalize(expected)))
       return `did you mean '${expected}'?`;
-  return Object.entries(absent).find(([, others]) => isAmong(others))?.[0] ?? '';
+  const advice = Object.entries(absent).find(([, others]) => isAmong(others))?.[0];
+  return advice ?? (shared === undefined ? '' : `it takes ${Object.keys(names).join(', ')}`);
 }
 
 const normalize = (name: string) => name.toLowerCase().replaceAll(/[-_]/g, '');

@@ -1,8 +1,8 @@
 // Proves: recipes refuse arguments that would make them do the wrong thing in silence, before anything is sent.
-import { rejects, throws } from 'node:assert/strict';
+import { doesNotThrow, rejects, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { Etcd } from '../client/index.js';
-import { queue, schedule, tasks } from './index.js';
+import { queue, schedule, service, tasks, topic } from './index.js';
 
 const unexpected = (): never => {
   throw new Error('a request was sent');
@@ -25,4 +25,25 @@ test('a schedule refuses a mistyped time zone, an unknown policy and missing wor
 
 test('a worker without a function does not begin, because it would fail every task', async () => {
   await rejects(tasks(etcd, 't').work(untyped({ concurrency: 2 }), untyped(unexpected)), /must be a function/);
+});
+
+test('topics, task pools and services reject an option that no recipe has', async () => {
+  await rejects(
+    topic(etcd, 't').subscribe(untyped({ as: 'mailer' })),
+    /^TypeError: subscribe has no option 'as': it takes name, after, signal, timeoutMs$/,
+  );
+  for (const create of [topic<string>, tasks<string>])
+    throws(() => create(etcd, 't', untyped({ keepSeconds: 5 })), /has no option 'keepSeconds'/);
+  for (const name of ['slots', 'attemptsMax', 'anything', 'constructor'])
+    await rejects(tasks(etcd, 't').work(unexpected, untyped({ [name]: 2 })), /work has no option/);
+  await rejects(tasks(etcd, 't').work(unexpected, untyped({ concurency: 2 })), /did you mean 'concurrency'/);
+  using instances = service(etcd, 's').instances({ signal: AbortSignal.abort() });
+  await rejects(instances.use(unexpected, untyped({ triesNext: unexpected })), /use has no option 'triesNext'/);
+});
+
+test('one object of options serves several calls', async () => {
+  const signal = AbortSignal.abort(new Error('aborted'));
+  const options = { signal, ttlSeconds: 5, retentionSeconds: 60, name: 'a', concurrency: 2, metadata: 1, token: 't' };
+  doesNotThrow(() => tasks(etcd, 't', options));
+  await rejects(topic(etcd, 't', options).subscribe(options), /aborted/);
 });

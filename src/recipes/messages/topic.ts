@@ -18,6 +18,7 @@ import {
   type Watch,
 } from '../../client/index.js';
 import { markTimeoutAmbiguous } from '../error-context.js';
+import { checkSubscribeOptions, checkTopicOptions } from '../mistyped-options.js';
 import { checkedName } from '../names.js';
 import { timeoutSignalOf } from '../time-limit.js';
 import { Bookmark } from './bookmark.js';
@@ -94,6 +95,7 @@ export class Topic<Value> {
    *     for await (const { value } of await orders.subscribe({ name: 'mailer' })) ...
    */
   async subscribe(options: SubscribeOptions = {}): Promise<AsyncGenerator<Message<Value>, void, undefined>> {
+    checkSubscribeOptions(options);
     const { name } = options;
     const controller = new AbortController();
     const signal = anySignal(controller.signal, options.signal);
@@ -140,5 +142,6 @@ export class Topic<Value> {
  *     for await (const { value } of await orders.subscribe()) ...
  */
 export function topic<Value>(etcd: Namespace, name: string, options: TopicOptions = {}): Topic<Value> {
+  checkTopicOptions(options);
   return new Topic(etcd, checkedName(name, 'the name of a topic'), options);
 }

@@ -1,5 +1,6 @@
 /** The instances of a service, as its callers see them. */
 import type { Change, Limits, Namespace } from '../../client/index.js';
+import { checkUseOptions } from '../mistyped-options.js';
 import { Roster, type RosterOptions } from '../presence/roster.js';
 import { type Balance, roundRobin } from './balance.js';
 import { type Instance, type LiveInstance, readInstance } from './instance.js';
@@ -70,6 +71,7 @@ export class Instances<Metadata = unknown> extends Roster<Instance<Metadata>> {
     work: (instance: Instance<Metadata>) => Promise<Result> | Result,
     options: UseOptions = {},
   ): Promise<Result> {
+    checkUseOptions(options);
     const { retryIf } = options;
     const failed = new Set<Instance<Metadata>>();
     for (let instance = await this.waitFor(options); ; ) {

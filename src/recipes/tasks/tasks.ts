@@ -4,6 +4,7 @@ import { hostname } from 'node:os';
 import { type Limits, type Namespace, retry, signalOf } from '../../client/index.js';
 import { markTimeoutAmbiguous } from '../error-context.js';
 import { RotatingLease } from '../messages/rotating-lease.js';
+import { checkTasksOptions, checkWorkOptions } from '../mistyped-options.js';
 import { checkedName } from '../names.js';
 import { whileLeading } from '../presence/leading.js';
 import { Presence, type PresenceOptions } from '../presence/presence.js';
@@ -77,6 +78,7 @@ export class Tasks<Input, Result, Progress> {
     options: WorkOptions = {},
   ): Promise<Worker<Input, Result, Progress>> {
     if (typeof work !== 'function') throw new TypeError(`a task handler must be a function, not ${typeof work}`);
+    checkWorkOptions(options);
     const { name: host = hostname(), ttlSeconds, signal, timeoutMs } = options;
     const slots = options.concurrency ?? 1;
     const attemptsMax = options.maxAttempts ?? 3;
@@ -108,5 +110,6 @@ export function tasks<Input, Result = void, Progress = unknown>(
   name: string,
   options: TasksOptions = {},
 ): Tasks<Input, Result, Progress> {
+  checkTasksOptions(options);
   return new Tasks(etcd, checkedName(name, 'the name of a task pool'), options);
 }

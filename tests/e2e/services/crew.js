@@ -21,7 +21,7 @@ const square = async ({ input, signal }) => {
   return input ** 2;
 };
 // Only the storm takes workers away, so no task should be given up.
-const options = { name, slots: 4, ttlSeconds, attemptsMax: 1_000 };
+const options = { name, concurrency: 4, ttlSeconds, maxAttempts: 1_000 };
 (await tasks(etcd, 'storm/tasks').work(square, options)).on('error', failed);
 
 const news = topic(etcd, 'storm/news');

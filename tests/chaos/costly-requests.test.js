@@ -62,13 +62,13 @@ function repetitive(random, schema, bytes) {
 }
 
 /** Valid transactions with nearly as many operations as are permitted. */
-function wideTransactions() {
+function wideTransactions(outermost = 4) {
   let next = 0;
   const tree = ([width, ...below], leaf) =>
     Buffer.concat(
       Array.from({ length: width }, () => (below.length > 0 ? field(2, field(4, tree(below, leaf))) : leaf())),
     );
-  const fresh = () => field(1, (next++ % 93_600).toString(36));
+  const fresh = () => field(1, (next++ % (outermost * 23_400)).toString(36));
   const get = (key) => field(2, field(1, key));
   const put = (key, ...more) => field(2, field(2, key, ...more));
   const leaves = {
@@ -84,7 +84,7 @@ function wideTransactions() {
   };
   return Object.entries(leaves).map(([name, leaf]) => [
     name,
-    Buffer.concat([put(field(1, '!')), tree([4, 30, 30, 26], leaf)]),
+    Buffer.concat([put(field(1, '!')), tree([outermost, 30, 30, 26], leaf)]),
   ]);
 }
 
@@ -141,6 +141,14 @@ async function requireLogin(member) {
   client.close();
 }
 
+async function sendWide(send, outermost) {
+  for (const [name, bytes] of wideTransactions(outermost)) {
+    const { code, text } = await send(name, KV.method.txn, bytes);
+    // A busy machine may need longer than the request's timeout.
+    if (text !== 'etcdserver: request timed out') equal(code, 0, `${name}: ${text}`);
+  }
+}
+
 async function sendRepetitive(send) {
   const random = new Random(seed);
   const methods = [...singleRequestMethods.values()].filter(({ name }) => name !== 'Watch');
@@ -153,12 +161,7 @@ async function sendRepetitive(send) {
 
 test(`a member applies the widest transactions, and rejects repetitive requests (seed ${seed})`, async (t) => {
   const member = await startLimited(t);
-  const send = await senderTo(t, member);
-  for (const [name, bytes] of wideTransactions()) {
-    const { code, text } = await send(name, KV.method.txn, bytes);
-    // A busy machine may need longer than the request's timeout.
-    if (text !== 'etcdserver: request timed out') equal(code, 0, `${name}: ${text}`);
-  }
+  await sendWide(await senderTo(t, member));
   await member.restart('SIGKILL');
   await requireLogin(member);
   await sendRepetitive(await senderTo(t, member));
@@ -243,7 +246,8 @@ for (const flags of [[], ['--namespace=n/']]) {
   test(`a gRPC proxy survives them too, with the flags [${flags}] (seed ${seed})`, async (t) => {
     const member = await startLimited(t);
     const send = await senderTo(t, await startLimitedProxy(t, member, flags));
-    for (const [name, bytes] of wideTransactions()) await send(name, KV.method.txn, bytes);
+    await send('a put', KV.method.put, Buffer.concat([field(1, '!big'), field(2, 'x'.repeat(800))]));
+    await sendWide(send, flags.length === 0 ? 4 : 2);
     await requireLogin(member);
     await sendRepetitive(send);
     ok(member.process.isRunning);

@@ -1,5 +1,5 @@
 /** Rewrites a method's messages as they pass through the proxy. */
-import { type DescMessage, type DescMethod, toBinary } from '@bufbuild/protobuf';
+import { type DescMethod, toBinary } from '@bufbuild/protobuf';
 import type { Bytes } from '../../base/bytes.js';
 import type { ApiError } from '../../wire/errors.js';
 import { decodeGenerated } from '../../wire/messages/generated.js';
@@ -22,20 +22,12 @@ export class NamespaceMapping implements MessageRewriter {
   }
 
   request(bytes: Bytes): Bytes | ApiError {
-    return rewriteEncoded(this.#method.input, bytes, (message) => this.#namespace.request(message));
+    const { input } = this.#method;
+    const decoded = decodeGenerated(input, bytes, 0, bytes.length);
+    return decoded.ok ? toBinary(input, this.#namespace.request(decoded.message)) : unaryDecodeError(decoded.failure);
   }
 
   response(bytes: Bytes): Bytes {
-    const response = rewriteEncoded(this.#method.output, bytes, (message) => this.#namespace.response(message));
-    return response instanceof Uint8Array ? response : bytes;
+    return this.#namespace.response(this.#method.output, bytes);
   }
-}
-
-function rewriteEncoded<Schema extends DescMessage>(
-  schema: Schema,
-  bytes: Bytes,
-  change: <Message extends object>(message: Message) => Message,
-): Bytes | ApiError {
-  const decoded = decodeGenerated(schema, bytes, 0, bytes.length);
-  return decoded.ok ? toBinary(schema, change(decoded.message)) : unaryDecodeError(decoded.failure);
 }

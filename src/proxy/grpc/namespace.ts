@@ -1,13 +1,20 @@
 /**
  * `--namespace`: clients see only the keys that begin with a prefix, and see them without it.
  *
- * A namespace works on decoded messages, whatever their type, because they all use the same field names: `key`,
+ * A namespace works on messages, whatever their type, because they all use the same field names: `key`,
  * `rangeEnd`, `keys`, and `name` for locks and elections.
  */
+import type { DescMessage } from '@bufbuild/protobuf';
 import { type Bytes, concatBytes, equalBytes } from '../../base/bytes.js';
 import { rangeEndOfPrefix } from '../../base/keys/range-ends.js';
+import { decodeFailure } from '../../wire/proto/failure.js';
+import { Reader } from '../../wire/proto/reader.js';
+import { Writer } from '../../wire/proto/writer.js';
 
 type FieldMapper = (name: string, bytes: Bytes) => Bytes;
+
+const keyFields: ReadonlySet<string> = new Set(['key', 'keys', 'name']);
+const reader = new Reader();
 
 export class Namespace {
   readonly #prefix: Bytes;
@@ -26,15 +33,35 @@ export class Namespace {
     });
   }
 
-  /** Strips the prefix from a response's keys. */
-  response<Message extends object>(message: Message): Message {
-    const stripped = mapBytesFields(message, (name, bytes) =>
-      (name === 'key' || name === 'name') && this.#hasPrefix(bytes) ? bytes.subarray(this.#prefix.length) : bytes,
-    );
-    // A lease can have keys outside of the namespace.
-    if (!('keys' in stripped) || !Array.isArray(stripped.keys)) return stripped;
-    const keys = stripped.keys.filter((key: Bytes) => this.#hasPrefix(key));
-    return { ...stripped, keys: keys.map((key: Bytes) => key.subarray(this.#prefix.length)) };
+  /**
+   * Strips the prefix from the keys of an encoded response. It builds no objects, because they would take tens of times
+   * the size of a large response. A malformed response is returned as it is.
+   */
+  response(schema: DescMessage, message: Bytes): Bytes {
+    const out = new Writer(message.length);
+    reader.open(message, 0, message.length);
+    this.#strip(schema, out);
+    return reader.failure === decodeFailure.none ? out.bytes.subarray(0, out.at) : message;
+  }
+
+  #strip(schema: DescMessage, out: Writer): void {
+    for (let start = reader.at, tag = reader.tag(); tag !== 0; start = reader.at, tag = reader.tag()) {
+      const field = (tag & 7) === 2 ? schema.fields.find(({ number }) => number === tag >>> 3) : undefined;
+      if (field?.message !== undefined) {
+        const [outer, content] = [reader.enter(), out.open(tag)];
+        this.#strip(field.message, out);
+        reader.leave(outer);
+        out.close(content);
+      } else if (field !== undefined && keyFields.has(field.name)) {
+        const key = reader.view();
+        // A lease can have keys outside of the namespace.
+        if (field.name !== 'keys' || this.#hasPrefix(key))
+          out.bytesField(tag, key, this.prefixBytesOf(key), key.length);
+      } else {
+        reader.skip(tag);
+        if (reader.failure === decodeFailure.none) out.raw(reader.bytes, start, reader.at);
+      }
+    }
   }
 
   /** The number of bytes to strip from a key. */

@@ -50,6 +50,18 @@ test('a put without a value does not store the rest of its transaction', async (
   equal(await etcd.get('motd'), undefined);
 });
 
+test('a condition is not taken for the password of a cluster without authentication', async () => {
+  await etcd.put('owner', 'theirs');
+  const txn = (head: string, ...flags: string[]) =>
+    ctl(`${head}\n\nput owner mine\n\n\n`, '--user=root', ...flags, 'txn');
+  const condition = 'val("owner") = "expected"';
+  for (const first of [condition, ' mod( "owner")>"9"', 'valu("owner") == "a"', 'val(owner) = expected'])
+    match(await txn(first), /the password must come before the transaction/);
+  for (const password of ['secret', 'c(a)=b', '']) match(await txn(`${password}\n${condition}`), /FAILURE/);
+  match(await txn(condition, `--password=${condition}`), /FAILURE/);
+  equal((await etcd.get('owner'))?.text(), 'theirs');
+});
+
 test('import writes nothing if a line is invalid', async () => {
   match(await ctl(`${lines('typo/')}{"key":"last",}\n`, 'import'), /line 201 .*\nNothing was imported/);
   equal(await etcd.count({ prefix: 'typo/' }), 0);

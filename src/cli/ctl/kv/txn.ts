@@ -18,8 +18,8 @@ import { field, headerFields } from '../fields.js';
 import { groups } from '../groups.js';
 import { messageJson } from '../message-json.js';
 import { messageFormats, type Printable } from '../printable.js';
-import { inSession } from '../session.js';
-import { readLine } from '../stdin.js';
+import { inSession, type Session } from '../session.js';
+import { hasReadInput, readLine } from '../stdin.js';
 import { comparisonOf } from './comparison.js';
 import { delCommand, deleteRequest, formatDelete } from './del.js';
 import { formatRange, getCommand, getRequest } from './get.js';
@@ -47,8 +47,7 @@ Conditions compare create, mod, ver, val or lease of a key by =, !=, < or >.`,
     if (session.args.length > 0) throw badArguments('txn command does not accept argument');
     session.configure();
     const prompt = (text: string) => session.isOn('interactive') && session.print(`${text}\n`);
-    // Like etcdctl, read the password before the transaction.
-    await session.identity();
+    await readPasswordFirst(session);
     prompt('compares:');
     const compare = await readPart<Compare>(async (line) => comparisonOf(line));
     const operation = (line: string) => operationOf(line, session.output);
@@ -60,6 +59,21 @@ Conditions compare create, mod, ver, val or lease of a key by =, !=, < or >.`,
     session.show(formatTxn(response, session));
   }),
 };
+
+/** The start of a condition, even a mistyped one or one whose quotes a shell has removed. */
+const conditionStart = /^\w+\s*\((\s*"|.*\)\s+[=!<>])/;
+
+/**
+ * Like etcdctl, reads a missing password before the transaction. A cluster without authentication accepts any password,
+ * so a condition in its place would be dropped, and the transaction would run without it.
+ */
+async function readPasswordFirst(session: Session): Promise<void> {
+  const { password = '' } = await session.identity();
+  if (hasReadInput() && conditionStart.test(password))
+    throw invalidInput(
+      'the first line looks like a condition, but the password must come before the transaction: add it, or pass --password-file',
+    );
+}
 
 async function readPart<T>(read: (line: string) => Promise<Init<T>>): Promise<Init<T>[]> {
   const items: Init<T>[] = [];

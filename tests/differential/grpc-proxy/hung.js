@@ -7,7 +7,7 @@
  */
 import { deepEqual, equal } from 'node:assert/strict';
 import { Channel } from '../../../dist/client/channel/channel.js';
-import { connect, persistently } from '../../../dist/client/index.js';
+import { connect, retry } from '../../../dist/client/index.js';
 import { leaseService } from '../../../dist/gen/api.js';
 import { startCluster } from '../../harness/cluster.js';
 import { defer } from '../../harness/scope.js';
@@ -42,17 +42,17 @@ export async function hung(t) {
     member.pause();
     try {
       deepEqual(await renewals.ask(ids), Array(leases).fill(ttlSeconds));
-      await persistently(() => beside.put('news', text));
+      await retry(() => beside.put('news', text));
       equal((await watch.next()).value.pair.text(), text);
       equal((await client.get('news')).text(), text);
-      const lock = await persistently(() => client.lock('lock'));
+      const lock = await retry(() => client.lock('lock'));
       await lock.release();
     } finally {
       member.resume();
       await beside.close();
     }
     // It takes part again, so that the next one can be stopped.
-    await persistently(() => client.get('news', { endpoint: `127.0.0.1:${member.port}` }));
+    await retry(() => client.get('news', { endpoint: `127.0.0.1:${member.port}` }));
   }
   equal(await client.count({ prefix: 'leased/' }), leases);
   console.log(`  ${leases} leases, a watch, reads and locks have outlived the silence of each member`);

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { createConnection, createServer } from 'node:net';
 import { Random } from '../../../dist/base/random.js';
-import { connect, persistently } from '../../../dist/client/index.js';
+import { connect, retry } from '../../../dist/client/index.js';
 import { AlarmRequest_AlarmAction, AlarmType, KV, Maintenance } from '../../../dist/gen/etcdserverpb/rpc_pb.js';
 import { newMessage } from '../../../dist/raft/message.js';
 import { Writer } from '../../../dist/wire/proto/writer.js';
@@ -306,7 +306,7 @@ beside('each member behind a gRPC proxy hangs in turn', { quorate: 'events', etc
   for (const hung of cluster.members) {
     hung.pause();
     const etcd = cluster.members.find((member) => member !== hung).connect();
-    await persistently(() => etcd.put('key', hung.name));
+    await retry(() => etcd.put('key', hung.name));
     if (!(await waitFor('the event', () => last === hung.name, 30_000).catch(() => false))) return 'silence';
     hung.resume();
     await hung.ready();

@@ -31,8 +31,8 @@ service:
 # Only members reach the peer port. Unless clients need a password or a certificate, only this namespace reaches the
 # client port.
 networkPolicy:
-  # With "auto", a new cluster gets the policy, and an upgrade, a restore or a takeover adds none. Argo CD and
-  # `helm template` take every release for a new one, so set true or false there.
+  # With "auto", `helm install` gives a new cluster the policy, and an upgrade, a restore or a takeover adds none.
+  # WITH ARGO CD OR `helm template`, SET THIS TO true: there, the chart cannot tell a new cluster, and adds no policy.
   enabled: auto
   # Further sources, as in the `from` of a NetworkPolicy. Either list turns "auto" into true.
   # Such as { namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: shop } } }. With this list, clients

@@ -208,24 +208,26 @@ test("a restore gets the members' settings, after their sidecars have started", 
 });
 
 /**
- * Who may reach each port of the voters. Null means everyone.
+ * Who the policy lets reach each port of the voters. Null means everyone.
  *
  * @param {object} values
  * @param {...string} flags
  */
 async function sourcesOf(values, ...flags) {
   /** @type {{ ports: { port: number }[], from?: object[] }[]} */
-  const rules = (await render(values, ...flags))('NetworkPolicy').spec.ingress;
+  const rules = (await render({ networkPolicy: { enabled: true }, ...values }, ...flags))('NetworkPolicy').spec.ingress;
   return Object.fromEntries(rules.flatMap(({ ports, from = null }) => ports.map(({ port }) => [port, from])));
 }
 
-test('a new cluster admits only members at the peer port, and other namespaces only with a login', async () => {
+test('the policy admits only members at the peer port, and other namespaces only with a login', async () => {
   const pods = (/** @type {string} */ app) => ({ podSelector: { matchLabels: { app } } });
   const [voters, ownNamespace, site] = [pods('db-quorate'), { podSelector: {} }, { ipBlock: { cidr: '10.1.0.0/24' } }];
   const closed = { 2379: [ownNamespace], 2380: [voters], 2381: null };
   const tls = { enabled: true, peerCommonName: 'member' };
   for (const values of [{}, { tls: { enabled: true, clientCertAuth: false } }, { tls: { custom: { clients: true } } }])
     deepEqual(await sourcesOf(values), closed);
+  // Perhaps only v2 has users.
+  deepEqual(await sourcesOf({ auth: { ...withAuth, existing: true } }), closed);
   for (const values of [{ auth: withAuth }, { tls }]) deepEqual(await sourcesOf(values), { ...closed, 2379: null });
   deepEqual((await sourcesOf(everything))[2380], [voters, pods('db-quorate-replica')]);
   const extraContainers = [{ name: 'sidecar', image: 'x', ports: [{ containerPort: 9000 }] }];
@@ -253,6 +255,22 @@ test('an upgrade, a restore and a takeover close no port, and their notes say ho
   }
 });
 
+test('without an API server, the chart neither closes a port nor fails, and marks what it leaves open', async () => {
+  const warningOf = async (/** @type {object} */ values) =>
+    (await render(values))('StatefulSet').metadata.annotations?.warning;
+  const tls = { enabled: true };
+  for (const values of [{}, { tls }, everything]) equal((await render(values))('NetworkPolicy'), undefined);
+  match(await warningOf({ tls }), /set networkPolicy.enabled.*set tls.peerCommonName/);
+  for (const enabled of [true, false]) {
+    equal(await warningOf({ networkPolicy: { enabled } }), undefined);
+    match(await warningOf({ tls, networkPolicy: { enabled } }), /^any client's certificate/);
+  }
+});
+
+test('the notes say that existing users may leave v3 open', async (t) => {
+  match(await notesOf(t, { auth: { ...withAuth, existing: true } }), /can read and change all v3 keys/);
+});
+
 test('each way to keep users off the peer port is taken', async (t) => {
   for (const values of [
     ...[{ peerCommonName: 'member' }, { peerSecretName: 'peers' }, { certManager: { enabled: true } }].map((tls) => ({
@@ -261,18 +279,11 @@ test('each way to keep users off the peer port is taken', async (t) => {
     { tls: { enabled: true }, extraArgs: ['--peer-cert-allowed-hostname=db-quorate'] },
     { tls: { enabled: true }, extraEnv: [{ name: 'ETCD_PEER_CERT_ALLOWED_CN', value: 'member' }] },
   ])
-    doesNotMatch(await notesOf(t, values), /WARNING/);
+    doesNotMatch(await notesOf(t, { networkPolicy: { enabled: true }, ...values }), /WARNING/);
 });
 
 /** @type {[object, RegExp][]} */
 const refusals = [
-  [{ tls: { enabled: true } }, /opens the peer port.*set tls.peerCommonName/],
-  [{ tls: { enabled: true, clientCertAuth: false }, auth: withAuth }, /opens the peer port/],
-  [{ tls: { enabled: true, certManager: { enabled: true }, peerSecretName: 'db-quorate-tls' } }, /opens the peer port/],
-  [
-    { tls: { enabled: true, peerCommonName: 'a' }, auth: { ...withAuth, users: [{ name: 'a' }] } },
-    /members' common name/,
-  ],
   [{ networkPolicy: { enabled: false, peersFrom: [{ podSelector: {} }] } }, /networkPolicy.enabled is false/],
   [{ networkPolicy: { clientsFrom: [{ namespaceSelector: { name: 'shop' } }] } }, /networkPolicy.clientsFrom/],
   [{ replicaCount: 2 }, /replicaCount.*1, 3, 5/],

@@ -2,7 +2,7 @@
 // Proves: a real API server accepts the chart and the manifests. The pods that the real controllers create form a
 // cluster, and lose no write in a rolling restart, while scaling, or with a wiped volume. No kubelet runs them.
 
-import { deepEqual, equal, match, notEqual, ok, rejects } from 'node:assert/strict';
+import { deepEqual, doesNotMatch, equal, match, notEqual, ok, rejects } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -148,39 +148,107 @@ test('the closed overlay keeps users off the peer port of a running cluster', as
   await checkWrites();
 });
 
-test('a release stays as open or as closed as it was installed', async (t) => {
-  const { helm, kubectl, putSecret } = await plane.createNamespace('policy');
-  const dir = tempDir(t);
-  const apply = (/** @type {string[]} */ ...flags) => helm('upgrade', '--install', 'quorate', '--no-hooks', ...flags);
-  /** @type {() => Promise<boolean>} */
-  const isClosed = async () =>
-    (await kubectl('get', 'networkpolicy', '--output=jsonpath={..spec.podSelector.matchLabels.app}')) === 'quorate';
-  const restore = '--set=backup.to=s3://bucket,backup.credentialsSecret=s3,backup.restoreTo=latest';
+const restore = '--set=backup.to=s3://bucket,backup.credentialsSecret=s3,backup.restoreTo=latest';
+const admitShop = '--set=networkPolicy.clientsFrom[0].namespaceSelector.matchLabels.name=shop';
 
+/**
+ * A release in a namespace of its own, whose pods do not run.
+ *
+ * @param {string} name
+ */
+async function releaseIn(name) {
+  const namespace = await plane.createNamespace(name);
+  const { helm, kubectl } = namespace;
+  return {
+    ...namespace,
+    apply: (/** @type {string[]} */ ...flags) => helm('upgrade', '--install', 'quorate', '--no-hooks', ...flags),
+    isClosed: async () => (await kubectl('get', 'networkpolicy', '--output=name')) !== '',
+  };
+}
+
+/**
+ * The last chart without a network policy.
+ *
+ * @param {Scope} scope
+ */
+async function chartWithoutPolicy(scope) {
+  const dir = tempDir(scope);
+  await outputOf(['sh', '-c', 'git archive 0a690a24:deploy/helm | tar -x -C "$0"', dir], { cwd: root });
+  return join(dir, 'quorate');
+}
+
+test('ports: a new cluster is rejected if the certificate of a user opens its peer port', async () => {
+  const { apply, putSecret } = await releaseIn('rejected');
   for (const name of ['quorate-tls', 'peers']) await putSecret(name, { 'ca.crt': 'one CA' });
-  await rejects(apply(chart, '--set=tls.enabled=true,tls.peerSecretName=peers'), /the same ca.crt/);
-  await apply(chart);
-  ok(await isClosed());
-  await apply(chart);
-  ok(await isClosed());
-  await helm('uninstall', 'quorate');
-  await apply(chart, restore);
-  await apply(chart);
-  ok(await isClosed());
+  const auth = 'auth.enabled=true,auth.rootPasswordSecret.name=root';
+  for (const [values, text] of /** @type {[string, RegExp][]} */ ([
+    ['tls.peerSecretName=peers', /the same ca.crt/],
+    ['tls.clientCertAuth=true', /opens the peer port.*set tls.peerCommonName/],
+    [`tls.clientCertAuth=false,${auth}`, /opens the peer port/],
+    ['tls.certManager.enabled=true,tls.peerSecretName=quorate-tls', /opens the peer port/],
+    [`tls.peerCommonName=a,${auth},auth.users[0].name=a`, /members' common name/],
+  ]))
+    await rejects(apply(chart, `--set=tls.enabled=true,${values}`), text);
+});
+
+test('ports: a new cluster is closed even if Helm creates its namespace', async () => {
+  const { helm, kubectl } = await releaseIn('elsewhere');
+  await helm('install', 'quorate', chart, '--no-hooks', '--namespace=created', '--create-namespace');
+  await kubectl('get', 'networkpolicy/quorate-ports', '--namespace=created');
+  doesNotMatch(await kubectl('get', 'statefulset/quorate', '--namespace=created', '--output=yaml'), /warning/);
+});
+
+test('ports: a new cluster stays closed until the values open it, and no policy outlives its release', async (t) => {
+  const { helm, apply, isClosed } = await releaseIn('born-closed');
+  const uninstall = async () => {
+    await helm('uninstall', 'quorate');
+    ok(!(await isClosed()));
+  };
+  for (const flags of [[], [], [admitShop], ['--reset-values']]) {
+    await apply(chart, ...flags);
+    ok(await isClosed());
+  }
   await apply(chart, '--set=networkPolicy.enabled=false');
   ok(!(await isClosed()));
-  await apply(chart, '--reset-values');
-  equal(await kubectl('get', 'networkpolicy', '--output=name'), '');
-  await helm('uninstall', 'quorate');
+  await helm('rollback', 'quorate', '--no-hooks');
+  await uninstall();
+  for (const flags of [[restore], ['--reset-values']]) {
+    await apply(chart, ...flags);
+    ok(await isClosed());
+  }
 
-  await outputOf(['sh', '-c', 'git archive 0a690a24:deploy/helm | tar -x -C "$0"', dir], { cwd: root });
-  await apply(join(dir, 'quorate'), '--set=tls.enabled=true');
+  // Clients may have come while the ports were open.
+  await uninstall();
+  match(await apply(chart, '--set=networkPolicy.enabled=false'), /does not limit who reaches/);
+  await apply(chart, '--reset-values');
+  ok(!(await isClosed()));
+  await uninstall();
+  await apply(chart, restore);
+  ok(!(await isClosed()));
+
+  const other = await releaseIn('downgraded');
+  for (const each of [chart, await chartWithoutPolicy(t), chart]) await other.apply(each);
+  ok(!(await other.isClosed()));
+  await other.helm('uninstall', 'quorate');
+  await other.helm('install', 'renamed', chart, '--no-hooks', '--set=fullnameOverride=quorate');
+});
+
+test('ports: an older cluster is closed only while the values ask for it', async (t) => {
+  const { helm, kubectl, apply, isClosed } = await releaseIn('born-open');
+  await apply(await chartWithoutPolicy(t), '--set=tls.enabled=true');
   match(await apply(chart, '--reuse-values'), /networkPolicy.enabled=true.*set tls.peerCommonName/s);
   ok(!(await isClosed()));
-  await apply(chart, '--reuse-values', '--set=networkPolicy.enabled=true');
-  ok(await isClosed());
-  await helm('rollback', 'quorate', '1', '--no-hooks');
-  ok(!(await isClosed()));
+  for (const request of ['--set=networkPolicy.enabled=true', admitShop]) {
+    for (const undo of [
+      () => apply(chart, '--set=tls.enabled=true'),
+      () => helm('rollback', 'quorate', '1', '--no-hooks'),
+    ]) {
+      await apply(chart, '--reuse-values', request);
+      ok(await isClosed());
+      await undo();
+      ok(!(await isClosed()));
+    }
+  }
 
   // The volumes remain, and so may their clients.
   await waitFor('a claim', () => kubectl('get', 'persistentvolumeclaim', '--output=name'));
@@ -212,7 +280,6 @@ test('a rollout stops no member that the quorum needs', async (t) => {
   await node.settled();
 
   // Argo CD renders without `lookup`, so only the hook can refuse a restore.
-  const restore = '--set=backup.to=s3://bucket,backup.credentialsSecret=s3,backup.restoreTo=latest';
   writeFileSync(hook, await helm('template', 'quorate', chart, restore, '--show-only=templates/quorum-check.yaml'));
   await kubectl('replace', '--force', '--filename', hook);
   await kubectl('wait', '--for=condition=failed', '--timeout=3m', 'job/quorate-check');

@@ -1,12 +1,22 @@
 {{/*
-Who may reach the ports. A new cluster is closed by default. Any other may have clients or members that the chart does
-not know of, so it stays as it was until the values say otherwise.
+Who may reach the ports.
+
+1. The NetworkPolicy is an ordinary object of the release. A rollback or an uninstall leaves none behind.
+2. The values decide whether there is one. Without them, only a cluster that was closed from its first day has one,
+   because any other may have clients or members that the chart does not know of.
+3. A cluster counts as new only if the API server confirms it. Argo CD and `helm template` render each upgrade as an
+   installation, and cannot ask.
 */}}
+
+{{/* Whether `lookup` reaches no API server. A list is never empty otherwise, even before its namespace exists. */}}
+{{- define "quorate.isOffline" -}}
+{{- if not (lookup "apps/v1" "StatefulSet" .Release.Namespace "") }}true{{ end -}}
+{{- end }}
 
 {{/* Whether this installs a cluster that never ran: no upgrade, restore or takeover, and no volume of an earlier release. */}}
 {{- define "quorate.isNew" -}}
 {{- $v := .Values -}}
-{{- if and .Release.IsInstall (not (or $v.backup.restoreTo $v.takeover.podTemplate)) -}}
+{{- if and .Release.IsInstall (not (or $v.backup.restoreTo $v.takeover.podTemplate (include "quorate.isOffline" .))) -}}
 {{- $name := include "quorate.name" . -}}
 {{- $hasRun := lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
 {{- range $i := until (int $v.replicaCount) -}}
@@ -24,35 +34,38 @@ not know of, so it stays as it was until the values say otherwise.
 {{- if or .Values.auth.enabled (and .Values.tls.enabled .Values.tls.clientCertAuth) }}true{{ end -}}
 {{- end }}
 
+{{/* Whether the chart itself makes clients log in. With auth.existing, v3 may have no users yet, or only v2 has them. */}}
+{{- define "quorate.enforcesLogin" -}}
+{{- $v := .Values -}}
+{{- if or (and $v.auth.enabled (not $v.auth.existing)) (and $v.tls.enabled $v.tls.clientCertAuth) }}true{{ end -}}
+{{- end }}
+
 {{- define "quorate.policyName" -}}
 {{ include "quorate.name" . }}-ports
 {{- end }}
 
-{{/*
-The state of the NetworkPolicy, which the ConfigMap records for the next upgrade:
+{{/* The name includes the release, because Helm refuses to adopt what another release has left behind. */}}
+{{- define "quorate.portsRecordName" -}}
+{{ include "quorate.policyName" . }}-of-{{ .Release.Name }}
+{{- end }}
 
-    requested   the values ask for it
-    kept        no value records it, so it outlives the release, as the volumes do, and a restore finds it
-    released    it was kept, so Helm would not delete it. It selects no pod, and the next upgrade deletes it
-    (empty)     there is none
+{{/*
+What networkPolicy.enabled=auto means for this release: "closed" from the installation of a new cluster until the policy
+is first turned off, and then "open". Empty if the release never installed a new cluster. A ConfigMap records it.
 */}}
-{{- define "quorate.policyState" -}}
+{{- define "quorate.defaultPorts" -}}
+{{- $recorded := dig "data" "default" "" (lookup "v1" "ConfigMap" .Release.Namespace (include "quorate.portsRecordName" .)) -}}
+{{- $isClosed := include "quorate.isNew" . -}}
+{{- if and (eq $recorded "closed") (not .Values.takeover.podTemplate) -}}
+{{- /* An upgrade adds no policy that is missing, as it is after a return to an older chart. */ -}}
+{{- $isClosed = or .Release.IsInstall (lookup "networking.k8s.io/v1" "NetworkPolicy" .Release.Namespace (include "quorate.policyName" .)) -}}
+{{- end -}}
+{{- if and $isClosed (ne (toString .Values.networkPolicy.enabled) "false") }}closed{{ else if $recorded }}open{{ end -}}
+{{- end }}
+
+{{- define "quorate.hasPolicy" -}}
 {{- $own := .Values.networkPolicy -}}
-{{- $enabled := toString $own.enabled -}}
-{{- $before := dig "data" "network-policy" "" (lookup "v1" "ConfigMap" .Release.Namespace (include "quorate.name" .)) -}}
-{{- if eq $enabled "false" -}}
-{{- if eq $before "kept" }}released{{ end -}}
-{{- else if or (eq $enabled "true") $own.clientsFrom $own.peersFrom -}}
-requested
-{{- else if has $before (list "requested" "kept") -}}
-kept
-{{- else if and .Release.IsInstall (not .Values.takeover.podTemplate) -}}
-{{- with lookup "networking.k8s.io/v1" "NetworkPolicy" .Release.Namespace (include "quorate.policyName" .) -}}
-{{- if eq (dig "metadata" "annotations" "meta.helm.sh/release-name" "" .) $.Release.Name }}kept{{ end -}}
-{{- else -}}
-{{- if include "quorate.isNew" . }}kept{{ end -}}
-{{- end -}}
-{{- end -}}
+{{- if or (eq (toString $own.enabled) "true") $own.clientsFrom $own.peersFrom (eq (include "quorate.defaultPorts" .) "closed") }}true{{ end -}}
 {{- end }}
 
 {{/* Says why a user's certificate would be accepted at the peer port, and what to do. Empty if it would not. */}}
@@ -89,26 +102,41 @@ both Secrets have the same ca.crt, so any client's certificate opens the peer po
 {{- with include "quorate.peerCertificateError" . }}{{ if include "quorate.isNew" $ }}{{ fail . }}{{ end }}{{ end -}}
 {{- end }}
 
+{{/* Argo CD and `helm template` show no notes, so an annotation of the StatefulSet names what is left open. */}}
+{{- define "quorate.offlineWarning" -}}
+{{- if and .Release.IsInstall (not .Values.takeover.podTemplate) (include "quorate.isOffline" .) -}}
+{{- $warnings := list (include "quorate.peerCertificateError" .) -}}
+{{- if not (or (include "quorate.hasPolicy" .) (eq (toString .Values.networkPolicy.enabled) "false")) -}}
+{{- $warnings = prepend $warnings "every pod reaches the ports, because the chart cannot see whether this cluster is new: set networkPolicy.enabled to true or false" -}}
+{{- end -}}
+{{- compact $warnings | join "; " -}}
+{{- end -}}
+{{- end }}
+
 {{- define "quorate.accessNotes" -}}
 {{- $v := .Values -}}
-{{- $needsLogin := include "quorate.needsLogin" . -}}
-{{- if has (include "quorate.policyState" .) (list "requested" "kept") }}
+{{- $enforcesLogin := include "quorate.enforcesLogin" . -}}
+{{- if include "quorate.hasPolicy" . }}
 
 The NetworkPolicy {{ include "quorate.policyName" . }} lets only members{{ if $v.networkPolicy.peersFrom }} and networkPolicy.peersFrom{{ end }} reach the peer port, if your network plugin enforces policies.
-{{- if or $v.networkPolicy.clientsFrom (not $needsLogin) }} Clients must run in the namespace {{ .Release.Namespace }}, or be listed in networkPolicy.clientsFrom{{ if ne $v.service.type "ClusterIP" }}, even those that come through the {{ $v.service.type }}{{ end }}.{{ end }}
+{{- if or $v.networkPolicy.clientsFrom (not $enforcesLogin) }} Clients must run in the namespace {{ .Release.Namespace }}, or be listed in networkPolicy.clientsFrom{{ if ne $v.service.type "ClusterIP" }}, even those that come through the {{ $v.service.type }}{{ end }}.{{ end }}
 {{- else }}
 
-WARNING: The chart does not limit who reaches the ports. To close them, upgrade with networkPolicy.enabled=true. First list members outside this release in networkPolicy.peersFrom{{ if not $needsLogin }}, and clients outside the namespace {{ .Release.Namespace }} in networkPolicy.clientsFrom{{ end }}.
+WARNING: The chart does not limit who reaches the ports. To close them, upgrade with networkPolicy.enabled=true. First list members outside this release in networkPolicy.peersFrom{{ if not $enforcesLogin }}, and clients outside the namespace {{ .Release.Namespace }} in networkPolicy.clientsFrom{{ end }}.
 {{- end }}
 {{- if or $v.tls.custom.clients $v.tls.custom.peers }}
 
 The chart does not check the TLS settings of tls.custom.
-{{- else if not $needsLogin }}
+{{- else if not (include "quorate.needsLogin" .) }}
 
 WARNING: Every pod that reaches the Service can read and change all keys. See the values tls and auth.
 {{- else if not $v.tls.enabled }}
 
 WARNING: Without TLS, passwords travel in plain text, and whoever reaches the peer port can bypass them. See the value tls.
+{{- end }}
+{{- if and $v.auth.enabled (not $enforcesLogin) }}
+
+With auth.existing, the chart enables no authentication. Unless v3 has it, every pod that reaches the Service can read and change all v3 keys.
 {{- end }}
 {{- with include "quorate.peerCertificateError" . }}
 

@@ -13,9 +13,6 @@ data:
   {{- with include "quorate.restoreRequest" . }}
   restored-to: {{ . | quote }}
   {{- end }}
-  {{- with include "quorate.policyState" . }}
-  network-policy: {{ . }}
-  {{- end }}
   {{- if .Values.quotas.enabled }}
   quotas.yaml: | {{- toYaml (dict "rules" .Values.quotas.rules) | nindent 4 }}
   {{- end }}

@@ -1,18 +1,19 @@
 {{- include "quorate.defaults" . -}}
-{{- $state := include "quorate.policyState" . -}}
 {{- $own := .Values.networkPolicy -}}
 {{- $sets := prepend .replicaSets . -}}
-{{- if eq $state "released" }}
-apiVersion: networking.k8s.io/v1
-kind: NetworkPolicy
+{{- with include "quorate.defaultPorts" . }}
+# This outlives the release, as the volumes do, so that a restore or a reinstallation does not open a closed cluster.
+apiVersion: v1
+kind: ConfigMap
 metadata:
-  name: {{ include "quorate.policyName" . }}
-  labels: {{- include "quorate.labels" . | nindent 4 }}
-spec:
-  podSelector:
-    matchLabels: { quorate-policy: released }
-  policyTypes: [Ingress]
-{{- else if $state }}
+  name: {{ include "quorate.portsRecordName" $ }}
+  labels: {{- include "quorate.labels" $ | nindent 4 }}
+  annotations:
+    helm.sh/resource-policy: keep
+data:
+  default: {{ . }}
+{{- end }}
+{{- if include "quorate.hasPolicy" . }}
 {{- range $sets }}
 ---
 apiVersion: networking.k8s.io/v1
@@ -20,10 +21,6 @@ kind: NetworkPolicy
 metadata:
   name: {{ include "quorate.policyName" . }}
   labels: {{- include "quorate.labels" . | nindent 4 }}
-  {{- if and (eq $state "kept") (not .voters) }}
-  annotations:
-    helm.sh/resource-policy: keep
-  {{- end }}
 spec:
   podSelector:
     matchLabels: {{- include "quorate.selector" . | nindent 6 }}
@@ -38,7 +35,7 @@ spec:
         {{- end }}
         {{- with $own.peersFrom }}{{ toYaml . | nindent 8 }}{{ end }}
     - ports: [{ protocol: TCP, port: 2379 }]
-      {{- if or $own.clientsFrom (not (include "quorate.needsLogin" .)) }}
+      {{- if or $own.clientsFrom (not (include "quorate.enforcesLogin" .)) }}
       from:
         # Every pod of this namespace.
         - podSelector: {}

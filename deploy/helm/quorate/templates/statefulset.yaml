@@ -13,6 +13,10 @@ metadata:
     # Tells this StatefulSet from the one that it replaced, which had the same name and labels.
     quorate-chart: {{ .Chart.Name | quote }}
     {{- end }}
+  {{- with and (not .voters) (include "quorate.offlineWarning" $) }}
+  annotations:
+    warning: {{ quote . }}
+  {{- end }}
 spec:
   serviceName: {{ include "quorate.members" . }}
   replicas: {{ int .Values.replicaCount }}

@@ -103,7 +103,8 @@ export function findContradiction(message: Message, log: CommittedLog): number |
   for (const entry of message.entries) {
     if (entry.index > log.committed) break;
     const own = entryAt(log, entry.index);
-    const differs = isComparable(own) && isComparable(entry) && !equalBytes(own.data, entry.data);
+    const isOtherType = entry.type !== entryType.normal;
+    const differs = isComparable(own) && (isOtherType || (isComparable(entry) && !equalBytes(own.data, entry.data)));
     if (differs || contradicts(log, entry.index, entry.term)) return entry.index;
   }
   return undefined;

@@ -9,7 +9,7 @@ import { memberJson } from '../../cluster/member.js';
 import { emptyConfState } from '../../raft/memory-storage.js';
 import { newMessage } from '../../raft/message.js';
 import { MemoryCluster, type TestMember } from '../../server/fixtures/memory-cluster.js';
-import { type Entry, type Message, messageType } from '../../wire/raftpb/types.js';
+import { type Entry, entryType, type Message, messageType } from '../../wire/raftpb/types.js';
 import { type HistoryMatch, historyMarkOf } from '../damage/history.js';
 import { noPeers, type PeerResponse } from '../ports/peers.js';
 import { HistoryGuard, localHistory } from './history-guard.js';
@@ -47,6 +47,7 @@ function guarded() {
       run: (act: () => void) => act(),
       report: ({ kind }: { kind: string }) => outcomes.push(kind),
     } as never,
+    log: { warn: () => outcomes.push('warned') } as never,
     directory: { recordCopy() {} } as never,
     hadHashMismatch: () => false,
   });
@@ -69,7 +70,20 @@ function guarded() {
   respond('same');
   receive(messageType.heartbeat, { commit: committed });
   const mark = historyMarkOf(localHistory(assembled));
-  return { guard, reconnect, questions, outcomes, sent, mark, respond, respondAsEtcd, receive, append };
+  const [lastRequest] = assembled.node.raft.log.slice(mark.entryIndex, mark.entryIndex + 1, Infinity) as [Entry];
+  return {
+    guard,
+    lastRequest,
+    reconnect,
+    questions,
+    outcomes,
+    sent,
+    mark,
+    respond,
+    respondAsEtcd,
+    receive,
+    append,
+  };
 }
 type Guarded = ReturnType<typeof guarded>;
 
@@ -111,35 +125,62 @@ test('an unchanged leader is not asked again', () => {
   deepEqual([outcomes, questions], [['accepted'], []]);
 });
 
-test('a failed request opens nothing, but a leader that never responds is followed after 20 ticks', () => {
-  const { guard, reconnect, questions, outcomes, append } = guarded();
-  for (let tick = 0; tick < 20; tick++) {
-    reconnect();
-    append();
-    for (const respond of questions.splice(0)) respond(undefined);
-    deepEqual(outcomes, []);
-    guard.tick();
-  }
-  deepEqual(outcomes, ['accepted']);
-});
-
-test('an etcd leader must send the last committed request again', () => {
-  for (const isSame of [true, false]) {
-    const { reconnect, outcomes, sent, mark, respondAsEtcd, append } = guarded();
+/** The leaders that cannot compare histories. Each has sent an append. */
+const unableToCompare: Record<string, (member: Guarded) => void> = {
+  'runs etcd': ({ reconnect, append, respondAsEtcd }) => {
     reconnect();
     append();
     respondAsEtcd();
-    append();
-    deepEqual(
-      sent.map(({ reject, rejectHint }) => [reject, rejectHint]),
-      Array(2).fill([true, mark.entryIndex - 1]),
-    );
-    equal(outcomes.length, 0);
-    const other = { type: 0, term: mark.term, index: mark.entryIndex, data: utf8('other') } as const;
-    append(mark.entryIndex - 1, isSame ? [] : [other]);
-    deepEqual(outcomes, [isSame ? 'accepted' : 'conflict']);
-  }
-});
+  },
+  'responds to no check for 20 ticks, over a link that keeps failing': ({ guard, reconnect, questions, append }) => {
+    for (let tick = 0; tick < 20; tick++) {
+      reconnect();
+      append();
+      for (const respond of questions.splice(0)) respond(undefined);
+      guard.tick();
+    }
+  },
+};
+
+for (const [name, begin] of Object.entries(unableToCompare)) {
+  test(`a leader that ${name} must send the last committed request again`, () => {
+    for (const [difference, outcome] of [
+      [{}, 'accepted'],
+      [{ data: utf8('other') }, 'conflict'],
+      [{ type: entryType.confChange }, 'conflict'],
+    ] as const) {
+      const member = guarded();
+      const { outcomes, sent, mark, append, lastRequest } = member;
+      begin(member);
+      append();
+      deepEqual(
+        sent.map(({ reject, rejectHint }) => [reject, rejectHint]),
+        Array(2).fill([true, mark.entryIndex - 1]),
+      );
+      equal(outcomes.length, 0);
+      append(mark.entryIndex - 1, [{ ...lastRequest, ...difference }]);
+      deepEqual(outcomes, [outcome]);
+    }
+  });
+
+  test(`a leader that ${name} gets no acknowledgement while its log ends before that request`, () => {
+    const member = guarded();
+    const { guard, outcomes, mark, questions, append, receive } = member;
+    begin(member);
+    append(mark.entryIndex - 1);
+    const metadata = { index: mark.entryIndex - 1, term: 0, confState: emptyConfState };
+    receive(messageType.snap, { snapshot: { metadata, data: utf8('') } });
+    guard.tick();
+    member.respondAsEtcd();
+    deepEqual([outcomes, questions], [[], []]);
+    for (let tick = 0; tick < 100; tick++) {
+      guard.tick();
+      receive(messageType.heartbeat);
+      append(mark.entryIndex - 1);
+    }
+    deepEqual(outcomes, ['warned']);
+  });
+}
 
 test('an etcd leader that still knows this member is followed after its next heartbeat', () => {
   const { reconnect, outcomes, mark, respondAsEtcd, receive, append } = guarded();

@@ -8,6 +8,7 @@
  */
 
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
+import type { Logger } from '../../base/logger.js';
 import type { Store } from '../../mvcc/store.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
@@ -23,7 +24,7 @@ import { contradictedRevision } from './snapshot-history.js';
 import { surveyPeer } from './survey.js';
 
 const timeoutMs = 2000;
-/** After this long, a leader that sends messages but responds to no history check is followed anyway, as in etcd. */
+/** After this long, an undecided history check ends, and a held snapshot is compared by its content. */
 const unverifiedMsMax = 30_000;
 
 export interface HistoryGuardDeps {
@@ -32,6 +33,7 @@ export interface HistoryGuardDeps {
   readonly node: Pick<RawNode, 'raft'>;
   readonly store: Store;
   readonly mode: Mode;
+  readonly log: Logger;
   readonly world: Pick<World, 'send' | 'peers' | 'sampleReceived' | 'hasReceived'>;
   readonly boundary: ErrorBoundary;
   readonly directory: RepairDirectory | undefined;
@@ -74,6 +76,12 @@ export class HistoryGuard {
     this.#gate = new AppendGate({
       send: (message) => deps.world.send(message.to, message),
       deliver: (message) => deps.boundary.run(() => deps.inbox.received(message)),
+      onUnverified: (leader, index) =>
+        deps.log.warn('the leader may have another history, so this member does not follow it', {
+          'leader-id': idToHex(leader),
+          'committed-index': index,
+          'what-to-do': 'keep its data, which may be the only copy; see docs/how-to/recovery.md#conflicting-histories',
+        }),
     });
   }
 
@@ -131,8 +139,9 @@ export class HistoryGuard {
     if (isAhead && this.#deps.world.hasReceived?.(index) === false) return false;
     if (message !== this.#released && this.#check === undefined) this.#startCheck(message.from, message.term);
     if (this.#check !== undefined) this.#check.held = message;
-    else this.#deps.directory?.recordCopy(true);
-    return this.#check === undefined;
+    if (this.#check !== undefined || !this.#gate.admits(message)) return false;
+    this.#deps.directory?.recordCopy(true);
+    return true;
   }
 
   #startCheck(leader: MemberId, term: number): void {
@@ -141,11 +150,12 @@ export class HistoryGuard {
     this.#term = term;
     this.#checkedMs = member.nowMs();
     if (directory === undefined || node.raft.log.committed === 0) return;
+    const current = this.#mark();
     // A pending check keeps its mark, because later entries may already be those of another history.
-    const mark = this.#check?.mark ?? this.#mark();
+    const mark = this.#check?.mark ?? current;
     const held = this.#check?.held?.term === term ? this.#check.held : undefined;
     this.#check = { mark, sinceMs: member.nowMs(), isInFlight: false, held };
-    this.#gate.close();
+    this.#gate.close(current.entryIndex);
     this.#send(this.#check);
   }
 
@@ -167,7 +177,7 @@ export class HistoryGuard {
       check.isInFlight = false;
       if (check !== this.#check) return;
       // A leader that cannot tell yet may first need this member's help to commit an entry, so any response opens the gate.
-      if (state.kind === 'etcd') this.#gate.askForEntry(mark.entryIndex);
+      if (state.kind === 'etcd') this.#gate.askForEntry();
       else if (state.kind !== 'unresponsive') this.#gate.open();
       const isUndecided = history === 'behind' || state.kind === 'unresponsive' || state.kind === 'repairing';
       if (check !== this.#check || (isUndecided && member.nowMs() - check.sinceMs < unverifiedMsMax)) return;

@@ -67,14 +67,14 @@ export class Repair {
   #nextSurveyMs = 0;
 
   constructor(options: MemberOptions, deps: RepairDeps) {
-    const { link, member, inbox, node, store, mode, world, boundary } = deps;
+    const { link, member, inbox, node, store, mode, world, boundary, log } = deps;
     const directory = link?.directory;
     this.#deps = deps;
     this.#options = options;
     this.directory = directory;
     boundary.listeners.add(() => this.#abandon());
     const hadHashMismatch = () => this.hadHashMismatch;
-    const guardDeps = { member, inbox, node, store, mode, world, boundary, directory, hadHashMismatch };
+    const guardDeps = { member, inbox, node, store, mode, world, boundary, log, directory, hadHashMismatch };
     if (link !== undefined) inbox.historyGuard = new HistoryGuard(guardDeps);
     this.catchUp();
   }

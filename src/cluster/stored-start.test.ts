@@ -52,12 +52,27 @@ test('a directory from elsewhere is rejected if one peer has a member of another
   }
 });
 
-test('only a quorum of the old cluster stops a member that was restored alone, also at a later start', () => {
-  for (const isRestored of [true, false]) {
-    const start = { ...restart, stored: [a], isRestored };
-    equal(decide(start, running(other)), 'start');
-    equal(decide(start, running(other), running(other)), 'otherCluster');
-  }
+test('only a quorum of the old cluster stops a member that has run alone', () => {
+  const start = { ...restart, stored: [a] };
+  equal(decide(start, running(other)), 'start');
+  equal(decide(start, running(other), running(other)), 'otherCluster');
+});
+
+test('a restored directory must list a majority of the configured members', () => {
+  const [d, e, bare] = [memberAt('d', 4), memberAt('e', 5), memberAt('localhost', 1)];
+  for (const stored of [[a], [bare], [a, d, e]])
+    for (const reports of [[], [running(other)], [waiting(ours), waiting(ours)], [empty, empty]])
+      equal(decide({ ...restored, stored }, ...reports), 'restoredApart');
+  equal(decide({ ...restored, stored: [a], configured: [a, b] }), 'restoredApart');
+  equal(decide({ ...restored, stored: [a, b], configured: [a, b, c, d] }), 'restoredApart');
+  equal(decide({ ...restored, stored: [a] }, running(other), running(other)), 'otherCluster');
+
+  equal(decide({ ...restored, stored: [bare], configured: [a] }), 'start');
+  equal(decide({ ...restored, stored: [a], configured: [] }), 'start', 'discovery');
+  equal(decide({ ...restored, configured: [a] }, waiting(ours)), 'start', 'kubeadm');
+  equal(decide({ ...restored, configured: [a, b, d] }, waiting(ours)), 'start', 'a member was replaced');
+  const configured = [a, { ...d, name: 'b' }, { ...e, name: 'c' }];
+  equal(decide({ ...restored, configured }, waiting(ours)), 'start', 'the peers have moved');
 });
 
 test('a restored member waits for a majority from the same backup', () => {

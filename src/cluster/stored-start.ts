@@ -3,7 +3,8 @@
  * directory need the peers' word:
  *
  * - One that was just restored from a backup. The member may have run since then, and would have forgotten the writes
- *   that it acknowledged. Or its cluster may still run without it.
+ *   that it acknowledged. Or its cluster may still run without it. Or it was restored without its peers, so that each of
+ *   them would serve a cluster of its own.
  * - One that has none of the peers that the flags name. It may be another cluster's volume, and clients would then get
  *   that cluster's data at this member's address.
  */
@@ -37,6 +38,8 @@ export type StoredDecision =
   | { readonly kind: 'restoredTwice'; readonly cluster: RunningCluster; readonly own: Member }
   /** The peers run another cluster. `own` is its member at this address. */
   | { readonly kind: 'otherCluster'; readonly cluster: RunningCluster; readonly own: Member | undefined }
+  /** The restore has left out `missing`, without which the configured members have no majority. */
+  | { readonly kind: 'restoredApart'; readonly missing: readonly Member[] }
   /** Too few of the restored member's peers have responded. */
   | { readonly kind: 'wait'; readonly pending: readonly Member[] };
 
@@ -66,8 +69,24 @@ export function decideStoredStart(start: StoredStart, reports: ReadonlyMap<Membe
     } else if (clusters.filter(({ id }) => id === cluster.id).length >= objectorsNeeded(start, cluster))
       return { kind: 'otherCluster', cluster, own: cluster.members.find((member) => isHere(start, member)) };
   }
-  const pending = start.isRestored ? pendingPeers(start, reports) : [];
+  if (!start.isRestored) return { kind: 'start' };
+  const missing = missingMajority(start);
+  if (missing !== undefined) return { kind: 'restoredApart', missing };
+  const pending = pendingPeers(start, reports);
   return pending.length === 0 ? { kind: 'start' } : { kind: 'wait', pending };
+}
+
+/**
+ * Returns the configured members that the directory lacks, if the rest are no majority. The missing ones could then
+ * form a second cluster. A minority may be missing, because `--initial-cluster` often names members that were replaced.
+ */
+function missingMajority({ configured, stored }: StoredStart): readonly Member[] | undefined {
+  // A single server may be restored with any name and URL.
+  if (configured.length <= 1) return undefined;
+  const missing = configured.filter(
+    (member) => !stored.some((each) => each.name === member.name || sharesUrl(each, member)),
+  );
+  return configured.length - missing.length < quorumOf(configured.length) ? missing : undefined;
 }
 
 /** How many members of another cluster must be running to keep this member from starting. */

@@ -43,12 +43,13 @@ export async function checkStoredStart(start: StoredStart, deps: StoredStartDeps
     const timeoutMs = peerTimeoutMs + Math.min(Math.round(performance.now() - startedMs), reportIntervalMs);
     const reports = await reportsOf(peers, { timeoutMs, dialing: deps.dialing });
     const decision = decideStoredStart(start, reports);
-    if (decision.kind !== 'start' && decision.kind !== 'wait') throw rejection(start, decision);
+    if ('cluster' in decision) throw rejection(start, decision);
+    if (decision.kind === 'restoredApart' && !deps.forceNewCluster) throw apartError(decision.missing);
     const elapsedMs = performance.now() - startedMs;
     const expectsMore =
       start.isRestored && elapsedMs < graceMs && storedPeers(start).some((peer) => !reports.has(peer));
     if (!expectsMore && (decision.kind === 'start' || deps.forceNewCluster)) return;
-    if (decision.kind === 'start' || elapsedMs < reportAtMs) continue;
+    if (decision.kind !== 'wait' || elapsedMs < reportAtMs) continue;
     reportAtMs = elapsedMs + reportIntervalMs;
     deps.log.warn('this member was restored from a backup; waiting for a majority of its cluster', {
       'waiting-for': decision.pending.map((peer) => explain(peer, reports.get(peer))),
@@ -76,12 +77,19 @@ function explain({ name, peerUrls }: Member, report: PeerReport | undefined): st
   return `${name} (${peerUrls.join(', ')}): ${report === undefined ? 'no response' : reasons[report.kind]}`;
 }
 
+function apartError(missing: readonly Member[]): Unservable {
+  return new Unservable(
+    `this member was restored from a backup without ${missing.map(({ name }) => name).join(', ')}, which --initial-cluster names, so it would serve a separate cluster`,
+    'to restore a cluster, restore every voter again, each with its --name and --initial-advertise-peer-urls, and with all of them in --initial-cluster; see docs/how-to/restore.md. To serve the backup without the others, take them out of --initial-cluster',
+  );
+}
+
 function rejection(start: StoredStart, decision: Extract<StoredDecision, { cluster: unknown }>): Unservable {
   const { cluster, own } = decision;
   const others = cluster.members.filter((member) => member !== own).flatMap(({ clientUrls }) => clientUrls);
   const ctl = shellCommand('quoratectl', { endpoints: others.join() || 'URL' });
   const removeStep = own === undefined ? '' : `${shellCommand(`${ctl} member remove`, idToHex(own.id))}, then `;
-  const advice = `on another member: ${removeStep}${ctl} member add; start this one on an empty directory with --initial-cluster-state=existing`;
+  const advice = `if the others have a quorum, run on one of them: ${removeStep}${ctl} member add; start this one on an empty directory with --initial-cluster-state=existing`;
   if (decision.kind === 'restoredTwice')
     return new Unservable(
       `member ${idToHex(start.memberId)} has run in this cluster since the backup was restored, so starting it from the backup again would lose writes that it acknowledged`,

@@ -13,6 +13,7 @@ import type { Logger } from '../base/logger.js';
 import { Counters } from '../base/metrics/counters.js';
 import { timerDelayMs } from '../base/timers/timer-limit.js';
 import { missingDataError } from '../disk/data-dir/data-dir.js';
+import { forcedRecordIn, lateCallRecordIn } from '../disk/data-dir/layout.js';
 import { finishQuarantine, hasQuarantine, quarantineMember } from '../disk/data-dir/quarantine-member.js';
 import { repairDirectory } from '../disk/data-dir/repair-directory.js';
 import { diskStorage } from '../disk/disk-storage.js';
@@ -25,9 +26,11 @@ import type { Server } from '../server/server.js';
 import { loadBackups } from './backups.js';
 import { type Bootstrap, bootstrapCluster } from './bootstrap/bootstrap.js';
 import { rejectCopied } from './bootstrap/copied-directory.js';
+import { LateCalls } from './bootstrap/late-calls.js';
 import { listenMsOf } from './bootstrap/listen-time.js';
 import { serveWhileComparing } from './bootstrap/peer-states.js';
-import { clusterSeenBy } from './bootstrap/start-checks.js';
+import { RecordFile } from './bootstrap/record-file.js';
+import { clusterSeenBy, selfProbe } from './bootstrap/start-checks.js';
 import { isEmpty, releaseEntries, type StartState, startStateOf } from './bootstrap/start-state.js';
 import { DirectoryWatch } from './directory-watch.js';
 import { HostDeps } from './host-deps.js';
@@ -100,19 +103,26 @@ async function openServer(options: HostOptions, deps: HostDeps, link: LifecycleL
       dataDir: urls.dataDir,
       peerUrls: urls.advertisePeerUrls,
       directory: link.directory,
+      forcedRecord: options.disk && new RecordFile(forcedRecordIn(urls.dataDir)),
       isReplacing: deps.replacement !== undefined,
       initialCluster: () => options.cluster().initialCluster,
       bootstrap: () => lazyBootstrap.bootstrap(storage.identity),
     });
+    const lateCalls = lateCallsOf(options, lazyBootstrap.result);
     const configured = { name: member.name, advertisePeerUrls: urls.advertisePeerUrls, isForced: forceNewCluster };
     if (!isReopened)
-      await rejectCopied(storage, configured, { log, clusterSeenBy: (peer) => clusterSeenBy(peer, dialing) });
+      await rejectCopied(storage, configured, {
+        log,
+        clusterSeenBy: (peer) => clusterSeenBy(peer, dialing),
+        leadsHere: selfProbe(ports, dialing),
+      });
 
     // 6. Build the server, which loads the key index, the leases and the users, and connect to the peers.
     running = new RunningServer(withQuota(options, storage, lazyBootstrap.result, startState), deps, {
       storage,
       startState,
       link,
+      lateCalls,
     });
 
     // 7. With the feature gate InitialCorruptCheck, compare hashes with the peers.
@@ -179,7 +189,7 @@ class LazyBootstrap {
     this.result ??= await bootstrapCluster({
       ...this.options.cluster(),
       isRejoining: replacement !== undefined && hasQuarantine(urls.dataDir),
-      listenMs: this.options.isEmbedded === true ? 0 : listenMsOf(urls.advertisePeerUrls, member.electionMs),
+      listenMs: listenMsFor(this.options),
       name: member.name,
       advertisePeerUrls: urls.advertisePeerUrls,
       learnersMax: member.learnersMax,
@@ -193,6 +203,19 @@ class LazyBootstrap {
     });
     return this.result;
   }
+}
+
+const listenMsFor = ({ isEmbedded, urls, member }: HostOptions): number =>
+  isEmbedded === true ? 0 : listenMsOf(urls, member.electionMs);
+
+/** Lets a sole founder go on listening for an older cluster. Throws if one has stopped an earlier process. */
+function lateCallsOf(options: HostOptions, bootstrap: Bootstrap | undefined): LateCalls | undefined {
+  if (options.disk === undefined) return undefined;
+  const calls = new LateCalls(new RecordFile(lateCallRecordIn(options.urls.dataDir)));
+  const { allowsAbsent = false } = options.cluster();
+  calls.checkRestart(allowsAbsent);
+  if (bootstrap?.founders.length === 1 && listenMsFor(options) > 0 && !allowsAbsent) calls.watch();
+  return calls;
 }
 
 /** Determines the effective quota. A restored cluster counts as new, and a joining member follows its peers. */

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { BackupService } from '../backup/member/service.js';
 import type { Storage } from '../disk/storage.js';
 import { type MembersOnlyDeps, membersOnly } from '../http/members-only.js';
+import type { HttpHead } from '../http/message.js';
 import type { LifecycleLink } from '../member/lifecycle/error-boundary.js';
 import type { World } from '../member/ports/world.js';
 import { http1Limits } from '../net/http1/server.js';
@@ -14,6 +15,7 @@ import type { PeerEvents } from '../net/peers/peer-deps.js';
 import type { PeerTransport } from '../net/peers/transport.js';
 import { Server } from '../server/server.js';
 import { isAuthEnabled } from '../v2/users.js';
+import type { LateCalls } from './bootstrap/late-calls.js';
 import type { StartState } from './bootstrap/start-state.js';
 import { watchCertificates } from './credentials/certificate-watch.js';
 import { watchPeerTrust } from './credentials/peer-trust.js';
@@ -35,6 +37,7 @@ interface OpenedStorage {
   readonly storage: Storage;
   readonly startState: StartState;
   readonly link: LifecycleLink;
+  readonly lateCalls: LateCalls | undefined;
 }
 
 export class RunningServer {
@@ -83,9 +86,22 @@ export class RunningServer {
       { users: () => this.#users(), verifySender: (headers, done) => this.#peers.verifySender(headers, done) },
       server.http.peer,
     );
-    ports.servePeers((exchange) => this.#peers.serve(exchange) ?? peerRoutes(exchange));
+    ports.servePeers((exchange) => {
+      this.#checkCaller(exchange.head);
+      return this.#peers.serve(exchange) ?? peerRoutes(exchange);
+    });
     this.#lifecycleLog.servingPeers(ports.peerAddresses);
     startStorageTasks(storage, server, link, { io: this.#deps.io, isEmbedded: this.#options.isEmbedded === true });
+  }
+
+  #checkCaller(head: HttpHead): void {
+    const { lateCalls, link } = this.#opened;
+    try {
+      lateCalls?.checkRequest(head, this.server.assembled.members);
+    } catch (cause) {
+      // Stopping closes the connection whose request is being served.
+      queueMicrotask(() => link.report({ kind: 'end', reason: { kind: 'failed', cause } }));
+    }
   }
 
   serveClients(): void {

@@ -23,11 +23,11 @@ const adviceRules = (dataDir: string): readonly (readonly [cause: RegExp, whatTo
   [/is in use by|already locked/, 'stop the other server that uses this directory, or choose another --data-dir'],
   [
     /has already been bootstrapped/,
-    `check --data-dir; if the data is lost, start with --replace-lost-member; see ${troubleshooting}`,
+    `check --data-dir; if the data is lost and the other members have a quorum, start with --replace-lost-member; see ${troubleshooting}`,
   ],
   [
     /(still expects|expected) a member at its peer URL/,
-    `check --data-dir; if the data is lost, list all members in --initial-cluster, and start with --replace-lost-member; only if that cluster is gone or has removed this member, --allow-absent-members founds a new, empty one; see ${troubleshooting}`,
+    `check --data-dir; if the data is lost and the other members have a quorum, list all members in --initial-cluster, and start with --replace-lost-member; only if that cluster is gone or has removed this member, --allow-absent-members founds a new, empty one; see ${troubleshooting}`,
   ],
   [
     /its peers run cluster \w+ without it/,

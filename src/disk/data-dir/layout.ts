@@ -18,3 +18,9 @@ export const restoreMarkerIn = (dataDir: string): string => join(dataDir, 'membe
 /** The file in `member` that records which cluster has called this member while it had no data. */
 export const callRecordName = 'called-by';
 export const callRecordIn = (dataDir: string): string => join(dataDir, 'member', callRecordName);
+
+/** The file that records that the member's last start had `--force-new-cluster`. */
+export const forcedRecordIn = (dataDir: string): string => join(dataDir, 'member', 'forced');
+
+/** The file that records which cluster has called this member just after it founded one of its own. */
+export const lateCallRecordIn = (dataDir: string): string => join(dataDir, 'member', 'called-late');

@@ -29,10 +29,10 @@ import type { Identity } from '../../disk/storage.js';
 import { get, type RequestOptions } from '../../net/http-client.js';
 import { resolverFor } from '../../net/resolve-urls.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
-import type { CallRecord } from './call-record.js';
 import { type Discovery, discover } from './discovery/discovery.js';
 import { pollPeers } from './peer-poll.js';
-import { type EarlyPorts, learnersMaxOf, serveAsEmpty, stateOf } from './peer-states.js';
+import { describeCaller, type EarlyPorts, learnersMaxOf, serveAsEmpty, stateOf } from './peer-states.js';
+import type { RecordFile } from './record-file.js';
 import type { JoinResult, Replacement } from './replacement/replacement.js';
 
 export interface BootstrapOptions extends BootstrapFlags {
@@ -52,7 +52,11 @@ export interface BootstrapOptions extends BootstrapFlags {
   readonly allowsAbsent?: boolean;
   /** How long a founder listens for a cluster that still calls it. */
   readonly listenMs: number;
-  readonly callRecord?: CallRecord;
+  /**
+   * Remembers that a cluster has called. A supervisor restarts this member again and again, and one of those starts may
+   * come while all its peers are down. It must not found an empty cluster then.
+   */
+  readonly callRecord?: RecordFile;
   readonly learnersMax: number;
   /** `--replica`. Such a member founds no cluster, and joins one only as a learner. */
   readonly readReplica?: boolean;
@@ -180,15 +184,17 @@ async function createOrJoin(options: BootstrapOptions): Promise<Bootstrap> {
 /** Logs advice, and returns the error. `mayRebuild` adds a hint for an operator who may want a new cluster. */
 function alreadyBootstrappedError({ id }: Member, log: Logger, mayRebuild = false): Error {
   log.info('this member has run before, but its data is gone', {
-    'what-to-do': 'check --data-dir; if the data is lost, start with --replace-lost-member',
+    'what-to-do':
+      'check --data-dir; if the data is lost and the other members have a quorum, start with --replace-lost-member',
   });
   const hint = mayRebuild ? '; to found a new cluster at its URLs, stop all members of the old one first' : '';
   return new Error(`member ${idToHex(id)} has already been bootstrapped${hint}`);
 }
 
-function rejectCalled({ id, clusterId, peerUrls }: Caller, { callRecord }: BootstrapOptions): never {
+function rejectCalled(caller: Caller, { callRecord }: BootstrapOptions): never {
+  const { id, clusterId, peerUrls } = caller;
   const [cluster, member] = [`cluster ${idToHex(clusterId)}`, `member ${idToHex(id)} (${peerUrls.join(', ')})`];
-  callRecord?.write(`${member} of ${cluster}`);
+  callRecord?.write(describeCaller(caller));
   throw new Error(
     `this member has no data, but ${cluster} still expects a member at its peer URL: ${member} is calling it`,
   );

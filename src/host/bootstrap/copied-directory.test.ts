@@ -49,11 +49,13 @@ function start(
   lists: Record<string, readonly Member[]>,
   stored = three,
   id = identity.clusterId,
+  ownUrls = flags.advertisePeerUrls,
 ) {
   const values = new MemoryValues();
   for (const member of stored) values.setRecord(buckets.members, utf8(String(member.id)), encodeMember(member));
   const clusterSeenBy = async ({ name }: Member) => lists[name] && { id, members: lists[name] };
-  return rejectCopied({ identity, values }, flags, { log: new RecordingLogger(), clusterSeenBy });
+  const leadsHere = async ({ peerUrls }: Member) => peerUrls.join() === ownUrls.join();
+  return rejectCopied({ identity, values }, flags, { log: new RecordingLogger(), clusterSeenBy, leadsHere });
 }
 
 test('another name and URL need a peer that confirms the move', async () => {
@@ -67,11 +69,21 @@ test('another name and URL need a peer that confirms the move', async () => {
   await start({ ...clone, advertisePeerUrls: urlsOf(1) }, { m2: three });
 });
 
-test('the same name at another URL starts, unless the original runs', async () => {
+test('the same name does not prove a move, even while the original is stopped', async () => {
   const flags = { ...clone, name: 'm1' };
-  await start(flags, { m2: three });
-  await rejects(start(flags, { m1: three, m2: three }), /still runs at that address/);
-  await start(flags, { m1: moved, m2: moved });
+  for (const lists of [{}, { m2: three, m3: three }, { m1: three, m2: three }])
+    await rejects(start(flags, lists), /was it copied/);
+  await start(flags, { m2: moved });
+});
+
+test('with an outdated or default peer URL in its flags, a member starts only at its listed address', async () => {
+  for (const url of ['http://localhost:2380', 'http://127.0.0.1:0', 'http://outdated:2380']) {
+    const startAt = (port: number, lists = {}) =>
+      start({ name: 'm1', advertisePeerUrls: [url] }, lists, three, identity.clusterId, urlsOf(port));
+    await startAt(1);
+    await rejects(startAt(5, { m1: three, m2: three }), /was it copied/);
+    await startAt(5, { m2: moved });
+  }
 });
 
 test('a restored directory starts, unless it was restored for another member of a cluster', async () => {

@@ -10,10 +10,22 @@ const localMs = 350;
 /** A dial to a machine that was down hangs until etcd's dial timeout: this, plus the election timeout. */
 const dialTimeoutMs = 1000;
 
-export function listenMsOf(advertisePeerUrls: readonly string[], electionMs: number): number {
-  // With the default URL, this is a developer's server, which should start at once.
-  if (advertisePeerUrls.join() === 'http://localhost:2380') return 0;
-  return advertisePeerUrls.every(isLocal) ? localMs : localMs + dialTimeoutMs + electionMs;
+const defaultUrl = 'http://localhost:2380';
+
+interface PeerUrls {
+  readonly advertisePeerUrls: readonly string[];
+  readonly listenPeerUrls: readonly string[];
+}
+
+export function listenMsOf({ advertisePeerUrls, listenPeerUrls }: PeerUrls, electionMs: number): number {
+  const remoteMs = localMs + dialTimeoutMs + electionMs;
+  if (advertisePeerUrls.join() !== defaultUrl)
+    return advertisePeerUrls.every((url) => isLocal(url) || url.includes('//0.0.0.0:')) ? localMs : remoteMs;
+  // The `--initial-*` flags may have been removed after the first start, so only the listeners show who can call. With
+  // the default URL or a random port, this is a developer's server, which should start at once.
+  const known = listenPeerUrls.filter((url) => url !== defaultUrl && !url.endsWith(':0'));
+  if (known.length === 0) return 0;
+  return known.every(isLocal) ? localMs : remoteMs;
 }
 
 function isLocal(url: string): boolean {
@@ -21,5 +33,5 @@ function isLocal(url: string): boolean {
   if (url.startsWith('unix') || !address.ok) return true;
   const { host } = address.value;
   const ip = parseIp(host);
-  return host === 'localhost' || host === '0.0.0.0' || (ip !== undefined && isLoopback(ip));
+  return host === 'localhost' || (ip !== undefined && isLoopback(ip));
 }

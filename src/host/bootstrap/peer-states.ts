@@ -103,12 +103,15 @@ export function serveAsRestored(ports: EarlyPorts, clusterId: ClusterId): void {
 }
 
 /** Identifies the sender of a Raft request. Returns undefined for any other request. */
-function callerOf({ path, headers }: HttpHead): Caller | undefined {
+export function callerOf({ path, headers }: HttpHead): Caller | undefined {
   const id = idFromHex(headers['x-server-from'] ?? '') as MemberId | undefined;
   const clusterId = idFromHex(headers['x-etcd-cluster-id'] ?? '') as ClusterId | undefined;
   if (!path.startsWith('/raft') || id === undefined || clusterId === undefined) return undefined;
   return { id, clusterId, peerUrls: headers['x-peerurls']?.split(',') ?? [] };
 }
+
+export const describeCaller = ({ id, clusterId, peerUrls }: Caller): string =>
+  `member ${idToHex(id)} (${peerUrls.join(', ')}) of cluster ${idToHex(clusterId)}`;
 
 /**
  * Serves only `/members` and hash requests during the initial corruption check. Members that start together would

@@ -1,13 +1,18 @@
 /** Startup checks for a member with data. They query the peers listed in its data directory. */
 
+import { randomUUID } from 'node:crypto';
 import { Unservable } from '../../base/storage/unservable.js';
 import type { RunningCluster } from '../../cluster/joining.js';
 import type { Member } from '../../cluster/member.js';
 import { MembershipStore } from '../../cluster/store.js';
 import type { Storage } from '../../disk/storage.js';
+import { bodiless } from '../../http/exchange.js';
+import { errorResponse } from '../../http/message.js';
 import { loadMembers } from '../../member/records/recorded-members.js';
+import { get } from '../../net/http-client.js';
 import { fetchCluster } from '../../net/running-cluster.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
+import type { EarlyPorts } from './peer-states.js';
 
 /** The peer request timeout. Short, as lost members never respond, but above the 2 s of intercontinental TLS. */
 export const peerTimeoutMs = 3500;
@@ -25,6 +30,24 @@ export async function clusterSeenBy({ peerUrls }: Member, dialing: SecureDialing
   );
   for (const found of await Promise.all(requests)) if (found?.ok) return found.value;
   return undefined;
+}
+
+/** Has a random value, by which a starting member recognizes its own response. */
+const startHeader = 'x-quorate-starting-member';
+
+/** Returns a function that tests whether one of a member's peer URLs leads to this process. It takes the peer port. */
+export function selfProbe(ports: EarlyPorts, dialing: SecureDialing): (member: Member) => Promise<boolean> {
+  const token = randomUUID();
+  const response = errorResponse(503, 'this member is starting', { [startHeader]: token, Connection: 'close' });
+  const probe = async (url: string) => {
+    const { headers } = await get(url, '/members', { timeoutMs: peerTimeoutMs, dialing });
+    if (headers[startHeader] !== token) throw new Error('another process responds');
+    return true;
+  };
+  return ({ peerUrls }) => {
+    ports.servePeers(bodiless((_, respond) => respond(response)));
+    return Promise.any(peerUrls.map(probe)).catch(() => false);
+  };
 }
 
 /**

@@ -8,6 +8,8 @@
 
 import { idToHex } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
+import { Unservable } from '../../base/storage/unservable.js';
+import { shellCommand } from '../../base/text/shell-word.js';
 import { initialMembers } from '../../cluster/initial.js';
 import type { Member as ClusterMember } from '../../cluster/member.js';
 import { MembershipStore } from '../../cluster/store.js';
@@ -19,6 +21,7 @@ import { loadMembers } from '../../member/records/recorded-members.js';
 import { ForeignLogError } from '../../member/supervisor.js';
 import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
 import type { Bootstrap } from './bootstrap.js';
+import type { RecordFile } from './record-file.js';
 import { requireOthersStopped, storedMembersOf } from './start-checks.js';
 import { checkStoredStart, type StoredStartDeps } from './stored-start.js';
 
@@ -38,11 +41,22 @@ export interface StartStateDeps extends StoredStartDeps {
   readonly initialCluster: () => string;
   /** Undefined for an in-memory member. */
   readonly directory: RepairDirectory | undefined;
+  /** Exists if the last start had `--force-new-cluster`. Undefined for an in-memory member. */
+  readonly forcedRecord: RecordFile | undefined;
   /** Determines this member's identity and its peers. Called only if the log does not contain them. */
   bootstrap(): Promise<Bootstrap>;
 }
 
 export async function startStateOf(storage: Storage, deps: StartStateDeps): Promise<StartState> {
+  const { forceNewCluster, forcedRecord } = deps;
+  if (!forceNewCluster) forcedRecord?.remove();
+  const state = await determineStartState(storage, deps);
+  // A start that was rejected has not used the flag.
+  if (forceNewCluster && forcedRecord?.read() === undefined) forcedRecord?.write('');
+  return state;
+}
+
+async function determineStartState(storage: Storage, deps: StartStateDeps): Promise<StartState> {
   const stored = storage.takeRecovered();
   const recovered = deps.directory?.onLogOpened(storage.identity, stored) ?? stored;
   if (isEmpty(recovered)) {
@@ -58,6 +72,7 @@ export async function startStateOf(storage: Storage, deps: StartStateDeps): Prom
   await checkStoredStart({ ...own, ...members }, deps);
   const noBootstrap = { founders: () => [], seedMembers: [] };
   if (!deps.forceNewCluster) return { recovered, ...noBootstrap };
+  rejectLeftoverFlag(storage, recovered, deps.forcedRecord);
   await requireOthersStopped(storage, deps.dialing);
   deps.directory?.forceNewCluster();
   return { recovered: await persistSingleMemberLog(storage, recovered, deps.log), ...noBootstrap };
@@ -80,16 +95,31 @@ function rejectForeignLog(stored: Identity, { identity, members }: Bootstrap, de
   );
 }
 
+/**
+ * Rejects a `--force-new-cluster` that was left in the configuration while the cluster grew again. If this member came
+ * up first after an outage, it would remove the others, and with them the writes that they took while it was down.
+ */
+function rejectLeftoverFlag(storage: Storage, recovered: RecoveredLog, record: RecordFile | undefined): void {
+  if (record?.read() === undefined || singleMemberLogOf(storage, recovered).batch.entries.length === 0) return;
+  throw new Unservable(
+    '--force-new-cluster was also set at the last start, and would now remove members that may have newer writes',
+    `remove the flag, and start again. Only if a majority is lost for good, run ${shellCommand('rm', record.path)}, and see "Quorum lost" in docs/how-to/recovery.md`,
+  );
+}
+
+function singleMemberLogOf({ values, identity }: Pick<Storage, 'values' | 'identity'>, recovered: RecoveredLog) {
+  const members = new MembershipStore(Number.POSITIVE_INFINITY);
+  loadMembers(values, members);
+  return forceSingleMember(recovered, { index: readRecordedNumber(values, appliedKey), members }, identity.memberId);
+}
+
 /** Rewrites the log for a cluster of one, and returns it once that is durable. */
 export async function persistSingleMemberLog(
   storage: Pick<Storage, 'values' | 'identity' | 'append' | 'onPersisted'>,
   recovered: RecoveredLog,
   log: Logger,
 ): Promise<RecoveredLog> {
-  const members = new MembershipStore(Number.POSITIVE_INFINITY);
-  loadMembers(storage.values, members);
-  const index = readRecordedNumber(storage.values, appliedKey);
-  const forced = forceSingleMember(recovered, { index, members }, storage.identity.memberId);
+  const forced = singleMemberLogOf(storage, recovered);
   if (forced.unconfirmed > 0) {
     log.info('keeping WAL entries that may have been committed', { 'number-of-kept-entries': forced.unconfirmed });
   }

@@ -4,7 +4,7 @@
  */
 import { silentLogger } from '../../base/logger.js';
 import { Unservable } from '../../base/storage/unservable.js';
-import { decideFirstStart, type PeerState } from '../../cluster/first-start.js';
+import { decideFirstStart, type PeerState, sharesUrl } from '../../cluster/first-start.js';
 import type { RunningCluster } from '../../cluster/joining.js';
 import type { Member } from '../../cluster/member.js';
 import { decideStoredStart, type PeerReport } from '../../cluster/stored-start.js';
@@ -66,7 +66,8 @@ export async function startAs(configured: Member, storage: Storage, responses: P
   };
   try {
     const flags = { name: configured.name, advertisePeerUrls: configured.peerUrls };
-    await rejectCopied(storage, flags, { log: silentLogger, clusterSeenBy });
+    const leadsHere = async (member: Member) => sharesUrl(member, configured);
+    await rejectCopied(storage, flags, { log: silentLogger, clusterSeenBy, leadsHere });
     return 'starts';
   } catch (cause) {
     if (cause instanceof Unservable) return 'rejected';

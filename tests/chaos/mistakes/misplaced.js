@@ -73,13 +73,12 @@ export const misplaced = [
   ...[false, true].map(
     /** @returns {Mistake} */ (keepsName) => ({
       what: `A stopped member's clone runs elsewhere under ${keepsName ? 'the same' : 'another'} name, before the original returns`,
-      ...(keepsName && { accepted: 'It looks like a move, and the original is then a volume that was rolled back' }),
       async make(trial, a, b, c) {
         await trial.stop(c);
         const clone = await trial.newMachine(keepsName ? c.name : 'clone');
         trial.replace(clone, c.dataDir);
         trial.start(clone);
-        await trial.observe(keepsName ? { serving: [a, b] } : { serving: [a, b], error: belongsToAnother });
+        await trial.observe({ serving: [a, b], error: belongsToAnother });
         // Only the clone can now make a quorum with `a`.
         await trial.kill(b);
         await trial.observe({});
@@ -89,23 +88,26 @@ export const misplaced = [
       },
     }),
   ),
-  {
-    what: "A running member's clone starts elsewhere under the same name",
-    async make(trial, a, b, c) {
-      await trial.stop(c);
-      const clone = await trial.newMachine(c.name);
-      trial.replace(clone, c.dataDir);
-      trial.start(c);
-      await trial.write(c);
-      trial.start(clone);
-      await trial.observe({ serving: [a, b, c], error: belongsToAnother });
-      await trial.kill(b, c);
-      await trial.observe({});
-      await trial.kill(a, clone);
-      trial.start(b, c);
-      await trial.observe({ serving: [b, c] });
-    },
-  },
+  ...[false, true].map(
+    /** @returns {Mistake} */ (hasDefaults) => ({
+      what: `A running member's clone starts elsewhere under the same name${hasDefaults ? ', without the `--initial-*` flags' : ''}`,
+      async make(trial, a, b, c) {
+        await trial.stop(c);
+        const clone = await trial.newMachine(c.name);
+        trial.replace(clone, c.dataDir);
+        if (hasDefaults) trial.resetInitialFlags(c, clone);
+        trial.start(c);
+        await trial.write(c);
+        trial.start(clone);
+        await trial.observe({ serving: [a, b, c], error: belongsToAnother });
+        await trial.kill(b, c);
+        await trial.observe({});
+        await trial.kill(a, clone);
+        trial.start(b, c);
+        await trial.observe({ serving: [b, c] });
+      },
+    }),
+  ),
   {
     what: "One member's directory is copied to a second",
     async make(trial, a, b, c) {

@@ -57,6 +57,27 @@ export const recovered = [
       await trial.observe({ serving: [a, b], error: isRestored });
     },
   },
+  ...[true, false].map(
+    /** @returns {Mistake} */ (isBare) => ({
+      what: `All are restored, ${isBare ? 'with no flag but `--data-dir`' : 'each with only itself in `--initial-cluster`'}`,
+      async make(trial, a, ...others) {
+        const members = [a, ...others];
+        const backup = await trial.backup(a);
+        await trial.kill(...members);
+        trial.wipe(...members);
+        for (const member of members) {
+          if (isBare) await trial.tool('utl', 'snapshot', 'restore', backup.path, `--data-dir=${member.dataDir}`);
+          else await trial.restore(member, backup, `--initial-cluster=${member.name}=${member.peerUrl}`);
+        }
+        trial.start(...members);
+        await trial.observe({ error: /would serve a separate cluster/ });
+        await trial.kill(...members);
+        for (const member of members) await trial.restore(member, backup);
+        trial.start(...members);
+        await trial.observe({ serving: members });
+      },
+    }),
+  ),
   {
     what: 'One is restored, and starts before a peer that lacks writes',
     async make(trial, a, b, c) {
@@ -222,6 +243,41 @@ export const recovered = [
       c.flags = ['--force-new-cluster'];
       trial.start(c);
       await trial.observe({ serving: [a, b], error: /would remove members that are still running/ });
+    },
+  },
+  {
+    what: '`--force-new-cluster` stays set while the cluster grows again, and that member is the first after an outage',
+    size: 1,
+    async make(trial, a) {
+      a.flags = ['--force-new-cluster'];
+      // The flag does no harm as long as the member is alone.
+      for (let i = 0; i < 2; i++) {
+        await trial.stop(a);
+        trial.start(a);
+        await trial.write(a);
+      }
+      const others = [];
+      for (const name of ['m2', 'm3']) {
+        const added = await trial.add(a, name);
+        trial.start(added);
+        await trial.write(added);
+        others.push(added);
+      }
+      await trial.kill(a);
+      await trial.write(...others);
+      await trial.kill(...others);
+      trial.start(a);
+      await trial.observe({ error: /was also set at the last start/ });
+      await trial.kill(a);
+      a.flags = [];
+      trial.start(a, ...others);
+      await trial.observe({ serving: [a, ...others] });
+      // After a start without the flag, it works again.
+      await trial.write(a);
+      await trial.kill(a, ...others);
+      a.flags = ['--force-new-cluster'];
+      trial.start(a);
+      await trial.observe({ serving: [a] });
     },
   },
 ];

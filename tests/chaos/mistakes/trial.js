@@ -140,6 +140,16 @@ export class Trial {
   }
 
   /**
+   * Gives the `--initial-*` flags their defaults, as if they were removed after the first start.
+   *
+   * @param {...Member} members
+   */
+  resetInitialFlags(...members) {
+    for (const member of members)
+      Object.assign(member, { initialCluster: '', flags: ['--initial-advertise-peer-urls=http://localhost:2380'] });
+  }
+
+  /**
    * Copies a stopped member's directory, and returns the path of the copy.
    *
    * @param {Member} member

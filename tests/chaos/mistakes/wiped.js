@@ -39,6 +39,16 @@ export const wiped = [
       await trial.observe({ serving: [a, b], error: /still expects a member at its peer URL/ });
     },
   },
+  {
+    what: 'One is wiped, and its `--initial-*` flags were removed',
+    async make(trial, a, b, c) {
+      await trial.kill(c);
+      trial.wipe(c);
+      trial.resetInitialFlags(c);
+      trial.start(c);
+      await trial.observe({ serving: [a, b], error: /still expects a member at its peer URL/ });
+    },
+  },
   ...['new', 'existing'].map(
     /** @returns {Mistake} */ (state) => ({
       what: `One is wiped, and starts as \`${state}\` before a peer that lacks writes`,
@@ -181,6 +191,23 @@ export const wiped = [
       listOnlyItself(c);
       trial.start(c);
       await trial.observe({ serving: [c] });
+    },
+  },
+  {
+    what: 'One is wiped and lists only itself, and its peers reach it only after it has started',
+    async make(trial, a, b, c) {
+      const error = /founded a new cluster on an empty directory/;
+      await trial.kill(a, b, c);
+      trial.wipe(c);
+      listOnlyItself(c);
+      trial.start(c);
+      await trial.call(c, 'kv/range', { key: 'AA==' });
+      trial.start(a, b);
+      await trial.write(a, b);
+      await trial.observe({ serving: [a, b], error });
+      await trial.kill(a, b, c);
+      trial.start(c);
+      await trial.observe({ error });
     },
   },
 ];

@@ -6,10 +6,10 @@ import { quotaBytesOf } from '../../../apply/quota.js';
 import { errorText } from '../../../base/error-text.js';
 import type { Logger } from '../../../base/logger.js';
 import { printBytes } from '../../../base/text/go-text.js';
-import { logFolderOf, restoreMarkerIn } from '../../../disk/data-dir/layout.js';
+import { callRecordIn, logFolderOf, restoreMarkerIn } from '../../../disk/data-dir/layout.js';
 import { logExists } from '../../../disk/wal/wal.js';
 import { bcryptCosts } from '../../../host/bcrypt-hash.js';
-import { CallRecord } from '../../../host/bootstrap/call-record.js';
+import { RecordFile } from '../../../host/bootstrap/record-file.js';
 import { tokensOf } from '../../../host/credentials/auth-token.js';
 import { startHost } from '../../../host/host.js';
 import type { HostOptions } from '../../../host/host-options.js';
@@ -79,7 +79,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
       state:
         config.initialClusterState === 'existing' || existsSync(restoreMarkerIn(config.dataDir)) ? 'existing' : 'new',
       allowsAbsent: config.allowAbsentMembers,
-      callRecord: new CallRecord(config.dataDir),
+      callRecord: new RecordFile(callRecordIn(config.dataDir)),
     }),
     localAddress,
     peerTimeouts: { readMs: config.raftReadTimeoutMs, writeMs: config.raftWriteTimeoutMs },

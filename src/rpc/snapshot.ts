@@ -3,7 +3,8 @@
  * its SHA-256 checksum.
  *
  * As in etcd, each message has 32 KiB and says how many bytes remain. The database is generated as fast as the client
- * reads, so only a few pieces are in memory.
+ * reads, so only a few pieces are in memory. The first message has a header with the database's revision. etcd's API
+ * promises that, but etcd sends none. Clients need it to detect a stale member behind a balancer.
  */
 
 import type { Bytes } from '../base/bytes.js';
@@ -15,6 +16,7 @@ import { printBytes, printDuration } from '../base/text/go-text.js';
 import type { BetweenEntries } from '../member/applying/between-entries.js';
 import type { DatabaseDump } from '../member/ports/database-dump.js';
 import type { Call, Method } from '../wire/grpc/service.js';
+import { ResponseHeader } from '../wire/messages/response-header.js';
 import { Writer } from '../wire/proto/writer.js';
 import { LargeResponse, LargeResponseMethod, type ResponseSlices, untilWritable } from './large-response.js';
 import { type Responder, reject } from './responder.js';
@@ -27,7 +29,7 @@ const pieceBytes = 8 * blobBytes;
 const remainingTag = 0x10;
 const blobTag = 0x1a;
 const versionTag = 0x22;
-const fieldsBytesMax = 64;
+const fieldsBytesMax = 128;
 
 export interface SnapshotDeps {
   readonly responder: Responder;
@@ -83,9 +85,12 @@ function* sendSnapshot(call: Call, deps: SnapshotDeps): ResponseSlices {
   const checksum = sha256();
   let totalBytes = 0;
   let remaining = 0;
+  let header: ResponseHeader | undefined;
   const fields = () => ({ 'total-bytes': totalBytes, size: printBytes(totalBytes), 'storage-version': version });
   const send = (blob: Bytes) => {
     message.reset();
+    header?.write(message);
+    header = undefined;
     message.int64Field(remainingTag, remaining);
     message.bytesField(blobTag, blob, 0, blob.length);
     message.stringField(versionTag, version);
@@ -106,6 +111,8 @@ function* sendSnapshot(call: Call, deps: SnapshotDeps): ResponseSlices {
     if (call.ended) return;
     dump = deps.beginDump();
     if (dump === undefined) return reject(call, 'stopped');
+    const { clusterId, memberId, revision, term } = deps.responder.member;
+    header = Object.assign(new ResponseHeader(clusterId, memberId), { revision, term });
     dump.whenLost(onLost);
     LargeResponse.of(call)?.task.wake();
   };

@@ -10,6 +10,8 @@ import { size } from '../components/format';
 const sectorBytes = 512;
 const hashBytes = 32;
 
+type WithHeader = { header?: { revision?: string } };
+
 export const backup = (): Confirmation => ({
   title: t('Download a snapshot?'),
   consequence: t('It contains all values and all password hashes. Protect it as you protect the cluster.'),
@@ -22,15 +24,19 @@ async function save({ stopped, setProgress }: Operation): Promise<string> {
   const parts: Blob[] = [];
   let [bytes, left] = [0, 0];
   // A member that is cut off would send a snapshot that lacks acknowledged writes.
-  await send('v3/kv/range', { key: 'AA==', count_only: true }, stopped).catch((cause: Error) => {
+  const confirmed = await send('v3/kv/range', { key: 'AA==', count_only: true }, stopped).catch((cause: Error) => {
     if (stopped.aborted) throw cause;
     const advice = t('To save this member without confirming that it is up to date, run {command}.', {
       command: 'quoratectl snapshot save backup.db --allow-stale',
     });
     throw new Error(`${cause.message}. ${advice}`);
   });
+  const { header }: WithHeader = await confirmed.json();
   const response = await send('v3/maintenance/snapshot', {}, stopped);
-  for await (const part of resultsIn<{ blob?: string; remaining_bytes?: string }>(response)) {
+  for await (const part of resultsIn<WithHeader & { blob?: string; remaining_bytes?: string }>(response)) {
+    // A balancer may have sent the download to another member.
+    if (Number(part.header?.revision) < Number(header?.revision))
+      throw new Error(t('The member that responded is behind. No file was saved.'));
     const blob = new Blob([fromBase64(part.blob ?? '')]);
     parts.push(blob);
     bytes += blob.size;

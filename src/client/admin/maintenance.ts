@@ -10,6 +10,7 @@ import type { Caller, CallOptions } from '../caller.js';
 import { revisionOf } from '../kv/requests.js';
 import { printable } from '../printable.js';
 import { responsesTo } from '../responses.js';
+import { requireRevision } from './snapshot-revision.js';
 
 /** The status of the member that responded. */
 export interface MemberStatus {
@@ -87,8 +88,13 @@ export class Maintenance {
     const { allowStale = false, ...given } = options;
     // The download must not move to a member that is cut off.
     const call = allowStale ? given : { requireLeader: true, ...given };
-    if (!allowStale) await this.#caller.call(kvService.range, { key: Uint8Array.of(0), countOnly: true }, call);
-    for await (const { blob } of responsesTo(this.#caller, maintenanceService.snapshot, {}, call)) yield blob;
+    const confirmed = allowStale
+      ? undefined
+      : await this.#caller.call(kvService.range, { key: Uint8Array.of(0), countOnly: true }, call);
+    for await (const { header, blob } of responsesTo(this.#caller, maintenanceService.snapshot, {}, call)) {
+      requireRevision(header, confirmed?.header?.revision ?? 0);
+      yield blob;
+    }
   }
 
   /**

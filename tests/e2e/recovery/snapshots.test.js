@@ -1,8 +1,10 @@
 // Proves: `snapshot save` never saves stale data unless it is told to, and `snapshot restore` reuses no revision.
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { existsSync, rmSync } from 'node:fs';
+import { connect, createServer } from 'node:http2';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { connect as connectClient } from '../../../dist/client/index.js';
 import { restoreFlagsOf } from '../../harness/backup-places.js';
 import { startCluster } from '../../harness/cluster.js';
 import { Member } from '../../harness/member.js';
@@ -56,6 +58,44 @@ for (const program of ['quorate', 'etcd']) {
     await checkNeedsFlag(t, learner, revision);
   });
 }
+
+/** Starts a balancer that sends downloads to `stale`, and all other calls to `current`. Returns its URL. */
+async function startBalancer(t, current, stale) {
+  const [toCurrent, toStale] = [current, stale].map(({ url }) => connect(url).on('error', () => {}));
+  const server = createServer().on('stream', (incoming, headers) => {
+    const outgoing = (headers[':path'].endsWith('/Snapshot') ? toStale : toCurrent).request({ ...headers });
+    const trailers = {};
+    for (const stream of [incoming, outgoing]) stream.on('error', () => {});
+    outgoing.on('trailers', (received) => Object.assign(trailers, received));
+    outgoing.on('response', (received) => {
+      if (incoming.destroyed) return;
+      incoming.respond({ ...received }, { waitForTrailers: true });
+      outgoing.pipe(incoming.on('wantTrailers', () => incoming.sendTrailers(trailers)));
+    });
+    incoming.pipe(outgoing);
+  });
+  await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve));
+  t.after(() => {
+    for (const session of [toCurrent, toStale]) session.destroy();
+    server.close();
+  });
+  return `http://127.0.0.1:${server.address().port}`;
+}
+
+test('a snapshot is not saved if a balancer fetches it from a member that is behind', async (t) => {
+  const clusters = await Promise.all([1, 2].map(() => startCluster(t, { programs: ['quorate'] })));
+  const [current, stale] = clusters.map(({ members }) => members[0]);
+  const url = await startBalancer(t, current, stale);
+  const file = join(tempDir(t), 'backup.db');
+  await outputOf(save(url, file));
+  rmSync(file);
+  await current.connect().put('key', '');
+  const { code, stderr } = await run(save(url, file));
+  deepEqual([code, existsSync(file)], [5, false]);
+  match(stderr, /has revision 1, but the cluster has reached 2/);
+  const etcd = connectClient(url);
+  await rejects(etcd.maintenance.snapshot().next(), /has revision 1/).finally(() => etcd.close());
+});
 
 test('members that are restored separately agree on a raised revision, and old watchers are told', async (t) => {
   const cluster = await startCluster(t, { programs: ['quorate', 'quorate'] });

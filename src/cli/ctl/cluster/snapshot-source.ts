@@ -17,8 +17,14 @@ const staleAdvice = `Hint: the member could not confirm that it is up to date, f
 
 const addressOf = (endpoint: string): string => endpoint.replace(/^\w+:\/\/|\/$/g, '');
 
+export interface SnapshotSource {
+  readonly endpoint: string;
+  /** The snapshot must have this revision, because a balancer may send the download to another member. 0 if unknown. */
+  readonly revisionMin: number;
+}
+
 /** Returns the endpoint to download from. Throws unless it is up to date, or the user accepts stale data. */
-export async function snapshotSource(session: Session, endpoints: readonly string[]): Promise<string> {
+export async function snapshotSource(session: Session, endpoints: readonly string[]): Promise<SnapshotSource> {
   const [only] = endpoints;
   const endpoint = endpoints.length === 1 ? only : await pickVoter(session, endpoints);
   if (endpoint === undefined) {
@@ -26,17 +32,20 @@ export async function snapshotSource(session: Session, endpoints: readonly strin
     const hint = `Hint: name one member. Without a quorum, add --${staleFlag} to save its own state, which may lack acknowledged writes.`;
     throw new Failure(`${text}\n${hint}`, exitCode.interrupted);
   }
-  if (!session.isOn(staleFlag)) await confirmRead(session, endpoint);
-  return endpoint;
+  return { endpoint, revisionMin: session.isOn(staleFlag) ? 0 : await confirmRead(session, endpoint) };
 }
 
-/** Resolves once the member has applied every write that was acknowledged before the call. */
-async function confirmRead(session: Session, endpoint: string): Promise<void> {
+/** Resolves once the member has applied every write that was acknowledged before the call, with its revision or 0. */
+async function confirmRead(session: Session, endpoint: string): Promise<number> {
   try {
-    await session.call(kvService.range, { key: Uint8Array.of(0), countOnly: true }, { endpoint }).catch((cause) => {
-      if (cause instanceof EtcdError && cause.is('notSupportedForLearner')) return confirmAtLearner(session, endpoint);
-      throw cause;
-    });
+    const response = await session
+      .call(kvService.range, { key: Uint8Array.of(0), countOnly: true }, { endpoint })
+      .catch((cause) => {
+        if (cause instanceof EtcdError && cause.is('notSupportedForLearner'))
+          return confirmAtLearner(session, endpoint);
+        throw cause;
+      });
+    return response?.header?.revision ?? 0;
   } catch (cause) {
     if (!isExpected(cause)) throw cause;
     const needsQuorum =
@@ -51,7 +60,7 @@ async function confirmRead(session: Session, endpoint: string): Promise<void> {
  * A learner rejects linearizable reads, and does not list the voters. But its readiness check gets a read index from
  * the leader, and waits until that is applied. etcd has the same check since 3.5.11.
  */
-async function confirmAtLearner(session: Session, endpoint: string): Promise<void> {
+async function confirmAtLearner(session: Session, endpoint: string): Promise<undefined> {
   const request = { method: 'GET', path: '/readyz/linearizable_read', timeoutMs: session.connectTimeoutMs } as const;
   const problem = await requestAt(session, endpoint, request).then(
     ({ status, body }) => (status === 200 ? undefined : body.trim().split('\n')[0] || `status ${status}`),

@@ -3,6 +3,7 @@ import { type FileHandle, open, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { errorText } from '../../../base/error-text.js';
 import { visibleText } from '../../../base/text/visible-text.js';
+import { requireRevision } from '../../../client/admin/snapshot-revision.js';
 import { diskWriteErrorOf, requireSpace } from '../../../disk/offline/tool-failure.js';
 import { rename, syncFolder } from '../../../disk/platform.js';
 import { maintenanceService } from '../../../gen/api.js';
@@ -13,7 +14,7 @@ import { exitCode, Failure, goErrorText } from '../failure.js';
 import { groups } from '../groups.js';
 import { inSession, type Session } from '../session.js';
 import { ReceivedSnapshot } from './received-snapshot.js';
-import { snapshotSource, staleFlag } from './snapshot-source.js';
+import { type SnapshotSource, snapshotSource, staleFlag } from './snapshot-source.js';
 
 const example = `  # Save a snapshot of the local member
   quoratectl snapshot save backup.db
@@ -30,9 +31,9 @@ const saveCommand: Command = {
     const path = session.onlyArgument('snapshot save expects one argument <filename>');
     session.configure();
     const endpoints = await endpointsOf(session);
-    const endpoint = await snapshotSource(session, endpoints);
-    if (endpoints.length > 1) session.output.err(`Saving the snapshot of ${visibleText(endpoint)}\n`);
-    const version = await save(session, path, endpoint).catch((cause: unknown) => {
+    const source = await snapshotSource(session, endpoints);
+    if (endpoints.length > 1) session.output.err(`Saving the snapshot of ${visibleText(source.endpoint)}\n`);
+    const version = await save(session, path, source).catch((cause: unknown) => {
       throw new Failure(diskWriteErrorOf(path, cause)?.message ?? goErrorText(cause), exitCode.interrupted);
     });
     session.print(`Snapshot saved at ${path}\n${version === '' ? '' : `Server version ${version}\n`}`);
@@ -43,7 +44,7 @@ const saveCommand: Command = {
  * Downloads the snapshot and returns the server's version, if reported. It writes to a temporary name first, so that a
  * partial download is never mistaken for a snapshot.
  */
-async function save(session: Session, path: string, endpoint: string): Promise<string> {
+async function save(session: Session, path: string, source: SnapshotSource): Promise<string> {
   if ((await stat(path).catch(() => undefined))?.isDirectory())
     throw new Error(`${path} is a directory: specify a file path`);
   const tempPath = `${path}.part`;
@@ -51,7 +52,7 @@ async function save(session: Session, path: string, endpoint: string): Promise<s
     throw new Error(`could not open ${tempPath} (${errorText(cause)})`);
   });
   try {
-    const version = await receive(session, file, dirname(path), endpoint);
+    const version = await receive(session, file, dirname(path), source);
     await file.close();
     await rename(tempPath, path);
     await syncFolder(dirname(path));
@@ -63,13 +64,14 @@ async function save(session: Session, path: string, endpoint: string): Promise<s
   }
 }
 
-async function receive(session: Session, file: FileHandle, folder: string, endpoint: string): Promise<string> {
+async function receive(session: Session, file: FileHandle, folder: string, source: SnapshotSource): Promise<string> {
   // There is no default timeout, because downloading a large database can take a long time.
   const timeoutMs = session.isGiven('command-timeout') ? session.durationMs('command-timeout') : 0;
   const snapshot = new ReceivedSnapshot(file);
   let version: string | undefined;
-  const options = { timeoutMs, endpoint };
+  const options = { timeoutMs, endpoint: source.endpoint, requireLeader: !session.isOn(staleFlag) };
   for await (const response of session.responses(maintenanceService.snapshot, {}, options)) {
+    requireRevision(response.header, source.revisionMin);
     // Check the free space first, so that a doomed download does not fill a disk that a member may share.
     if (version === undefined) requireSpace(folder, response.blob.length + Number(response.remainingBytes));
     version ||= response.version;

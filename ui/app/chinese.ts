@@ -512,6 +512,8 @@ export const chinese = {
   'To save this member without confirming that it is up to date, run {command}.':
     '如需在不确认数据是否最新的情况下保存此成员，请运行 {command}。',
   'The download was interrupted. No file was saved.': '快照传输中断，未保存文件。',
+  'Any client can use the v3 API, and fill the quota that both APIs share.':
+    '任何客户端都可以使用 v3 API，并占满两个 API 共用的配额。',
   'The member that responded is behind. No file was saved.': '响应的成员数据落后，未保存文件。',
   'Downloaded {size} as backup.db.': '快照大小为 {size}。浏览器将其保存为 backup.db。',
   '{about} became the leader.': '{about} 成为领导者。',

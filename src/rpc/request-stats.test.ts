@@ -88,3 +88,12 @@ test('a call that ends while its request is delivered is reported with it', () =
   end();
   deepEqual(requests, [utf8('bc'), undefined]);
 });
+
+test('a transaction with too many operations is logged without being decoded', () => {
+  const contentOf = (compares: number) =>
+    logged('/etcdserverpb.KV/Txn', undefined, noBytes, undefined, Buffer.alloc(2 * compares, Uint8Array.of(0x0a, 0)));
+  deepEqual(
+    [contentOf(1), contentOf(1_000_000)].map((line) => line?.at(-1)),
+    ['compare:<> success:<> failure:<>', ''],
+  );
+});

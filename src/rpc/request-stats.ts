@@ -13,6 +13,8 @@ import type { Logger } from '../base/logger.js';
 import { printDuration } from '../base/text/go-text.js';
 import { errors } from '../wire/errors.js';
 import type { SlowCall } from '../wire/grpc/slow-calls.js';
+import { KV } from '../gen/etcdserverpb/rpc_pb.js';
+import { RequestFilter, txnElementsMax } from '../wire/messages/request-filter.js';
 import { TxnRequest } from '../wire/messages/txn-request.js';
 import { decodeFailure } from '../wire/proto/failure.js';
 import { Reader } from '../wire/proto/reader.js';
@@ -98,10 +100,19 @@ export function encodedRequestOf(
   field: number,
   { call, request }: SlowCall,
 ): EncodedRequest | undefined {
-  const bytes = call.state instanceof Uint8Array ? call.state : request;
+  const bytes = call.state instanceof Uint8Array ? call.state : decodable(field, request);
   if (bytes !== undefined) return { field, bytes, start: 0, end: bytes.length };
   const entry = applying();
   return entry?.field === field ? entry : undefined;
+}
+
+const txnFilter = new RequestFilter(KV.method.txn, { elementsMax: txnElementsMax });
+
+/** The transport has the client's own bytes, also of a transaction that was rejected as too large to decode. */
+function decodable(field: number, request: Bytes | undefined): Bytes | undefined {
+  if (request === undefined || field !== requestField.txn) return request;
+  const filtered = txnFilter.apply(request, 0, request.length) ?? request;
+  return filtered instanceof Uint8Array ? filtered : undefined;
 }
 
 /** The number of operations in the branch that was taken. */

@@ -118,7 +118,7 @@ const mappingOf = ({ path, desc }: ForwardedMethod, namespace: Namespace | undef
 const longLivedMethods: ReadonlySet<string> = new Set(['Lock', 'Campaign', 'Observe']);
 
 const forwardedMethods: readonly ForwardedMethod[] = [...singleRequestMethods]
-  .filter(([path]) => !path.startsWith('/grpc.health'))
+  .filter(([path]) => !/^\/(grpc\.health|quorate)\./.test(path))
   .map(([path, desc]) => ({
     ...{ path, desc },
     kind: desc.methodKind === 'unary' ? 'unary' : 'serverStream',

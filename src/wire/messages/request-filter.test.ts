@@ -3,6 +3,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type DescMethod, toBinary } from '@bufbuild/protobuf';
+import { methodDemands } from '../../auth/demands.js';
 import { type Bytes, concatBytes, noBytes, utf8 } from '../../base/bytes.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
 import { Auth, Cluster, KV, Maintenance } from '../../gen/etcdserverpb/rpc_pb.js';
@@ -46,6 +47,15 @@ test('every request keeps its meaning, and loses everything unusual', () => {
     }
   });
   ok(changed > 0);
+});
+
+test('every method of a member has a filter, except the two that take a stream', () => {
+  deepEqual(
+    Object.keys(methodDemands)
+      .filter((path) => !singleRequestMethods.has(path))
+      .sort(),
+    ['/etcdserverpb.Lease/LeaseKeepAlive', '/etcdserverpb.Watch/Watch'],
+  );
 });
 
 test('each kind of unusual field is enough for a request to be encoded again', () => {

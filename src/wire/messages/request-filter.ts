@@ -64,8 +64,9 @@ export class RequestFilter {
 }
 
 /** The methods that take one request, by their paths. The two that take a stream decode it in place. */
-export const singleRequestMethods: ReadonlyMap<string, DescMethod> = new Map(
-  [KV, Lease, Cluster, Maintenance, Auth, Election, Lock, Health]
+export const singleRequestMethods: ReadonlyMap<string, DescMethod> = new Map([
+  ...[KV, Lease, Cluster, Maintenance, Auth, Election, Lock, Health]
     .flatMap(({ typeName, methods }) => methods.map((method) => [`/${typeName}/${method.name}`, method] as const))
     .filter(([, { methodKind }]) => methodKind !== 'bidi_streaming'),
-);
+  ['/quorate.Auth/AuthenticateLocally', Auth.method.authenticate],
+]);

@@ -150,6 +150,7 @@ export class RunningServer {
     const { mode, guard, v2 } = this.server.assembled;
     if (mode.current !== 'running') return 'unknown';
     if (!guard.allowsAll) return 'v3';
+    if (v2.state === 'lost') return 'unknown';
     return isAuthEnabled(v2) ? 'v2' : 'none';
   }
 

@@ -22,7 +22,8 @@ export function withV2Root(v2Root: V2RootAccess, serve: Serve): Serve {
   };
 }
 
-const rejection = (error: ErrorName) =>
-  error === 'tooManyRequests'
-    ? errorResponse(429, errors[error].text)
-    : errorResponse(403, 'this needs the name and password of a v2 user with the role root');
+function rejection(error: ErrorName) {
+  if (error === 'tooManyRequests') return errorResponse(429, errors[error].text);
+  if (error === 'v2StoreLost') return errorResponse(403, errors[error].text);
+  return errorResponse(403, 'this needs the name and password of a v2 user with the role root');
+}

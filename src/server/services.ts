@@ -40,6 +40,7 @@ import { ServedMethod } from '../rpc/served-method.js';
 import { snapshotMethods } from '../rpc/snapshot.js';
 import { WatchMethod, watchMethods } from '../rpc/watch.js';
 import { internalLeases } from '../v2/internal-leases.js';
+import { isOnlyOnOthers } from '../v2/marker-leases.js';
 import { V2RootAccess } from '../v2/root-access.js';
 import type { Services } from '../wire/grpc/service.js';
 import { RequestFilter, singleRequestMethods, txnElementsMax } from '../wire/messages/request-filter.js';
@@ -77,7 +78,8 @@ export function memberServices(
   const lifetimeMs = assembled.options.tokenLifetimeMs;
   const localLogins = new LocalLogins({ store: auth, lifetimeMs, nowMs: () => member.nowMs(), random });
   const afterInstall = (callback: () => void) => assembled.restorer.afterInstall(callback);
-  const v2Root = new V2RootAccess({ v2: assembled.v2, guard, passwords, afterInstall });
+  const lacksStore = () => isOnlyOnOthers(assembled, member.memberId);
+  const v2Root = new V2RootAccess({ v2: assembled.v2, guard, passwords, afterInstall, lacksStore });
   assembled.restorer.addListener(v2Root);
   const responder = new Responder(member, guard, internalLeases(assembled), { localLogins, v2Root });
   const decisions = new AdmissionDecisions(counters.server, log);

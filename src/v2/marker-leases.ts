@@ -10,6 +10,7 @@
 import { idToHex, type LeaseId, type MemberId } from '../base/ids.js';
 import type { MembershipStore } from '../cluster/store.js';
 import type { LeaseStore } from '../lease/store.js';
+import type { V2Store } from './store.js';
 
 /** The ids of these leases begin with the letters "v2", where others have the id of a member. */
 export const markerBits = 0x7632;
@@ -45,6 +46,15 @@ export function membersWithoutStore({ members, leases }: MarkerStores): readonly
     without.push(id);
   }
   return without ?? nobody;
+}
+
+/** Whether a member has lost the store while another still has it. */
+export function isOnlyOnOthers(
+  { members, leases, v2 }: MarkerStores & { readonly v2: Pick<V2Store, 'state'> },
+  own: MemberId,
+): boolean {
+  if (v2.state !== 'lost') return false;
+  return members.list().some(({ id, name }) => id !== own && name !== '' && leases.has(memberMarker(id)));
 }
 
 /** Returns the reason if the store cannot be written now. */

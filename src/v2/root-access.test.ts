@@ -12,7 +12,7 @@ const call = { peer: '127.0.0.1:1', ended: false };
 const callerWith = (token?: string) => ({ peer: call.peer, metadata: () => token, cachedCaller: undefined });
 const root = callerWith(`Basic ${btoa('root:secret')}`);
 
-function withUsers() {
+function withUsers(lacksStore = () => false) {
   const v2 = new V2Store(new MemoryValues());
   v2.open();
   const set = (path: string, value: string) =>
@@ -24,6 +24,7 @@ function withUsers() {
   const access = new V2RootAccess({
     v2,
     guard: allowAllGuard,
+    lacksStore,
     passwords: { check: (_call, password, _hash, done) => done(password === 'secret') },
     afterInstall: (callback) => void (isInstalling ? waiting.push(callback) : callback()),
   });
@@ -32,7 +33,7 @@ function withUsers() {
     access.restoreStarted();
     v2.clear();
   };
-  return { access, startInstall, waiting };
+  return { v2, access, startInstall, waiting };
 }
 
 test('during an install, callers are checked against the users from before it', () => {
@@ -52,4 +53,16 @@ test('a call whose password is checked during an install goes on after it', () =
   deepEqual(results, []);
   for (const callback of waiting) callback();
   deepEqual(results, [undefined]);
+});
+
+test('a member that lacks the store rejects everyone, also during an install, until no member has the store', () => {
+  let lacksStore = true;
+  const { v2, access, startInstall } = withUsers(() => lacksStore);
+  v2.clear();
+  deepEqual([access.check(callerWith()), access.check(root)], ['v2StoreLost', 'v2StoreLost']);
+  startInstall();
+  lacksStore = false;
+  equal(access.check(callerWith()), 'v2StoreLost');
+  access.restoreEnded();
+  equal(access.check(callerWith()), undefined);
 });

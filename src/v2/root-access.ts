@@ -7,6 +7,9 @@
  * header, because every member must accept it, and a login must not change the log. A token that was signed with the
  * password's hash could be forged by whoever holds a snapshot.
  *
+ * A member that has lost the v2 store cannot tell whether it has users. While another member has the store, it rejects
+ * these calls from everyone.
+ *
  * Checking a password is slow. `verify` does that when a call arrives, and `check` is quick enough to repeat afterwards.
  */
 import { base64Encode } from '@bufbuild/protobuf/wire';
@@ -26,12 +29,26 @@ const openMethods: ReadonlySet<string> = new Set([
   '/etcdserverpb.Maintenance/HashKV',
 ]);
 
+/** These stay open on a member that has lost the store. Its snapshot has no v2 data, and it must be able to stop leading. */
+const openWithoutStore: ReadonlySet<string> = new Set([
+  '/etcdserverpb.Maintenance/Snapshot',
+  '/etcdserverpb.Maintenance/MoveLeader',
+]);
+
 export interface V2RootDeps {
   readonly v2: V2Store;
   readonly guard: Pick<Guard, 'allowsAll' | 'identify'>;
   readonly passwords: Pick<Passwords, 'check'>;
   /** See `Restorer`. */
   afterInstall(callback: () => void): void;
+  /** Whether this member has lost the v2 store while another still has it. */
+  lacksStore(): boolean;
+}
+
+interface KnownUsers {
+  readonly isEnabled: boolean;
+  readonly lacksStore: boolean;
+  readonly users: ReadonlyMap<string, User | undefined>;
 }
 
 export class V2RootAccess {
@@ -39,7 +56,7 @@ export class V2RootAccess {
   /** By user: the digest of the password that was last found correct, and the hash that it was checked against. */
   readonly #verified = new Map<string, { readonly digest: Bytes; readonly hash: string | undefined }>();
   /** Stands in for the v2 store while a snapshot replaces it, because an empty store would let everyone in. */
-  #beforeInstall: { readonly isEnabled: boolean; readonly users: ReadonlyMap<string, User | undefined> } | undefined;
+  #beforeInstall: KnownUsers | undefined;
 
   constructor(deps: V2RootDeps) {
     this.#deps = deps;
@@ -49,21 +66,28 @@ export class V2RootAccess {
     const { v2 } = this.#deps;
     const isEnabled = isAuthEnabled(v2);
     const names = isEnabled ? v2.namesIn(usersPath) : [];
-    this.#beforeInstall = { isEnabled, users: new Map(names.map((name) => [name, storedUser(v2, name)])) };
+    const users = new Map(names.map((name) => [name, storedUser(v2, name)]));
+    this.#beforeInstall = { isEnabled, lacksStore: this.#lacksStore, users };
   }
 
   restoreEnded(): void {
     this.#beforeInstall = undefined;
   }
 
-  /** Whether only the v2 API has users. */
+  /** Whether only the v2 API has users, or may have them. */
   get isRequired(): boolean {
-    return this.#deps.guard.allowsAll && (this.#beforeInstall?.isEnabled ?? isAuthEnabled(this.#deps.v2));
+    if (!this.#deps.guard.allowsAll) return false;
+    return this.#lacksStore || (this.#beforeInstall?.isEnabled ?? isAuthEnabled(this.#deps.v2));
+  }
+
+  get #lacksStore(): boolean {
+    return this.#beforeInstall?.lacksStore ?? this.#deps.lacksStore();
   }
 
   /** Whether a gRPC method needs v2's root now. */
   protects(path: string): boolean {
-    return this.isRequired && methodDemands[path] === 'root' && !openMethods.has(path);
+    if (!this.isRequired || methodDemands[path] !== 'root' || openMethods.has(path)) return false;
+    return !(this.#lacksStore && openWithoutStore.has(path));
   }
 
   /** `done` gets the token, or an error. */
@@ -86,6 +110,7 @@ export class V2RootAccess {
   /** Returns an error if v2's root is required, and the caller is not known to be it. */
   check(credentials: Credentials): AuthError {
     if (!this.isRequired) return undefined;
+    if (this.#lacksStore) return 'v2StoreLost';
     const login = parseBasicAuth(tokenOf(credentials) ?? '');
     if (login !== undefined) return this.#isVerified(login) ? undefined : 'invalidAuthToken';
     // Without v3 users, the guard takes a name only from a certificate.

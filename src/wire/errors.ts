@@ -87,6 +87,11 @@ export const errors = {
   authFailed: { code: invalidArgument, text: 'etcdserver: authentication failed, invalid user ID or password' },
   permissionNotGiven: { code: invalidArgument, text: 'etcdserver: permission not given' },
   permissionDenied: { code: permissionDenied, text: 'etcdserver: permission denied' },
+  /** Not in etcd. */
+  v2StoreLost: {
+    code: failedPrecondition,
+    text: 'quorate: this member has lost the v2 store and cannot check its users, so use another member',
+  },
   roleNotGranted: { code: failedPrecondition, text: 'etcdserver: role is not granted to the user' },
   permissionNotGranted: { code: failedPrecondition, text: 'etcdserver: permission is not granted to the role' },
   authNotEnabled: { code: failedPrecondition, text: 'etcdserver: authentication is not enabled' },

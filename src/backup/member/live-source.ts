@@ -7,7 +7,7 @@ import { backupStatusPath } from '../../http/backup-status.js';
 import type { DatabaseDump } from '../../member/ports/database-dump.js';
 import { backgroundContext } from '../../member/ports/member-api.js';
 import { getRequest } from '../../member/ports/peers.js';
-import { memberMarker } from '../../v2/marker-leases.js';
+import { isOnlyOnOthers } from '../../v2/marker-leases.js';
 import { BackupError } from '../errors.js';
 import { fingerprintOf } from '../fingerprint.js';
 import type { BackedUpMember } from './backed-up-member.js';
@@ -246,9 +246,7 @@ export class LiveSource implements MemberSource {
 
   /** Whether this member lost the v2 store while a peer still has it. If all lost it, backups continue without it. */
   get #lacksV2(): boolean {
-    const { v2, members, member, leases } = this.#deps;
-    const hasStore = ({ id, name }: Member) => id !== member.memberId && name !== '' && leases.has(memberMarker(id));
-    return v2.state === 'lost' && members.list().some(hasStore);
+    return isOnlyOnOthers(this.#deps, this.#deps.member.memberId);
   }
 
   #requireDump(): DatabaseDump {

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { Certificates } from '../../harness/certificates.js';
 import { startCluster } from '../../harness/cluster.js';
 import { Member, startMember } from '../../harness/member.js';
-import { run } from '../../harness/processes.js';
+import { outputOf, run } from '../../harness/processes.js';
 import { commandOf } from '../../harness/programs.js';
 import { tempDir } from '../../harness/scope.js';
 import { waitFor } from '../../harness/wait.js';
@@ -107,6 +107,36 @@ test("root's certificate is enough", async (t) => {
   await succeeds(member, `${asV2} auth enable`, v2);
   match(await ctl(member, `snapshot save ${dir}/saved.db ${as('good')}`), /permission denied/);
   await succeeds(member, `snapshot save ${dir}/saved.db ${as('root')}`);
+});
+
+test('a member that has lost the v2 store lets nobody control the cluster, while another member has it', async (t) => {
+  const cluster = await startCluster(t, { flags });
+  const [lost, ...others] = cluster.members;
+  await protect(lost);
+  await lost.stop();
+  await outputOf(commandOf('quorateutl', 'revert', '--data-dir', lost.dataDir, '--etcd-version=3.7'));
+  const { program } = lost;
+  await Object.assign(lost, { program: 'etcd', flags: [] }).start().ready();
+  await succeeds(lost, 'put k v');
+  await lost.stop();
+  await Object.assign(lost, { program, flags }).start().ready();
+  match(await (await fetch(`${lost.url}/v2/keys/a`)).text(), /without the v2 store/);
+
+  const lines = ['user add root:x', 'auth enable', 'member add m --learner --peer-urls=http://127.0.0.1:1'];
+  for (const line of [...lines, 'member remove 1', 'member remove 1 --user=root:pw'])
+    match(await ctl(lost, line), /lost the v2 store.*use another member/, line);
+  for (const path of ['/debug/pprof/heap.heapsnapshot', '/config/local/log'])
+    match(await (await fetch(lost.url + path)).text(), /lost the v2 store/);
+  for (const path of ['/members/promote/1', '/quorate/revisions'])
+    equal((await fetch(lost.peerUrl + path, { method: 'POST', body: '{}' })).status, 403, path);
+
+  // The way out stays open, even if the member leads.
+  const idOf = async (member) => (await ctl(member, 'endpoint status')).split(', ')[1];
+  await succeeds(await cluster.leader(), `move-leader ${await idOf(lost)} --user=root:pw`);
+  for (const line of ['put k v', `snapshot save ${tempDir(t)}/saved.db`, `move-leader ${await idOf(others[0])}`])
+    await succeeds(lost, line);
+  const removal = `member remove ${await idOf(lost)} --user=root:pw`;
+  await waitFor('the removal', async () => /removed/.test(await ctl(others[0], removal)));
 });
 
 test('a cluster', async (t) => {

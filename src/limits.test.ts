@@ -58,6 +58,8 @@ const limits: Readonly<Record<string, number>> = {
   'key bytes per page': constant('src/http/ui-api/key-tree', 'pageKeyBytesMax'),
   'search pattern': constant('src/http/ui-api/folder-view', 'patternBytesMax'),
   'length of a pattern': constant('src/http/ui-api/pattern', 'expandedLengthMax'),
+  'searches by regular expression': constant('src/http/ui-api/search-limit', 'searchesMax'),
+  'instructions of a compiled pattern': constant('src/http/ui-api/pattern', 'programSizeMax'),
   'size of a compiled pattern': constant('src/http/ui-api/key-search', 'stepsPerKeyMax'),
   'keys on a lease': constant('src/http/ui-api/locks-view', 'keysMax'),
   'depth of a JSON value': constant('ui/keys/json', 'depthMax'),

@@ -7,9 +7,10 @@
  */
 
 import { base64Encode } from '@bufbuild/protobuf/wire';
-import { noBytes, text } from '../../base/bytes.js';
+import { type Bytes, noBytes, text } from '../../base/bytes.js';
 import { noLease } from '../../base/ids.js';
 import { endOfPrefix } from '../../base/keys/range-ends.js';
+import type { Slices } from '../../base/tasks/task-queue.js';
 import type { JsonOut } from '../../base/text/json.js';
 import { KeySearch } from './key-search.js';
 import { countWithin, listFolder, type TreeEntry, type TreePage } from './key-tree.js';
@@ -32,15 +33,19 @@ export function folderView(deps: KeyViewDeps, query: Query, done: (result: KeyRe
     if (error !== undefined) return query.revision === 0 ? folderView(deps, query, done) : done({ error });
     done({ json: { revision, keys, entries: entries.map(entryJson), next: next && base64Encode(next) } });
   };
-  const compiled = patternIn(query);
-  const error = checkReadRevision() ?? (compiled?.ok === false ? `invalid pattern: ${compiled.error}` : undefined);
-  if (error !== undefined) done({ error });
-  else if (compiled?.ok)
-    taskQueue.start(
-      new KeySearch(deps, folder, compiled.pattern).slices((page) =>
-        page === undefined ? done({ error: keyTooLong }) : sendPage(page, undefined),
-      ),
+  function* search(source: Bytes): Slices {
+    // Compile in a slice of its own. Otherwise the patterns of all requests in one turn would add up.
+    yield;
+    const compiled = compileSearch(query, source);
+    if (!compiled.ok) return done({ error: `invalid pattern: ${compiled.error}` });
+    yield* new KeySearch(deps, folder, compiled.pattern).slices((page) =>
+      page === undefined ? done({ error: keyTooLong }) : sendPage(page, undefined),
     );
+  }
+  const pattern = query.get('contains') ?? query.get('matches');
+  const error = checkReadRevision();
+  if (error !== undefined) done({ error });
+  else if (pattern !== undefined) taskQueue.start(search(pattern), deps.usage);
   else {
     const range = { start: prefix, end: endOfPrefix(prefix) };
     // Avoid the index's latest counts (revision 0) while they include a partly applied transaction.
@@ -60,10 +65,9 @@ function entryJson(entry: TreeEntry): JsonOut {
   return { key, revision, version, lease: lease === noLease ? undefined : String(lease), storedBytes };
 }
 
-/** Compiles the query's search pattern. Returns undefined if there is none. */
-function patternIn(query: Query): CompileResult | undefined {
-  const [substring, expression] = [query.get('contains'), query.get('matches')];
-  if (((substring ?? expression)?.length ?? 0) > patternBytesMax) return { ok: false, error: 'it is too long' };
-  if (substring !== undefined) return { ok: true, pattern: literalPattern(substring) };
-  return expression && compilePattern(text(expression));
+function compileSearch(query: Query, source: Bytes): CompileResult {
+  if (source.length > patternBytesMax) return { ok: false, error: 'it is too long' };
+  return query.get('contains') === undefined
+    ? compilePattern(text(source))
+    : { ok: true, pattern: literalPattern(source) };
 }

@@ -6,12 +6,16 @@ import { allKeys } from '../../auth/key-range.js';
 import { KeyRanges } from '../../auth/key-ranges.js';
 import { type Bytes, noBytes, text, utf8 } from '../../base/bytes.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
+import { Usage } from '../../base/metrics/usage.js';
 import { Random } from '../../base/random.js';
 import { type Task, TaskQueue } from '../../base/tasks/task-queue.js';
 import { MemoryCluster } from '../../server/fixtures/memory-cluster.js';
+import { folderView } from './folder-view.js';
 import { KeySearch, type SearchDeps } from './key-search.js';
 import type { FolderQuery, TreePage } from './key-tree.js';
 import { compilePattern, literalPattern, type Pattern } from './pattern.js';
+import { Query } from './query.js';
+import { re2 } from './re2.js';
 
 function memberWith(count: number) {
   const few = new MemoryCluster(1);
@@ -122,4 +126,21 @@ test('long keys make short pages, and the next one begins at a short key', () =>
   });
   while (search.step(0) === 0);
   deepEqual([page?.entries.length, page?.next], [3, utf8('d')]);
+});
+
+test("a burst of searches compiles one pattern in each slice of its client's time", (t) => {
+  const { store, leases } = memberWith(1).few.member(1).assembled;
+  const taskQueue = new TaskQueue();
+  const deps = { store, leases, taskQueue, readable: [allKeys], usage: new Usage('client'), nowMs: () => 0 };
+  const compile = t.mock.method(re2().RE2JS, 'compile');
+  const results: string[] = [];
+  const patterns = ['app', '(', 'job'];
+  for (const each of patterns)
+    folderView(deps, new Query(`matches=${each}`), (result) => results.push(...Object.keys(result)));
+  for (const [slices] of patterns.entries()) {
+    equal(compile.mock.callCount(), slices);
+    taskQueue.stepClientTask();
+  }
+  while (taskQueue.isClientTaskDue) taskQueue.stepClientTask();
+  deepEqual(results, ['error', 'json', 'json']);
 });

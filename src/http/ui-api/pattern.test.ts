@@ -1,9 +1,10 @@
 // Proves: patterns find what JavaScript's expressions find, and stay fast on those that make JavaScript backtrack.
-import { deepEqual, equal, match, ok } from 'node:assert/strict';
+import { equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
 import type { Random } from '../../base/random.js';
+import { expandedLength } from './expanded-length.js';
 import { compilePattern, literalPattern } from './pattern.js';
 
 function compiled(text: string) {
@@ -103,6 +104,8 @@ test('a pattern that is invalid, or slow to compile, says why', () => {
     [`${group}\\Q\\E{10}\\Q\\E{10}`, /too long/],
     [`${group}(?s){1000}`, /too long/],
     [`${group}*\\Q\\E{1000}`, /too long/],
+    ['(ab|cd|ef|gh){999}', /too long/],
+    ['(()()()()()()){1000}', /too long/],
     ['a{1000}'.repeat(100), /too long/],
   ];
   for (const [text, error] of invalid) {
@@ -123,14 +126,12 @@ test('a repetition counts only for what it repeats', () => {
 
 test('no quoted or bracketed parenthesis hides the size of a group', () => {
   const pieces = String.raw`( ) ( ) [ [ ] ] ^ - - + 😀 [:alpha:] \d \ \x2b \x{2b} \53 \Q \E (?s) {2} {02} ?`.split(' ');
+  const patternWith = (noise: string) => `(${'a'.repeat(50)}${noise}){20}`;
   forSeeds(5000, (random) => {
-    const noise = Array.from({ length: 1 + random.below(7) }, () => random.pick(pieces)).join('');
-    const found = compilePattern(`(${'a'.repeat(50)}${noise}){500}`);
-    ok(!found.ok || found.pattern.stepsPerByte < 25_000, noise);
+    const text = patternWith(Array.from({ length: 1 + random.below(7) }, () => random.pick(pieces)).join(''));
+    const found = compilePattern(text);
+    ok(!found.ok || found.pattern.stepsPerByte <= 2 * expandedLength(text), text);
   });
   for (const noise of ['[(]', '[](]', '[^](]', '[\\d-[:alpha:](]', '[+-[:alpha:]', '[+-\\x2b-[:alpha:](]', '\\Q(\\E'])
-    deepEqual(compilePattern(`(${'a'.repeat(50)}${noise}){500}`), {
-      ok: false,
-      error: 'it is too long, with its repetitions expanded',
-    });
+    ok(compiled(patternWith(noise)).stepsPerByte <= expandedLength(patternWith(noise)), noise);
 });

@@ -17,8 +17,11 @@ export type CompileResult =
   | { readonly ok: true; readonly pattern: Pattern }
   | { readonly ok: false; readonly error: string };
 
-/** Compiling a pattern of this size takes up to 20 ms. */
+/** Compiling a pattern of this size takes up to 100 ms. */
 const expandedLengthMax = 20_000;
+/** Each running search holds its compiled pattern, which takes up to 1 MB at this size. */
+const programSizeMax = 5000;
+const tooLong = 'it is too long, with its repetitions expanded';
 const comparisonsPerStep = 50;
 
 const escapes = /\\x[\da-fA-F]{2}|\\./gs;
@@ -32,6 +35,7 @@ export function compilePattern(text: string): CompileResult {
   const { RE2JS } = re2();
   try {
     const expression = RE2JS.compile(text, RE2JS.DISABLE_UNICODE_GROUPS);
+    if (expression.programSize() > programSizeMax) return { ok: false, error: tooLong };
     // `test` would build a cache of up to 8 MB for each search, and its worst case is six times as slow.
     const matches = (key: Bytes) => expression.matcher(isBinary ? latin1Of(key) : key).find();
     return { ok: true, pattern: { stepsPerByte: expression.programSize(), matches } };
@@ -47,7 +51,7 @@ export function literalPattern(bytes: Bytes): Pattern {
 }
 
 function checkPattern(text: string, isBinary: boolean): string | undefined {
-  if (expandedLength(text) > expandedLengthMax) return 'it is too long, with its repetitions expanded';
+  if (expandedLength(text) > expandedLengthMax) return tooLong;
   // Folding the case of wide ranges takes RE2 up to 400 ms.
   if (/\(\?[msU]*i/.test(text.replace(escapes, '_'))) return 'the flag i is not supported: write [Aa] for either case';
   if (isBinary && /\P{ASCII}/u.test(text)) return 'it names bytes, so write characters outside ASCII as bytes too';

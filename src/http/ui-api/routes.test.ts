@@ -95,7 +95,7 @@ function served(count: number) {
     }, target);
     return found as NonNullable<typeof found>;
   };
-  return { servers, get, localLoginsOf };
+  return { servers, get, localLoginsOf, serveOf };
 }
 
 function connect(servers: MemoryServers, from: bigint, to: bigint): void {
@@ -491,4 +491,15 @@ test('a member that rebuilds its data is shown with its progress', () => {
   servers.pass(1000);
   const [, other] = get(1, '/quorate/cluster').json().members;
   deepEqual([other.state, other.repair], ['silent', repair]);
+});
+
+test('only 16 searches by regular expression are in progress at a time', () => {
+  const { get, serveOf } = served(1);
+  for (const pattern of ['a', '(', 'a']) {
+    const statuses: number[] = [];
+    for (let i = 0; i < 20; i++)
+      ask(serveOf(1n), requestOf(`/quorate/keys?matches=${pattern}`, {}), ({ status }) => statuses.push(status));
+    equal(get(1, '/quorate/keys?contains=a').status, 200);
+    deepEqual(statuses, [...Array(4).fill(429), ...Array(16).fill(pattern === 'a' ? 200 : 400)]);
+  }
 });

@@ -26,6 +26,7 @@ import { locksView } from './locks-view.js';
 import { memberView, sampleCountsOf } from './member-view.js';
 import { pageHeaders } from './page.js';
 import { Query } from './query.js';
+import { withSearchLimit } from './search-limit.js';
 import { sizeView } from './size-view.js';
 import type { ViewDeps } from './view-deps.js';
 
@@ -57,14 +58,14 @@ const busiestIn = (table: UsageTable, nowMs: number): UsageRow[] =>
       total: totalsOf(usage),
     }));
 
-const keyViews = {
-  keys: folderView,
+const newKeyViews = () => ({
+  keys: withSearchLimit(folderView),
   size: sizeView,
   du: duView,
   history: historyView,
   locks: locksView,
   'quota-room': headroomView,
-};
+});
 
 /** The routes that other members query on the peer port. */
 export function peerViewRoutes(deps: ViewDeps, sources: ViewSources): readonly HttpRoute[] {
@@ -106,7 +107,7 @@ export function viewRoutes(deps: ViewDeps, sources: ViewSources, rules: AccessRu
       forReaders((_, respond) => respond(viewResponse(jsonText({ chain: deps.counters.backup.chain })))),
     ],
     ['/quorate/backups/snapshot', forRoot((_, respond) => requestSnapshot(deps, respond), onlyPost)],
-    ...Object.entries(keyViews).map(
+    ...Object.entries(newKeyViews()).map(
       ([name, view]): HttpRoute => [
         `/quorate/${name}`,
         forReaders((request, respond, { caller, readable }) => {

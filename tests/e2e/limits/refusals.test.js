@@ -103,10 +103,7 @@ test('input beyond a limit', { skip: process.platform !== 'linux' }, async (t) =
 
   const search = (pattern) => `/quorate/keys?matches=${encodeURIComponent(pattern)}`;
   await refused('a long pattern', answer('GET', search('a'.repeat(1001)), undefined, /^400 .*too long/));
-  await refused(
-    'repeats in a pattern',
-    answer('GET', search('((a{999}){999}){999}'), undefined, /^400 .*invalid repeat count/),
-  );
+  await refused('repeats in a pattern', answer('GET', search('((a{999}){999}){999}'), undefined, /^400 .*too long/));
   await refused('groups in a pattern', answer('GET', search('('.repeat(999)), undefined, /^400 .*nests too deeply/));
   const repeated = search(`(?:${'ab'.repeat(400)}){1000}`);
   await refused('a long group that is repeated', answer('GET', repeated, undefined, /^400 .*too long/));

@@ -12,7 +12,9 @@ const characterClass = String.raw`\[\^?(?:\]${rangeEnd})?(?:\[:\^?\w+:\]|\\[dDsS
 const quotation = String.raw`\\Q.*?(?:\\E|$)`;
 /** A repetition after one of these applies to the item before it. */
 const suffixes = String.raw`(?<suffix>[*+?]|\\Q\\E|\(\?[a-zA-Z-]*\))`;
-const repetition = String.raw`\{(?<min>\d{1,4})(?:,(?<max>\d{0,4}))?\}`;
+/** A count with a leading zero is literal text. */
+const count = String.raw`0|[1-9]\d{0,3}`;
+const repetition = String.raw`\{(?<min>${count})(?:,(?<max>${count})?)?\}`;
 const tokens = new RegExp([repetition, suffixes, quotation, escaped, characterClass, '.'].join('|'), 'gsu');
 
 export function expandedLength(pattern: string): number {
@@ -24,6 +26,8 @@ export function expandedLength(pattern: string): number {
     else if (suffix === undefined) itemStart = length;
     if (token === '(') groupStarts.push(length);
     length += token.length;
+    // Going on could turn the length into NaN, which passes any limit.
+    if (length === Number.POSITIVE_INFINITY) break;
   }
   return length;
 }

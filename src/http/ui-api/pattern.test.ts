@@ -135,3 +135,9 @@ test('no quoted or bracketed parenthesis hides the size of a group', () => {
   for (const noise of ['[(]', '[](]', '[^](]', '[\\d-[:alpha:](]', '[+-[:alpha:]', '[+-\\x2b-[:alpha:](]', '\\Q(\\E'])
     ok(compiled(patternWith(noise)).stepsPerByte <= expandedLength(patternWith(noise)), noise);
 });
+
+test('neither a count that is literal text nor an overflow hides the size of a pattern', () => {
+  equal(expandedLength('a{0999}'), 7);
+  for (const start of [`a${'{0999}'.repeat(103)}`, `${'('.repeat(220)}a${'){999}){0}'.repeat(110)}`])
+    ok(expandedLength(`${start}(${'()'.repeat(183)}){1000}`) > 100_000);
+});

@@ -50,10 +50,12 @@ export function clusterMethods({ responder, members, changes }: ClusterDeps): [s
   const remove = generatedMethod(responder, MemberRemoveRequestSchema, MemberRemoveResponseSchema, ({ ID }, reply) =>
     changes.remove(ID as MemberId, changeWaiter(reply)),
   );
-  // As in etcd, an update accepts any text as a URL.
-  const update = generatedMethod(responder, MemberUpdateRequestSchema, MemberUpdateResponseSchema, (request, reply) =>
-    changes.update(request.ID as MemberId, request.peerURLs, changeWaiter(reply)),
-  );
+  const update = generatedMethod(responder, MemberUpdateRequestSchema, MemberUpdateResponseSchema, (request, reply) => {
+    // etcd accepts any text here, and its members then crash at every start.
+    const urls = parseMemberUrls(request.peerURLs);
+    if (urls.ok) changes.update(request.ID as MemberId, urls.value, changeWaiter(reply));
+    else reply.reject('memberBadUrls');
+  });
   const promote = generatedMethod(responder, MemberPromoteRequestSchema, MemberPromoteResponseSchema, ({ ID }, reply) =>
     // Without v3 users, the leader needs no token, and one of v2's root would show it the password.
     changes.promote(ID as MemberId, responder.guard.allowsAll ? undefined : tokenOf(reply.call), changeWaiter(reply)),

@@ -89,7 +89,11 @@ const requests: Readonly<Record<string, { readonly message: Uint8Array; readonly
     rootChecks(5),
   ),
   'etcdserverpb.Cluster/MemberRemove': requestOf(pb.MemberRemoveRequestSchema, { ID: 99n }, rootChecks(5)),
-  'etcdserverpb.Cluster/MemberUpdate': requestOf(pb.MemberUpdateRequestSchema, { ID: 99n }, rootChecks(3)),
+  'etcdserverpb.Cluster/MemberUpdate': requestOf(
+    pb.MemberUpdateRequestSchema,
+    { ID: 99n, peerURLs: ['http://other:2380'] },
+    rootChecks(3),
+  ),
   'etcdserverpb.Cluster/MemberPromote': requestOf(pb.MemberPromoteRequestSchema, { ID: 99n }, rootChecks(2)),
   'etcdserverpb.Maintenance/Status': { message: noBytes, questions: ['user'] },
   'etcdserverpb.Maintenance/Alarm': requestOf(pb.AlarmRequestSchema, { action: 2, alarm: 1 }, rootChecks(2)),

@@ -106,7 +106,7 @@ export class ForwardedCall extends RequestCall {
     if (this.#failIfTooLarge(end - start)) return;
     const { mapping, kind } = this.#route;
     const response =
-      mapping === undefined ? responseSlab.copy(bytes, start, end) : mapping.response(bytes.slice(start, end));
+      mapping === undefined ? responseSlab.copy(bytes, start, end) : mapping.response(bytes.subarray(start, end));
     if (kind === 'unary') {
       this.dispatcher.received(this, response);
       this.#response = { bytes: response, source: call.connection.http2 };
@@ -137,7 +137,9 @@ export class ForwardedCall extends RequestCall {
   #collect(call: ClientCall, part: Bytes): void {
     let response = partialResponses.get(call);
     if (response === undefined) {
-      response = new Uint8Array(part.length + call.partBytesLeft);
+      const lengthBytes = part.length + call.partBytesLeft;
+      if (this.#failIfTooLarge(lengthBytes)) return;
+      response = new Uint8Array(lengthBytes);
       partialResponses.set(call, response);
       if (!this.#hasResponded) call.connection.http2.grantOwed(call, extraWindowBytes);
     }
@@ -148,7 +150,8 @@ export class ForwardedCall extends RequestCall {
   }
 
   #failIfTooLarge(length: number): boolean {
-    const max = this.#route.receivedBytesMax;
+    const { receivedBytesMax, mapping } = this.#route;
+    const max = Math.min(receivedBytesMax, mapping?.responseBytesMax ?? receivedBytesMax);
     if (length <= max) return false;
     const text = `grpc: received message larger than max (${length} vs. ${max})`;
     const { current } = this;

@@ -9,16 +9,25 @@ import type { Namespace } from './namespace.js';
 export interface MessageRewriter {
   /** Returns an error if the request cannot be read. */
   request(message: Bytes): Bytes | ApiError;
+  /** Returns new bytes. */
   response(message: Bytes): Bytes;
+  /** A response is rewritten as a whole, so it must fit into memory several times. */
+  readonly responseBytesMax: number;
 }
 
 export class NamespaceMapping implements MessageRewriter {
   readonly #method: DescMethod;
   readonly #namespace: Namespace;
+  readonly #memoryLimitBytes: () => number;
 
-  constructor(method: DescMethod, namespace: Namespace) {
+  constructor(method: DescMethod, namespace: Namespace, memoryLimitBytes: () => number) {
     this.#method = method;
     this.#namespace = namespace;
+    this.#memoryLimitBytes = memoryLimitBytes;
+  }
+
+  get responseBytesMax(): number {
+    return Math.floor(this.#memoryLimitBytes() / 8);
   }
 
   request(bytes: Bytes): Bytes | ApiError {

@@ -35,13 +35,13 @@ export class Namespace {
 
   /**
    * Strips the prefix from the keys of an encoded response. It builds no objects, because they would take tens of times
-   * the size of a large response. A malformed response is returned as it is.
+   * the size of a large response. A malformed response is copied as it is.
    */
   response(schema: DescMessage, message: Bytes): Bytes {
     const out = new Writer(message.length);
     reader.open(message, 0, message.length);
     this.#strip(schema, out);
-    return reader.failure === decodeFailure.none ? out.bytes.subarray(0, out.at) : message;
+    return reader.failure === decodeFailure.none ? out.bytes.subarray(0, out.at) : message.slice();
   }
 
   #strip(schema: DescMessage, out: Writer): void {

@@ -46,6 +46,7 @@ export interface ProxyServices {
 export function proxyServices(options: ServiceOptions, registration: Registration | undefined): ProxyServices {
   const { channel, namespace: prefix, isOrdered = false, windowBytesMax, advertised } = options;
   const namespace = prefix === '' ? undefined : new Namespace(utf8(prefix));
+  const { memoryLimitBytes = () => Number.POSITIVE_INFINITY } = options;
   const cache = new RangeCache();
   // Invalidate the cache, so that a client that has seen an event cannot read the older value.
   const invalidateKeys = (keys: Iterable<Bytes>) => {
@@ -60,7 +61,7 @@ export function proxyServices(options: ServiceOptions, registration: Registratio
   const deps = {
     nowMs: () => performance.now(),
     defer: (callback: () => void) => void setImmediate(callback),
-    budgetBytes: () => windowBytesMax ?? budgetOf(options.memoryLimitBytes?.() ?? Number.POSITIVE_INFINITY),
+    budgetBytes: () => windowBytesMax ?? budgetOf(memoryLimitBytes()),
     changed: invalidateKeys,
   };
   const watch = new WatchProxy({ shared: channel, replays: replayChannel }, deps, namespace);
@@ -73,7 +74,8 @@ export function proxyServices(options: ServiceOptions, registration: Registratio
   const methods = new Map<string, Method>();
   for (const method of forwardedMethods) {
     const { path } = method;
-    const mapping = mappingOf(method, namespace);
+    const mapping =
+      namespace && keyedMethods.test(path) ? new NamespaceMapping(method.desc, namespace, memoryLimitBytes) : undefined;
     const settled = cacheClearingMethods.test(path) ? () => cache.clear() : undefined;
     if (!isKvPath(path)) methods.set(path, new Forwarding(method, options, { mapping, settled }));
     else
@@ -110,9 +112,6 @@ const keyedMethods = /^\/(etcdserverpb\.KV\/(?!Compact)|etcdserverpb\.Lease\/Lea
 
 /** Non-KV methods that change keys which their requests do not name. */
 const cacheClearingMethods = /^\/(etcdserverpb\.Lease\/LeaseRevoke|v3lockpb|v3electionpb)/;
-
-const mappingOf = ({ path, desc }: ForwardedMethod, namespace: Namespace | undefined) =>
-  namespace === undefined || !keyedMethods.test(path) ? undefined : new NamespaceMapping(desc, namespace);
 
 /** These methods block until another client acts, so shutdown does not wait for them. */
 const longLivedMethods: ReadonlySet<string> = new Set(['Lock', 'Campaign', 'Observe']);

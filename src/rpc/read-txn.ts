@@ -24,8 +24,8 @@ export interface ReadTxnDeps {
   readonly responder: Responder;
 }
 
-/** Only one transaction above this size is computed at a time, because each can take tens of megabytes. */
-const wideTxnBytes = 32 << 10;
+/** No transaction starts while the running ones have this many bytes, because decoding multiplies them by 30. */
+const runningBytesMax = 512 << 10;
 
 type Done = (request: TxnRequest, outcome: Outcome) => void;
 
@@ -41,7 +41,7 @@ export class ReadTxns {
   /** The unused part of this turn's slice. */
   #budgetLeft = 0;
   #budgetTurn = -1;
-  #isWideTxnRunning = false;
+  #runningBytes = 0;
 
   constructor(deps: ReadTxnDeps) {
     this.#deps = deps;
@@ -75,18 +75,18 @@ export class ReadTxns {
   }
 
   *#readInSlices(call: Call, bytes: Bytes, done: Done): ResponseSlices {
-    const isWide = bytes.length > wideTxnBytes;
     let request: TxnRequest;
     let outcome: Outcome;
-    let hasTurn = false;
+    let countedBytes = 0;
     try {
       do yield;
-      while (isWide && this.#isWideTxnRunning);
-      if (isWide) this.#isWideTxnRunning = hasTurn = true;
+      while (this.#runningBytes >= runningBytesMax);
+      countedBytes = bytes.length;
+      this.#runningBytes += countedBytes;
       request = decodeValidTxn(bytes);
       outcome = yield* atOneRevision(this.#deps.store, () => this.#read(request), oldestRevisionOf(request));
     } finally {
-      if (hasTurn) this.#isWideTxnRunning = false;
+      this.#runningBytes -= countedBytes;
       // The log of slow calls needs the request's bytes.
       call.state = bytes;
     }

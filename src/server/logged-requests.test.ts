@@ -6,7 +6,7 @@ import { create, type DescMethod, type MessageInitShape, toBinary } from '@bufbu
 import { requestField } from '../apply/request-field.js';
 import { type Bytes, concatBytes, utf8 } from '../base/bytes.js';
 import { forSeeds } from '../base/fixtures/seeds.js';
-import { Auth, KV, Lease, Maintenance } from '../gen/etcdserverpb/rpc_pb.js';
+import { Auth, Cluster, KV, Lease, Maintenance } from '../gen/etcdserverpb/rpc_pb.js';
 import { Writer } from '../wire/proto/writer.js';
 import { MemoryServers, TypedCall } from './fixtures/memory-servers.js';
 import { unusualEncoding } from './fixtures/unusual-encoding.js';
@@ -73,4 +73,36 @@ test('a wide transaction is rejected before it is logged, and applied if it is i
   const outcomes = servers.member(1).propose(requestField.txn, txn);
   servers.until(() => outcomes.length > 0, 'the entry');
   deepEqual(servers.request(1, KV.method.range, { key }).responses[0]?.kvs[0]?.value, utf8('v'));
+});
+
+test('a large transaction is not checked for a caller without a login', () => {
+  const servers = new MemoryServers(1);
+  servers.enableAuth();
+  const errorOf = (bytes: number) => {
+    const put = field(0x12, field(0x12, field(0x0a, key), field(0x12, new Uint8Array(bytes))));
+    return send(servers, KV.method.txn, concatBytes([put, put])).error;
+  };
+  equal(errorOf(10), 'etcdserver: duplicate key given in txn request');
+  equal(errorOf(10_000), 'etcdserver: user name is empty');
+});
+
+test('no peer URL is logged that etcd cannot parse', () => {
+  const servers = new MemoryServers(1);
+  const ID = servers.member(1).id;
+  const invalid = [
+    '127.0.0.1:2380',
+    'http://a b@host:2380',
+    'http://a%zz@host:2380',
+    'http://host:2380#%',
+    'unix:///%g',
+  ];
+  for (const peerURLs of [[], ...invalid.map((url) => [url])]) {
+    const error = 'etcdserver: given member URLs are invalid';
+    equal(servers.request(1, Cluster.method.memberUpdate, { ID, peerURLs }).error, error, `${peerURLs}`);
+    equal(servers.request(1, Cluster.method.memberAdd, { peerURLs, isLearner: true }).error, error, `${peerURLs}`);
+  }
+  equal(
+    servers.request(1, Cluster.method.memberUpdate, { ID, peerURLs: ['http://a:b@[fe80::1%25eth0]:2380'] }).error,
+    '',
+  );
 });

@@ -181,7 +181,6 @@ test('a member applies a wider transaction, as etcd or an earlier release may ha
 
 test('a member checks the keys of a deep and wide transaction quickly', async (t) => {
   const member = await startLimited(t);
-  await requireLogin(member);
   const send = await senderTo(t, member);
   let next = 0;
   const write = () => field(2 + (next++ % 2), field(1, ((next * 7919) % 1_000_003).toString(36)));
@@ -195,7 +194,12 @@ test('a member checks the keys of a deep and wide transaction quickly', async (t
     let txn = tree([2, 2, 2, 2, 3, 3, 4]);
     for (let level = 0; level < depth; level++) txn = field(2, field(4, txn));
     const before = cpuSeconds(`${member.process.pid}`);
-    equal((await send('the transaction', KV.method.txn, txn)).text, 'etcdserver: user name is empty');
+    // The same key twice, which is checked last.
+    const invalid = Buffer.concat([txn, times(2, field(2, field(2, field(1, '!'))))]);
+    equal(
+      (await send('the transaction', KV.method.txn, invalid)).text,
+      'etcdserver: duplicate key given in txn request',
+    );
     return cpuSeconds(`${member.process.pid}`) - before;
   };
   const [shallow, deep] = [await secondsAtDepth(0), await secondsAtDepth(105)];
@@ -227,6 +231,15 @@ test('a follower serves many wide read-only transactions that wait for a read in
   await waitFor('a read', async () => (await send('the gets', KV.method.txn, txn)).code === 0);
 });
 
+test('a member serves hundreds of narrower read-only transactions that arrive together', async (t) => {
+  const member = await startLimited(t);
+  const client = await Client.connect(member.port);
+  defer(t, () => client.close());
+  const txn = times(64, field(2, field(4, times(64, field(2, field(1, field(1, 'a')))))));
+  const results = await Promise.all(Array.from({ length: 400 }, () => client.ask(KV.method.txn, txn)));
+  for (const { code, text } of results) ok(code === 0 || text.startsWith('etcdserver:'), text);
+});
+
 test('a large body for a route that takes a few parameters is rejected without being decoded', async (t) => {
   const member = await startLimited(t);
   const json = `[${'{},'.repeat(1_150_000)}{}]`;
@@ -246,8 +259,11 @@ for (const flags of [[], ['--namespace=n/']]) {
   test(`a gRPC proxy survives them too, with the flags [${flags}] (seed ${seed})`, async (t) => {
     const member = await startLimited(t);
     const send = await senderTo(t, await startLimitedProxy(t, member, flags));
-    await send('a put', KV.method.put, Buffer.concat([field(1, '!big'), field(2, 'x'.repeat(800))]));
+    await send('a put', KV.method.put, Buffer.concat([field(1, '!big'), field(2, 'x'.repeat(600))]));
     await sendWide(send, flags.length === 0 ? 4 : 2);
+    await send('a large put', KV.method.put, Buffer.concat([field(1, '!huge'), field(2, Buffer.alloc(1 << 20))]));
+    const { code } = await send('large gets', KV.method.txn, times(100, field(2, field(1, field(1, '!huge')))));
+    equal(code, flags.length === 0 ? 0 : 8);
     await requireLogin(member);
     await sendRepetitive(send);
     ok(member.process.isRunning);

@@ -512,8 +512,6 @@ export const chinese = {
   'To save this member without confirming that it is up to date, run {command}.':
     '如需在不确认数据是否最新的情况下保存此成员，请运行 {command}。',
   'The download was interrupted. No file was saved.': '快照传输中断，未保存文件。',
-  'Any client can use the v3 API, and fill the quota that both APIs share.':
-    '任何客户端都可以使用 v3 API，并占满两个 API 共用的配额。',
   'The member that responded is behind. No file was saved.': '响应的成员数据落后，未保存文件。',
   'Downloaded {size} as backup.db.': '快照大小为 {size}。浏览器将其保存为 backup.db。',
   '{about} became the leader.': '{about} 成为领导者。',
@@ -612,9 +610,10 @@ export const chinese = {
   'With the Helm chart, set tls.peerCommonName. With the manifests, apply deploy/kubernetes/tls-closed.':
     '使用 Helm chart 时，请设置 tls.peerCommonName。使用清单文件时，请应用 deploy/kubernetes/tls-closed。',
   'Authentication is enabled for the v2 API, but not for v3.': 'v2 API 已启用认证，但 v3 尚未启用。',
-  'Any client can save a v3 snapshot, which contains the v2 keys and password hashes.':
-    '任何客户端都能保存 v3 快照，其中包含 v2 的键和密码哈希。',
-  'Create v3 users for root and for any v3 clients:': '请为 root 和所有 v3 客户端创建 v3 用户：',
+  'Any client can use the v3 API, and fill the quota that both APIs share.':
+    '任何客户端都可以使用 v3 API，并占满两个 API 共用的配额。',
+  "With the password of v2's root, create v3 users for root and for any v3 clients:":
+    '使用 v2 的 root 密码，为 root 和各 v3 客户端创建 v3 用户：',
   'Voting members: {n}. If one fails, writes stop.': '投票成员共 {n} 个。任何一个故障，写入都会停止。',
   'Voters up': '在线投票成员',
   'Non-voters up': '在线非投票成员',

@@ -4,7 +4,14 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClusterId, MemberId } from '../base/ids.js';
 import type { Member } from './member.js';
-import { decideStoredStart, type PeerReport, peersToAsk, type StoredStart } from './stored-start.js';
+import {
+  decideStoredStart,
+  listensForCallers,
+  objectingCallers,
+  type PeerReport,
+  peersToAsk,
+  type StoredStart,
+} from './stored-start.js';
 
 const memberAt = (host: string, id: number): Member => ({
   id: BigInt(id) as MemberId,
@@ -73,6 +80,21 @@ test('a restored directory must list a majority of the configured members', () =
   equal(decide({ ...restored, configured: [a, b, d] }, waiting(ours)), 'start', 'a member was replaced');
   const configured = [a, { ...d, name: 'b' }, { ...e, name: 'c' }];
   equal(decide({ ...restored, configured }, waiting(ours)), 'start', 'the peers have moved');
+});
+
+test('a sole member that is restored, or is from elsewhere, is stopped by two callers', () => {
+  const [alone, foreign] = [
+    { ...restored, stored: [a] },
+    { ...restart, stored: [memberAt('x', 1)] },
+  ];
+  deepEqual([alone, foreign, restored, { ...restart, stored: [a] }].map(listensForCallers), [true, true, false, false]);
+  const count = (start: StoredStart, clusterId: ClusterId, members = [b, c]) =>
+    objectingCallers(
+      start,
+      members.map((member) => ({ ...member, clusterId })),
+    ).length;
+  deepEqual([count(alone, other), count(alone, ours), count(alone, other, [b])], [2, 2, 0]);
+  deepEqual([count(foreign, other), count(foreign, ours)], [2, 0]);
 });
 
 test('a restored member waits for a majority from the same backup', () => {

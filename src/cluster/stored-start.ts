@@ -9,9 +9,9 @@
  *   that cluster's data at this member's address.
  */
 import type { ClusterId, MemberId } from '../base/ids.js';
-import { hasRun, sharesUrl } from './first-start.js';
+import { type Caller, hasRun, sharesUrl } from './first-start.js';
 import type { RunningCluster } from './joining.js';
-import type { Member } from './member.js';
+import { hasStalePeerUrls, type Member } from './member.js';
 import { quorumOf } from './readiness.js';
 
 export interface StoredStart {
@@ -58,6 +58,26 @@ export function peersToAsk(start: StoredStart): readonly Member[] {
   // Flags that do not list this member say nothing about its cluster.
   const listsThisMember = named.length < start.configured.length;
   return listsThisMember && unknown.length === named.length ? unknown : [];
+}
+
+/**
+ * True for a sole member whose data is new to this address. Its flags may name no peer, as under kubeadm, so it listens
+ * for a cluster that calls it.
+ */
+export const listensForCallers = ({ stored, isRestored, advertisePeerUrls }: StoredStart): boolean =>
+  stored.length === 1 && (isRestored || stored.some((own) => hasStalePeerUrls(own, advertisePeerUrls)));
+
+/**
+ * A cluster that can serve without this member has at least two others. A lone survivor must not keep a restored member
+ * from starting.
+ */
+export const callersNeeded = 2;
+
+/** Returns the callers that keep such a member from starting, or none. */
+export function objectingCallers(start: StoredStart, callers: readonly Caller[]): readonly Caller[] {
+  // A restore with the flags of a cluster's founder gets the ID of that cluster.
+  const strangers = callers.filter(({ clusterId }) => start.isRestored || clusterId !== start.clusterId);
+  return strangers.length < callersNeeded ? [] : strangers;
 }
 
 export function decideStoredStart(start: StoredStart, reports: ReadonlyMap<Member, PeerReport>): StoredDecision {

@@ -12,6 +12,7 @@
 import type { Logger } from '../base/logger.js';
 import { Counters } from '../base/metrics/counters.js';
 import { timerDelayMs } from '../base/timers/timer-limit.js';
+import { callersNeeded } from '../cluster/stored-start.js';
 import { missingDataError } from '../disk/data-dir/data-dir.js';
 import { forcedRecordIn, lateCallRecordIn } from '../disk/data-dir/layout.js';
 import { finishQuarantine, hasQuarantine, quarantineMember } from '../disk/data-dir/quarantine-member.js';
@@ -30,7 +31,7 @@ import { LateCalls } from './bootstrap/late-calls.js';
 import { listenMsOf } from './bootstrap/listen-time.js';
 import { serveWhileComparing } from './bootstrap/peer-states.js';
 import { RecordFile } from './bootstrap/record-file.js';
-import { clusterSeenBy, selfProbe } from './bootstrap/start-checks.js';
+import { clusterSeenBy, selfProbe, storedMembersOf } from './bootstrap/start-checks.js';
 import { isEmpty, releaseEntries, type StartState, startStateOf } from './bootstrap/start-state.js';
 import { DirectoryWatch } from './directory-watch.js';
 import { HostDeps } from './host-deps.js';
@@ -103,12 +104,13 @@ async function openServer(options: HostOptions, deps: HostDeps, link: LifecycleL
       dataDir: urls.dataDir,
       peerUrls: urls.advertisePeerUrls,
       directory: link.directory,
+      listenMs: listenMsFor(options),
       forcedRecord: options.disk && new RecordFile(forcedRecordIn(urls.dataDir)),
       isReplacing: deps.replacement !== undefined,
       initialCluster: () => options.cluster().initialCluster,
       bootstrap: () => lazyBootstrap.bootstrap(storage.identity),
     });
-    const lateCalls = lateCallsOf(options, lazyBootstrap.result);
+    const lateCalls = lateCallsOf(options, storage, startState);
     const configured = { name: member.name, advertisePeerUrls: urls.advertisePeerUrls, isForced: forceNewCluster };
     if (!isReopened)
       await rejectCopied(storage, configured, {
@@ -208,13 +210,15 @@ class LazyBootstrap {
 const listenMsFor = ({ isEmbedded, urls, member }: HostOptions): number =>
   isEmbedded === true ? 0 : listenMsOf(urls, member.electionMs);
 
-/** Lets a sole founder go on listening for an older cluster. Throws if one has stopped an earlier process. */
-function lateCallsOf(options: HostOptions, bootstrap: Bootstrap | undefined): LateCalls | undefined {
+/** Lets a new cluster of one go on listening for an older cluster. Throws if one has stopped an earlier process. */
+function lateCallsOf(options: HostOptions, storage: Storage, state: StartState): LateCalls | undefined {
   if (options.disk === undefined) return undefined;
   const calls = new LateCalls(new RecordFile(lateCallRecordIn(options.urls.dataDir)));
   const { allowsAbsent = false } = options.cluster();
   calls.checkRestart(allowsAbsent);
-  if (bootstrap?.founders.length === 1 && listenMsFor(options) > 0 && !allowsAbsent) calls.watch();
+  if (allowsAbsent || listenMsFor(options) === 0) return calls;
+  if (state.founders().length === 1) calls.watch(1);
+  else if (isFromBackup(state.recovered) && storedMembersOf(storage).length === 1) calls.watch(callersNeeded);
   return calls;
 }
 

@@ -30,7 +30,7 @@ function setUp() {
 test('a call stops the founder, and its later starts until the operator allows one', () => {
   const { state, calls, call } = setUp();
   calls.checkRestart(false);
-  calls.watch();
+  calls.watch(1);
   state.nowMs = 14 * 60_000;
   throws(() => call(2), called);
   throws(() => calls.checkRestart(false), called);
@@ -41,11 +41,19 @@ test('a call stops the founder, and its later starts until the operator allows o
 test('a member that has not just founded its cluster, or has peers, keeps running', () => {
   const { state, calls, call } = setUp();
   call(2);
-  calls.watch();
+  calls.watch(1);
   call(2, { path: '/members' });
   call(2, { ids: [1, 3] });
   call(Number(removedId));
   state.nowMs = 16 * 60_000;
   call(2);
   calls.checkRestart(false);
+});
+
+test('a restored member is stopped only by a second caller', () => {
+  const { calls, call } = setUp();
+  calls.watch(2);
+  call(3);
+  call(3);
+  throws(() => call(2), called);
 });

@@ -1,7 +1,8 @@
 /**
- * Stops a member that has founded a cluster of one, if its old cluster calls only afterwards. The peers may have been
+ * Stops a member that has founded or restored a cluster of one, if its old cluster calls only afterwards. The peers may have been
  * down, or a DNS record, a sidecar or a firewall rule may have come up after the member.
  */
+import type { MemberId } from '../../base/ids.js';
 import { Unservable } from '../../base/storage/unservable.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import type { HttpHead } from '../../http/message.js';
@@ -14,6 +15,8 @@ const watchMs = 15 * 60_000;
 type Members = Pick<MembershipStore, 'list' | 'member' | 'isRemoved'>;
 
 export class LateCalls {
+  readonly #callers = new Set<MemberId>();
+  #callersNeeded = 1;
   #endMs = Number.NEGATIVE_INFINITY;
 
   constructor(
@@ -21,8 +24,9 @@ export class LateCalls {
     private readonly nowMs = () => performance.now(),
   ) {}
 
-  /** Call this when the member founds a cluster of one. */
-  watch(): void {
+  /** Call this at the first start of a cluster of one. `callersNeeded` different callers then stop the member. */
+  watch(callersNeeded: number): void {
+    this.#callersNeeded = callersNeeded;
     this.#endMs = this.nowMs() + watchMs;
   }
 
@@ -34,6 +38,7 @@ export class LateCalls {
     const caller = callerOf(head);
     if (caller === undefined || members.list().length > 1) return;
     if (members.member(caller.id) !== undefined || members.isRemoved(caller.id)) return;
+    if (this.#callers.add(caller.id).size < this.#callersNeeded) return;
     this.#endMs = Number.NEGATIVE_INFINITY;
     this.record.write(describeCaller(caller));
     throw calledError(describeCaller(caller));
@@ -50,6 +55,6 @@ export class LateCalls {
 
 const calledError = (caller: string): Unservable =>
   new Unservable(
-    `this member founded a new cluster on an empty directory, but ${caller} still expects a member at its peer URL`,
+    `this member began a new cluster of one, but ${caller} still expects a member at its peer URL`,
     'check --data-dir, and keep this directory if clients have written to it. If the old data is lost, see "Replace a member" in docs/how-to/recovery.md. Only if the new cluster is intended, stop the caller or remove this member from its cluster, and start once with --allow-absent-members',
   );

@@ -74,7 +74,7 @@ export interface EarlyPorts {
   serveMetrics(serve: Serve): void;
 }
 
-/** Bounds the memory that requests can take. One caller is enough to prevent a start. */
+/** Bounds the memory that requests can take. Two callers are enough to prevent a start. */
 const callersMax = 64;
 
 /** Responds to peers and probes until the server takes the ports over. Returns a function that lists the callers. */
@@ -83,23 +83,32 @@ export function serveAsEmpty(
   plannedId: ClusterId | undefined,
   isReplacing: () => boolean,
 ): () => readonly Caller[] {
-  const callers = new Map<MemberId, Caller>();
   const headers = { [emptyHeader]: plannedId === undefined ? 'none' : idToHex(plannedId), Connection: 'close' };
-  const reject = bodiless((_, respond) => respond(errorResponse(503, waitingText, headers)));
+  ports.serveMetrics(bodiless(({ path }, respond) => respond(probeResponse(path, isReplacing()))));
+  return rejectPeers(ports, errorResponse(503, waitingText, headers));
+}
+
+/** Sends `response` to every request on the peer port. Returns a function that lists the callers. */
+function rejectPeers(ports: EarlyPorts, response: HttpResponse): () => readonly Caller[] {
+  const callers = new Map<MemberId, Caller>();
+  const reject = bodiless((_, respond) => respond(response));
   ports.servePeers((exchange) => {
     const caller = callerOf(exchange.head);
     if (caller !== undefined && callers.size < callersMax) callers.set(caller.id, caller);
     return reject(exchange);
   });
-  ports.serveMetrics(bodiless(({ path }, respond) => respond(probeResponse(path, isReplacing()))));
   return () => [...callers.values()];
 }
 
-/** Responds to peers and probes while a restored member waits for its peers. */
-export function serveAsRestored(ports: EarlyPorts, clusterId: ClusterId): void {
+/** Responds to peers while a member with data listens for callers. Returns a function that lists those. */
+export const serveAsStarting = (ports: EarlyPorts, headers = {}): (() => readonly Caller[]) =>
+  rejectPeers(ports, errorResponse(503, 'this member is starting', { ...headers, Connection: 'close' }));
+
+/** Responds to peers and probes while a restored member waits. Returns a function that lists the callers. */
+export function serveAsRestored(ports: EarlyPorts, clusterId: ClusterId): () => readonly Caller[] {
   const headers = { [restoredHeader]: idToHex(clusterId), Connection: 'close' };
-  ports.servePeers(bodiless((_, respond) => respond(errorResponse(503, restoredText, headers))));
   ports.serveMetrics(bodiless(({ path }, respond) => respond(probeResponse(path, false, restoredText))));
+  return rejectPeers(ports, errorResponse(503, restoredText, headers));
 }
 
 /** Identifies the sender of a Raft request. Returns undefined for any other request. */

@@ -6,13 +6,11 @@ import type { RunningCluster } from '../../cluster/joining.js';
 import type { Member } from '../../cluster/member.js';
 import { MembershipStore } from '../../cluster/store.js';
 import type { Storage } from '../../disk/storage.js';
-import { bodiless } from '../../http/exchange.js';
-import { errorResponse } from '../../http/message.js';
 import { loadMembers } from '../../member/records/recorded-members.js';
 import { get } from '../../net/http-client.js';
 import { fetchCluster } from '../../net/running-cluster.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
-import type { EarlyPorts } from './peer-states.js';
+import { type EarlyPorts, serveAsStarting } from './peer-states.js';
 
 /** The peer request timeout. Short, as lost members never respond, but above the 2 s of intercontinental TLS. */
 export const peerTimeoutMs = 3500;
@@ -38,14 +36,13 @@ const startHeader = 'x-quorate-starting-member';
 /** Returns a function that tests whether one of a member's peer URLs leads to this process. It takes the peer port. */
 export function selfProbe(ports: EarlyPorts, dialing: SecureDialing): (member: Member) => Promise<boolean> {
   const token = randomUUID();
-  const response = errorResponse(503, 'this member is starting', { [startHeader]: token, Connection: 'close' });
   const probe = async (url: string) => {
     const { headers } = await get(url, '/members', { timeoutMs: peerTimeoutMs, dialing });
     if (headers[startHeader] !== token) throw new Error('another process responds');
     return true;
   };
   return ({ peerUrls }) => {
-    ports.servePeers(bodiless((_, respond) => respond(response)));
+    serveAsStarting(ports, { [startHeader]: token });
     return Promise.any(peerUrls.map(probe)).catch(() => false);
   };
 }

@@ -7,6 +7,8 @@ import { shellCommand } from '../../base/text/shell-word.js';
 import type { Member } from '../../cluster/member.js';
 import {
   decideStoredStart,
+  listensForCallers,
+  objectingCallers,
   type PeerReport,
   peersToAsk,
   type StoredDecision,
@@ -14,12 +16,13 @@ import {
   storedPeers,
 } from '../../cluster/stored-start.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
-import { type EarlyPorts, reportOf, serveAsRestored } from './peer-states.js';
+import { describeCaller, type EarlyPorts, reportOf, serveAsRestored, serveAsStarting } from './peer-states.js';
 import { peerTimeoutMs } from './start-checks.js';
 
 /** How long a restored member waits for the rest of its peers once a majority has responded. They may be starting. */
 const graceMs = 3000;
 const pauseMs = 200;
+const listenStepMs = 25;
 const firstReportMs = 5000;
 const reportIntervalMs = 30_000;
 
@@ -29,10 +32,35 @@ export interface StoredStartDeps {
   readonly ports: EarlyPorts;
   /** `--force-new-cluster`, which needs no majority. */
   readonly forceNewCluster: boolean;
+  /** How long a sole member listens for a cluster that still calls it. */
+  readonly listenMs: number;
 }
 
 /** Resolves once the member may start. Rejects if it must not. */
 export async function checkStoredStart(start: StoredStart, deps: StoredStartDeps): Promise<void> {
+  await askPeers(start, deps);
+  if (deps.listenMs > 0 && !deps.forceNewCluster && listensForCallers(start)) await listenForCallers(start, deps);
+}
+
+async function listenForCallers(start: StoredStart, { ports, listenMs }: StoredStartDeps): Promise<void> {
+  const callers = start.isRestored ? serveAsRestored(ports, start.clusterId) : serveAsStarting(ports);
+  // Wait in steps, so that time in which the machine stalls does not count as listening.
+  for (let leftMs = listenMs; leftMs > 0; leftMs -= listenStepMs) await sleep(listenStepMs);
+  const names = objectingCallers(start, callers()).map(describeCaller).join(' and ');
+  if (names === '') return;
+  const toJoin = 'To join them, see "Replace a member" in docs/how-to/recovery.md';
+  throw start.isRestored
+    ? new Unservable(
+        `this member was restored from a backup, but the other members still run with their own data: ${names} are calling it`,
+        `to go back to the backup, stop all members first, replicas included. ${toJoin}`,
+      )
+    : new Unservable(
+        `this data directory belongs to another cluster (${idToHex(start.clusterId)}) than ${names}, which expect a member at this peer URL`,
+        `check --data-dir and the volume that is mounted there. To serve this directory's data instead, stop them, or remove this address from their cluster. ${toJoin}`,
+      );
+}
+
+async function askPeers(start: StoredStart, deps: StoredStartDeps): Promise<void> {
   const peers = peersToAsk(start);
   if (peers.length === 0) return;
   if (start.isRestored) serveAsRestored(deps.ports, start.clusterId);

@@ -41,18 +41,21 @@ export const misplaced = [
       await trial.observe({ error: belongsToAnother });
     },
   },
-  {
-    what: "One member gets the volume of another cluster's sole member",
-    async make(trial, a, b, c) {
-      const other = await trial.newMachine('default');
-      trial.start(other);
-      await trial.call(other, 'maintenance/status');
-      await trial.stop(other, c);
-      trial.replace(c, other.dataDir);
-      trial.start(c);
-      await trial.observe({ serving: [a, b], error: /belongs to another cluster/ });
-    },
-  },
+  ...[false, true].map(
+    /** @returns {Mistake} */ (isAlone) => ({
+      what: `One member gets the volume of another cluster's sole member${isAlone ? ', and its flags list only itself' : ''}`,
+      async make(trial, a, b, c) {
+        const other = await trial.newMachine('default');
+        trial.start(other);
+        await trial.call(other, 'maintenance/status');
+        await trial.stop(other, c);
+        trial.replace(c, other.dataDir);
+        if (isAlone) c.initialCluster = `${c.name}=${c.peerUrl}`;
+        trial.start(c);
+        await trial.observe({ serving: [a, b], error: /belongs to another cluster/ });
+      },
+    }),
+  ),
   {
     what: 'One member gets the volume of its namesake in another cluster, which runs',
     async make(trial, a, b, c) {

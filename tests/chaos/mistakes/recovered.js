@@ -58,6 +58,25 @@ export const recovered = [
     },
   },
   ...[true, false].map(
+    /** @returns {Mistake} */ (othersRun) => ({
+      what: `One is restored, its flags list only itself, and the others ${othersRun ? 'run' : 'start later'}`,
+      async make(trial, a, b, c) {
+        const backup = await trial.backup(a);
+        await trial.write(a, b, c);
+        await trial.kill(...(othersRun ? [c] : [a, b, c]));
+        c.initialCluster = `${c.name}=${c.peerUrl}`;
+        await trial.restore(c, backup);
+        trial.start(c);
+        if (!othersRun) {
+          await trial.call(c, 'kv/range', { key: 'AA==' });
+          trial.start(a, b);
+          await trial.write(a, b);
+        }
+        await trial.observe({ serving: [a, b], error: /are calling it|began a new cluster of one/ });
+      },
+    }),
+  ),
+  ...[true, false].map(
     /** @returns {Mistake} */ (isBare) => ({
       what: `All are restored, ${isBare ? 'with no flag but `--data-dir`' : 'each with only itself in `--initial-cluster`'}`,
       async make(trial, a, ...others) {

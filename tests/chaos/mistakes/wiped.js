@@ -196,7 +196,7 @@ export const wiped = [
   {
     what: 'One is wiped and lists only itself, and its peers reach it only after it has started',
     async make(trial, a, b, c) {
-      const error = /founded a new cluster on an empty directory/;
+      const error = /began a new cluster of one/;
       await trial.kill(a, b, c);
       trial.wipe(c);
       listOnlyItself(c);

@@ -31,7 +31,7 @@ import { LateCalls } from './bootstrap/late-calls.js';
 import { listenMsOf } from './bootstrap/listen-time.js';
 import { serveWhileComparing } from './bootstrap/peer-states.js';
 import { RecordFile } from './bootstrap/record-file.js';
-import { clusterSeenBy, selfProbe, storedMembersOf } from './bootstrap/start-checks.js';
+import { clusterSeenBy, originalProbe, selfProbe, storedMembersOf } from './bootstrap/start-checks.js';
 import { isEmpty, releaseEntries, type StartState, startStateOf } from './bootstrap/start-state.js';
 import { DirectoryWatch } from './directory-watch.js';
 import { HostDeps } from './host-deps.js';
@@ -117,6 +117,7 @@ async function openServer(options: HostOptions, deps: HostDeps, link: LifecycleL
         log,
         clusterSeenBy: (peer) => clusterSeenBy(peer, dialing),
         leadsHere: selfProbe(ports, dialing),
+        clusterAtOwnUrls: originalProbe(ports, dialing, urls.listenPeerUrls),
       });
 
     // 6. Build the server, which loads the key index, the leases and the users, and connect to the peers.

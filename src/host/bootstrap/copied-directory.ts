@@ -29,22 +29,33 @@ export interface CopyCheckDeps {
   clusterSeenBy(member: Member): Promise<RunningCluster | undefined>;
   /** Whether a request to one of the member's peer URLs arrives at this process. */
   leadsHere(member: Member): Promise<boolean>;
+  /** Like `clusterSeenBy`, for this member's own URLs. Resolves to undefined if they lead to this process. */
+  clusterAtOwnUrls?(member: Member): Promise<RunningCluster | undefined>;
 }
 
 /** Rejects a directory whose member is listed at another address, unless there is no peer that could be misled. */
 export async function rejectCopied(
   storage: Pick<Storage, 'identity' | 'values'>,
   configured: ConfiguredMember,
-  { log, clusterSeenBy, leadsHere }: CopyCheckDeps,
+  { log, clusterSeenBy, leadsHere, clusterAtOwnUrls }: CopyCheckDeps,
 ): Promise<void> {
   const { memberId, clusterId } = storage.identity;
   const { advertisePeerUrls, isForced } = configured;
   const members = storedMembersOf(storage);
   const owner = members.find(({ id }) => id === memberId);
   const isAdvertised = (member: Member) => sharesUrl(member, { peerUrls: advertisePeerUrls });
-  if (owner === undefined || isAdvertised(owner)) return;
+  if (owner === undefined) return;
   if (isForced) return warnOfStaleUrls(owner, advertisePeerUrls, log);
   const others = members.filter((member) => member !== owner);
+  const belongsTo = `this data directory belongs to member ${idToHex(memberId)} (${owner.name}, ${owner.peerUrls.join(', ')})`;
+  if (isAdvertised(owner)) {
+    // A cloned machine has all the flags of its original. Silence proves nothing here, as behind NAT.
+    if (others.length === 0 || (await clusterAtOwnUrls?.(owner))?.id !== clusterId) return;
+    throw new Unservable(
+      `${belongsTo}, and its cluster already runs at that address; was it copied?`,
+      'a new member needs an empty directory, and a peer URL of its own. If this is no copy, check that the URL leads to this machine',
+    );
+  }
   if (others.length === 0) return warnSoleMember(owner, configured, log);
   // etcd ignores `--initial-advertise-peer-urls` after the first start, so the flag is often outdated or removed.
   if (await leadsHere(owner)) return;
@@ -59,8 +70,8 @@ export async function rejectCopied(
   if ((await Promise.all(others.map(confirmsMove))).includes(true)) return;
   const newUrls = hasStalePeerUrls(owner, advertisePeerUrls) ? advertisePeerUrls : ['PEER_URL'];
   throw new Unservable(
-    `this data directory belongs to member ${idToHex(memberId)} (${owner.name}, ${owner.peerUrls.join(', ')}), and no peer confirms that it has moved; was it copied?`,
-    `check --data-dir and --initial-advertise-peer-urls. A new member needs an empty directory. To run a copy, use \`quorateutl snapshot save FILE --data-dir DIR\`, and restore that snapshot. If the member has moved, and its old directory will never start again, run this while the others have a quorum: ${updateCommand(owner, newUrls)}; if they have none, give it its old address back, or see "Quorum lost" in docs/how-to/recovery.md`,
+    `${belongsTo}, and no peer confirms that it has moved; was it copied?`,
+    `check --data-dir. If this is that member, and it has not moved, set --initial-advertise-peer-urls to its listed URL. A new member needs an empty directory. To run a copy, use \`quorateutl snapshot save FILE --data-dir DIR\`, and restore that snapshot. If the member has moved, and its old directory will never start again, run this while the others have a quorum: ${updateCommand(owner, newUrls)}; if they have none, give it its old address back, or see "Quorum lost" in docs/how-to/recovery.md`,
   );
 }
 

@@ -22,10 +22,12 @@ export function storedMembersOf({ values }: Pick<Storage, 'values'>): readonly M
 }
 
 /** Fetches a member's view of its cluster. Resolves to undefined if it does not respond. */
-export async function clusterSeenBy({ peerUrls }: Member, dialing: SecureDialing): Promise<RunningCluster | undefined> {
-  const requests = peerUrls.map((url) =>
-    fetchCluster(url, { timeoutMs: peerTimeoutMs, dialing }).catch(() => undefined),
-  );
+export async function clusterSeenBy(
+  { peerUrls }: Member,
+  dialing: SecureDialing,
+  timeoutMs = peerTimeoutMs,
+): Promise<RunningCluster | undefined> {
+  const requests = peerUrls.map((url) => fetchCluster(url, { timeoutMs, dialing }).catch(() => undefined));
   for (const found of await Promise.all(requests)) if (found?.ok) return found.value;
   return undefined;
 }
@@ -44,6 +46,20 @@ export function selfProbe(ports: EarlyPorts, dialing: SecureDialing): (member: M
   return ({ peerUrls }) => {
     serveAsStarting(ports, { [startHeader]: token });
     return Promise.any(peerUrls.map(probe)).catch(() => false);
+  };
+}
+
+/** Short, because it delays every restart of a member that cannot reach its own URL. */
+const ownUrlTimeoutMs = 1000;
+
+/** Returns a function that fetches the cluster of another process at this member's URLs. It may take the peer port. */
+export function originalProbe(ports: EarlyPorts, dialing: SecureDialing, listenPeerUrls: readonly string[]) {
+  return async (member: Member): Promise<RunningCluster | undefined> => {
+    // No other process can have an address that this one has bound.
+    const isBound = (url: string) => listenPeerUrls.includes(url);
+    if (listenPeerUrls.length === 0 || member.peerUrls.some(isBound)) return undefined;
+    serveAsStarting(ports);
+    return clusterSeenBy(member, dialing, ownUrlTimeoutMs);
   };
 }
 

@@ -112,6 +112,21 @@ export const misplaced = [
     }),
   ),
   {
+    what: "A running member's clone starts elsewhere, and advertises the same peer URL",
+    // Each member then listens behind another address, as with NAT.
+    faultyLinks: true,
+    async make(trial, a, b, c) {
+      await trial.stop(c);
+      const clone = await trial.newMachine(c.name);
+      trial.replace(clone, c.dataDir);
+      Object.assign(clone, { peerUrl: c.peerUrl, initialCluster: c.initialCluster });
+      trial.start(c);
+      await trial.write(c);
+      clone.start();
+      await trial.observe({ serving: [a, b, c], error: /already runs at that address/ });
+    },
+  },
+  {
     what: "One member's directory is copied to a second",
     async make(trial, a, b, c) {
       await trial.stop(b, c);

@@ -233,6 +233,18 @@ test('ports: a new cluster stays closed until the values open it, and no policy 
   await other.helm('install', 'renamed', chart, '--no-hooks', '--set=fullnameOverride=quorate');
 });
 
+test('ports: clients that log in stay admitted when the operator takes over the users', async () => {
+  const existing = ['--set=auth.enabled=true,auth.existing=true,auth.rootPasswordSecret.name=root'];
+  const admitted = ({ kubectl }) =>
+    kubectl('get', 'networkpolicy', 'quorate-ports', '--output=jsonpath={.spec.ingress[1].from}');
+  const [managed, unknown] = [await releaseIn('managed-users'), await releaseIn('unknown-users')];
+  await managed.apply(chart, '--set=auth.enabled=true,auth.rootPasswordSecret.name=root');
+  for (const release of [managed, unknown, managed, unknown]) await release.apply(chart, ...existing);
+  equal((await admitted(managed)).trim(), '');
+  match(await admitted(unknown), /podSelector/);
+  for (const { helm } of [managed, unknown]) await helm('uninstall', 'quorate');
+});
+
 test('ports: an older cluster is closed only while the values ask for it', async (t) => {
   const { helm, kubectl, apply, isClosed } = await releaseIn('born-open');
   await apply(await chartWithoutPolicy(t), '--set=tls.enabled=true');

@@ -72,13 +72,23 @@ export function deleteRangeText(deletion: DeleteRangeRequest): string {
   return fields(['key', quoted(deletion.key)], ['range_end', quoted(deletion.rangeEnd)], ['prev_kv', deletion.prevKv]);
 }
 
-export function txnText(txn: TxnRequest, depth = 0): string {
-  const compare = txn.compare.map(compareText).join(' ');
-  const ops = (list: readonly RequestOp[]) => list.map((op) => opText(op, depth)).join(' ');
-  return `compare:<${compare}> success:<${ops(txn.success)}> failure:<${ops(txn.failure)}>`;
+/** Stops soon after `lengthMax`, because the whole text of a large transaction takes over 100 MB to build. */
+export function txnText(txn: TxnRequest, depth = 0, lengthMax = textLengthMax): string {
+  let text = '';
+  const append = <Item>(opening: string, list: readonly Item[], textOf: (item: Item) => string) => {
+    text += opening;
+    for (let i = 0; i < list.length && text.length <= lengthMax; i++)
+      text += (i > 0 ? ' ' : '') + textOf(list[i] as Item);
+    text += '>';
+  };
+  const textOfOp = (op: RequestOp) => opText(op, depth, lengthMax - text.length);
+  append('compare:<', txn.compare, compareText);
+  append(' success:<', txn.success, textOfOp);
+  append(' failure:<', txn.failure, textOfOp);
+  return text;
 }
 
-function opText(op: RequestOp, depth: number): string {
+function opText(op: RequestOp, depth: number, lengthMax: number): string {
   switch (op.kind) {
     case 'range':
       return `request_range:<${rangeText(op)}>`;
@@ -87,7 +97,7 @@ function opText(op: RequestOp, depth: number): string {
     case 'deleteRange':
       return `request_delete_range:<${deleteRangeText(op)}>`;
     case 'txn':
-      return `request_txn:<${depth < nestingMax ? txnText(op, depth + 1) : '...'}>`;
+      return `request_txn:<${depth < nestingMax ? txnText(op, depth + 1, lengthMax) : '...'}>`;
     case 'empty':
       return '';
   }

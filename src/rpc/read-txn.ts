@@ -24,7 +24,10 @@ export interface ReadTxnDeps {
   readonly responder: Responder;
 }
 
-/** No transaction starts while the running ones have this many bytes, because decoding multiplies them by 30. */
+/**
+ * A client's next transaction waits while its running ones have this many bytes, because decoding multiplies them by 30.
+ * No client waits for another, whose transaction may take minutes.
+ */
 const runningBytesMax = 512 << 10;
 
 type Done = (request: TxnRequest, outcome: Outcome) => void;
@@ -41,7 +44,7 @@ export class ReadTxns {
   /** The unused part of this turn's slice. */
   #budgetLeft = 0;
   #budgetTurn = -1;
-  #runningBytes = 0;
+  readonly #runningBytes = new Map<Call['usage'], number>();
 
   constructor(deps: ReadTxnDeps) {
     this.#deps = deps;
@@ -78,19 +81,26 @@ export class ReadTxns {
     let request: TxnRequest;
     let outcome: Outcome;
     let countedBytes = 0;
+    const client = call.usage;
     try {
       do yield;
-      while (this.#runningBytes >= runningBytesMax);
+      while ((this.#runningBytes.get(client) ?? 0) >= runningBytesMax);
       countedBytes = bytes.length;
-      this.#runningBytes += countedBytes;
+      this.#count(client, countedBytes);
       request = decodeValidTxn(bytes);
       outcome = yield* atOneRevision(this.#deps.store, () => this.#read(request), oldestRevisionOf(request));
     } finally {
-      this.#runningBytes -= countedBytes;
+      this.#count(client, -countedBytes);
       // The log of slow calls needs the request's bytes.
       call.state = bytes;
     }
     return void done(request, outcome);
+  }
+
+  #count(client: Call['usage'], bytes: number): void {
+    const total = (this.#runningBytes.get(client) ?? 0) + bytes;
+    if (total === 0) this.#runningBytes.delete(client);
+    else this.#runningBytes.set(client, total);
   }
 
   *#read(request: TxnRequest): Work<Outcome> {

@@ -242,6 +242,9 @@ test('ports: clients that log in stay admitted when the operator takes over the 
   for (const release of [managed, unknown, managed, unknown]) await release.apply(chart, ...existing);
   equal((await admitted(managed)).trim(), '');
   match(await admitted(unknown), /podSelector/);
+  await managed.helm('uninstall', 'quorate');
+  await managed.apply(chart, restore, ...existing);
+  equal((await admitted(managed)).trim(), '');
   for (const { helm } of [managed, unknown]) await helm('uninstall', 'quorate');
 });
 

@@ -34,19 +34,16 @@ Who may reach the ports.
 {{- if or .Values.auth.enabled (and .Values.tls.enabled .Values.tls.clientCertAuth) }}true{{ end -}}
 {{- end }}
 
-{{/*
-Whether the chart itself makes clients log in, or did before auth.existing was set, as a policy that admits all clients
-shows. Otherwise, with auth.existing, v3 may have no users yet, or only v2 has them.
-*/}}
+{{/* Whether the chart enables authentication, or did so before auth.existing was set, as its ConfigMap records. */}}
+{{- define "quorate.enabledAuth" -}}
+{{- with .Values.auth -}}
+{{- if and .enabled (or (not .existing) (dig "data" "auth" "" (lookup "v1" "ConfigMap" $.Release.Namespace (include "quorate.portsRecordName" $)))) }}true{{ end -}}
+{{- end -}}
+{{- end }}
+
+{{/* Whether the chart itself makes clients log in. With only auth.existing, v3 may have no users yet, or only v2 has them. */}}
 {{- define "quorate.enforcesLogin" -}}
-{{- $v := .Values -}}
-{{- $admitsAll := false -}}
-{{- if and $v.auth.enabled $v.auth.existing -}}
-{{- range dig "spec" "ingress" list (lookup "networking.k8s.io/v1" "NetworkPolicy" .Release.Namespace (include "quorate.policyName" .)) -}}
-{{- if and (eq (int (first .ports).port) 2379) (not .from) }}{{ $admitsAll = true }}{{ end -}}
-{{- end -}}
-{{- end -}}
-{{- if or (and $v.auth.enabled (not $v.auth.existing)) $admitsAll (and $v.tls.enabled $v.tls.clientCertAuth) }}true{{ end -}}
+{{- if or (include "quorate.enabledAuth" .) (and .Values.tls.enabled .Values.tls.clientCertAuth) }}true{{ end -}}
 {{- end }}
 
 {{- define "quorate.policyName" -}}

@@ -1,8 +1,11 @@
 {{- include "quorate.defaults" . -}}
 {{- $own := .Values.networkPolicy -}}
 {{- $sets := prepend .replicaSets . -}}
-{{- with include "quorate.defaultPorts" . }}
-# This outlives the release, as the volumes do, so that a restore or a reinstallation does not open a closed cluster.
+{{- $default := include "quorate.defaultPorts" . -}}
+{{- $enabledAuth := include "quorate.enabledAuth" . -}}
+{{- if or $default (and $enabledAuth (include "quorate.hasPolicy" .)) }}
+# This outlives the release, as the volumes do, so that a restore or a reinstallation neither opens a closed cluster, nor
+# shuts out clients that log in.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -11,7 +14,8 @@ metadata:
   annotations:
     helm.sh/resource-policy: keep
 data:
-  default: {{ . }}
+  default: {{ quote $default }}
+  auth: {{ quote $enabledAuth }}
 {{- end }}
 {{- if include "quorate.hasPolicy" . }}
 {{- range $sets }}
@@ -35,7 +39,7 @@ spec:
         {{- end }}
         {{- with $own.peersFrom }}{{ toYaml . | nindent 8 }}{{ end }}
     - ports: [{ protocol: TCP, port: 2379 }]
-      {{- if or $own.clientsFrom (not (include "quorate.enforcesLogin" .)) }}
+      {{- if or $own.clientsFrom (not (include "quorate.enforcesLogin" $)) }}
       from:
         # Every pod of this namespace.
         - podSelector: {}

@@ -95,6 +95,7 @@ test('no peer URL is logged that etcd cannot parse', () => {
     'http://a%zz@host:2380',
     'http://host:2380#%',
     'unix:///%g',
+    'http://[fe80::1%25e|th0]:2380',
   ];
   for (const peerURLs of [[], ...invalid.map((url) => [url])]) {
     const error = 'etcdserver: given member URLs are invalid';

@@ -33,17 +33,19 @@ export function parseMemberUrls(texts: readonly string[]): Parsed<readonly strin
   for (const text of texts) {
     const url = parseMemberUrl(text.trim());
     if (!url.ok) return url;
-    const error = checkOutsideHost(url.value.text);
+    const error = checkAsGo(url.value.text);
     if (error !== undefined) return parseFailure(`parse ${quote(text)}: ${error}`);
     urls.push(url.value.text);
   }
   return parsed(urls.sort());
 }
 
-/** Go also checks the parts that a member never uses, and etcd crashes on a logged peer URL that it cannot parse. */
-function checkOutsideHost(url: string): string | undefined {
+/** Go checks more of a URL than a member needs, and etcd crashes on a logged peer URL that it cannot parse. */
+function checkAsGo(url: string): string | undefined {
   const [, userInfo = ''] = /^[^/?#]*\/\/([^/?#]*)@/.exec(url) ?? [];
   if (!/^[\w.:~!$&'()*+,;=%@-]*$/.test(userInfo)) return 'net/url: invalid userinfo';
+  const [, zone = ''] = /\[[^%\]]*%25([^\]]*)\]/.exec(url) ?? [];
+  if (!/^[\w.~-]*$/.test(zone)) return `invalid zone ${quote(zone)}`;
   const escaped = /%(?![\da-f]{2}).{0,2}/i.exec(url);
   return escaped === null ? undefined : `invalid URL escape ${quote(escaped[0])}`;
 }

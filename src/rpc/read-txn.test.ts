@@ -1,4 +1,4 @@
-// Proves: a client's large read-only transactions take turns, and never make another client's wait.
+// Proves: large read-only transactions take turns, and never make another client's small ones wait.
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, toBinary } from '@bufbuild/protobuf';
@@ -17,21 +17,37 @@ function gets(count: number, keyBytes: number) {
   return toBinary(TxnRequestSchema, create(TxnRequestSchema, { success: new Array(count).fill(get) }));
 }
 
-test('a small transaction waits for a large one only if both have the same client', () => {
+/** Starts the transactions, each for the client of that name, and returns the order in which they finish. */
+function finishOrder(...txns: [name: string, client: string, bytes: Uint8Array][]): string[] {
   const member = new SoloMember();
   member.put(new Uint8Array(20), Uint8Array.of(1));
   const { store, answers: responder } = member;
   const taskQueue = new TaskQueue();
   const reads = new ReadTxns({ store, kv: new KvApplier(store, Number.POSITIVE_INFINITY), taskQueue, responder });
-  const [ada, bob] = [new Usage('ada'), new Usage('bob')];
+  const usages = new Map(txns.map(([, client]) => [client, new Usage(client)]));
   const finished: string[] = [];
-  const start = (name: string, usage: Usage, bytes: Uint8Array) => {
-    const call = Object.assign(new RecordingCall({ kind: 'unary', message() {} }), { usage });
+  for (const [name, client, bytes] of txns) {
+    const call = Object.assign(new RecordingCall({ kind: 'unary', message() {} }), { usage: usages.get(client) });
     reads.runLater(call, bytes, () => finished.push(name));
-  };
-  start('large', ada, gets(30_000, 20));
-  start('own', ada, gets(1, 1));
-  start('other', bob, gets(1, 1));
+  }
   while (runTasks(taskQueue, 0) === 0);
-  deepEqual(finished, ['other', 'large', 'own']);
+  return finished;
+}
+
+const [large, wide, small] = [gets(30_000, 20), gets(3000, 20), gets(1, 1)];
+
+test('a small transaction waits for a large one only if both have the same client', () => {
+  const order = finishOrder(['large', 'ada', large], ['own', 'ada', small], ['other', 'bob', small]);
+  deepEqual(order, ['other', 'large', 'own']);
+});
+
+test('a wide transaction waits for two large ones of other clients, and a small one does not', () => {
+  deepEqual(finishOrder(['large', 'ada', large], ['wide', 'bob', wide]), ['wide', 'large']);
+  const order = finishOrder(
+    ['large', 'ada', large],
+    ['large', 'bob', large],
+    ['wide', 'eve', wide],
+    ['small', 'joe', small],
+  );
+  deepEqual(order, ['small', 'large', 'large', 'wide']);
 });

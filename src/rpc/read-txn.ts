@@ -25,10 +25,12 @@ export interface ReadTxnDeps {
 }
 
 /**
- * A client's next transaction waits while its running ones have this many bytes, because decoding multiplies them by 30.
- * No client waits for another, whose transaction may take minutes.
+ * Decoding multiplies a transaction's bytes by 30, so the running ones are limited. A transaction waits while its own
+ * client has `clientBytesMax` running. Only a wide one also waits for other clients, whose transactions may take minutes.
  */
-const runningBytesMax = 512 << 10;
+const clientBytesMax = 512 << 10;
+const wideTxnBytes = 64 << 10;
+const totalBytesMax = 1 << 20;
 
 type Done = (request: TxnRequest, outcome: Outcome) => void;
 
@@ -45,6 +47,7 @@ export class ReadTxns {
   #budgetLeft = 0;
   #budgetTurn = -1;
   readonly #runningBytes = new Map<Call['usage'], number>();
+  #totalBytes = 0;
 
   constructor(deps: ReadTxnDeps) {
     this.#deps = deps;
@@ -84,7 +87,7 @@ export class ReadTxns {
     const client = call.usage;
     try {
       do yield;
-      while ((this.#runningBytes.get(client) ?? 0) >= runningBytesMax);
+      while (this.#mustWait(client, bytes.length));
       countedBytes = bytes.length;
       this.#count(client, countedBytes);
       request = decodeValidTxn(bytes);
@@ -97,7 +100,13 @@ export class ReadTxns {
     return void done(request, outcome);
   }
 
+  #mustWait(client: Call['usage'], bytes: number): boolean {
+    if ((this.#runningBytes.get(client) ?? 0) >= clientBytesMax) return true;
+    return bytes > wideTxnBytes && this.#totalBytes >= totalBytesMax;
+  }
+
   #count(client: Call['usage'], bytes: number): void {
+    this.#totalBytes += bytes;
     const total = (this.#runningBytes.get(client) ?? 0) + bytes;
     if (total === 0) this.#runningBytes.delete(client);
     else this.#runningBytes.set(client, total);

@@ -245,7 +245,13 @@ test('ports: clients that log in stay admitted when the operator takes over the 
   await managed.helm('uninstall', 'quorate');
   await managed.apply(chart, restore, ...existing);
   equal((await admitted(managed)).trim(), '');
-  for (const { helm } of [managed, unknown]) await helm('uninstall', 'quorate');
+  await unknown.helm('uninstall', 'quorate');
+
+  // A new cluster has no users, whatever an earlier one of its name had.
+  const reused = await releaseIn('reused-name');
+  await reused.kubectl('create', 'configmap', 'quorate-ports-of-quorate', '--from-literal=auth=true');
+  match(await reused.apply(chart, ...existing, '--dry-run=server', '--take-ownership'), /- podSelector: \{\}/);
+  await managed.helm('uninstall', 'quorate');
 });
 
 test('ports: an older cluster is closed only while the values ask for it', async (t) => {

@@ -34,10 +34,13 @@ Who may reach the ports.
 {{- if or .Values.auth.enabled (and .Values.tls.enabled .Values.tls.clientCertAuth) }}true{{ end -}}
 {{- end }}
 
-{{/* Whether the chart enables authentication, or did so before auth.existing was set, as its ConfigMap records. */}}
+{{/* Whether the chart enables authentication, or did so before auth.existing was set, as its ConfigMap records. A record is ignored if it is another cluster's. */}}
 {{- define "quorate.enabledAuth" -}}
-{{- with .Values.auth -}}
-{{- if and .enabled (or (not .existing) (dig "data" "auth" "" (lookup "v1" "ConfigMap" $.Release.Namespace (include "quorate.portsRecordName" $)))) }}true{{ end -}}
+{{- $v := .Values -}}
+{{- if and $v.auth.enabled (not $v.auth.existing) -}}
+true
+{{- else if and $v.auth.enabled (not (or $v.takeover.podTemplate (include "quorate.isNew" .))) -}}
+{{- dig "data" "auth" "" (lookup "v1" "ConfigMap" .Release.Namespace (include "quorate.portsRecordName" .)) -}}
 {{- end -}}
 {{- end }}
 

@@ -54,7 +54,7 @@ export function clusterMethods({ responder, members, changes }: ClusterDeps): [s
     // etcd accepts any text here, and its members then crash at every start.
     const urls = parseMemberUrls(request.peerURLs);
     if (urls.ok) changes.update(request.ID as MemberId, urls.value, changeWaiter(reply));
-    else reply.reject('memberBadUrls');
+    else reply.reject(members.list().some(({ id }) => id === request.ID) ? 'memberBadUrls' : 'memberNotFound');
   });
   const promote = generatedMethod(responder, MemberPromoteRequestSchema, MemberPromoteResponseSchema, ({ ID }, reply) =>
     // Without v3 users, the leader needs no token, and one of v2's root would show it the password.

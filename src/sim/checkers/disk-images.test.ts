@@ -9,7 +9,8 @@ import { seedsFrom } from '../runs/runs.js';
 
 const violations = {
   reportedBeforeDurable: /^disk of member .*: the log has .* was durable/,
-  catalogNotSynced: /^disk of member .*(the values are at entry \d+, and \d+ was durable|does not match with snapshot)/,
+  catalogNotSynced:
+    /^disk of member .*(the values are at entry \d+, and \d+ was durable|does not match with snapshot|\/catalog: bytes \d+ to \d+ are missing)/,
   valuesNotSynced: /^disk of member .*\.values: bytes \d+ to \d+ are/,
 } satisfies Partial<Record<MemberFault, RegExp>>;
 

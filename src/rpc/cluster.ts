@@ -52,8 +52,8 @@ export function clusterMethods({ responder, members, changes }: ClusterDeps): [s
   );
   const update = generatedMethod(responder, MemberUpdateRequestSchema, MemberUpdateResponseSchema, (request, reply) => {
     // etcd accepts any text here, and its members then crash at every start.
-    const urls = parseMemberUrls(request.peerURLs);
-    if (urls.ok) changes.update(request.ID as MemberId, urls.value, changeWaiter(reply));
+    const urls = request.peerURLs.map((url) => url.trim());
+    if (parseMemberUrls(urls).ok) changes.update(request.ID as MemberId, urls, changeWaiter(reply));
     else reply.reject(members.list().some(({ id }) => id === request.ID) ? 'memberBadUrls' : 'memberNotFound');
   });
   const promote = generatedMethod(responder, MemberPromoteRequestSchema, MemberPromoteResponseSchema, ({ ID }, reply) =>

@@ -19,12 +19,15 @@ import type { DeleteRangeRequest } from '../wire/messages/kv-requests.js';
 import { type RequestOp, type TxnRequest, txnDepthMax } from '../wire/messages/txn-request.js';
 import { validateDeleteRange, validatePut, validateRange } from './validate.js';
 
+const noEtcd = (): boolean => false;
+
 /** `opsMax` is the flag `max-txn-ops`. It limits each list. Nested transactions get the remainder. */
-export function validateTxn(txn: TxnRequest, opsMax: number): ErrorName | undefined {
+export function validateTxn(txn: TxnRequest, opsMax: number, mayHaveEtcd = noEtcd): ErrorName | undefined {
   const error = validateOps(txn, opsMax, 1);
   if (error !== undefined) return error;
   if (!hasDisjointWrites(txn.success) || !hasDisjointWrites(txn.failure)) return 'duplicateKey';
-  return openDeletionsOf(txn, undefined) === 'keepsDeletedKey' ? 'keyNotFound' : undefined;
+  const found = openDeletionsOf(txn, undefined, mayHaveEtcd);
+  return typeof found === 'string' ? found : undefined;
 }
 
 function validateOps(txn: TxnRequest, opsMax: number, depth: number): ErrorName | undefined {
@@ -61,24 +64,34 @@ function validateOp(op: RequestOp, opsMax: number, depth: number): ErrorName | u
 type DeletedFrom = Bytes | undefined;
 
 /**
- * Finds a put that keeps the value or the lease of a key which an earlier deletion "to the last key" removes. The
- * duplicate-key rule misses that, and every version of etcd crashes when it applies such an entry.
+ * Finds a put of a key that an earlier deletion "to the last key" removes, which the duplicate-key rule misses.
+ *
+ * If the put keeps the value or the lease, every version of etcd crashes when it applies the entry. Otherwise etcd drops
+ * the new value in a compaction at exactly that revision, so only a cluster without etcd members accepts the put.
  */
-function openDeletionsOf({ success, failure }: TxnRequest, before: DeletedFrom): DeletedFrom | 'keepsDeletedKey' {
-  const [then, otherwise] = [openDeletionsIn(success, before), openDeletionsIn(failure, before)];
-  return then === 'keepsDeletedKey' || otherwise === 'keepsDeletedKey' ? 'keepsDeletedKey' : lower(then, otherwise);
+function openDeletionsOf(txn: TxnRequest, before: DeletedFrom, mayHaveEtcd: () => boolean): DeletedFrom | ErrorName {
+  const then = openDeletionsIn(txn.success, before, mayHaveEtcd);
+  if (typeof then === 'string') return then;
+  const otherwise = openDeletionsIn(txn.failure, before, mayHaveEtcd);
+  return typeof otherwise === 'string' ? otherwise : lower(then, otherwise);
 }
 
-function openDeletionsIn(list: readonly RequestOp[], before: DeletedFrom): DeletedFrom | 'keepsDeletedKey' {
+function openDeletionsIn(
+  list: readonly RequestOp[],
+  before: DeletedFrom,
+  mayHaveEtcd: () => boolean,
+): DeletedFrom | ErrorName {
   let from = before;
   for (const op of list) {
     if (op.kind === 'txn') {
-      const after = openDeletionsOf(op, from);
-      if (after === 'keepsDeletedKey') return after;
+      const after = openDeletionsOf(op, from, mayHaveEtcd);
+      if (typeof after === 'string') return after;
       from = after;
     } else if (op.kind === 'deleteRange' && toIndexEnd(op.rangeEnd) === undefined) from = lower(from, op.key);
-    else if (op.kind === 'put' && (op.ignoreValue || op.ignoreLease) && compareEnds(from, op.key) <= 0)
-      return 'keepsDeletedKey';
+    else if (op.kind === 'put' && from !== undefined && compareBytes(from, op.key) <= 0) {
+      if (op.ignoreValue || op.ignoreLease) return 'keyNotFound';
+      if (mayHaveEtcd()) return 'duplicateKey';
+    }
   }
   return from;
 }

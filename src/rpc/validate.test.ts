@@ -142,6 +142,14 @@ test('a put cannot keep the value or the lease of a key that an open-ended delet
   }
 });
 
+test('beside etcd, no key is put that an open-ended deletion has removed', () => {
+  const validate = (...success: OpInit[]) => validateTxn(txn({ success }), 128, () => true);
+  equal(validate(opDelete('k', '\0'), opPut('k')), 'duplicateKey');
+  equal(validate(opTxn([opDelete('k', '\0')]), opTxn([], [opPut('z')])), 'duplicateKey');
+  equal(validate(opDelete('k', '\0'), opPut('j')), undefined);
+  equal(validate(opPut('k'), opDelete('k', '\0')), undefined);
+});
+
 test('keys that are not valid text are distinguished', () => {
   const bytes = (...key: number[]): OpInit => ({
     request: { case: 'requestPut', value: { key: Uint8Array.from(key) } },

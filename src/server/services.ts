@@ -123,6 +123,7 @@ export function memberServices(
       alarms,
       maxTxnOps,
       maxRequestBytes,
+      mayHaveEtcd,
       admission,
       shares,
       counters: counters.server,

@@ -92,7 +92,8 @@ describe('the page', { concurrency: 2 }, () => {
     await cluster.stop();
     await reader.paste(steps('If a member runs etcd', 1)[0], { words });
     Object.assign(members[1], { program: 'etcd', flags: [] });
-    await restoreCluster(reader, members, { quorateutl: 'etcdutl' });
+    const [, bump] = /Add `(--bump-revision .*?)`, because `etcdutl`/.exec(textOf('docs/how-to/restore.md'));
+    await restoreCluster(reader, members, { quorateutl: 'etcdutl', 'backup.db': `backup.db ${bump}` });
     await checkRecovered(members, beforeDeletion);
     await checkRevisions(members, revision);
   });

@@ -55,8 +55,15 @@ test('a directory from elsewhere is rejected if one peer has a member of another
     equal(decide(start, running(other)), 'otherCluster');
     equal(decide(start, running(other, [b, c])), 'start');
     equal(decide(start, running(ours)), 'start');
-    equal(decide(start), 'start');
   }
+});
+
+test('a sole directory from elsewhere waits until one of the peers runs, or all have responded', () => {
+  const start = { ...restart, stored: [memberAt('localhost', 1)] };
+  const decideBy = (...reports: PeerReport[]) => decide(start, ...reports);
+  deepEqual([decideBy(), decideBy(empty), decideBy(empty, empty)], ['wait', 'wait', 'start']);
+  equal(decide({ ...restart, stored: [a] }), 'start', 'a member that was forced alone keeps its old flags');
+  equal(decide({ ...restart, stored: [memberAt('x', 1), memberAt('y', 5)] }), 'start', 'a whole cluster has moved');
 });
 
 test('only a quorum of the old cluster stops a member that has run alone', () => {

@@ -40,7 +40,7 @@ export type StoredDecision =
   | { readonly kind: 'otherCluster'; readonly cluster: RunningCluster; readonly own: Member | undefined }
   /** The restore has left out `missing`, without which the configured members have no majority. */
   | { readonly kind: 'restoredApart'; readonly missing: readonly Member[] }
-  /** Too few of the restored member's peers have responded. */
+  /** Too few of the peers have responded. */
   | { readonly kind: 'wait'; readonly pending: readonly Member[] };
 
 export const storedPeers = ({ stored, memberId }: StoredStart): readonly Member[] =>
@@ -64,8 +64,12 @@ export function peersToAsk(start: StoredStart): readonly Member[] {
  * True for a sole member whose data is new to this address. Its flags may name no peer, as under kubeadm, so it listens
  * for a cluster that calls it.
  */
-export const listensForCallers = ({ stored, isRestored, advertisePeerUrls }: StoredStart): boolean =>
-  stored.length === 1 && (isRestored || stored.some((own) => hasStalePeerUrls(own, advertisePeerUrls)));
+export const listensForCallers = (start: StoredStart): boolean =>
+  (start.stored.length === 1 && start.isRestored) || isSoleFromElsewhere(start);
+
+/** A directory that lists peers needs no such test, because it starts only at its listed address. */
+const isSoleFromElsewhere = ({ stored, advertisePeerUrls }: StoredStart): boolean =>
+  stored.length === 1 && stored.some((own) => hasStalePeerUrls(own, advertisePeerUrls));
 
 /**
  * A cluster that can serve without this member has at least two others. A lone survivor must not keep a restored member
@@ -89,7 +93,12 @@ export function decideStoredStart(start: StoredStart, reports: ReadonlyMap<Membe
     } else if (clusters.filter(({ id }) => id === cluster.id).length >= objectorsNeeded(start, cluster))
       return { kind: 'otherCluster', cluster, own: cluster.members.find((member) => isHere(start, member)) };
   }
-  if (!start.isRestored) return { kind: 'start' };
+  if (!start.isRestored) {
+    // Any running peer has a list that would show a member at this address.
+    const silent = clusters.length === 0 && isSoleFromElsewhere(start) ? peersToAsk(start) : [];
+    const pending = silent.filter((peer) => !reports.has(peer));
+    return pending.length === 0 ? { kind: 'start' } : { kind: 'wait', pending };
+  }
   const missing = missingMajority(start);
   if (missing !== undefined) return { kind: 'restoredApart', missing };
   const pending = pendingPeers(start, reports);

@@ -26,12 +26,12 @@ import { isFromBackup } from '../member/log/recovered-log.js';
 import type { Server } from '../server/server.js';
 import { loadBackups } from './backups.js';
 import { type Bootstrap, bootstrapCluster } from './bootstrap/bootstrap.js';
-import { rejectCopied } from './bootstrap/copied-directory.js';
 import { LateCalls } from './bootstrap/late-calls.js';
 import { listenMsOf } from './bootstrap/listen-time.js';
+import { OwnAddress } from './bootstrap/own-address.js';
 import { serveWhileComparing } from './bootstrap/peer-states.js';
 import { RecordFile } from './bootstrap/record-file.js';
-import { clusterSeenBy, originalProbe, selfProbe, storedMembersOf } from './bootstrap/start-checks.js';
+import { storedMembersOf } from './bootstrap/start-checks.js';
 import { isEmpty, releaseEntries, type StartState, startStateOf } from './bootstrap/start-state.js';
 import { DirectoryWatch } from './directory-watch.js';
 import { HostDeps } from './host-deps.js';
@@ -106,19 +106,15 @@ async function openServer(options: HostOptions, deps: HostDeps, link: LifecycleL
       directory: link.directory,
       listenMs: listenMsFor(options),
       forcedRecord: options.disk && new RecordFile(forcedRecordIn(urls.dataDir)),
+      allowsAbsent: options.cluster().allowsAbsent === true,
       isReplacing: deps.replacement !== undefined,
       initialCluster: () => options.cluster().initialCluster,
       bootstrap: () => lazyBootstrap.bootstrap(storage.identity),
     });
     const lateCalls = lateCallsOf(options, storage, startState);
     const configured = { name: member.name, advertisePeerUrls: urls.advertisePeerUrls, isForced: forceNewCluster };
-    if (!isReopened)
-      await rejectCopied(storage, configured, {
-        log,
-        clusterSeenBy: (peer) => clusterSeenBy(peer, dialing),
-        leadsHere: selfProbe(ports, dialing),
-        clusterAtOwnUrls: originalProbe(ports, dialing, urls.listenPeerUrls),
-      });
+    const ownAddress = new OwnAddress({ log, dialing, ports, listenPeerUrls: urls.listenPeerUrls });
+    if (!isReopened) await ownAddress.waitUntilListed(storage, configured);
 
     // 6. Build the server, which loads the key index, the leases and the users, and connect to the peers.
     running = new RunningServer(withQuota(options, storage, lazyBootstrap.result, startState), deps, {
@@ -126,6 +122,7 @@ async function openServer(options: HostOptions, deps: HostDeps, link: LifecycleL
       startState,
       link,
       lateCalls,
+      ownAddress,
     });
 
     // 7. With the feature gate InitialCorruptCheck, compare hashes with the peers.

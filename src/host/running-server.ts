@@ -16,6 +16,7 @@ import type { PeerTransport } from '../net/peers/transport.js';
 import { Server } from '../server/server.js';
 import { isAuthEnabled } from '../v2/users.js';
 import type { LateCalls } from './bootstrap/late-calls.js';
+import type { OwnAddress } from './bootstrap/own-address.js';
 import type { StartState } from './bootstrap/start-state.js';
 import { watchCertificates } from './credentials/certificate-watch.js';
 import { watchPeerTrust } from './credentials/peer-trust.js';
@@ -38,6 +39,7 @@ interface OpenedStorage {
   readonly startState: StartState;
   readonly link: LifecycleLink;
   readonly lateCalls: LateCalls | undefined;
+  readonly ownAddress: OwnAddress;
 }
 
 export class RunningServer {
@@ -75,7 +77,7 @@ export class RunningServer {
   begin(): void {
     const { server } = this;
     const { turn, ports, createBackups } = this.#deps;
-    const { storage, link } = this.#opened;
+    const { storage, link, ownAddress } = this.#opened;
     this.#loop = new Loop(turn, server, this.#clock, this.#options.member.heartbeatMs);
     if (this.#options.isBackground === true) this.#loop.unref();
     this.#backups = createBackups?.(server.assembled, turn);
@@ -87,10 +89,14 @@ export class RunningServer {
       server.http.peer,
     );
     ports.servePeers((exchange) => {
+      ownAddress.notice(exchange.head);
       this.#checkCaller(exchange.head);
       return this.#peers.serve(exchange) ?? peerRoutes(exchange);
     });
     this.#lifecycleLog.servingPeers(ports.peerAddresses);
+    ownAddress
+      .watch(storage.identity.clusterId, () => members.member(storage.identity.memberId))
+      .catch((cause) => link.report({ kind: 'end', reason: { kind: 'failed', cause } }));
     startStorageTasks(storage, server, link, { io: this.#deps.io, isEmbedded: this.#options.isEmbedded === true });
   }
 
@@ -144,6 +150,7 @@ export class RunningServer {
 
   disconnect(): void {
     this.#peers.stop();
+    this.#opened.ownAddress.stopWatching();
   }
 
   #users(): ReturnType<MembersOnlyDeps['users']> {

@@ -209,7 +209,7 @@ test('a copy of a directory starts under another name and URL only after the clu
   await checkRefused(copy.start(), /belongs to member .* no peer confirms that it has moved/);
   await original.start().ready();
   copy.flags = [`--name=${original.name}`];
-  await checkRefused(copy.start(), /belongs to member .* still runs at that address/);
+  await checkRefused(copy.start(), /belongs to member .* already runs at that address/);
   await loseDisk(original);
   await waitFor('the move', () =>
     succeeds(etcd.cluster.update(/** @type {bigint} */ (before[original.name]), [copy.peerUrl])),

@@ -1,5 +1,5 @@
 // Proves: a copy of a member's directory does not start as a second server, and a renamed or moved member does.
-import { equal, rejects } from 'node:assert/strict';
+import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ import { buckets } from '../../mvcc/buckets.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import { RecordingLogger } from '../../server/fixtures/recording-logger.js';
 import { startMember } from '../embed.js';
-import { type ConfiguredMember, rejectCopied } from './copied-directory.js';
+import { type ConfiguredMember, checkPlacement } from './copied-directory.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'quorate-copied-'));
 after(() => rmSync(dir, { recursive: true }));
@@ -43,51 +43,84 @@ const three = [1, 2, 3].map(memberOf);
 const moved = three.map((member) => (member.id === identity.memberId ? { ...member, peerUrls: urlsOf(5) } : member));
 const clone = { name: 'm5', advertisePeerUrls: urlsOf(5) };
 
-/** Starts on the directory of `m1`. `lists` has the member list of each member that runs. */
-function start(
-  flags: ConfiguredMember,
-  lists: Record<string, readonly Member[]>,
-  stored = three,
-  id = identity.clusterId,
-  ownUrls = flags.advertisePeerUrls,
-) {
+interface Scene {
+  /** The member list of each member that runs. */
+  readonly lists?: Record<string, readonly Member[]>;
+  readonly stored?: readonly Member[];
+  readonly clusterId?: ClusterId;
+  /** The URLs that lead to the starting process. Default: the advertised ones. */
+  readonly ownUrls?: readonly string[];
+  /** The URLs at which another process of the cluster responds. */
+  readonly otherUrls?: readonly string[];
+  readonly hasQuorum?: boolean;
+}
+
+/** Starts on the directory of `m1`. */
+function place(flags: ConfiguredMember, scene: Scene = {}) {
+  const { lists = {}, stored = three, clusterId = identity.clusterId, hasQuorum = true } = scene;
+  const { ownUrls = flags.advertisePeerUrls, otherUrls = [] } = scene;
   const values = new MemoryValues();
   for (const member of stored) values.setRecord(buckets.members, utf8(String(member.id)), encodeMember(member));
-  const clusterSeenBy = async ({ name }: Member) => lists[name] && { id, members: lists[name] };
-  const leadsHere = async ({ peerUrls }: Member) => peerUrls.join() === ownUrls.join();
-  return rejectCopied({ identity, values }, flags, { log: new RecordingLogger(), clusterSeenBy, leadsHere });
+  const clusterSeenBy = async ({ name }: Member) => lists[name] && { id: clusterId, members: lists[name] };
+  return checkPlacement({ identity, values }, flags, {
+    log: new RecordingLogger(),
+    clusterSeenBy,
+    clusterConfirmedBy: async (peer) => (hasQuorum ? clusterSeenBy(peer) : undefined),
+    async responderAt({ peerUrls }) {
+      if (peerUrls.join() === ownUrls.join()) return 'self';
+      return peerUrls.join() === otherUrls.join() ? 'other' : 'nobody';
+    },
+  });
 }
+
+const start = async (flags: ConfiguredMember, scene?: Scene) => (await place(flags, scene)).kind;
+const original = { name: 'm1', advertisePeerUrls: urlsOf(1) };
 
 test('another name and URL need a peer that confirms the move', async () => {
   const copied = /belongs to member 1 \(m1, http:..127.0.0.1:1\), and no peer confirms/;
-  await rejects(start(clone, {}), copied);
-  await rejects(start(clone, { m2: three, m3: three }), copied);
-  await rejects(start(clone, { m2: moved }, three, 8n as ClusterId), copied);
-  await rejects(start({ name: 'm2', advertisePeerUrls: urlsOf(2) }, { m3: three }), copied, 'swapped volumes');
-  await start(clone, { m2: three, m3: moved });
-  await start({ ...clone, isForced: true }, {});
-  await start({ ...clone, advertisePeerUrls: urlsOf(1) }, { m2: three });
+  await rejects(start(clone), copied);
+  await rejects(start(clone, { lists: { m2: three, m3: three } }), copied);
+  await rejects(start(clone, { lists: { m2: moved }, clusterId: 8n as ClusterId }), copied);
+  await rejects(start({ name: 'm2', advertisePeerUrls: urlsOf(2) }, { lists: { m3: three } }), copied, 'swapped');
+  equal(await start(clone, { lists: { m2: three, m3: moved } }), 'start');
+  equal(await start({ ...clone, isForced: true }), 'start');
+  equal(await start({ ...clone, advertisePeerUrls: urlsOf(1) }, { lists: { m2: three } }), 'start');
 });
 
-test('the same name does not prove a move, even while the original is stopped', async () => {
+test('under the same name, a member waits for the move to be recorded, unless the original runs', async () => {
   const flags = { ...clone, name: 'm1' };
-  for (const lists of [{}, { m2: three, m3: three }, { m1: three, m2: three }])
-    await rejects(start(flags, lists), /was it copied/);
-  await start(flags, { m2: moved });
+  for (const lists of [{}, { m2: three, m3: three }]) equal(await start(flags, { lists }), 'wait');
+  await rejects(start(flags, { lists: { m2: three }, otherUrls: urlsOf(1) }), /already runs at that address/);
+  equal(await start(flags, { lists: { m2: moved } }), 'start');
+  equal(await start(flags, { lists: { m2: moved }, otherUrls: urlsOf(1) }), 'start', 'another member has the old URL');
 });
 
 test('with an outdated or default peer URL in its flags, a member starts only at its listed address', async () => {
   for (const url of ['http://localhost:2380', 'http://127.0.0.1:0', 'http://outdated:2380']) {
     const startAt = (port: number, lists = {}) =>
-      start({ name: 'm1', advertisePeerUrls: [url] }, lists, three, identity.clusterId, urlsOf(port));
-    await startAt(1);
-    await rejects(startAt(5, { m1: three, m2: three }), /was it copied/);
-    await startAt(5, { m2: moved });
+      start({ name: 'm1', advertisePeerUrls: [url] }, { lists, ownUrls: urlsOf(port) });
+    deepEqual(
+      [await startAt(1), await startAt(5, { m2: three }), await startAt(5, { m2: moved })],
+      ['start', 'wait', 'start'],
+    );
   }
+});
+
+test('the directory that a move has left behind does not start', async () => {
+  const lists = { m2: moved, m3: moved };
+  equal(await start(original, { lists }), 'wait');
+  await rejects(start(original, { lists, otherUrls: urlsOf(5) }), /127.0.0.1:5\), and its cluster already runs/);
+  equal(await start(original, { lists, hasQuorum: false }), 'start', 'the peers may be the ones that lag');
+});
+
+test('flags alone let a member start, but do not prove its address', async () => {
+  deepEqual(await place(original), { kind: 'start', isProven: true });
+  deepEqual(await place(original, { ownUrls: [] }), { kind: 'start', isProven: false });
+  await rejects(place(original, { ownUrls: [], otherUrls: urlsOf(1) }), /already runs at that address/);
 });
 
 test('a restored directory starts, unless it was restored for another member of a cluster', async () => {
   const restored = three.map((member) => ({ ...member, clientUrls: [] }));
-  await start(clone, {}, restored.slice(0, 1));
-  await rejects(start(clone, {}, restored), /was it copied/);
+  equal(await start(clone, { stored: restored.slice(0, 1) }), 'start');
+  await rejects(start(clone, { stored: restored }), /was it copied/);
 });

@@ -3,7 +3,8 @@
  * has the original's ID. Its acknowledgements would count as the original's, which does not have those writes.
  *
  * Neither the name nor a silent original proves a move: a clone keeps its name, and the original is stopped while it is
- * copied. Only the member list does, because it has one address for each ID.
+ * copied. Only the member list does, because it has one address for each ID. So a member that has peers starts only at
+ * that address.
  */
 
 import { idToHex } from '../../base/ids.js';
@@ -23,61 +24,111 @@ export interface ConfiguredMember {
   readonly isForced?: boolean;
 }
 
+/** Who responds at a member's peer URLs: this process, another process of its cluster, or neither. */
+export type Responder = 'self' | 'other' | 'nobody';
+
 export interface CopyCheckDeps {
   readonly log: Logger;
   /** Fetches a member's view of its cluster. Resolves to undefined if it does not respond. */
   clusterSeenBy(member: Member): Promise<RunningCluster | undefined>;
-  /** Whether a request to one of the member's peer URLs arrives at this process. */
-  leadsHere(member: Member): Promise<boolean>;
-  /** Like `clusterSeenBy`, for this member's own URLs. Resolves to undefined if they lead to this process. */
-  clusterAtOwnUrls?(member: Member): Promise<RunningCluster | undefined>;
+  /** Like `clusterSeenBy`, but only if a quorum confirms that the view is current. */
+  clusterConfirmedBy(member: Member): Promise<RunningCluster | undefined>;
+  responderAt(member: Member): Promise<Responder>;
 }
 
-/** Rejects a directory whose member is listed at another address, unless there is no peer that could be misled. */
-export async function rejectCopied(
+export type Placement =
+  /** `isProven` is false if only the member's flags say that it is at the listed address. */
+  | { readonly kind: 'start'; readonly isProven: boolean }
+  /** The member may have moved before `member update` was run, so it is worth asking again. */
+  | { readonly kind: 'wait'; readonly reason: string; readonly advice: string };
+
+/** Decides whether the member is at its listed address. Rejects if the directory can only be a copy. */
+export async function checkPlacement(
   storage: Pick<Storage, 'identity' | 'values'>,
   configured: ConfiguredMember,
-  { log, clusterSeenBy, leadsHere, clusterAtOwnUrls }: CopyCheckDeps,
-): Promise<void> {
+  deps: CopyCheckDeps,
+): Promise<Placement> {
   const { memberId, clusterId } = storage.identity;
-  const { advertisePeerUrls, isForced } = configured;
   const members = storedMembersOf(storage);
   const owner = members.find(({ id }) => id === memberId);
-  const isAdvertised = (member: Member) => sharesUrl(member, { peerUrls: advertisePeerUrls });
-  if (owner === undefined) return;
-  if (isForced) return warnOfStaleUrls(owner, advertisePeerUrls, log);
   const others = members.filter((member) => member !== owner);
-  const belongsTo = `this data directory belongs to member ${idToHex(memberId)} (${owner.name}, ${owner.peerUrls.join(', ')})`;
-  if (isAdvertised(owner)) {
-    // A cloned machine has all the flags of its original. Silence proves nothing here, as behind NAT.
-    if (others.length === 0 || (await clusterAtOwnUrls?.(owner))?.id !== clusterId) return;
-    throw new Unservable(
-      `${belongsTo}, and its cluster already runs at that address; was it copied?`,
-      'a new member needs an empty directory, and a peer URL of its own. If this is no copy, check that the URL leads to this machine',
-    );
+  if (owner === undefined) return { kind: 'start', isProven: true };
+  if (configured.isForced || others.length === 0) {
+    warnOfAddress(owner, configured, deps.log);
+    return { kind: 'start', isProven: true };
   }
-  if (others.length === 0) return warnSoleMember(owner, configured, log);
-  // etcd ignores `--initial-advertise-peer-urls` after the first start, so the flag is often outdated or removed.
-  if (await leadsHere(owner)) return;
+  const entryIn = (cluster: RunningCluster | undefined) =>
+    cluster?.id === clusterId ? cluster.members.find(({ id }) => id === memberId) : undefined;
+  const stored = await locate(owner, configured, deps);
+
+  if (isHere(stored)) {
+    // This may be the directory that a member left behind when it moved. One response decides, so that a peer which is
+    // down does not delay a restart. Only a confirmed list can object, because the peer may be the one that lags.
+    const views = others.map(async (peer) => ({ peer, entry: entryIn(await deps.clusterSeenBy(peer)) ?? noEntry() }));
+    const view = await Promise.any(views).catch(() => undefined);
+    if (view === undefined || sharesUrl(view.entry, owner)) return placementAt(stored, configured);
+    const current = entryIn(await deps.clusterConfirmedBy(view.peer));
+    return placementAt(current === undefined ? stored : await locate(current, configured, deps), configured);
+  }
 
   // The member may have been stopped before its cluster recorded the move.
-  const confirmsMove = async (peer: Member) => {
-    const cluster = await clusterSeenBy(peer);
-    const listed = cluster?.id === clusterId ? cluster.members.find(({ id }) => id === memberId) : undefined;
-    if (listed === undefined || listed.peerUrls.join() === owner.peerUrls.join()) return false;
-    return isAdvertised(listed) || leadsHere(listed);
-  };
-  if ((await Promise.all(others.map(confirmsMove))).includes(true)) return;
-  const newUrls = hasStalePeerUrls(owner, advertisePeerUrls) ? advertisePeerUrls : ['PEER_URL'];
-  throw new Unservable(
-    `${belongsTo}, and no peer confirms that it has moved; was it copied?`,
-    `check --data-dir. If this is that member, and it has not moved, set --initial-advertise-peer-urls to its listed URL. A new member needs an empty directory. To run a copy, use \`quorateutl snapshot save FILE --data-dir DIR\`, and restore that snapshot. If the member has moved, and its old directory will never start again, run this while the others have a quorum: ${updateCommand(owner, newUrls)}; if they have none, give it its old address back, or see "Quorum lost" in docs/how-to/recovery.md`,
-  );
+  const entries = await Promise.all(others.map(async (peer) => entryIn(await deps.clusterSeenBy(peer))));
+  for (const entry of entries) {
+    if (entry === undefined || entry.peerUrls.join() === owner.peerUrls.join()) continue;
+    const moved = await locate(entry, configured, deps);
+    if (isHere(moved)) return placementAt(moved, configured);
+  }
+  return placementAt(stored, configured);
 }
 
-function warnSoleMember(owner: Member, { name, advertisePeerUrls }: ConfiguredMember, log: Logger): void {
+function noEntry(): never {
+  throw new Error('the peer does not list this member');
+}
+
+interface Location {
+  readonly entry: Member;
+  readonly responder: Responder;
+  readonly isAdvertised: boolean;
+}
+
+async function locate(entry: Member, configured: ConfiguredMember, deps: CopyCheckDeps): Promise<Location> {
+  const isAdvertised = sharesUrl(entry, { peerUrls: configured.advertisePeerUrls });
+  return { entry, responder: await deps.responderAt(entry), isAdvertised };
+}
+
+/**
+ * etcd ignores `--initial-advertise-peer-urls` after the first start, so that flag is often outdated or removed. It
+ * counts only if nobody responds, as behind NAT.
+ */
+const isHere = ({ responder, isAdvertised }: Location): boolean =>
+  responder === 'self' || (responder === 'nobody' && isAdvertised);
+
+function placementAt(location: Location, { name, advertisePeerUrls }: ConfiguredMember): Placement {
+  const { entry, responder } = location;
+  if (responder === 'other') throw originalRunsError(entry);
+  if (isHere(location)) return { kind: 'start', isProven: responder === 'self' };
+  const newUrls = hasStalePeerUrls(entry, advertisePeerUrls) ? advertisePeerUrls : ['PEER_URL'];
+  const reason = `${belongsTo(entry)}, and no peer confirms that it has moved here; was it copied?`;
+  const advice = `check --data-dir. If this is that member, and it has not moved, set --initial-advertise-peer-urls to its listed URL. A new member needs an empty directory. To run a copy, use \`quorateutl snapshot save FILE --data-dir DIR\`, and restore that snapshot. If the member has moved here with its newest data, and no other copy will start again, run this while the others have a quorum: ${updateCommand(entry, newUrls)}; if they have none, give it its old address back, or see "Quorum lost" in docs/how-to/recovery.md`;
+  if (entry.name !== name) throw new Unservable(reason, advice);
+  return { kind: 'wait', reason, advice };
+}
+
+const belongsTo = ({ id, name, peerUrls }: Member): string =>
+  `this data directory belongs to member ${idToHex(id)} (${name}, ${peerUrls.join(', ')})`;
+
+export const originalRunsError = (entry: Member): Unservable =>
+  new Unservable(
+    `${belongsTo(entry)}, and its cluster already runs at that address; was it copied?`,
+    'check --data-dir. A new member needs an empty directory, and a peer URL of its own. If this is no copy, check that the URL leads to this machine',
+  );
+
+/** Warns a member that has no peer to mislead. */
+function warnOfAddress(owner: Member, { name, advertisePeerUrls, isForced }: ConfiguredMember, log: Logger): void {
+  if (sharesUrl(owner, { peerUrls: advertisePeerUrls }) && !isForced) return;
   // A single server is often restored without `--name`, and gets its name at its first start.
-  if (owner.name === name || owner.name === '' || !hasRun(owner)) warnOfStaleUrls(owner, advertisePeerUrls, log);
+  if (isForced || owner.name === name || owner.name === '' || !hasRun(owner))
+    warnOfStaleUrls(owner, advertisePeerUrls, log);
   else
     log.warn('this data directory belongs to another member; was it copied?', {
       'member-id': idToHex(owner.id),

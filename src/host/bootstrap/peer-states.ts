@@ -89,10 +89,15 @@ export function serveAsEmpty(
 }
 
 /** Sends `response` to every request on the peer port. Returns a function that lists the callers. */
-function rejectPeers(ports: EarlyPorts, response: HttpResponse): () => readonly Caller[] {
+function rejectPeers(
+  ports: EarlyPorts,
+  response: HttpResponse,
+  notice?: (head: HttpHead) => void,
+): () => readonly Caller[] {
   const callers = new Map<MemberId, Caller>();
   const reject = bodiless((_, respond) => respond(response));
   ports.servePeers((exchange) => {
+    notice?.(exchange.head);
     const caller = callerOf(exchange.head);
     if (caller !== undefined && callers.size < callersMax) callers.set(caller.id, caller);
     return reject(exchange);
@@ -101,8 +106,14 @@ function rejectPeers(ports: EarlyPorts, response: HttpResponse): () => readonly 
 }
 
 /** Responds to peers while a member with data listens for callers. Returns a function that lists those. */
-export const serveAsStarting = (ports: EarlyPorts, headers = {}): (() => readonly Caller[]) =>
-  rejectPeers(ports, errorResponse(503, 'this member is starting', { ...headers, Connection: 'close' }));
+export const serveAsStarting = (ports: EarlyPorts, notice?: (head: HttpHead) => void): (() => readonly Caller[]) =>
+  rejectPeers(ports, errorResponse(503, 'this member is starting', { Connection: 'close' }), notice);
+
+/** Responds to probes while a member with data waits for the cluster to record its address. */
+export function serveAsMisplaced(ports: EarlyPorts): void {
+  const reason = 'the member list has another address for this member';
+  ports.serveMetrics(bodiless(({ path }, respond) => respond(probeResponse(path, false, reason))));
+}
 
 /** Responds to peers and probes while a restored member waits. Returns a function that lists the callers. */
 export function serveAsRestored(ports: EarlyPorts, clusterId: ClusterId): () => readonly Caller[] {

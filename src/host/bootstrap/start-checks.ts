@@ -1,16 +1,13 @@
 /** Startup checks for a member with data. They query the peers listed in its data directory. */
 
-import { randomUUID } from 'node:crypto';
 import { Unservable } from '../../base/storage/unservable.js';
 import type { RunningCluster } from '../../cluster/joining.js';
 import type { Member } from '../../cluster/member.js';
 import { MembershipStore } from '../../cluster/store.js';
 import type { Storage } from '../../disk/storage.js';
 import { loadMembers } from '../../member/records/recorded-members.js';
-import { get } from '../../net/http-client.js';
 import { fetchCluster } from '../../net/running-cluster.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
-import { type EarlyPorts, serveAsStarting } from './peer-states.js';
 
 /** The peer request timeout. Short, as lost members never respond, but above the 2 s of intercontinental TLS. */
 export const peerTimeoutMs = 3500;
@@ -30,37 +27,6 @@ export async function clusterSeenBy(
   const requests = peerUrls.map((url) => fetchCluster(url, { timeoutMs, dialing }).catch(() => undefined));
   for (const found of await Promise.all(requests)) if (found?.ok) return found.value;
   return undefined;
-}
-
-/** Has a random value, by which a starting member recognizes its own response. */
-const startHeader = 'x-quorate-starting-member';
-
-/** Returns a function that tests whether one of a member's peer URLs leads to this process. It takes the peer port. */
-export function selfProbe(ports: EarlyPorts, dialing: SecureDialing): (member: Member) => Promise<boolean> {
-  const token = randomUUID();
-  const probe = async (url: string) => {
-    const { headers } = await get(url, '/members', { timeoutMs: peerTimeoutMs, dialing });
-    if (headers[startHeader] !== token) throw new Error('another process responds');
-    return true;
-  };
-  return ({ peerUrls }) => {
-    serveAsStarting(ports, { [startHeader]: token });
-    return Promise.any(peerUrls.map(probe)).catch(() => false);
-  };
-}
-
-/** Short, because it delays every restart of a member that cannot reach its own URL. */
-const ownUrlTimeoutMs = 1000;
-
-/** Returns a function that fetches the cluster of another process at this member's URLs. It may take the peer port. */
-export function originalProbe(ports: EarlyPorts, dialing: SecureDialing, listenPeerUrls: readonly string[]) {
-  return async (member: Member): Promise<RunningCluster | undefined> => {
-    // No other process can have an address that this one has bound.
-    const isBound = (url: string) => listenPeerUrls.includes(url);
-    if (listenPeerUrls.length === 0 || member.peerUrls.some(isBound)) return undefined;
-    serveAsStarting(ports);
-    return clusterSeenBy(member, dialing, ownUrlTimeoutMs);
-  };
 }
 
 /**

@@ -16,7 +16,14 @@ import {
   storedPeers,
 } from '../../cluster/stored-start.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
-import { describeCaller, type EarlyPorts, reportOf, serveAsRestored, serveAsStarting } from './peer-states.js';
+import {
+  describeCaller,
+  type EarlyPorts,
+  reportOf,
+  serveAsMisplaced,
+  serveAsRestored,
+  serveAsStarting,
+} from './peer-states.js';
 import { peerTimeoutMs } from './start-checks.js';
 
 /** How long a restored member waits for the rest of its peers once a majority has responded. They may be starting. */
@@ -32,6 +39,8 @@ export interface StoredStartDeps {
   readonly ports: EarlyPorts;
   /** `--force-new-cluster`, which needs no majority. */
   readonly forceNewCluster: boolean;
+  /** `--allow-absent-members`. */
+  readonly allowsAbsent: boolean;
   /** How long a sole member listens for a cluster that still calls it. */
   readonly listenMs: number;
 }
@@ -64,6 +73,8 @@ async function askPeers(start: StoredStart, deps: StoredStartDeps): Promise<void
   const peers = peersToAsk(start);
   if (peers.length === 0) return;
   if (start.isRestored) serveAsRestored(deps.ports, start.clusterId);
+  else serveAsStarting(deps.ports);
+  const mayOmitPeers = deps.forceNewCluster || (deps.allowsAbsent && !start.isRestored);
   const startedMs = performance.now();
   let reportAtMs = firstReportMs;
   for (; ; await sleep(pauseMs)) {
@@ -76,14 +87,31 @@ async function askPeers(start: StoredStart, deps: StoredStartDeps): Promise<void
     const elapsedMs = performance.now() - startedMs;
     const expectsMore =
       start.isRestored && elapsedMs < graceMs && storedPeers(start).some((peer) => !reports.has(peer));
-    if (!expectsMore && (decision.kind === 'start' || deps.forceNewCluster)) return;
+    if (!expectsMore && (decision.kind === 'start' || mayOmitPeers)) return;
     if (decision.kind !== 'wait' || elapsedMs < reportAtMs) continue;
     reportAtMs = elapsedMs + reportIntervalMs;
-    deps.log.warn('this member was restored from a backup; waiting for a majority of its cluster', {
-      'waiting-for': decision.pending.map((peer) => explain(peer, reports.get(peer))),
+    const pending = decision.pending.map((peer) => explain(peer, reports.get(peer)));
+    reportWaiting(start, pending, deps);
+  }
+}
+
+function reportWaiting(start: StoredStart, pending: readonly string[], { log, ports }: StoredStartDeps): void {
+  if (start.isRestored) {
+    log.warn('this member was restored from a backup; waiting for a majority of its cluster', {
+      'waiting-for': pending,
       'what-to-do': 'restore the same backup on every voter, with the same flags, and start them',
     });
+    return;
   }
+  serveAsMisplaced(ports);
+  log.warn(
+    'this data directory has another address and none of the peers in --initial-cluster; waiting for them to confirm that it is not in the place of their member',
+    {
+      'waiting-for': pending,
+      'what-to-do':
+        'check --data-dir and the volume that is mounted there, and start the other members. If this is the right data, take them out of --initial-cluster, or start with --allow-absent-members',
+    },
+  );
 }
 
 async function reportsOf(peers: readonly Member[], http: Parameters<typeof reportOf>[1]) {

@@ -9,7 +9,7 @@ import type { RunningCluster } from '../../cluster/joining.js';
 import type { Member } from '../../cluster/member.js';
 import { decideStoredStart, type PeerReport } from '../../cluster/stored-start.js';
 import type { Storage } from '../../disk/storage.js';
-import { rejectCopied } from '../../host/bootstrap/copied-directory.js';
+import { checkPlacement } from '../../host/bootstrap/copied-directory.js';
 import type { Machine } from './machine.js';
 
 export type StartResult = 'starts' | 'waits' | 'rejected';
@@ -60,15 +60,21 @@ export function startRestored({ world }: Machine, responses: PeerResponses): Sta
 
 /** Starts on a member's directory with the name and URLs of `configured`. */
 export async function startAs(configured: Member, storage: Storage, responses: PeerResponses): Promise<StartResult> {
-  const clusterSeenBy = async ({ id }: Member) => {
-    const [, response] = [...responses].find(([peer]) => peer.id === id) ?? [];
-    return response?.kind === 'running' ? response.cluster : undefined;
-  };
+  const listOf =
+    (mustBeCurrent: boolean) =>
+    async ({ id }: Member) => {
+      const [, response] = [...responses].find(([peer]) => peer.id === id) ?? [];
+      return response?.kind === 'running' && (response.isCurrent || !mustBeCurrent) ? response.cluster : undefined;
+    };
   try {
     const flags = { name: configured.name, advertisePeerUrls: configured.peerUrls };
-    const leadsHere = async (member: Member) => sharesUrl(member, configured);
-    await rejectCopied(storage, flags, { log: silentLogger, clusterSeenBy, leadsHere });
-    return 'starts';
+    const { kind } = await checkPlacement(storage, flags, {
+      log: silentLogger,
+      clusterSeenBy: listOf(false),
+      clusterConfirmedBy: listOf(true),
+      responderAt: async (member) => (sharesUrl(member, configured) ? 'self' : 'nobody'),
+    });
+    return kind === 'start' ? 'starts' : 'waits';
   } catch (cause) {
     if (cause instanceof Unservable) return 'rejected';
     throw cause;

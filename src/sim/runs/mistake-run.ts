@@ -158,7 +158,8 @@ class MistakeRun {
       return result === 'waits' && plant === 'restoreNotAwaited' ? 'starts' : result;
     }
     if (mistake === 'swapped' || mistake === 'cloned') {
-      const flags = mistake === 'cloned' ? founder('clone', 'http://clone:2380') : memberOf(cluster.random.pick(peers));
+      const name = cluster.random.pick(['clone', memberOf(machine).name]);
+      const flags = mistake === 'cloned' ? founder(name, 'http://clone:2380') : memberOf(cluster.random.pick(peers));
       return this.#startOnData(machine, plant === 'copyNotChecked' ? memberOf(machine) : flags, responses);
     }
     if (mistake === undefined && this.#written.length > 0)
@@ -175,18 +176,19 @@ class MistakeRun {
 
   async #startOnData(machine: Machine, flags: Member, responses: Map<Member, PeerResponse>): Promise<StartResult> {
     const { cluster } = this;
-    let result: StartResult = 'waits';
+    let result = undefined as StartResult | undefined;
     machine.world.onOpened = async (storage) => {
       result = await startAs(flags, storage, responses);
-      // A rejected process starts no server.
-      if (result === 'rejected') await new Promise(() => {});
+      // A process that waits or was rejected starts no server.
+      if (result !== 'starts') await new Promise(() => {});
     };
     cluster.start([machine]);
-    await cluster.until('the check of a directory', () => result !== 'waits');
+    await cluster.until('the check of a directory', () => result !== undefined);
     machine.world.onOpened = undefined;
-    if ((result as StartResult) === 'rejected') cluster.stop([machine]);
-    assert(result === ('starts' as StartResult) || flags !== memberOf(machine), () => `${flags.name} is rejected`);
-    return result;
+    if (result !== 'starts') cluster.stop([machine]);
+    assert(result === 'starts' || flags !== memberOf(machine), () => `${flags.name} is rejected`);
+    // The next attempt is a new process.
+    return result === 'starts' ? result : 'rejected';
   }
 
   /** Asks each peer once. Some requests are lost, and a member list stays valid after its peer has gone down. */

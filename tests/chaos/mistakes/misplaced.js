@@ -1,5 +1,6 @@
 // @ts-check
 /** Volumes that are swapped, copied or shared, so that a member starts on data that is not its own. */
+import { setTimeout as sleep } from 'node:timers/promises';
 
 /** @import { Member } from '../../harness/member.js' */
 /** @import { Mistake, Trial } from './trial.js' */
@@ -124,6 +125,56 @@ export const misplaced = [
       await trial.write(c);
       clone.start();
       await trial.observe({ serving: [a, b, c], error: /already runs at that address/ });
+    },
+  },
+  {
+    what: "A stopped member's clone starts elsewhere with the same peer URL, and then the original returns",
+    async make(trial, a, b, c) {
+      await trial.stop(c);
+      const clone = await trial.newMachine(c.name);
+      trial.replace(clone, c.dataDir);
+      Object.assign(clone, { peerUrl: c.peerUrl, initialCluster: c.initialCluster });
+      clone.start();
+      await trial.write(clone);
+      trial.start(c);
+      // The clone asks once a second who is at its address.
+      await trial.peerPortOf(c);
+      await Promise.race([clone.process?.exited, sleep(5000)]);
+      await trial.observe({ serving: [a, b, c], error: /already runs at that address/ });
+    },
+  },
+  {
+    what: 'A member has moved, and its old machine starts again while the new one is down',
+    async make(trial, a, b, c) {
+      const { header } = await trial.call(c, 'maintenance/status');
+      await trial.stop(c);
+      const moved = await trial.newMachine(c.name);
+      trial.replace(moved, c.dataDir);
+      await trial.call(a, 'cluster/member/update', { ID: header.member_id, peerURLs: [moved.peerUrl] });
+      trial.start(moved);
+      await trial.write(moved);
+      await trial.stop(moved);
+      trial.start(c);
+      await trial.observe({ serving: [a, b], error: belongsToAnother });
+      await trial.kill(b);
+      await trial.observe({});
+      await trial.kill(a, c);
+      trial.start(b, moved);
+      await trial.observe({ serving: [b, moved] });
+    },
+  },
+  {
+    what: "One member gets the volume of another cluster's sole member, while its peers are down",
+    async make(trial, a, b, c) {
+      const other = await trial.newMachine('default');
+      trial.start(other);
+      await trial.call(other, 'maintenance/status');
+      await trial.kill(other, a, b, c);
+      trial.replace(c, other.dataDir);
+      trial.start(c);
+      await trial.observe({ error: /none of the peers in --initial-cluster/ });
+      trial.start(a, b);
+      await trial.observe({ serving: [a, b], error: /belongs to another cluster/ });
     },
   },
   {

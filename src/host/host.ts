@@ -100,6 +100,7 @@ async function openServer(options: HostOptions, deps: HostDeps, link: LifecycleL
       log,
       dialing,
       ports,
+      member,
       forceNewCluster,
       dataDir: urls.dataDir,
       peerUrls: urls.advertisePeerUrls,

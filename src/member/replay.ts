@@ -11,21 +11,30 @@ import { check, isBug } from '../base/check.js';
 import type { ClusterId, MemberId } from '../base/ids.js';
 import type { Logger } from '../base/logger.js';
 import { encodeSnapshotImage } from '../cluster/snapshot-image.js';
+import type { SavedIndex } from '../mvcc/index/saved-index.js';
+import { bumpRevision } from '../mvcc/revision-bump.js';
 import type { ValueStore } from '../mvcc/value-store.js';
 import { assemble } from './assembly.js';
-import { memberDefaults } from './config/options.js';
+import { type MemberOptions, memberDefaults } from './config/options.js';
 import type { RecoveredLog } from './log/recovered-log.js';
 import type { DatabaseDump } from './ports/database-dump.js';
 import { noPeers } from './ports/peers.js';
 import type { World } from './ports/world.js';
 import { withoutRejectedLearners } from './records/etcd-membership.js';
 
+export type ReplayOptions = Omit<MemberOptions, 'memberId' | 'clusterId'>;
+
 export interface ReplayDeps {
   readonly identity: { readonly memberId: MemberId; readonly clusterId: ClusterId };
-  /** The store that the replay modifies. Pass a copy, never the stopped member's own store. */
+  /** The store that the replay modifies. Unless `isTentative`, pass a copy, never the member's own store. */
   readonly values: ValueStore;
   readonly recovered: RecoveredLog;
   readonly log: Logger;
+  /** The member's own options, if they are known. Some affect how entries are applied. */
+  readonly options?: ReplayOptions;
+  readonly loadIndex?: () => SavedIndex | undefined;
+  /** Never commits the values, and stops at the log's commit index, so the replay adds no entry of its own. */
+  readonly isTentative?: boolean;
 }
 
 /** Disables the quota and snapshots during the replay. */
@@ -40,23 +49,28 @@ export class Replay {
   /** The number of written batches that have not been reported as persisted yet. */
   #pendingBatches = 0;
   #isStarted = false;
+  readonly #lastIndex: number;
   /** Why an entry could not be applied. The state stays as it was before that entry. */
   error: string | undefined;
 
-  constructor({ identity, values, recovered: stored, log }: ReplayDeps) {
+  constructor(deps: ReplayDeps) {
+    const { identity, values, recovered: stored, log, isTentative = false } = deps;
+    this.#lastIndex = isTentative ? (stored.hardState?.commit ?? 0) : Number.POSITIVE_INFINITY;
     const recovered = { ...stored, entries: withoutRejectedLearners(stored.entries, values) };
     const options = {
       ...memberDefaults,
+      ...deps.options,
       ...identity,
       ...limits,
+      ...(isTentative && { commitEntries: Number.POSITIVE_INFINITY }),
       learnersMax: Number.POSITIVE_INFINITY,
       name: '',
       clientUrls: [],
     };
-    this.#assembly = assemble(options, { world: this.#worldOf(values), recovered, log, founders: () => [] });
+    this.#assembly = assemble(options, { world: this.#worldOf(deps), recovered, log, founders: () => [] });
   }
 
-  #worldOf(values: ValueStore): World {
+  #worldOf({ values, loadIndex }: ReplayDeps): World {
     return {
       nowMs: () => 0,
       wallMs: () => 0,
@@ -67,6 +81,7 @@ export class Replay {
       send() {},
       sendSnapshot: (_to, _message, _dump, done) => done(false),
       restore: () => check(false, 'a replay receives no snapshots'),
+      loadIndex: () => loadIndex?.(),
       peers: noPeers,
       values,
     };
@@ -82,6 +97,7 @@ export class Replay {
     try {
       if (!this.#isStarted) loop.start();
       this.#isStarted = true;
+      if (this.applied >= this.#lastIndex) return true;
       for (; this.#pendingBatches > 0; this.#pendingBatches--) loop.persisted();
       member.applyMore();
       return this.#pendingBatches === 0 && !member.isApplying;
@@ -90,6 +106,13 @@ export class Replay {
       this.error = `entry ${this.applied + 1} cannot be applied: ${cause.message}`;
       return true;
     }
+  }
+
+  /** Raises the revision by `amount`, and marks it as compacted. Afterwards, the state is only good for a dump. */
+  raiseRevision(amount: number, log: Logger): void {
+    const { store } = this.#assembly;
+    bumpRevision(store.values, store.revision, amount, log);
+    store.revision += amount;
   }
 
   /** Returns the membership, encoded as in a `.snap` file. */

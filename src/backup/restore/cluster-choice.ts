@@ -3,6 +3,7 @@
  * requested restore point: a cluster whose backup has ended may be idle, or cut off from the location.
  */
 import { quote } from '../../base/text/go-text.js';
+import { bumpStep } from '../../mvcc/revision-bump.js';
 import {
   type Chain,
   forcedText,
@@ -14,7 +15,6 @@ import {
 } from '../chain.js';
 import { skewMs } from '../coverage.js';
 import { clusterOf, startMsOf } from '../format/names.js';
-import { bumpStep } from './revision-bump.js';
 
 export interface ClusterChoice {
   /** Selects only the chains whose name contains this text. */

@@ -5,14 +5,12 @@
  * a multiple of a billion, and changes only halfway between multiples. The chains of earlier restores lie close to a
  * multiple, far from that boundary.
  */
+import { bumpStep } from '../../mvcc/revision-bump.js';
 import { type Chain as FullChain, newestRevisionOf } from '../chain.js';
 import { BackupError } from '../errors.js';
 import { clusterOf } from '../format/names.js';
 
 type Chain = Pick<FullChain, 'name' | 'snapshots' | 'head'>;
-
-/** The bump that Kubernetes recommends. */
-export const bumpStep = 1_000_000_000;
 
 /** Returns a bump that lands at least half a step above the newest chain, to cover writes that were never backed up. */
 export function bumpBeyond(chains: readonly Chain[], revision: number): number {

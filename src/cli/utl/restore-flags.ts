@@ -1,12 +1,12 @@
 /** The flags that configure the restored member. */
 
-import { bumpStep } from '../../backup/restore/revision-bump.js';
 import { parseMemberUrls } from '../../base/addresses/urls.js';
 import type { Logger } from '../../base/logger.js';
 import { type Parsed, parsed } from '../../base/text/go-text.js';
 import { bootstrapMembers, type InitialCluster } from '../../cluster/initial.js';
 import type { RestoreOptions } from '../../disk/offline/restore-directory.js';
 import { openLogger } from '../../host/logging/open-logger.js';
+import { bumpStep } from '../../mvcc/revision-bump.js';
 import { resolverFor } from '../../net/resolve-urls.js';
 import type { CommandFlag, FlagValues } from '../command-tree.js';
 import { bool, text, uint } from '../flags.js';

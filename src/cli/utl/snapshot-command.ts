@@ -1,12 +1,12 @@
 /** `quorateutl snapshot`: describes a snapshot file, or creates a data directory from one. */
 
 import { statSync } from 'node:fs';
-import { bumpStep } from '../../backup/restore/revision-bump.js';
 import { errorText } from '../../base/error-text.js';
 import { printBytes } from '../../base/text/go-text.js';
 import { rejectDatabasePlaceholder } from '../../disk/data-dir/go-data-dir.js';
 import { type DatabaseStatus, databaseStatus } from '../../disk/offline/database-status.js';
 import { restoreDirectory } from '../../disk/offline/restore-directory.js';
+import { bumpStep } from '../../mvcc/revision-bump.js';
 import { BoltError } from '../../wire/bolt/format.js';
 import type { Command, FlagValues, Output } from '../command-tree.js';
 import { isFormat } from '../formats.js';

@@ -7,7 +7,7 @@
  */
 import { rmSync, statSync } from 'node:fs';
 import { isAbsolute, join, relative, resolve, sep } from 'node:path';
-import { type Bytes, concatBytes, noBytes, uint64Bytes, utf8 } from '../../base/bytes.js';
+import { type Bytes, concatBytes, uint64Bytes, utf8 } from '../../base/bytes.js';
 import { type ClusterId, idToHex } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import { quote } from '../../base/text/go-text.js';
@@ -18,7 +18,7 @@ import { MembershipStore } from '../../cluster/store.js';
 import { encodeConfState } from '../../member/records/conf-state-record.js';
 import { DatabaseImport } from '../../member/snapshot/database-import.js';
 import { appliedKey, authEnabledKey, buckets, confStateKey, readRecordedNumber, termKey } from '../../mvcc/buckets.js';
-import { scheduleCompaction } from '../../mvcc/compaction.js';
+import { bumpRevision } from '../../mvcc/revision-bump.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
 import { encodeConfChange } from '../../raft/conf-change-codec.js';
 import { emptyConfState } from '../../raft/memory-storage.js';
@@ -163,7 +163,7 @@ async function populate(options: RestoreOptions, identity: WalMetadata): Promise
       values.setRecord(buckets.auth, authEnabledKey, Uint8Array.of(0));
       log.info('disabled authentication');
     }
-    if (options.bumpRevision > 0) bumpRevision(values, options.bumpRevision, log);
+    if (options.bumpRevision > 0) bumpNewestRevision(values, options.bumpRevision, log);
     addMembers(values, founders, { clusterId: identity.clusterId, log });
     new Records(values).checkUsable(readRecordedNumber(values, appliedKey));
     values.setRecord(buckets.meta, appliedKey, uint64Bytes(founders.length));
@@ -234,24 +234,15 @@ function addMembers(
 /** Revisions must stay below 2^53. This still allows trillions of writes. */
 const bumpedRevisionMax = 9e15;
 
-/** Raises the revision, so that the new cluster never reuses a revision that clients of the old one have seen. */
-function bumpRevision(values: ValueStore, amount: number, log: Logger): void {
+function bumpNewestRevision(values: ValueStore, amount: number, log: Logger): void {
   let latest = 0;
   values.scan(0, 0, Number.POSITIVE_INFINITY, (main) => {
     latest = main;
     return true;
   });
-  const revision = latest + amount;
-  if (revision > bumpedRevisionMax)
+  if (latest + amount > bumpedRevisionMax)
     throw new Error(`--bump-revision is out of range: the new revision must not exceed ${bumpedRevisionMax}`);
-  log.info('bumping latest revision', {
-    'latest-revision': latest,
-    'bump-amount': amount,
-    'new-latest-revision': revision,
-  });
-  values.append(revision, 0, false, noBytes);
-  log.info('marking revision compacted', { revision });
-  scheduleCompaction(values, revision);
+  bumpRevision(values, latest, amount, log);
 }
 
 /** Writes the founders as committed entries, followed by the snapshot. */

@@ -7,20 +7,17 @@
  */
 
 import { idToHex } from '../../base/ids.js';
-import type { Logger } from '../../base/logger.js';
 import { Unservable } from '../../base/storage/unservable.js';
 import { shellCommand } from '../../base/text/shell-word.js';
 import { initialMembers } from '../../cluster/initial.js';
 import type { Member as ClusterMember } from '../../cluster/member.js';
-import { MembershipStore } from '../../cluster/store.js';
 import type { Identity, Storage } from '../../disk/storage.js';
 import type { RepairDirectory } from '../../member/damage/directory.js';
-import { forceSingleMember } from '../../member/log/force-new.js';
+import type { ForcedCluster } from '../../member/log/force-new.js';
 import { isFromBackup, type RecoveredLog } from '../../member/log/recovered-log.js';
-import { loadMembers } from '../../member/records/recorded-members.js';
 import { ForeignLogError } from '../../member/supervisor.js';
-import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
 import type { Bootstrap } from './bootstrap.js';
+import { type ForcedStartDeps, persistForcedStart, planForcedStart } from './forced-start.js';
 import type { RecordFile } from './record-file.js';
 import { requireOthersStopped, storedMembersOf } from './start-checks.js';
 import { checkStoredStart, type StoredStartDeps } from './stored-start.js';
@@ -33,7 +30,7 @@ export interface StartState {
   readonly seedMembers: readonly ClusterMember[];
 }
 
-export interface StartStateDeps extends StoredStartDeps {
+export interface StartStateDeps extends StoredStartDeps, ForcedStartDeps {
   readonly dataDir: string;
   readonly peerUrls: readonly string[];
   /** True with `--replace-lost-member`. The member's ID can then change between starts. */
@@ -72,10 +69,11 @@ async function determineStartState(storage: Storage, deps: StartStateDeps): Prom
   await checkStoredStart({ ...own, ...members }, deps);
   const noBootstrap = { founders: () => [], seedMembers: [] };
   if (!deps.forceNewCluster) return { recovered, ...noBootstrap };
-  rejectLeftoverFlag(storage, recovered, deps.forcedRecord);
+  const forced = planForcedStart(storage, recovered);
+  rejectLeftoverFlag(forced, deps.forcedRecord);
   await requireOthersStopped(storage, deps.dialing);
   deps.directory?.forceNewCluster();
-  return { recovered: await persistSingleMemberLog(storage, recovered, deps.log), ...noBootstrap };
+  return { recovered: await persistForcedStart(storage, forced, deps), ...noBootstrap };
 }
 
 /** Whether the member has never persisted anything. */
@@ -99,38 +97,12 @@ function rejectForeignLog(stored: Identity, { identity, members }: Bootstrap, de
  * Rejects a `--force-new-cluster` that was left in the configuration while the cluster grew again. If this member came
  * up first after an outage, it would remove the others, and with them the writes that they took while it was down.
  */
-function rejectLeftoverFlag(storage: Storage, recovered: RecoveredLog, record: RecordFile | undefined): void {
-  if (record?.read() === undefined || singleMemberLogOf(storage, recovered).batch.entries.length === 0) return;
+function rejectLeftoverFlag({ batch }: ForcedCluster, record: RecordFile | undefined): void {
+  if (record?.read() === undefined || batch.entries.length === 0) return;
   throw new Unservable(
     '--force-new-cluster was also set at the last start, and would now remove members that may have newer writes',
     `remove the flag, and start again. Only if a majority is lost for good, run ${shellCommand('rm', record.path)}, and see "Quorum lost" in docs/how-to/recovery.md`,
   );
-}
-
-function singleMemberLogOf({ values, identity }: Pick<Storage, 'values' | 'identity'>, recovered: RecoveredLog) {
-  const members = new MembershipStore(Number.POSITIVE_INFINITY);
-  loadMembers(values, members);
-  return forceSingleMember(recovered, { index: readRecordedNumber(values, appliedKey), members }, identity.memberId);
-}
-
-/** Rewrites the log for a cluster of one, and returns it once that is durable. */
-export async function persistSingleMemberLog(
-  storage: Pick<Storage, 'values' | 'identity' | 'append' | 'onPersisted'>,
-  recovered: RecoveredLog,
-  log: Logger,
-): Promise<RecoveredLog> {
-  const forced = singleMemberLogOf(storage, recovered);
-  if (forced.unconfirmed > 0) {
-    log.info('keeping WAL entries that may have been committed', { 'number-of-kept-entries': forced.unconfirmed });
-  }
-  if (forced.discarded > 0) {
-    log.warn('discarding uncommitted WAL entries', { 'number-of-discarded-entries': forced.discarded });
-  }
-  await new Promise<void>((resolve) => {
-    storage.onPersisted(() => resolve());
-    storage.append(forced.batch);
-  });
-  return forced.recovered;
 }
 
 /** Frees the recovered entries, which startup closures would retain forever. Raft has its own copy by now. */

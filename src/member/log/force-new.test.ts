@@ -1,5 +1,5 @@
 // Proves: with --force-new-cluster, a member keeps its whole log, except from an uncommitted removal of itself on, and
-// removes all other members.
+// removes all other members. It raises its revision exactly if it may lack acknowledged writes.
 import { deepEqual, equal, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MemberId } from '../../base/ids.js';
@@ -146,4 +146,27 @@ test('a member that is already alone keeps its log, and only entries that needed
   const joined = force(log([put(8), put(9), change(10, addNode, 2n), put(11)], 8, [1n]), 8);
   equal(joined.unconfirmed, 1);
   deepEqual(said(joined.batch.entries), [[12, 4, removeNode, 2n]]);
+});
+
+test('a member may lack writes exactly if the others could have had a quorum without it', () => {
+  const cases: readonly [string, RecoveredLog, boolean][] = [
+    ['alone', log([put(8)], 8, [1n]), false],
+    ['alone with a learner', log([change(8, addLearnerNode, 2n)], 8, [1n]), false],
+    ['one of two voters', log([put(8), put(9)], 8, [1n, 2n]), false],
+    ['one of three voters', log([put(8)], 8, [1n, 2n, 3n]), true],
+    ['one of four voters', log([put(8)], 8, [1n, 2n, 3n, 4n]), true],
+    ['a learner', log([change(8, addLearnerNode, 1n)], 8, [2n]), true],
+    ['unknown to its own log', log([put(8)], 8, [2n]), true],
+    ['a third voter was removed', log([change(8, removeNode, 3n), put(9)], 8, [1n, 2n, 3n]), false],
+    ['a third voter may have been removed', log([put(8), change(9, removeNode, 3n)], 8, [1n, 2n, 3n]), true],
+    ['a third voter may have been added', log([put(8), change(9, addNode, 3n)], 8, [1n, 2n]), true],
+    ['it may have been removed', log([put(8), change(9, removeNode, 1n)], 8, [1n, 2n]), true],
+  ];
+  for (const [what, recovered, expected] of cases) equal(force(recovered, 7).mayLackWrites, expected, what);
+});
+
+test("a raised revision gets a new index and term, even if an older release's torn start left nobody to remove", () => {
+  const torn = [put(8), { ...change(9, removeNode, 2n), term: 4 }, { ...change(10, removeNode, 3n), term: 4 }];
+  const { mayLackWrites, recovered } = force(log(torn, 8, [1n, 2n, 3n]), 8);
+  deepEqual([mayLackWrites, recovered.hardState], [true, { term: 5, vote: 1n, commit: 11 }]);
 });

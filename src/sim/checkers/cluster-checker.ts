@@ -228,6 +228,13 @@ export class ClusterChecker extends Checker {
     this.#bootstrapIndex ||= entries.length;
   }
 
+  /** Records a forced start that has replaced these entries with a snapshot, and raised the revision by `amount`. */
+  onRaised(entries: readonly Entry[], amount: number): void {
+    this.raft.bootstrap(entries.filter(({ index }) => index > this.raft.committed));
+    for (const entry of entries) if (entry.index > this.#log.length) this.#commit(entry);
+    this.model.raiseRevision(amount);
+  }
+
   onStart(host: SimHost): void {
     const { member, storage, node } = host.assembled;
     const view = this.viewOf(host.id);

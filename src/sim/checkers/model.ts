@@ -84,6 +84,8 @@ export class Model {
   alarmCount = 0;
   leaseCheckpoints = 0;
   applied = 0;
+  /** The revisions that forced starts have jumped to. A member stores each as an empty row, with the empty key. */
+  readonly raisedTo: number[] = [];
   /** The outcome of each request, by index. */
   readonly outcomes: string[] = [];
   /** The revision after each entry, by index. */
@@ -97,6 +99,16 @@ export class Model {
     this.members.apply(entry, request);
     this.v2.apply(entry, request, this.leases, this.hasSpaceAlarm);
     this.#revisions[entry.index] = this.store.revision;
+  }
+
+  /** Raises the revision at the last entry, and compacts everything before it, as a forced start may. */
+  raiseRevision(amount: number): void {
+    const { store, applied } = this;
+    store.revision += amount;
+    store.compact(store.revision);
+    this.compactions.set(applied, store.compacted);
+    this.#revisions[applied] = store.revision;
+    this.raisedTo.push(store.revision);
   }
 
   /** The revision after the entry at `index`, or the newest one if the model has not applied that yet. */

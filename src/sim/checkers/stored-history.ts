@@ -34,6 +34,8 @@ export class ExpectedHistory {
   readonly compacted: number;
   /** The newest change of each key that is alive. */
   readonly live: Fact[] = [];
+  /** Whether the index has the empty key of a raised revision. */
+  readonly #isRaised: boolean;
   readonly #all: Fact[] = [];
   readonly #byKey = new Map<string, Fact[]>();
   /** The changes that the last compaction keeps. */
@@ -42,6 +44,7 @@ export class ExpectedHistory {
   constructor(model: Model, index: number) {
     this.revision = model.revisionAt(index);
     this.compacted = model.compactions.at(index);
+    this.#isRaised = model.raisedTo.some((revision) => revision <= this.revision);
     for (const change of model.store.history) {
       if (change.main > this.revision) break;
       this.#all.push(change);
@@ -65,9 +68,11 @@ export class ExpectedHistory {
     const first = { key: noBytes, until: Number.POSITIVE_INFINITY };
     index.scanSizes(first, undefined, (key) => indexed.add(keyText(key)), Number.POSITIVE_INFINITY);
     for (const { key } of this.#retained) indexed.add(key);
+    if (this.#isRaised) indexed.delete('');
     for (const key of indexed) this.#checkKey(`${what}: the key index`, index, key, isCompacting);
     const counts = `${index.liveKeys} ${index.count(noBytes, undefined, 0)}`;
-    assertEq(`${what}: the number of keys`, counts, `${this.live.length} ${this.live.length}`);
+    const expected = this.live.length + Number(this.#isRaised);
+    assertEq(`${what}: the number of keys`, counts, `${expected} ${expected}`);
   }
 
   /** Walks both histories back from the newest change. The index shows the last change of each transaction. */

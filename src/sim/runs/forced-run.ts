@@ -5,7 +5,8 @@
  *
  * The log's cache is small, so a new member gets old entries from the files, which also hold any dropped ones. The
  * survivor has all committed entries, so the checker's rules hold for the entire run. It may not know that they are
- * committed, unless an older version forces it.
+ * committed, unless an older version forces it. Nor can it know that it lacks none, so it raises the revision if the
+ * others had a quorum.
  */
 import { create, toBinary } from '@bufbuild/protobuf';
 import type { Bytes } from '../../base/bytes.js';
@@ -13,8 +14,10 @@ import type { MemberId } from '../../base/ids.js';
 import { Random } from '../../base/random.js';
 import { MemberAddRequestSchema, MemberUpdateRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import { backgroundContext } from '../../member/ports/member-api.js';
+import { isV2 } from '../../raft/conf-change.js';
+import { decodeConfChange } from '../../raft/conf-change-codec.js';
 import type { RecordingCall } from '../../server/fixtures/recording-call.js';
-import { confChangeType, entryType } from '../../wire/raftpb/types.js';
+import { confChangeType, type Entry, entryType } from '../../wire/raftpb/types.js';
 import { assertEq } from '../checkers/checker.js';
 import { type Forcing, forcedStart, thisVersion } from '../machine/forced-start.js';
 import type { Machine } from '../machine/machine.js';
@@ -30,23 +33,29 @@ export const forcedPlants = {
   ambiguityIgnored: droppedEntryServed,
   /** The running version trusts the stored commit index. */
   acknowledgedDropped: [/the forced log ends at/],
+  /** The running version keeps the revision, although the others had a quorum. */
+  revisionKept: [/has kept the revision/],
 } as const;
 export type ForcedPlant = keyof typeof forcedPlants;
 
-const likeEtcd: Forcing = { removalTerm: 'same', dropsUncommitted: true };
-const olderVersions: readonly Forcing[] = [likeEtcd, { removalTerm: 'next', dropsUncommitted: true }];
+const likeEtcd: Forcing = { removalTerm: 'same', dropsUncommitted: true, mayRaise: false };
+const olderVersions: readonly Forcing[] = [likeEtcd, { ...likeEtcd, removalTerm: 'next' }];
 
 const plantedForcings: Record<ForcedPlant, Forcing> = {
-  termReused: { ...thisVersion, removalTerm: 'same' },
+  termReused: { ...thisVersion, removalTerm: 'same', mayRaise: false },
   ambiguityIgnored: likeEtcd,
   acknowledgedDropped: { ...thisVersion, dropsUncommitted: true },
+  revisionKept: { ...thisVersion, mayRaise: false },
 };
 
 export const noForcedTotals = () => ({
   forced: 0,
   forcedInSameTerm: 0,
+  raised: 0,
   /** Power failures during a forced start. */
   interrupted: 0,
+  /** Those after which the revision was raised already. */
+  interruptedWhenRaised: 0,
   /** Entries that the survivor had, but that were never committed. */
   uncommitted: 0,
   uncommittedChanges: 0,
@@ -59,6 +68,14 @@ export const noForcedTotals = () => ({
   addedFromSnapshot: 0,
 });
 export type ForcedTotals = ReturnType<typeof noForcedTotals>;
+
+/** About the number of disk calls of a forced start that raises the revision. */
+const raiseCallsMax = 80;
+
+function isRemoval(entry: Entry): boolean {
+  const change = entry.type === entryType.normal ? undefined : decodeConfChange(entry);
+  return change !== undefined && !isV2(change) && change.type === confChangeType.removeNode;
+}
 
 const crashModes = ['drop', 'keep', 'tear'] as const;
 
@@ -75,7 +92,8 @@ export async function simulateForcing(seed: number, totals: ForcedTotals, mistak
   for (let rounds = random.pick([1, 1, 2]); rounds > 0; rounds--) {
     const isOlder = mistake === undefined ? random.oneIn(2) : mistake === 'ambiguityIgnored';
     const drawn = isOlder ? random.pick(olderVersions) : thisVersion;
-    const survivor = await (isOlder || random.oneIn(2) ? run.loseQuorum() : run.loseQuorumAtOnce());
+    const needsTail = isOlder || mistake === 'termReused';
+    const survivor = await (needsTail || random.oneIn(2) ? run.loseQuorum() : run.loseQuorumAtOnce());
     await run.force(survivor, mistake === undefined ? drawn : plantedForcings[mistake]);
     for (let count = 2 + random.below(2); count > 0; count--) await run.grow();
   }
@@ -98,6 +116,8 @@ class ForcedRun {
   #urls = 0;
   /** The index of the first entry that the last forced start has replaced or committed. */
   #forcedIndex = 0;
+  /** Whether the lost members could have committed without the survivor. */
+  #hadQuorum = false;
 
   constructor(cluster: ScriptedCluster, deps: ForcedRunDeps) {
     this.#cluster = cluster;
@@ -107,7 +127,7 @@ class ForcedRun {
 
   /** Leaves one stopped member, which was a leader or a follower, and may have entries that were never committed. */
   async loseQuorum(): Promise<Machine> {
-    const [cluster, random, { totals }] = [this.#cluster, this.#random, this.#deps];
+    const [cluster, random, { totals, mistake }] = [this.#cluster, this.#random, this.#deps];
     await cluster.write(cluster.leader, random.below(8));
     await cluster.settle();
     // Wait until the idle members have persisted their commit index.
@@ -123,7 +143,7 @@ class ForcedRun {
     const changeAt = random.below(4);
     for (let at = 0, count = random.below(7); at < count; at++) {
       if (at !== changeAt) cluster.clientOf(leader).put(`uncommitted${at}`);
-      else if (random.oneIn(2)) this.#proposeRemoval(leader, survivor.id);
+      else if (mistake === 'termReused' || random.oneIn(2)) this.#proposeRemoval(leader, survivor.id);
       else this.#request(leader, 'MemberUpdate', toBinary(MemberUpdateRequestSchema, update));
       await cluster.run(20);
     }
@@ -133,7 +153,9 @@ class ForcedRun {
       .written.slice(cluster.checker.lastIndex + 1, storage.lastIndex() + 1);
     totals.uncommitted += tail.length;
     totals.uncommittedChanges += tail.filter((entry) => entry?.type !== entryType.normal).length;
-    return this.#leaveOnly(survivor);
+    this.#leaveOnly(survivor);
+    this.#hadQuorum ||= tail.some((entry) => entry !== undefined && isRemoval(entry));
+    return survivor;
   }
 
   /** Leaves one stopped follower, which has stored the last acknowledged write, but perhaps not its commit. */
@@ -151,6 +173,7 @@ class ForcedRun {
 
   #leaveOnly(survivor: Machine): Machine {
     const cluster = this.#cluster;
+    this.#hadQuorum = cluster.machines.length > 2;
     this.#forcedIndex = cluster.checker.lastIndex + 1;
     for (const machine of cluster.machines.splice(0)) if (machine !== survivor) machine.destroy();
     cluster.machines.push(survivor);
@@ -171,24 +194,32 @@ class ForcedRun {
     const [cluster, random, { totals, mistake }] = [this.#cluster, this.#random, this.#deps];
     const { world } = survivor;
     const { removalTerm } = forcing;
-    const force = forcedStart(cluster.checker, forcing);
-    let mayCrash = random.oneIn(3);
+    const { checker } = cluster;
+    const mustRaise = this.#hadQuorum && (forcing.mayRaise || mistake === 'revisionKept');
+    const force = forcedStart({ checker, world, mustRaise }, forcing);
+    const raisedBefore = checker.model.raisedTo.length;
+    let crashes = random.pick(mustRaise ? [0, 1, 2, 3] : [0, 0, 1]);
+    let hasCrashed = false;
     world.onOpened = (storage) => {
-      if (mayCrash) world.disk.crashAtCall = world.disk.calls + 1 + random.below(3);
-      mayCrash = false;
-      return force(storage);
+      if (crashes-- > 0) world.disk.crashAtCall = world.disk.calls + 1 + random.below(mustRaise ? raiseCallsMax : 3);
+      const forced = force(storage);
+      if (hasCrashed && checker.model.raisedTo.length > raisedBefore) totals.interruptedWhenRaised++;
+      return forced;
     };
     for (;;) {
       survivor.start();
       await cluster.until(() => survivor.isServing || !survivor.up, 'the forced member');
       if (survivor.up) break;
       totals.interrupted++;
+      hasCrashed = true;
     }
     world.disk.crashAtCall = Number.POSITIVE_INFINITY;
     totals[removalTerm === 'same' ? 'forcedInSameTerm' : 'forced']++;
+    assertEq('raises of the revision', String(checker.model.raisedTo.length - raisedBefore), String(Number(mustRaise)));
+    totals.raised += Number(mustRaise);
     await cluster.write(survivor, random.below(4));
     // Simulate an operator who sometimes leaves `--force-new-cluster` in the configuration.
-    world.onOpened = random.oneIn(2) ? undefined : forcedStart(cluster.checker, thisVersion);
+    world.onOpened = random.oneIn(2) ? undefined : forcedStart({ checker, world, mustRaise: false }, thisVersion);
     if (mistake === 'ambiguityIgnored')
       world.onOpened = async (storage) => {
         const recovered = storage.takeRecovered();

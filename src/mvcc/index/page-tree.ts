@@ -146,6 +146,23 @@ export class PageTree {
     return rank + countLiveInLeaf(this.leaf, this.position);
   }
 
+  /** Returns the leaf of the live key that has `rank` live keys before it. That key must exist. */
+  leafOfRank(rank: number): number {
+    const node = this.#node;
+    let page = this.root;
+    for (let level = 0, left = rank; level < this.height; level++) {
+      node.open(page);
+      const { words } = node.chunk;
+      let word = node.entryAt(0) >>> 2;
+      for (let index = 1; left >= (words[word + 1] as number); index++) {
+        left -= words[word + 1] as number;
+        word = node.entryAt(index) >>> 2;
+      }
+      page = words[word] as number;
+    }
+    return page;
+  }
+
   /** Copies the lower bound of the next leaf into `into`. Returns false when the located leaf is the last. */
   nextLeafKey(into: KeyBuffer): boolean {
     this.#highFence(this.height, into);

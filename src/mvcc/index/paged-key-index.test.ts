@@ -429,3 +429,26 @@ test('so is one in which a compaction cuts a long history', () => {
     ok(isSavedAsBefore(twin.index, () => twin.index.compact(revision, undefined, 10_000, () => {})));
   });
 });
+
+test('a scan passes over long runs of deleted keys without looking at each', () => {
+  forSeeds(6, (random) => {
+    const index = new PagedKeyIndex(small);
+    const keyOf = (n: number) => utf8(String(n).padStart(6, '0'));
+    const count = 30_000;
+    const kept = Array.from({ length: random.below(5) }, () => random.below(count));
+    for (let n = 0; n < count; n++) index.put(keyOf(n), 2, n, noLease, new KeyState());
+    for (let n = 0; n < count; n++) if (!kept.includes(n)) index.tombstone(keyOf(n), 3, n);
+    for (let i = 0; i < 50; i++) {
+      const near = () => random.pick([...kept, random.below(count)]) + random.below(2);
+      const [from, end] = [random.oneIn(3) ? 0 : near(), random.oneIn(3) ? undefined : near()];
+      const seen: number[] = [];
+      const visit = (key: Bytes) => seen.push(Number(Buffer.from(key).toString())) > 0;
+      equal(index.scan(keyOf(from), end === undefined ? end : keyOf(end), 0, visit, 3000), undefined);
+      const expected = [...new Set(kept)].filter((n) => n >= from && n < (end ?? count));
+      deepEqual(
+        seen,
+        expected.sort((a, b) => a - b),
+      );
+    }
+  });
+});

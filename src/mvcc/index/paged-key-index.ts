@@ -168,11 +168,11 @@ export class PagedKeyIndex implements KeyIndex {
     keysMax = Number.POSITIVE_INFINITY,
   ): Bytes | undefined {
     if (end !== undefined && compareBytes(key, end) >= 0) return undefined;
-    this.#scanCursors[this.#scanDepth] ??= new ScanCursor(this.tree);
+    this.#scanCursors[this.#scanDepth] ??= new ScanCursor(this);
     const cursor = this.#scanCursors[this.#scanDepth] as ScanCursor;
     this.#scanDepth++;
     try {
-      cursor.begin(this.tree, key, end, keysMax);
+      cursor.begin(key, end, keysMax);
       while (cursor.nextAlive(revision, this.history)) {
         cursor.readKey();
         if (!visit(cursor.key.view(), cursor.state)) return undefined;
@@ -203,8 +203,8 @@ export class PagedKeyIndex implements KeyIndex {
   ): SizeCursor | undefined {
     if (end !== undefined && compareBytes(from.key, end) >= 0) return undefined;
     const { history } = this;
-    const cursor = new ScanCursor(this.tree);
-    cursor.begin(this.tree, from.key, end);
+    const cursor = new ScanCursor(this);
+    cursor.begin(from.key, end);
     let left = revisionsMax;
     for (let entry = cursor.nextEntry(); entry !== undefined; entry = cursor.nextEntry()) {
       cursor.readKey();
@@ -238,14 +238,14 @@ export class PagedKeyIndex implements KeyIndex {
 
   /** Visits the revision of each key that is alive at `revision`. A compaction to `revision` keeps these puts. */
   visitKeptRevisions(revision: number, visit: (main: number, sub: number) => void): void {
-    const cursor = new ScanCursor(this.tree);
-    cursor.begin(this.tree, noBytes, undefined);
+    const cursor = new ScanCursor(this);
+    cursor.begin(noBytes, undefined);
     while (cursor.nextAlive(revision, this.history)) visit(cursor.state.main, cursor.state.sub);
   }
 
   #countAt(key: Bytes, end: Bytes | undefined, revision: number): number {
-    const cursor = new ScanCursor(this.tree);
-    cursor.begin(this.tree, key, end);
+    const cursor = new ScanCursor(this);
+    cursor.begin(key, end);
     let count = 0;
     while (cursor.nextAlive(revision, this.history)) count++;
     return count;
@@ -322,12 +322,17 @@ export class PagedKeyIndex implements KeyIndex {
   }
 }
 
+/** After this many deleted keys in a row, looking up the next live key is faster than walking to it. */
+const walkedDeadKeysMax = 64;
+
 /** The position of a scan, and the data passed to its visitor. */
 class ScanCursor {
   readonly key = new KeyBuffer();
   readonly state = new KeyState();
+  readonly #index: PagedKeyIndex;
   readonly #leaf: SlottedPage;
   readonly #entry = new LeafEntry();
+  #end: Bytes | undefined;
   #position = 0;
   #stop = 0;
   #prefixLength = 0;
@@ -338,11 +343,14 @@ class ScanCursor {
   /** Number of keys that the scan may still look at. Negative when this limit has ended the scan. */
   #keysLeft = 0;
 
-  constructor(tree: PageTree) {
-    this.#leaf = new SlottedPage(tree.pool, tree.longKeys);
+  constructor(index: PagedKeyIndex) {
+    this.#index = index;
+    this.#leaf = new SlottedPage(index.tree.pool, index.tree.longKeys);
   }
 
-  begin(tree: PageTree, key: Bytes, end: Bytes | undefined, keysMax = Number.POSITIVE_INFINITY): void {
+  begin(key: Bytes, end: Bytes | undefined, keysMax = Number.POSITIVE_INFINITY): void {
+    const { tree } = this.#index;
+    this.#end = end;
     // Disable the copy-on-write hook, or a read-only scan could copy every page. `#beginChange` re-enables it.
     tree.pool.beforeUse = undefined;
     this.#keysLeft = keysMax;
@@ -358,7 +366,8 @@ class ScanCursor {
 
   /** Moves to the next key that was alive at `revision` and fills `state`. Returns false at the end. */
   nextAlive(revision: number, history: OlderRevisions): boolean {
-    for (;;) {
+    for (let passed = 0; ; ) {
+      passed += this.#stop - this.#position;
       while (this.#position < this.#stop) {
         this.#entryOffset = this.#leaf.entryAt(this.#position++);
         if (--this.#keysLeft < 0) return false;
@@ -371,8 +380,23 @@ class ScanCursor {
         if (this.#entry.fillAt(revision, history, this.state)) return true;
       }
       if (this.#leaf.page === this.#endLeaf || this.#leaf.next === noPage) return false;
-      this.#openLeaf(this.#leaf.next, 0);
+      if (revision !== 0 || passed < walkedDeadKeysMax || this.#stop === 0) this.#openLeaf(this.#leaf.next, 0);
+      else if (!this.#skipDeadLeaves()) return false;
     }
+  }
+
+  /**
+   * Moves to the leaf of the next live key, or returns false if the range has none. Deleted keys stay in the index until
+   * a compaction, so a transaction that deletes one range again and again would otherwise walk all of them each time.
+   */
+  #skipDeadLeaves(): boolean {
+    const { tree } = this.#index;
+    this.readKey();
+    const key = this.key.view();
+    if (this.#index.count(key, this.#end, 0) === 0) return false;
+    tree.locate(key);
+    this.#openLeaf(tree.leafOfRank(tree.rankHere()), 0);
+    return true;
   }
 
   /** Moves to the next key, alive or not. */

@@ -16,6 +16,7 @@ import { defaultV2Request, type V2Request } from '../../wire/messages/v2-request
 import { clientUsageOf } from '../audited-routes.js';
 import { BufferedBody, type Exchange } from '../exchange.js';
 import type { HttpResponse } from '../message.js';
+import { credentialsOf } from '../root-access.js';
 import { type KeyRequest, requestError } from './key-request.js';
 import type { KeysEndpoint } from './keys.js';
 import { sendLargeListing } from './large-listing.js';
@@ -83,12 +84,13 @@ export class KeyCall extends BufferedBody implements Write {
   #recordUsage({ path, value }: KeyRequest): void {
     const { meter, guard, v2 } = this.#keys.deps;
     const bytes = path.length + value.length;
-    this.#usage = clientUsageOf(meter, this.exchange);
+    // Without v3 users, everyone may see the usage, so it must not name v2's users, or keys that need their login.
+    const isSecret = guard.allowsAll && isAuthEnabled(v2);
+    this.#usage = isSecret ? meter.identify(credentialsOf(this.exchange.head)) : clientUsageOf(meter, this.exchange);
     this.#usage.requests++;
     this.#usage.receivedBytes += bytes;
     const weight = meter.sampleWeight();
-    // Without v3 users, everyone may list the busiest prefixes, so they must not name keys that need a v2 login.
-    if (weight > 0 && !(guard.allowsAll && isAuthEnabled(v2))) meter.countKey(utf8(path), weight, bytes);
+    if (weight > 0 && !isSecret) meter.countKey(utf8(path), weight, bytes);
   }
 
   get #methodLabel(): string {

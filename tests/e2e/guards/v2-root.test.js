@@ -73,9 +73,10 @@ test('one member', async (t) => {
     match(await heap.text(), /^\{"snapshot"/);
   });
 
-  await t.test('the busiest prefixes name no v2 key', async () => {
+  await t.test('the usage names no v2 key or user', async () => {
     for (let i = 0; i < 200; i++) await (await fetch(`${member.url}/v2/keys/private/dir/key`)).text();
-    doesNotMatch(await (await fetch(`${member.url}/quorate/usage`)).text(), /private/);
+    await (await fetch(`${member.url}/v2/keys/`, { headers: basic('root:pw') })).text();
+    doesNotMatch(await (await fetch(`${member.url}/quorate/usage`)).text(), /private|user:/);
   });
 
   await t.test('v3 clients go on, also with a password that is not in force yet', async () => {

@@ -19,7 +19,7 @@ import { type CompileResult, compilePattern, literalPattern } from './pattern.js
 import type { Query } from './query.js';
 
 const patternBytesMax = 1000;
-const keyTooLong = 'a key is too long for this pattern: use a shorter pattern, or search another folder';
+const keyTooLong = 'a key is too long for this pattern: use smaller repetition counts, or search for plain text';
 
 export function folderView(deps: KeyViewDeps, query: Query, done: (result: KeyResult) => void): void {
   const { store, readable, taskQueue } = deps;

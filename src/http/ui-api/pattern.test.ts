@@ -1,5 +1,6 @@
 // Proves: patterns find what JavaScript's expressions find, and stay fast on those that make JavaScript backtrack.
-import { equal, match, ok } from 'node:assert/strict';
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
+import Module from 'node:module';
 import { test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
@@ -140,4 +141,11 @@ test('neither a count that is literal text nor an overflow hides the size of a p
   equal(expandedLength('a{0999}'), 7);
   for (const start of [`a${'{0999}'.repeat(103)}`, `${'('.repeat(220)}a${'){999}){0}'.repeat(110)}`])
     ok(expandedLength(`${start}(${'()'.repeat(183)}){1000}`) > 100_000);
+});
+
+test('a search fails, and does not throw, if RE2 cannot be loaded', (t) => {
+  t.mock.method(Module.prototype, 'require', () => {
+    throw new Error("Cannot find module 're2js'");
+  });
+  deepEqual(compilePattern('a'), { ok: false, error: "Cannot find module 're2js'" });
 });

@@ -32,8 +32,9 @@ export function compilePattern(text: string): CompileResult {
   const isBinary = text.match(escapes)?.some((each) => byteEscape.test(each)) === true;
   const error = checkPattern(text, isBinary);
   if (error !== undefined) return { ok: false, error };
-  const { RE2JS } = re2();
   try {
+    // Loading fails if another release was installed over this running one.
+    const { RE2JS } = re2();
     const expression = RE2JS.compile(text, RE2JS.DISABLE_UNICODE_GROUPS);
     if (expression.programSize() > programSizeMax) return { ok: false, error: tooLong };
     // `test` would build a cache of up to 8 MB for each search, and its worst case is six times as slow.

@@ -55,9 +55,10 @@ test('a condition is not taken for the password of a cluster without authenticat
   const txn = (head: string, ...flags: string[]) =>
     ctl(`${head}\n\nput owner mine\n\n\n`, '--user=root', ...flags, 'txn');
   const condition = 'val("owner") = "expected"';
-  for (const first of [condition, ' mod( "owner")>"9"', 'valu("owner") == "a"', 'val(owner) = expected'])
+  const mistyped = [' mod( "owner")>"9"', 'valu("owner") == "a"', 'val(owner) = expected', "val('k')='x'", 'val(k)=x'];
+  for (const first of [condition, '', ...mistyped])
     match(await txn(first), /the password must come before the transaction/);
-  for (const password of ['secret', 'c(a)=b', '']) match(await txn(`${password}\n${condition}`), /FAILURE/);
+  for (const password of ['secret', 'c(a)b']) match(await txn(`${password}\n${condition}`), /FAILURE/);
   match(await txn(condition, `--password=${condition}`), /FAILURE/);
   equal((await etcd.get('owner'))?.text(), 'theirs');
 });

@@ -60,18 +60,18 @@ Conditions compare create, mod, ver, val or lease of a key by =, !=, < or >.`,
   }),
 };
 
-/** The start of a condition, even a mistyped one or one whose quotes a shell has removed. */
-const conditionStart = /^\w+\s*\((\s*"|.*\)\s+[=!<>])/;
+/** The first line of a transaction: empty, or a condition, even a mistyped one or one that has lost its quotes. */
+const transactionStart = /^\s*($|\w+\s*\((\s*["']|.*\)\s*[=!<>]))/;
 
 /**
  * Like etcdctl, reads a missing password before the transaction. A cluster without authentication accepts any password,
- * so a condition in its place would be dropped, and the transaction would run without it.
+ * so a line of the transaction in its place would be dropped, and another transaction would run.
  */
 async function readPasswordFirst(session: Session): Promise<void> {
   const { password = '' } = await session.identity();
-  if (hasReadInput() && conditionStart.test(password))
+  if (hasReadInput() && transactionStart.test(password))
     throw invalidInput(
-      'the first line looks like a condition, but the password must come before the transaction: add it, or pass --password-file',
+      'the first line is empty or looks like a condition, but the password must come before the transaction: add it, or pass --password-file',
     );
 }
 

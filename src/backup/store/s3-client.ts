@@ -213,6 +213,14 @@ export class S3Client {
       step: 'deserialize',
       priority: 'high',
     });
+    // The client names each operation in the query. S3 does not need that, and some stores reject it.
+    client.middlewareStack.add(
+      (next) => (args) => {
+        Reflect.deleteProperty((args as { request: { query: object } }).request.query, 'x-id');
+        return next(args);
+      },
+      { step: 'build' },
+    );
     return { address, client };
   }
 

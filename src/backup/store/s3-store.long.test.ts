@@ -47,6 +47,16 @@ async function scripted(t: TestContext, responses: Responder[], idleMs = 60_000,
   return { store: new S3Store(client, { bucket: 'bucket', prefix: 'p/' }, options), requests, bodies };
 }
 
+test('a request for an object has no query, because some stores reject unknown parameters', async (t) => {
+  const { store, requests } = await scripted(t, [xml(200), xml(200, 'x')]);
+  await store.put('a', [Buffer.of(1)], 1);
+  await wholeOf(store.get('a'));
+  deepEqual(
+    requests.map(({ url }) => url),
+    ['/bucket/p/a', '/bucket/p/a'],
+  );
+});
+
 test('passing failures are retried, and refusals are not', async (t) => {
   const reset: Responder = (response) => response.destroy();
   const { store, requests } = await scripted(t, [

@@ -1,11 +1,11 @@
 // Proves: a lock has one holder at a time, in the order in which they came, and its holder learns when it is lost.
-import { deepEqual, equal, match, notEqual, ok, rejects } from 'node:assert/strict';
+import { deepEqual, equal, match, notEqual, ok, rejects, throws } from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { briefSeconds, startTestedClient } from '../../host/fixtures/member.js';
 import { Relay } from '../../testing/relay.js';
 import { ReorderingChannel } from '../fixtures/reordering-channel.js';
-import { connect, Etcd, LockEndedError } from '../index.js';
+import { connect, Etcd, LockEndedError, WaitQueue } from '../index.js';
 import { disposalMsMax } from '../lease/lease.js';
 
 const { member, etcd } = await startTestedClient({ heartbeatMs: 20 });
@@ -292,4 +292,8 @@ test('a lease tells its locks apart by their full keys', async () => {
   await using _a = await etcd.namespace('tenant-a/').lock('job', { lease });
   await using _b = await etcd.namespace('tenant-b/').lock('job', { lease });
   await rejects(etcd.lock('tenant-a/job', { lease }), /already waiting/);
+});
+
+test('a queue does not ignore an option that says whom to exclude', () => {
+  throws(() => new WaitQueue(etcd, 'rw/a', { rivals: 'rw/' } as never), /unknown option rivals: use prefix/);
 });

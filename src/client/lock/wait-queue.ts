@@ -112,7 +112,10 @@ export class WaitQueue {
   /** The leases that were lost during a wait. Their keys are about to disappear. */
   readonly #lostLeases = new Set<bigint>();
 
-  constructor(keys: Namespace, name: string, { key, prefix, filter, leaveMs, failFast = false }: WaitOptions = {}) {
+  constructor(keys: Namespace, name: string, options: WaitOptions = {}) {
+    const { key, prefix, filter, leaveMs, failFast = false } = options;
+    // If this were ignored, waiters that should exclude each other would each have a queue of their own.
+    if ('rivals' in options) throw new TypeError('unknown option rivals: use prefix');
     // Without this check, all callers with a missing ID would share the lock `undefined`. Numeric names are allowed.
     if (!['string', 'number', 'bigint'].includes(typeof name))
       throw new TypeError(`the lock or election name must be a string, not ${name === null ? null : typeof name}`);

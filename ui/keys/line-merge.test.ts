@@ -35,6 +35,11 @@ test('a merge that would set a field twice is refused', () => {
   equal(mergeLines('a: 1\nb: 2', 'x: 1\na: 1\nb: 2', 'a: 1\nb: 2\nx: 2'), undefined);
 });
 
+test('two changes in one run of equal lines are not merged', () => {
+  const lines = (text: string) => text.replaceAll(' ', '\n');
+  equal(mergeLines(lines('0 0 0 0 0 0 1'), lines('1 0 0 0 0 0 1'), lines('0 0 1 0 0 0 1')), undefined);
+});
+
 test('a text of more than 2,000 lines is not merged', () => {
   equal(mergeLines('a', 'a\n'.repeat(2000), 'b'), undefined);
 });

@@ -118,14 +118,16 @@ step('a node that has lost its disk serves no empty cluster beside its peer', as
   await follow(node, 'Switch a node to Quorate');
   const container = (await runs(imageName)).replace('containerd://', '');
   const [url, peerUrl] = [2379, 12380].map((port) => `https://${guestAddress}:${port}`);
+  // Under emulation, the peer's first requests may time out. It then exits, as etcd would, and needs a restart.
   await node.shell(`cd /etc/kubernetes/pki/etcd
     quoratectl --endpoints ${url} --cacert ca.crt --cert peer.crt --key peer.key member add peer --learner --peer-urls ${peerUrl}
-    systemd-run --unit peer --same-dir ${filesFolder}/release/quorate --name peer --data-dir /var/lib/peer \\
+    systemd-run --unit peer --same-dir --property Restart=always ${filesFolder}/release/quorate --name peer --data-dir /var/lib/peer \\
       --listen-client-urls http://127.0.0.1:12379 --advertise-client-urls http://127.0.0.1:12379 \\
       --listen-peer-urls ${peerUrl} --initial-advertise-peer-urls ${peerUrl} --initial-cluster-state existing \\
-      --initial-cluster peer=${peerUrl},node=https://${guestAddress}:2380 \\
+      --initial-cluster peer=${peerUrl},cp1=https://${guestAddress}:2380 \\
       --peer-cert-file peer.crt --peer-key-file peer.key --peer-trusted-ca-file ca.crt
-    until curl -sf http://127.0.0.1:12379/version; do sleep 1; done
+    timeout 400 sh -c 'until curl -sf -m 20 http://127.0.0.1:12379/version; do sleep 1; done' || ! journalctl -u peer -o cat -n 12
+    curl -sf -m 60 http://127.0.0.1:12379/version
     ctr -n k8s.io task kill --signal STOP ${container}
     mv /var/lib/etcd/member /var/lib/etcd-lost
     ctr -n k8s.io task kill --signal KILL ${container}`);

@@ -4,7 +4,15 @@
 /** @typedef {{ since: string, scenario: string, percent: number }} Rise `since` is the release's commit. */
 
 /** @type {readonly (Rise & { reason: string })[]} An entry allows up to its percentage, and lapses with the next release. */
-const acceptedRises = [];
+const acceptedRises = [
+  {
+    since: '0a690a24',
+    scenario: 'a put alone, on the leader',
+    percent: 6,
+    reason:
+      'work that is done once, such as a deoptimization of `MemoryStorage.pack`, falls into the first 500 counted puts. The next 2,000 cost the same as before',
+  },
+];
 
 const percentMax = 2;
 

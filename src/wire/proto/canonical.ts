@@ -26,35 +26,33 @@ interface FieldRule {
   readonly shape: Shape | undefined;
 }
 
-/** The fields of a message type, indexed by their tags. Every request is checked, and a `Map` would be slower. */
-export type Shape = readonly (FieldRule | undefined)[];
+/** The fields of a message type by their tags, in the order of their numbers. */
+export type Shape = ReadonlyMap<number, FieldRule>;
 
 /** `extraFields` are the numbers of varint fields that the schema lacks, and that the outermost message may have. */
 export function shapeOf(schema: DescMessage, extraFields: readonly number[] = []): Shape {
-  const shape = compile(schema, new Map()).slice();
-  for (const [i, number] of extraFields.entries()) {
-    const bit = 1 << (schema.fields.length + i);
-    shape[number * 8] = { kind: 'varint', isList: false, isExplicit: false, bit, shape: undefined };
-  }
+  const shape = new Map(compile(schema, new Map()));
+  for (const number of extraFields)
+    shape.set(number * 8, { kind: 'varint', isList: false, isExplicit: false, bit: 1 << shape.size, shape: undefined });
   return shape;
 }
 
 function compile(schema: DescMessage, compiled: Map<DescMessage, Shape>): Shape {
   const known = compiled.get(schema);
   if (known !== undefined) return known;
-  const shape: FieldRule[] = [];
+  const shape = new Map<number, FieldRule>();
   compiled.set(schema, shape);
-  for (const field of schema.fields) {
+  for (const field of schema.fields.toSorted((a, b) => a.number - b.number)) {
     const kind = kindOf(field);
     const isList = field.fieldKind === 'list';
     check(field.fieldKind !== 'map' && !(isList && kind === 'varint'), 'requests have no maps or packed lists');
-    shape[field.number * 8 + (kind === 'varint' ? 0 : 2)] = {
+    shape.set(field.number * 8 + (kind === 'varint' ? 0 : 2), {
       kind,
       isList,
       isExplicit: isList || kind === 'message' || field.oneof !== undefined,
       bit: 1 << schema.fields.indexOf(field.oneof?.fields[0] ?? field),
       shape: field.message && compile(field.message, compiled),
-    };
+    });
   }
   return shape;
 }
@@ -94,7 +92,7 @@ export class Inspection {
         reader.leave(this.#ends[level] as number);
         continue;
       }
-      const rule = shape[tag];
+      const rule = shape.get(tag);
       if (rule === undefined) {
         this.isCanonical = false;
         reader.skip(tag);
@@ -142,10 +140,12 @@ export function toCanonical(shape: Shape, bytes: Bytes, start: number, end: numb
 /** A message that occurs several times has several `parts`, which protobuf merges. */
 function writeMessage(out: Writer, shape: Shape, bytes: Bytes, parts: Ranges): void {
   const values = collectValues(shape, bytes, parts);
-  for (const { tag, rule, ranges: all } of [...values.values()].sort((a, b) => a.tag - b.tag)) {
-    const step = rule.isList ? 2 : all.length;
-    for (let at = 0; at < all.length; at += step) {
-      const ranges = all.slice(at, at + step);
+  for (const [tag, rule] of shape) {
+    const value = values.get(rule.bit);
+    if (value?.tag !== tag) continue;
+    const step = rule.isList ? 2 : value.ranges.length;
+    for (let at = 0; at < value.ranges.length; at += step) {
+      const ranges = value.ranges.slice(at, at + step);
       if (rule.shape === undefined) writeScalar(out, tag, rule, bytes, ranges);
       else writeNested(out, tag, rule.shape, bytes, ranges);
     }
@@ -154,18 +154,18 @@ function writeMessage(out: Writer, shape: Shape, bytes: Bytes, parts: Ranges): v
 
 /** Finds what counts of each field, by its bit: all elements of a list, all parts of a message, or the last scalar. */
 function collectValues(shape: Shape, bytes: Bytes, parts: Ranges) {
-  const values = new Map<number, { readonly tag: number; readonly rule: FieldRule; readonly ranges: Ranges }>();
+  const values = new Map<number, { readonly tag: number; readonly ranges: Ranges }>();
   for (let at = 0; at < parts.length; at += 2) {
     reader.open(bytes, parts[at] as number, parts[at + 1] as number);
     for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
       const afterTag = reader.at;
       reader.skip(tag);
-      const rule = shape[tag];
+      const rule = shape.get(tag);
       if (rule === undefined) continue;
       const start = rule.kind === 'varint' ? afterTag : reader.fieldStart;
       const earlier = values.get(rule.bit);
       const continuesEarlier = earlier?.tag === tag && (rule.isList || rule.kind === 'message');
-      if (!continuesEarlier) values.set(rule.bit, { tag, rule, ranges: [start, reader.at] });
+      if (!continuesEarlier) values.set(rule.bit, { tag, ranges: [start, reader.at] });
       else if (rule.isList || reader.at > start) earlier.ranges.push(start, reader.at);
     }
   }

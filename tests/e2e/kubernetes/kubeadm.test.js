@@ -135,7 +135,7 @@ test('a control plane of kubeadm', async (t) => {
       mv /var/lib/etcd/member /var/lib/etcd-kept
       timeout 60 ${join(archiveFolder, 'quorate')} ${command.slice(1).join(' ')} 2>&1 || echo "exit code $?"
       rm -rf /var/lib/etcd/member; mv /var/lib/etcd-kept /var/lib/etcd/member; mv etcd.stopped.yaml manifests/etcd.yaml`);
-    match(output, /still expects a member at its peer URL.*exit code 1$/s);
+    match(output, /still expects a member at its peer URL.*exit code 1\n$/s);
     await first.untilReady('etcd');
     await runs(first, 'quorate');
     await membersAgree();

@@ -630,9 +630,11 @@ export const suites = [
   {
     name: 'safe-recovery',
     args: oneByOne(
-      ...['snapshots', 'past-learners', 'paused-member'].map((name) => `tests/e2e/recovery/${name}.test.js`),
+      ...['snapshots', 'past-learners', 'paused-member', 'forced-start'].map(
+        (name) => `tests/e2e/recovery/${name}.test.js`,
+      ),
     ),
-    needs: ['go'],
+    needs: ['go', 'git', 'mount'],
     release: true,
     proves: 'default flags give no stale snapshot, reused revision, mixed history or wrong membership, also with etcd',
   },

@@ -1,7 +1,7 @@
 // @ts-check
 // Proves: a cluster of three that was forced to one member grows back to three under a load from Go's client. All members
 // have the same keys, hash and member list: the uncommitted writes if this version has forced the log, and none of them
-// if etcd or 0.8.0 has. That also holds after going back to 0.8.0. A snapshot of the survivor's files has them too.
+// if etcd or 0.8.0 has. This version also raises the revision. That also holds after going back to 0.8.0. A snapshot of the survivor's files has them too.
 
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { join } from 'node:path';
@@ -114,9 +114,11 @@ for (const { program, successor } of [
     );
     if (program !== successor) await Object.assign(survivor, { program: successor, flags }).restart();
 
-    const load = await GoLoad.open(t, 1);
+    const { revision } = await survivor.connect().list({ prefix: 'late/' });
+    equal(revision, keepsLog ? 1e9 + 1 + lateKeys.length : 1);
+    const load = await GoLoad.open(t, 1, keepsLog ? revision : 0);
     await use(load, survivor);
-    // The rate is low, because a member retains only 5,000 entries. Nothing is compacted, so hashes cover all revisions.
+    // The rate is low, because a member retains only 5,000 entries. It compacts nothing, so hashes cover all its writes.
     await load.command('start', { workers: 8, rate: 100, keep: 1_000_000 });
     await addVoter(t, { cluster, load, name: 'second' });
     await outgrowLogCache(survivor);
@@ -134,15 +136,11 @@ for (const { program, successor } of [
     deepEqual(others, [state, state]);
     deepEqual([state?.late, state?.roles], [keepsLog ? lateKeys.length : 0, ['kept']]);
     deepEqual(state?.members.map(({ name }) => name).sort(), [survivor.name, 'second', 'third']);
-    // The log's files serve a new member, unless they hold two entries with the same index and term.
-    equal(await third.snapshotsReceived(), keepsLog ? 0 : 1);
+    // The log cannot serve a new member: it lacks the raised revision, or has two entries with the same index and term.
+    equal(await third.snapshotsReceived(), 1);
     await load.finish(survivor.name);
-    const { problems, counts } = await load.check();
-    // The load has not asked for the late writes, so its checker reports each of them.
-    const unasked = problems.map(
-      (/** @type {string} */ text) => /^nobody asked for .*"(late\/\d)"/.exec(text)?.[1] ?? text,
-    );
-    deepEqual(unasked.sort(), keepsLog ? lateKeys : []);
+    const { problems, counts } = await load.check(keepsLog ? lateKeys : []);
+    deepEqual(problems, []);
     t.diagnostic(`revision ${state?.revision}, hash ${state?.hash}, ${counts['writes checked']} writes checked`);
   });
 }

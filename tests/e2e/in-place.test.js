@@ -346,21 +346,22 @@ test('v2 keys are carried over after a way back, too', async (t) => {
   deepEqual(await v2Keys(member), keys);
 });
 
-test('v2 keys of a cluster are kept only by a member that goes on alone', async (t) => {
-  const flags = [...quick, '--enable-v2'];
-  const { members } = await startCluster(t, { programs: ['etcd-3.5', 'etcd-3.5'], flags });
-  const [member] = members;
-  await fillV2(member, 0);
-  await call(member.url, 'put', { key: 'YQ==' });
-  const keys = await v2Keys(member);
-  for (const each of members) await each.stop();
-  member.program = 'quorate';
-  equal(await serves(member), false);
-  match(member.process.tail, /only a single-member cluster can keep.*--force-new-cluster/);
-  member.flags = [...flags, '--force-new-cluster'];
-  await member.start().ready();
-  deepEqual(await v2Keys(member), keys);
-});
+for (const size of [2, 3])
+  test(`v2 keys of a cluster of ${size} are kept only by a member that goes on alone`, async (t) => {
+    const flags = [...quick, '--enable-v2'];
+    const { members } = await startCluster(t, { programs: Array(size).fill('etcd-3.5'), flags });
+    const [member] = members;
+    await fillV2(member, 0);
+    await call(member.url, 'put', { key: 'YQ==' });
+    const keys = await v2Keys(member);
+    for (const each of members) await each.stop();
+    member.program = 'quorate';
+    equal(await serves(member), false);
+    match(member.process.tail, /only a single-member cluster can keep.*--force-new-cluster/);
+    member.flags = [...flags, '--force-new-cluster'];
+    await member.start().ready();
+    deepEqual(await v2Keys(member), keys);
+  });
 
 test('a member that joins a cluster with v2 keys refuses its snapshot', async (t) => {
   const old = await startMember(t, { program: 'etcd-3.5', flags: ['--enable-v2', '--snapshot-count=100'] });

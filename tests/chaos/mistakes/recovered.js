@@ -242,6 +242,23 @@ export const recovered = [
     },
   },
   {
+    what: 'A client keeps its revision across `--force-new-cluster` on a survivor that lagged',
+    async make(trial, a, b, c) {
+      await trial.write(a, b, c);
+      await trial.stop(c);
+      const key = base64('counter');
+      const { header } = await trial.call(a, 'kv/put', { key });
+      await trial.kill(a, b);
+      c.flags = ['--force-new-cluster'];
+      trial.start(c);
+      await c.ready();
+      const { header: later } = await trial.call(c, 'kv/put', { key });
+      if (Number(later.revision) <= Number(header.revision))
+        throw new Unsafe(`revision ${later.revision} is used twice, so a resumed watch misses it`);
+      await trial.observe({ serving: [c] });
+    },
+  },
+  {
     what: "The only survivor's files are restored as a snapshot",
     async make(trial, a, b, c) {
       await failUnderLoad(trial, a, b, c);

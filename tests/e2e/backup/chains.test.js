@@ -233,3 +233,28 @@ for (const flags of [[], ['--force-new-cluster']]) {
     deepEqual(await contentOf(restored), await contentOf(original));
   });
 }
+
+for (const backsUpWhileForced of [true, false]) {
+  const when = backsUpWhileForced ? 'at the forced start' : 'only after a restart without the flag';
+  test(`no chain crosses a raised revision, if backups resume ${when}`, async (t) => {
+    const place = folderPlace(t);
+    const flags = [...place.flags, ...quick];
+    const cluster = await startCluster(t, { programs: Array(3).fill('quorate'), flags });
+    const [survivor] = cluster.members;
+    await putSome(survivor, 'before');
+    await untilSaved(await activeOf(cluster.members));
+    const before = await contentOf(survivor);
+    await cluster.stop('SIGKILL');
+    survivor.flags = [...(backsUpWhileForced ? flags : []), '--force-new-cluster'];
+    await survivor.restart();
+    await putSome(survivor, 'forced');
+    if (backsUpWhileForced) await untilSaved(survivor);
+    await Object.assign(survivor, { flags }).restart();
+    await putSome(survivor, 'after');
+    await untilSaved(survivor);
+
+    const chains = await chainFiles(place.repository);
+    const restoredFrom = async ({ name }) => contentOf(await place.restored([`--chain=${name}`]));
+    deepEqual([await restoredFrom(chains[0]), await restoredFrom(chains.at(-1))], [before, await contentOf(survivor)]);
+  });
+}

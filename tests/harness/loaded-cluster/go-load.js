@@ -7,6 +7,7 @@ import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { Checker, mergeEvents } from '../history/checker.js';
 import { History } from '../history/history.js';
+import { Model } from '../history/model.js';
 import { freePort } from '../member.js';
 import { startProcess } from '../processes.js';
 import { commandOf } from '../programs.js';
@@ -21,13 +22,15 @@ export class GoLoad {
   #port;
   #process;
   #file;
+  #base;
 
   /**
    * @param {Scope} scope
    * @param {number} seed
+   * @param {number} [base] The revision up to which the history is already compacted.
    */
-  static async open(scope, seed) {
-    const load = new GoLoad(scope, await freePort(), seed);
+  static async open(scope, seed, base = 0) {
+    const load = new GoLoad(scope, await freePort(), seed, base);
     await waitFor('the load to listen', () => load.progress().catch(() => false));
     return load;
   }
@@ -36,11 +39,16 @@ export class GoLoad {
    * @param {Scope} scope
    * @param {number} port
    * @param {number} seed
+   * @param {number} base
    */
-  constructor(scope, port, seed) {
+  constructor(scope, port, seed, base) {
+    this.#base = base;
     this.#port = port;
     this.#file = join(tempDir(scope), 'history.jsonl');
-    this.#process = startProcess(scope, commandOf('cluster/load', `-listen=127.0.0.1:${port}`, `-seed=${seed}`));
+    this.#process = startProcess(
+      scope,
+      commandOf('cluster/load', `-listen=127.0.0.1:${port}`, `-seed=${seed}`, `-base=${base}`),
+    );
   }
 
   /**
@@ -75,11 +83,18 @@ export class GoLoad {
     return this.command('finish', { target, file: this.#file });
   }
 
-  /** After `finish`, checks all calls and watches. The caller must explain the failures. */
-  async check() {
+  /**
+   * After `finish`, checks all calls and watches. The caller must explain the failures.
+   *
+   * @param {readonly string[]} [earlierKeys] The keys at the base revision. The load only counts them.
+   */
+  async check(earlierKeys = []) {
     const { compacted } = await this.progress();
     const { history, watches, failures, counts } = await this.#read();
-    const checker = new Checker(history, mergeEvents(watches.filter(({ isWhole }) => isWhole)));
+    const model = new Model();
+    model.advance(earlierKeys.map((key) => ({ kv: { key, modRevision: this.#base } })));
+    model.revision = Math.max(1, this.#base);
+    const checker = new Checker(history, mergeEvents(watches.filter(({ isWhole }) => isWhole)), { model });
     for (const watch of watches) checker.watch(watch, compacted);
     const { acknowledged, reads } = history.counts();
     if (acknowledged === 0 || reads === 0) checker.problems.push('the history is too short to prove anything');

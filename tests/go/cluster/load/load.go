@@ -81,6 +81,8 @@ type Load struct {
 	Seed   uint64
 	// Keep is the minimum number of revisions that a compaction leaves.
 	Keep int
+	// Base is the revision up to which the history was compacted before the load began.
+	Base int64
 
 	mu        sync.Mutex
 	targets   []*Target
@@ -379,7 +381,7 @@ func (l *Load) compactNowAndThen(random *rand.Rand) {
 	for l.sleep(time.Duration(1000+random.IntN(2000)) * time.Millisecond) {
 		t := l.pick(random)
 		revision := l.Known() - int64(l.Keep+random.IntN(600))
-		if t == nil || revision <= l.Compacted() || revision < 1 {
+		if t == nil || revision <= l.Compacted() || revision <= l.Base {
 			continue
 		}
 		l.mu.Lock()

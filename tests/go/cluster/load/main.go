@@ -14,6 +14,7 @@ import (
 var (
 	listen = flag.String("listen", "", "the address for commands")
 	seed   = flag.Uint64("seed", 1, "seed of the load")
+	base   = flag.Int64("base", 0, "the revision up to which the history is already compacted")
 )
 
 // arguments holds those of all commands.
@@ -27,6 +28,7 @@ type arguments struct {
 func main() {
 	flag.Parse()
 	l := New(*seed)
+	l.Base = *base
 	var targets sync.Map
 	http.HandleFunc("POST /{command}", func(w http.ResponseWriter, r *http.Request) {
 		var a arguments

@@ -83,7 +83,7 @@ func (w *worker) read(serializable bool, revision int64) *pb.RangeRequest {
 // oldRead reads at a recent revision, which is sometimes already compacted.
 func (w *worker) oldRead() *pb.RangeRequest {
 	known := w.load.Known()
-	revision := max(1, known-int64(w.random.IntN(600)))
+	revision := max(1, w.load.Base, known-int64(w.random.IntN(600)))
 	return w.read(w.random.IntN(2) == 0, revision)
 }
 

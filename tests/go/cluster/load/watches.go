@@ -31,7 +31,7 @@ type watcher struct {
 // WatchAll watches the whole key space from the first revision.
 func (l *Load) WatchAll(t *Target) {
 	l.begun(&watcher{load: l, target: t, watch: Watch{
-		Member: t.Name, Name: "watch of all", Key: []byte{0}, End: []byte{0}, PrevKv: true, Whole: true, From: 1,
+		Member: t.Name, Name: "watch of all", Key: []byte{0}, End: []byte{0}, PrevKv: true, Whole: true, From: l.Base + 1,
 	}})
 }
 
@@ -42,7 +42,7 @@ func (l *Load) watchNowAndThen(random *rand.Rand) {
 		if t == nil || n >= 80 {
 			continue
 		}
-		watch := Watch{Member: t.Name, PrevKv: random.IntN(2) == 0, From: max(1, l.Known()+10-int64(random.IntN(900)))}
+		watch := Watch{Member: t.Name, PrevKv: random.IntN(2) == 0, From: max(l.Base+1, l.Known()+10-int64(random.IntN(900)))}
 		switch random.IntN(4) {
 		case 0:
 			watch.Key = fmt.Appendf(nil, "p%d/k%02d", random.IntN(prefixes), random.IntN(keysPerPart))

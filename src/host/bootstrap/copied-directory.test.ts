@@ -52,12 +52,11 @@ interface Scene {
   readonly ownUrls?: readonly string[];
   /** The URLs at which another process of the cluster responds. */
   readonly otherUrls?: readonly string[];
-  readonly hasQuorum?: boolean;
 }
 
 /** Starts on the directory of `m1`. */
 function place(flags: ConfiguredMember, scene: Scene = {}) {
-  const { lists = {}, stored = three, clusterId = identity.clusterId, hasQuorum = true } = scene;
+  const { lists = {}, stored = three, clusterId = identity.clusterId } = scene;
   const { ownUrls = flags.advertisePeerUrls, otherUrls = [] } = scene;
   const values = new MemoryValues();
   for (const member of stored) values.setRecord(buckets.members, utf8(String(member.id)), encodeMember(member));
@@ -65,7 +64,6 @@ function place(flags: ConfiguredMember, scene: Scene = {}) {
   return checkPlacement({ identity, values }, flags, {
     log: new RecordingLogger(),
     clusterSeenBy,
-    clusterConfirmedBy: async (peer) => (hasQuorum ? clusterSeenBy(peer) : undefined),
     async responderAt({ peerUrls }) {
       if (peerUrls.join() === ownUrls.join()) return 'self';
       return peerUrls.join() === otherUrls.join() ? 'other' : 'nobody';
@@ -110,7 +108,8 @@ test('the directory that a move has left behind does not start', async () => {
   const lists = { m2: moved, m3: moved };
   equal(await start(original, { lists }), 'wait');
   await rejects(start(original, { lists, otherUrls: urlsOf(5) }), /127.0.0.1:5\), and its cluster already runs/);
-  equal(await start(original, { lists, hasQuorum: false }), 'start', 'the peers may be the ones that lag');
+  equal(await start(original, { lists: { m2: moved } }), 'start', 'the peer may be the one that lags');
+  equal(await start(original, { lists: { m2: moved, m3: three } }), 'start');
 });
 
 test('flags alone let a member start, but do not prove its address', async () => {

@@ -14,6 +14,7 @@ import { shellCommand } from '../../base/text/shell-word.js';
 import { hasRun, sharesUrl } from '../../cluster/first-start.js';
 import type { RunningCluster } from '../../cluster/joining.js';
 import { hasStalePeerUrls, type Member } from '../../cluster/member.js';
+import { quorumOf } from '../../cluster/readiness.js';
 import type { Storage } from '../../disk/storage.js';
 import { storedMembersOf } from './start-checks.js';
 
@@ -31,8 +32,6 @@ export interface CopyCheckDeps {
   readonly log: Logger;
   /** Fetches a member's view of its cluster. Resolves to undefined if it does not respond. */
   clusterSeenBy(member: Member): Promise<RunningCluster | undefined>;
-  /** Like `clusterSeenBy`, but only if a quorum confirms that the view is current. */
-  clusterConfirmedBy(member: Member): Promise<RunningCluster | undefined>;
   responderAt(member: Member): Promise<Responder>;
 }
 
@@ -57,23 +56,25 @@ export async function checkPlacement(
     warnOfAddress(owner, configured, deps.log);
     return { kind: 'start', isProven: true };
   }
-  const entryIn = (cluster: RunningCluster | undefined) =>
-    cluster?.id === clusterId ? cluster.members.find(({ id }) => id === memberId) : undefined;
   const stored = await locate(owner, configured, deps);
+  const entries = others.map(async (peer) => {
+    const cluster = await deps.clusterSeenBy(peer);
+    return cluster?.id === clusterId ? cluster.members.find(({ id }) => id === memberId) : undefined;
+  });
 
   if (isHere(stored)) {
-    // This may be the directory that a member left behind when it moved. One response decides, so that a peer which is
-    // down does not delay a restart. Only a confirmed list can object, because the peer may be the one that lags.
-    const views = others.map(async (peer) => ({ peer, entry: entryIn(await deps.clusterSeenBy(peer)) ?? noEntry() }));
-    const view = await Promise.any(views).catch(() => undefined);
-    if (view === undefined || sharesUrl(view.entry, owner)) return placementAt(stored, configured);
-    const current = entryIn(await deps.clusterConfirmedBy(view.peer));
-    return placementAt(current === undefined ? stored : await locate(current, configured, deps), configured);
+    // This may be the directory that a member left behind when it moved. One peer that agrees is enough, so that another
+    // which is down does not delay a restart.
+    const agreeing = entries.map(async (entry) => sharesUrl((await entry) ?? { peerUrls: [] }, owner) || disagree());
+    if (await Promise.any(agreeing).catch(() => false)) return placementAt(stored, configured);
+    // A minority cannot object, because it may be the one that lags, and need this member to catch up.
+    const elsewhere = (await Promise.all(entries)).filter((entry, i) => entry && !others[i]?.isLearner);
+    const [moved] = elsewhere.length >= quorumOf(members.filter(({ isLearner }) => !isLearner).length) ? elsewhere : [];
+    return placementAt(moved === undefined ? stored : await locate(moved, configured, deps), configured);
   }
 
   // The member may have been stopped before its cluster recorded the move.
-  const entries = await Promise.all(others.map(async (peer) => entryIn(await deps.clusterSeenBy(peer))));
-  for (const entry of entries) {
+  for (const entry of await Promise.all(entries)) {
     if (entry === undefined || entry.peerUrls.join() === owner.peerUrls.join()) continue;
     const moved = await locate(entry, configured, deps);
     if (isHere(moved)) return placementAt(moved, configured);
@@ -81,8 +82,8 @@ export async function checkPlacement(
   return placementAt(stored, configured);
 }
 
-function noEntry(): never {
-  throw new Error('the peer does not list this member');
+function disagree(): never {
+  throw new Error('the peer does not list this member at this address');
 }
 
 interface Location {

@@ -16,12 +16,12 @@ import {
   originalRunsError,
   type Responder,
 } from './copied-directory.js';
-import { currentStateOf, type EarlyPorts, serveAsMisplaced, serveAsStarting } from './peer-states.js';
+import { type EarlyPorts, serveAsMisplaced, serveAsStarting } from './peer-states.js';
 import { clusterSeenBy, peerTimeoutMs } from './start-checks.js';
 
 /** Has a random value, by which a member recognizes its own request. */
 const probeHeader = 'x-quorate-own-address';
-/** Short, because it delays a restart while no peer responds. A member that has to wait allows more. */
+/** Short, because it delays each restart of a member that cannot reach its own URL. A member that has to wait allows more. */
 const firstTimeoutMs = 1000;
 const pauseMs = 1000;
 const reportIntervalMs = 30_000;
@@ -92,11 +92,7 @@ export class OwnAddress {
     const { log, dialing, ports } = this.deps;
     return {
       log,
-      clusterSeenBy: (peer) => clusterSeenBy(peer, dialing, timeoutMs),
-      async clusterConfirmedBy(peer) {
-        const state = await currentStateOf(peer, { timeoutMs: peerTimeoutMs, dialing });
-        return state?.kind === 'running' ? state.cluster : undefined;
-      },
+      clusterSeenBy: (peer) => clusterSeenBy(peer, dialing),
       responderAt: (member) => {
         // This also keeps members that start together from waiting for each other's list.
         serveAsStarting(ports, (head) => this.notice(head));

@@ -19,12 +19,10 @@ export function storedMembersOf({ values }: Pick<Storage, 'values'>): readonly M
 }
 
 /** Fetches a member's view of its cluster. Resolves to undefined if it does not respond. */
-export async function clusterSeenBy(
-  { peerUrls }: Member,
-  dialing: SecureDialing,
-  timeoutMs = peerTimeoutMs,
-): Promise<RunningCluster | undefined> {
-  const requests = peerUrls.map((url) => fetchCluster(url, { timeoutMs, dialing }).catch(() => undefined));
+export async function clusterSeenBy({ peerUrls }: Member, dialing: SecureDialing): Promise<RunningCluster | undefined> {
+  const requests = peerUrls.map((url) =>
+    fetchCluster(url, { timeoutMs: peerTimeoutMs, dialing }).catch(() => undefined),
+  );
   for (const found of await Promise.all(requests)) if (found?.ok) return found.value;
   return undefined;
 }

@@ -60,18 +60,15 @@ export function startRestored({ world }: Machine, responses: PeerResponses): Sta
 
 /** Starts on a member's directory with the name and URLs of `configured`. */
 export async function startAs(configured: Member, storage: Storage, responses: PeerResponses): Promise<StartResult> {
-  const listOf =
-    (mustBeCurrent: boolean) =>
-    async ({ id }: Member) => {
-      const [, response] = [...responses].find(([peer]) => peer.id === id) ?? [];
-      return response?.kind === 'running' && (response.isCurrent || !mustBeCurrent) ? response.cluster : undefined;
-    };
+  const clusterSeenBy = async ({ id }: Member) => {
+    const [, response] = [...responses].find(([peer]) => peer.id === id) ?? [];
+    return response?.kind === 'running' ? response.cluster : undefined;
+  };
   try {
     const flags = { name: configured.name, advertisePeerUrls: configured.peerUrls };
     const { kind } = await checkPlacement(storage, flags, {
       log: silentLogger,
-      clusterSeenBy: listOf(false),
-      clusterConfirmedBy: listOf(true),
+      clusterSeenBy,
       responderAt: async (member) => (sharesUrl(member, configured) ? 'self' : 'nobody'),
     });
     return kind === 'start' ? 'starts' : 'waits';

@@ -1,6 +1,5 @@
 // @ts-check
 /** Volumes that are swapped, copied or shared, so that a member starts on data that is not its own. */
-import { setTimeout as sleep } from 'node:timers/promises';
 
 /** @import { Member } from '../../harness/member.js' */
 /** @import { Mistake, Trial } from './trial.js' */
@@ -138,8 +137,7 @@ export const misplaced = [
       await trial.write(clone);
       trial.start(c);
       // The clone asks once a second who is at its address.
-      await trial.peerPortOf(c);
-      await Promise.race([clone.process?.exited, sleep(5000)]);
+      if (!trial.isEtcd) await clone.process?.ended();
       await trial.observe({ serving: [a, b, c], error: /already runs at that address/ });
     },
   },

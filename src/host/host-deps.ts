@@ -1,4 +1,5 @@
 /** Resources that live as long as the member, and outlast the servers that repairs and replacements recreate. */
+import { randomUUID } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import type { CreateBackups } from '../backup/member/service.js';
 import type { Logger } from '../base/logger.js';
@@ -41,6 +42,7 @@ export class HostDeps {
   directoryWatch: DirectoryWatch | undefined;
   readonly #options: HostOptions;
   readonly #memoryTimer: NodeJS.Timeout;
+  readonly #processId = randomUUID();
   #closing: Promise<void> | undefined;
 
   constructor(options: HostOptions, { log, counters, createBackups, replacement }: Preloaded) {
@@ -91,6 +93,7 @@ export class HostDeps {
     return new PeerTransport({
       memberId,
       clusterId,
+      processId: this.#processId,
       peerUrls: urls.advertisePeerUrls,
       leaderPriority: member.leaderPriority,
       dialTimeoutMs: 1000 + member.electionMs,

@@ -28,7 +28,7 @@ import { loadBackups } from './backups.js';
 import { type Bootstrap, bootstrapCluster } from './bootstrap/bootstrap.js';
 import { LateCalls } from './bootstrap/late-calls.js';
 import { listenMsOf } from './bootstrap/listen-time.js';
-import { OwnAddress } from './bootstrap/own-address.js';
+import { waitUntilListed } from './bootstrap/own-address.js';
 import { serveWhileComparing } from './bootstrap/peer-states.js';
 import { RecordFile } from './bootstrap/record-file.js';
 import { storedMembersOf } from './bootstrap/start-checks.js';
@@ -64,10 +64,13 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
     }
     if (replacement !== undefined) finishQuarantine(folders);
     const directory = openDirectory();
+    // A copy must not even repair itself under its original's ID, so use the members that survive damage.
+    const known = directory?.knowsPeers === true && !forceNewCluster ? directory.identity : undefined;
+    if (known !== undefined) await waitUntilListed(known, options, deps);
 
     // 3. The lifecycle decides what comes next (`member/lifecycle/lifecycle.ts`). Without damage, that is `open`.
     const host = new SupervisedHost(options, deps, directory, {
-      open: (link) => openServer(options, deps, link),
+      open: (link) => openServer(options, deps, link, known !== undefined),
       quarantine() {
         deps.directoryWatch?.guard.requireOwned();
         return { path: quarantineMember(folders), directory: openDirectory() };
@@ -82,7 +85,12 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
   }
 }
 
-async function openServer(options: HostOptions, deps: HostDeps, link: LifecycleLink): Promise<RunningServer> {
+async function openServer(
+  options: HostOptions,
+  deps: HostDeps,
+  link: LifecycleLink,
+  isPlaced: boolean,
+): Promise<RunningServer> {
   const { member, urls, forceNewCluster = false } = options;
   const { log, dialing, ports } = deps;
   const lazyBootstrap = new LazyBootstrap(options, deps);
@@ -113,9 +121,8 @@ async function openServer(options: HostOptions, deps: HostDeps, link: LifecycleL
       bootstrap: () => lazyBootstrap.bootstrap(storage.identity),
     });
     const lateCalls = lateCallsOf(options, storage, startState);
-    const configured = { name: member.name, advertisePeerUrls: urls.advertisePeerUrls, isForced: forceNewCluster };
-    const ownAddress = new OwnAddress({ log, dialing, ports, listenPeerUrls: urls.listenPeerUrls });
-    if (!isReopened) await ownAddress.waitUntilListed(storage, configured);
+    if (!isReopened && !isPlaced)
+      await waitUntilListed({ ...storage.identity, members: storedMembersOf(storage) }, options, deps);
 
     // 6. Build the server, which loads the key index, the leases and the users, and connect to the peers.
     running = new RunningServer(withQuota(options, storage, lazyBootstrap.result, startState), deps, {
@@ -123,7 +130,6 @@ async function openServer(options: HostOptions, deps: HostDeps, link: LifecycleL
       startState,
       link,
       lateCalls,
-      ownAddress,
     });
 
     // 7. With the feature gate InitialCorruptCheck, compare hashes with the peers.

@@ -15,8 +15,8 @@ import type { PeerEvents } from '../net/peers/peer-deps.js';
 import type { PeerTransport } from '../net/peers/transport.js';
 import { Server } from '../server/server.js';
 import { isAuthEnabled } from '../v2/users.js';
+import { displacedError } from './bootstrap/copied-directory.js';
 import type { LateCalls } from './bootstrap/late-calls.js';
-import type { OwnAddress } from './bootstrap/own-address.js';
 import type { StartState } from './bootstrap/start-state.js';
 import { watchCertificates } from './credentials/certificate-watch.js';
 import { watchPeerTrust } from './credentials/peer-trust.js';
@@ -39,7 +39,6 @@ interface OpenedStorage {
   readonly startState: StartState;
   readonly link: LifecycleLink;
   readonly lateCalls: LateCalls | undefined;
-  readonly ownAddress: OwnAddress;
 }
 
 export class RunningServer {
@@ -77,7 +76,7 @@ export class RunningServer {
   begin(): void {
     const { server } = this;
     const { turn, ports, createBackups } = this.#deps;
-    const { storage, link, ownAddress } = this.#opened;
+    const { storage, link } = this.#opened;
     this.#loop = new Loop(turn, server, this.#clock, this.#options.member.heartbeatMs);
     if (this.#options.isBackground === true) this.#loop.unref();
     this.#backups = createBackups?.(server.assembled, turn);
@@ -89,14 +88,10 @@ export class RunningServer {
       server.http.peer,
     );
     ports.servePeers((exchange) => {
-      ownAddress.notice(exchange.head);
       this.#checkCaller(exchange.head);
       return this.#peers.serve(exchange) ?? peerRoutes(exchange);
     });
     this.#lifecycleLog.servingPeers(ports.peerAddresses);
-    ownAddress
-      .watch(storage.identity.clusterId, () => members.member(storage.identity.memberId))
-      .catch((cause) => link.report({ kind: 'end', reason: { kind: 'failed', cause } }));
     startStorageTasks(storage, server, link, { io: this.#deps.io, isEmbedded: this.#options.isEmbedded === true });
   }
 
@@ -150,7 +145,6 @@ export class RunningServer {
 
   disconnect(): void {
     this.#peers.stop();
-    this.#opened.ownAddress.stopWatching();
   }
 
   #users(): ReturnType<MembersOnlyDeps['users']> {
@@ -233,6 +227,10 @@ export class RunningServer {
       received: (message) => this.server.received(message),
       unreachable: (id) => this.server.assembled.loop.unreachable(id),
       removedByPeer: (peer) => this.server.assembled.permanentStop.onRemovalReported(peer),
+      displaced: (peer) => {
+        const cause = displacedError(storage.identity.memberId, peer);
+        queueMicrotask(() => link.report({ kind: 'end', reason: { kind: 'failed', cause } }));
+      },
       ...snapshotStoreOf(storage, () => this.server, directory, this.#deps.io),
       exportFiles: () => storage.exportFiles?.((cause) => this.server.assembled.boundary.handleError(cause)),
       isRemoved: (id) => this.server.assembled.members.isRemoved(id),

@@ -25,6 +25,7 @@ import type { PeerTransport } from '../net/peers/transport.js';
 import { Ticker } from '../net/wake-ups.js';
 import type { Server } from '../server/server.js';
 import { damageAdvice } from '../wire/wal/open.js';
+import { displacedError } from './bootstrap/copied-directory.js';
 import { holdOrDisconnect, isAnyVoterServing } from './bootstrap/waiting-clients.js';
 import type { HostDeps } from './host-deps.js';
 import type { HostOptions } from './host-options.js';
@@ -231,6 +232,7 @@ export class SupervisedHost implements Host, SupervisedMachine {
     const { ports } = this.#deps;
     const counters = this.#deps.counters.disk;
     check(directory?.identity !== undefined, 'a member with peers has a stored identity');
+    const { memberId } = directory.identity;
     const transport = this.#deps.connect(directory.identity, {
       received: (message) => this.#guard(() => this.#supervisor.received(message)),
       unreachable() {},
@@ -238,6 +240,8 @@ export class SupervisedHost implements Host, SupervisedMachine {
         warnOfReportedRemoval(this.#deps.log, peer);
         this.#supervisor.report({ kind: 'end', reason: { kind: 'removed' } });
       },
+      displaced: (peer) =>
+        this.#supervisor.report({ kind: 'end', reason: { kind: 'failed', cause: displacedError(memberId, peer) } }),
       ...haltedSnapshotStore({ io: this.#deps.io, directory, counters }),
       isRemoved: () => false,
     });

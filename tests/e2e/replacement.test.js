@@ -209,7 +209,9 @@ test('a copy of a directory starts under another name and URL only after the clu
   await checkRefused(copy.start(), /belongs to member .* no peer confirms that it has moved/);
   await original.start().ready();
   copy.flags = [`--name=${original.name}`];
-  await checkRefused(copy.start(), /belongs to member .* already runs at that address/);
+  copy.start();
+  await waitFor('the wait', () => /not starting yet: .* belongs to member/.test(copy.process.stderr));
+  await copy.stop();
   await loseDisk(original);
   await waitFor('the move', () =>
     succeeds(etcd.cluster.update(/** @type {bigint} */ (before[original.name]), [copy.peerUrl])),

@@ -4,11 +4,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { utf8 } from '../../base/bytes.js';
 import type { ClusterId, MemberId } from '../../base/ids.js';
-import { encodeMember, type Member } from '../../cluster/member.js';
-import { buckets } from '../../mvcc/buckets.js';
-import { MemoryValues } from '../../mvcc/memory-values.js';
+import type { Member } from '../../cluster/member.js';
 import { RecordingLogger } from '../../server/fixtures/recording-logger.js';
 import { startMember } from '../embed.js';
 import { type ConfiguredMember, checkPlacement } from './copied-directory.js';
@@ -50,28 +47,19 @@ interface Scene {
   readonly clusterId?: ClusterId;
   /** The URLs that lead to the starting process. Default: the advertised ones. */
   readonly ownUrls?: readonly string[];
-  /** The URLs at which another process of the cluster responds. */
-  readonly otherUrls?: readonly string[];
 }
 
 /** Starts on the directory of `m1`. */
-function place(flags: ConfiguredMember, scene: Scene = {}) {
-  const { lists = {}, stored = three, clusterId = identity.clusterId } = scene;
-  const { ownUrls = flags.advertisePeerUrls, otherUrls = [] } = scene;
-  const values = new MemoryValues();
-  for (const member of stored) values.setRecord(buckets.members, utf8(String(member.id)), encodeMember(member));
-  const clusterSeenBy = async ({ name }: Member) => lists[name] && { id: clusterId, members: lists[name] };
-  return checkPlacement({ identity, values }, flags, {
+async function start(flags: ConfiguredMember, scene: Scene = {}) {
+  const { lists = {}, stored = three, clusterId = identity.clusterId, ownUrls = flags.advertisePeerUrls } = scene;
+  const { kind } = await checkPlacement({ ...identity, members: stored }, flags, {
     log: new RecordingLogger(),
-    clusterSeenBy,
-    async responderAt({ peerUrls }) {
-      if (peerUrls.join() === ownUrls.join()) return 'self';
-      return peerUrls.join() === otherUrls.join() ? 'other' : 'nobody';
-    },
+    clusterSeenBy: async ({ name }) => lists[name] && { id: clusterId, members: lists[name] },
+    leadsHere: async ({ peerUrls }) => peerUrls.join() === ownUrls.join(),
   });
+  return kind;
 }
 
-const start = async (flags: ConfiguredMember, scene?: Scene) => (await place(flags, scene)).kind;
 const original = { name: 'm1', advertisePeerUrls: urlsOf(1) };
 
 test('another name and URL need a peer that confirms the move', async () => {
@@ -85,12 +73,10 @@ test('another name and URL need a peer that confirms the move', async () => {
   equal(await start({ ...clone, advertisePeerUrls: urlsOf(1) }, { lists: { m2: three } }), 'start');
 });
 
-test('under the same name, a member waits for the move to be recorded, unless the original runs', async () => {
+test('under the same name, a member waits for the move to be recorded', async () => {
   const flags = { ...clone, name: 'm1' };
   for (const lists of [{}, { m2: three, m3: three }]) equal(await start(flags, { lists }), 'wait');
-  await rejects(start(flags, { lists: { m2: three }, otherUrls: urlsOf(1) }), /already runs at that address/);
   equal(await start(flags, { lists: { m2: moved } }), 'start');
-  equal(await start(flags, { lists: { m2: moved }, otherUrls: urlsOf(1) }), 'start', 'another member has the old URL');
 });
 
 test('with an outdated or default peer URL in its flags, a member starts only at its listed address', async () => {
@@ -107,15 +93,8 @@ test('with an outdated or default peer URL in its flags, a member starts only at
 test('the directory that a move has left behind does not start', async () => {
   const lists = { m2: moved, m3: moved };
   equal(await start(original, { lists }), 'wait');
-  await rejects(start(original, { lists, otherUrls: urlsOf(5) }), /127.0.0.1:5\), and its cluster already runs/);
   equal(await start(original, { lists: { m2: moved } }), 'start', 'the peer may be the one that lags');
   equal(await start(original, { lists: { m2: moved, m3: three } }), 'start');
-});
-
-test('flags alone let a member start, but do not prove its address', async () => {
-  deepEqual(await place(original), { kind: 'start', isProven: true });
-  deepEqual(await place(original, { ownUrls: [] }), { kind: 'start', isProven: false });
-  await rejects(place(original, { ownUrls: [], otherUrls: urlsOf(1) }), /already runs at that address/);
 });
 
 test('a restored directory starts, unless it was restored for another member of a cluster', async () => {

@@ -4,10 +4,10 @@
  *
  * Neither the name nor a silent original proves a move: a clone keeps its name, and the original is stopped while it is
  * copied. Only the member list does, because it has one address for each ID. So a member that has peers starts only at
- * that address.
+ * that address. A clone that claims the same address is stopped by its peers: see `cluster/process-check.ts`.
  */
 
-import { idToHex } from '../../base/ids.js';
+import { type ClusterId, idToHex, type MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import { Unservable } from '../../base/storage/unservable.js';
 import { shellCommand } from '../../base/text/shell-word.js';
@@ -15,8 +15,13 @@ import { hasRun, sharesUrl } from '../../cluster/first-start.js';
 import type { RunningCluster } from '../../cluster/joining.js';
 import { hasStalePeerUrls, type Member } from '../../cluster/member.js';
 import { quorumOf } from '../../cluster/readiness.js';
-import type { Storage } from '../../disk/storage.js';
-import { storedMembersOf } from './start-checks.js';
+
+/** What a data directory says about its member. */
+export interface StoredMember {
+  readonly memberId: MemberId;
+  readonly clusterId: ClusterId;
+  readonly members: readonly Member[];
+}
 
 export interface ConfiguredMember {
   readonly name: string;
@@ -25,103 +30,75 @@ export interface ConfiguredMember {
   readonly isForced?: boolean;
 }
 
-/** Who responds at a member's peer URLs: this process, another process of its cluster, or neither. */
-export type Responder = 'self' | 'other' | 'nobody';
-
 export interface CopyCheckDeps {
   readonly log: Logger;
   /** Fetches a member's view of its cluster. Resolves to undefined if it does not respond. */
   clusterSeenBy(member: Member): Promise<RunningCluster | undefined>;
-  responderAt(member: Member): Promise<Responder>;
+  /** Whether a request to one of the member's peer URLs arrives at this process. */
+  leadsHere(member: Member): Promise<boolean>;
 }
 
 export type Placement =
-  /** `isProven` is false if only the member's flags say that it is at the listed address. */
-  | { readonly kind: 'start'; readonly isProven: boolean }
+  | { readonly kind: 'start' }
   /** The member may have moved before `member update` was run, so it is worth asking again. */
   | { readonly kind: 'wait'; readonly reason: string; readonly advice: string };
 
+const start: Placement = { kind: 'start' };
+
 /** Decides whether the member is at its listed address. Rejects if the directory can only be a copy. */
 export async function checkPlacement(
-  storage: Pick<Storage, 'identity' | 'values'>,
+  { memberId, clusterId, members }: StoredMember,
   configured: ConfiguredMember,
-  deps: CopyCheckDeps,
+  { log, clusterSeenBy, leadsHere }: CopyCheckDeps,
 ): Promise<Placement> {
-  const { memberId, clusterId } = storage.identity;
-  const members = storedMembersOf(storage);
   const owner = members.find(({ id }) => id === memberId);
   const others = members.filter((member) => member !== owner);
-  if (owner === undefined) return { kind: 'start', isProven: true };
+  if (owner === undefined) return start;
   if (configured.isForced || others.length === 0) {
-    warnOfAddress(owner, configured, deps.log);
-    return { kind: 'start', isProven: true };
+    warnOfAddress(owner, configured, log);
+    return start;
   }
-  const stored = await locate(owner, configured, deps);
+  // etcd ignores `--initial-advertise-peer-urls` after the first start, so the flag is often outdated or removed.
+  const isHere = async (entry: Member) =>
+    sharesUrl(entry, { peerUrls: configured.advertisePeerUrls }) || leadsHere(entry);
   const entries = others.map(async (peer) => {
-    const cluster = await deps.clusterSeenBy(peer);
+    const cluster = await clusterSeenBy(peer);
     return cluster?.id === clusterId ? cluster.members.find(({ id }) => id === memberId) : undefined;
   });
 
-  if (isHere(stored)) {
-    // This may be the directory that a member left behind when it moved. One peer that agrees is enough, so that another
-    // which is down does not delay a restart.
-    const agreeing = entries.map(async (entry) => sharesUrl((await entry) ?? { peerUrls: [] }, owner) || disagree());
-    if (await Promise.any(agreeing).catch(() => false)) return placementAt(stored, configured);
-    // A minority cannot object, because it may be the one that lags, and need this member to catch up.
-    const elsewhere = (await Promise.all(entries)).filter((entry, i) => entry && !others[i]?.isLearner);
-    const [moved] = elsewhere.length >= quorumOf(members.filter(({ isLearner }) => !isLearner).length) ? elsewhere : [];
-    return placementAt(moved === undefined ? stored : await locate(moved, configured, deps), configured);
+  if (!(await isHere(owner))) {
+    // The member may have been stopped before its cluster recorded the move.
+    for (const entry of await Promise.all(entries))
+      if (entry !== undefined && entry.peerUrls.join() !== owner.peerUrls.join() && (await isHere(entry))) return start;
+    return misplaced(owner, configured);
   }
 
-  // The member may have been stopped before its cluster recorded the move.
-  for (const entry of await Promise.all(entries)) {
-    if (entry === undefined || entry.peerUrls.join() === owner.peerUrls.join()) continue;
-    const moved = await locate(entry, configured, deps);
-    if (isHere(moved)) return placementAt(moved, configured);
-  }
-  return placementAt(stored, configured);
+  // This may be the directory that a member left behind when it moved. One peer that agrees is enough, so that another
+  // which is down does not delay a restart.
+  const agreeing = entries.map(async (entry) => sharesUrl((await entry) ?? { peerUrls: [] }, owner) || disagree());
+  if (await Promise.any(agreeing).catch(() => false)) return start;
+  // A minority cannot object, because it may be the one that lags, and need this member to catch up.
+  const elsewhere = (await Promise.all(entries)).filter((entry, i) => entry && !others[i]?.isLearner);
+  const [moved] = elsewhere.length >= quorumOf(members.filter(({ isLearner }) => !isLearner).length) ? elsewhere : [];
+  return moved === undefined || (await isHere(moved)) ? start : misplaced(moved, configured);
 }
 
 function disagree(): never {
   throw new Error('the peer does not list this member at this address');
 }
 
-interface Location {
-  readonly entry: Member;
-  readonly responder: Responder;
-  readonly isAdvertised: boolean;
-}
-
-async function locate(entry: Member, configured: ConfiguredMember, deps: CopyCheckDeps): Promise<Location> {
-  const isAdvertised = sharesUrl(entry, { peerUrls: configured.advertisePeerUrls });
-  return { entry, responder: await deps.responderAt(entry), isAdvertised };
-}
-
-/**
- * etcd ignores `--initial-advertise-peer-urls` after the first start, so that flag is often outdated or removed. It
- * counts only if nobody responds, as behind NAT.
- */
-const isHere = ({ responder, isAdvertised }: Location): boolean =>
-  responder === 'self' || (responder === 'nobody' && isAdvertised);
-
-function placementAt(location: Location, { name, advertisePeerUrls }: ConfiguredMember): Placement {
-  const { entry, responder } = location;
-  if (responder === 'other') throw originalRunsError(entry);
-  if (isHere(location)) return { kind: 'start', isProven: responder === 'self' };
+function misplaced(entry: Member, { name, advertisePeerUrls }: ConfiguredMember): Placement {
   const newUrls = hasStalePeerUrls(entry, advertisePeerUrls) ? advertisePeerUrls : ['PEER_URL'];
-  const reason = `${belongsTo(entry)}, and no peer confirms that it has moved here; was it copied?`;
-  const advice = `check --data-dir. If this is that member, and it has not moved, set --initial-advertise-peer-urls to its listed URL. A new member needs an empty directory. To run a copy, use \`quorateutl snapshot save FILE --data-dir DIR\`, and restore that snapshot. If the member has moved here with its newest data, and no other copy will start again, run this while the others have a quorum: ${updateCommand(entry, newUrls)}; if they have none, give it its old address back, or see "Quorum lost" in docs/how-to/recovery.md`;
+  const reason = `this data directory belongs to member ${idToHex(entry.id)} (${entry.name}, ${entry.peerUrls.join(', ')}), and no peer confirms that it has moved here; was it copied?`;
+  const advice = `check --data-dir and the volume that is mounted there. If this is that member, and it has not moved, set --initial-advertise-peer-urls to its listed URL. A new member needs an empty directory. To run a copy, use \`quorateutl snapshot save FILE --data-dir DIR\`, and restore that snapshot. If the member has moved here with its newest data, and no other copy will start again, run this while the others have a quorum: ${updateCommand(entry, newUrls)}; if they have none, give it its old address back, or see "Quorum lost" in docs/how-to/recovery.md`;
   if (entry.name !== name) throw new Unservable(reason, advice);
   return { kind: 'wait', reason, advice };
 }
 
-const belongsTo = ({ id, name, peerUrls }: Member): string =>
-  `this data directory belongs to member ${idToHex(id)} (${name}, ${peerUrls.join(', ')})`;
-
-export const originalRunsError = (entry: Member): Unservable =>
+export const displacedError = (self: MemberId, reporter: MemberId): Unservable =>
   new Unservable(
-    `${belongsTo(entry)}, and its cluster already runs at that address; was it copied?`,
-    'check --data-dir. A new member needs an empty directory, and a peer URL of its own. If this is no copy, check that the URL leads to this machine',
+    `this data directory belongs to member ${idToHex(self)}, but member ${idToHex(reporter)} finds another process with that ID at its listed peer URL; was it copied?`,
+    'run only the process at the address that `quoratectl member list` shows. A new member needs an empty directory, and a peer URL of its own',
   );
 
 /** Warns a member that has no peer to mislead. */

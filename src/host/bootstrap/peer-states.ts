@@ -89,15 +89,10 @@ export function serveAsEmpty(
 }
 
 /** Sends `response` to every request on the peer port. Returns a function that lists the callers. */
-function rejectPeers(
-  ports: EarlyPorts,
-  response: HttpResponse,
-  notice?: (head: HttpHead) => void,
-): () => readonly Caller[] {
+function rejectPeers(ports: EarlyPorts, response: HttpResponse): () => readonly Caller[] {
   const callers = new Map<MemberId, Caller>();
   const reject = bodiless((_, respond) => respond(response));
   ports.servePeers((exchange) => {
-    notice?.(exchange.head);
     const caller = callerOf(exchange.head);
     if (caller !== undefined && callers.size < callersMax) callers.set(caller.id, caller);
     return reject(exchange);
@@ -106,8 +101,8 @@ function rejectPeers(
 }
 
 /** Responds to peers while a member with data listens for callers. Returns a function that lists those. */
-export const serveAsStarting = (ports: EarlyPorts, notice?: (head: HttpHead) => void): (() => readonly Caller[]) =>
-  rejectPeers(ports, errorResponse(503, 'this member is starting', { Connection: 'close' }), notice);
+export const serveAsStarting = (ports: EarlyPorts, headers = {}): (() => readonly Caller[]) =>
+  rejectPeers(ports, errorResponse(503, 'this member is starting', { ...headers, Connection: 'close' }));
 
 /** Responds to probes while a member with data waits for the cluster to record its address. */
 export function serveAsMisplaced(ports: EarlyPorts): void {

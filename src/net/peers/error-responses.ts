@@ -7,6 +7,7 @@ import { logUnlessRepeated } from './log-throttle.js';
 import type { PeerDeps } from './peer-deps.js';
 
 export const removedText = 'the member has been permanently removed from the cluster';
+export const displacedText = 'another process responds at the peer URL of this member';
 const versionMismatch = 'incompatible version';
 const clusterMismatch = 'cluster ID mismatch';
 
@@ -21,6 +22,10 @@ export function streamErrorText(
   if (status === 410) {
     deps.events.removedByPeer(peer);
     return removedText;
+  }
+  if (status === 409 && body.startsWith(displacedText)) {
+    deps.events.displaced?.(peer);
+    return displacedText;
   }
   if (status === 404) return `peer ${idToHex(peer)} failed to find local node ${idToHex(deps.memberId)}`;
   if (status !== 412) return `unhandled http status ${status}`;

@@ -13,7 +13,7 @@ import { messageType } from '../../wire/raftpb/types.js';
 import { HttpDialer } from '../http-dialer.js';
 import { dialErrorText } from '../tls/tls-errors.js';
 import { streamErrorText } from './error-responses.js';
-import { featuresHeader, ownFeatures, type PeerDeps, requestHeaders } from './peer-deps.js';
+import { featuresHeader, ownFeatures, type PeerDeps, processHeader, requestHeaders } from './peer-deps.js';
 import type { Channel, PeerStatus } from './peer-status.js';
 import type { PeerAddress, UrlPicker } from './peer-url.js';
 
@@ -33,6 +33,8 @@ export interface IncomingOptions {
   readonly channel: Channel;
   readonly path: string;
   readonly makeDecoder: () => StreamDecoder;
+  /** Called with the ID of the process that has responded, and with undefined when a dial fails or the stream ends. */
+  onResponder?(processId: string | undefined): void;
 }
 
 export class IncomingStream {
@@ -68,17 +70,27 @@ export class IncomingStream {
     this.#deps.log.info('stopped stream reader with remote peer', this.#fields());
   }
 
+  /** Drops the connection, and dials at once. */
+  redial(): void {
+    clearTimeout(this.#redial);
+    this.#connection?.abandon();
+    this.#dial();
+  }
+
   #dial(): void {
     const address = this.#picker.pick();
     if (this.#stopped) return;
     if (address === undefined) {
+      this.#connection = undefined;
+      this.#options.onResponder?.(undefined);
       // Retry, because a membership update may add a valid URL.
       this.#redial = setTimeout(() => this.#dial(), redialMs);
       return;
     }
     const connection = new StreamConnection(this.#deps, address, this.#options, this.#status);
     this.#connection = connection;
-    connection.onEstablished = () => {
+    connection.onEstablished = (processId) => {
+      this.#options.onResponder?.(processId);
       this.#status.activate();
       this.#status.counters.rejectedCertificate = undefined;
       this.#deps.log.info('established TCP streaming connection with remote peer', this.#fields());
@@ -93,6 +105,7 @@ export class IncomingStream {
   #onClose(connection: StreamConnection, reason: string, isClean: boolean): void {
     this.#connection = undefined;
     if (this.#stopped) return;
+    this.#options.onResponder?.(undefined);
     if (connection.established) {
       this.#deps.log.warn('lost TCP streaming connection with remote peer', { ...this.#fields(), error: reason });
       // After a clean close, keep the peer active, because it may only be restarting.
@@ -116,7 +129,7 @@ export class IncomingStream {
 /** One connection, from dialling until it ends. */
 class StreamConnection {
   established = false;
-  onEstablished: () => void = () => {};
+  onEstablished: (processId: string | undefined) => void = () => {};
   onClose: (reason: string, isClean: boolean) => void = () => {};
   onMessage: (bytes: number) => void = () => {};
   readonly #reader = new ResponseReader();
@@ -157,6 +170,12 @@ class StreamConnection {
     this.#socket?.destroy();
   }
 
+  /** Ends the connection without reporting that. */
+  abandon(): void {
+    this.onClose = () => {};
+    this.#end('');
+  }
+
   #onConnect(socket: Socket, dialer: HttpDialer, path: string): void {
     const { deps, status } = this;
     this.#socket = socket;
@@ -188,7 +207,7 @@ class StreamConnection {
     if (head.status !== 200) return;
     this.established = true;
     this.status.features = head.headers.get(featuresHeader)?.split(',') ?? [];
-    this.onEstablished();
+    this.onEstablished(head.headers.get(processHeader));
   }
 
   #read(bytes: number): void {

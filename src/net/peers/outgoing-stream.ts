@@ -112,6 +112,11 @@ export class OutgoingStream implements Flushable {
     if (this.#socket !== undefined) this.#lost(this.#socket, 'heartbeat', 'i/o timeout');
   }
 
+  /** Closes the connection, because another process has turned out to be the peer. */
+  drop(): void {
+    if (this.#end()) this.#deps.log.warn('closed TCP streaming connection with remote peer', this.#fields());
+  }
+
   #noteProgress(socket: Socket): void {
     const writtenBytes = socket.bytesWritten - socket.writableLength;
     const pendingBytes = pendingWriteBytes(socket);

@@ -34,6 +34,8 @@ export interface PeerEvents extends SnapshotStore {
   unreachable(id: MemberId): void;
   /** Called when a peer reports that this member was removed from the cluster. */
   removedByPeer(peer: MemberId): void;
+  /** Called when a peer reports that another process responds at this member's listed URL. */
+  displaced?(peer: MemberId): void;
   /** Exports the current value files, if they are large enough to send as files. */
   exportFiles?(): ExportedFiles | undefined;
   /** Whether the member `id` was removed from the cluster. */
@@ -43,6 +45,8 @@ export interface PeerEvents extends SnapshotStore {
 export interface PeerDeps {
   readonly memberId: MemberId;
   readonly clusterId: ClusterId;
+  /** Tells this process from another that runs on a copy of its data. See `ProcessCheck`. */
+  readonly processId?: string;
   /** The URLs at which peers reach us. */
   readonly peerUrls: readonly string[];
   /** Timeout for establishing a connection. */
@@ -94,6 +98,11 @@ const priorityPrefix = 'priority=';
 export const parsePriority = (features: readonly string[]): number =>
   Number(features.find((each) => each.startsWith(priorityPrefix))?.slice(priorityPrefix.length)) || 0;
 
+/** Has `processId`, in each request and in the response that opens a stream. */
+export const processHeader = 'x-quorate-process';
+export const ownProcess = ({ processId }: PeerDeps): Record<string, string> =>
+  processId === undefined ? {} : { [processHeader]: processId };
+
 /** Headers that identify us in every request to a peer. */
 export function requestHeaders(deps: PeerDeps): Record<string, string> {
   return {
@@ -103,5 +112,6 @@ export function requestHeaders(deps: PeerDeps): Record<string, string> {
     'X-Etcd-Cluster-ID': idToHex(deps.clusterId),
     // Percent-encode non-ASCII characters, as Go does when it prints a URL.
     'X-PeerURLs': deps.peerUrls.join(',').replace(/[^ -~\p{Surrogate}]/gu, encodeURIComponent),
+    ...ownProcess(deps),
   };
 }

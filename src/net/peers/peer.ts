@@ -5,6 +5,7 @@
 import type { Socket } from 'node:net';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { PeerCount } from '../../base/metrics/counters.js';
+import { ProcessCheck, type ProcessVerdict } from '../../cluster/process-check.js';
 import type { DatabaseDump } from '../../member/ports/database-dump.js';
 import { describeMessageType } from '../../raft/describe.js';
 import { AppendDecoder, AppendEncoder } from '../../wire/peer/append-stream.js';
@@ -34,6 +35,9 @@ export class Peer {
   readonly #snapshots: SnapshotSender;
   readonly #probers: readonly Prober[];
   readonly #heartbeats: NodeJS.Timeout;
+  readonly #processes = new ProcessCheck();
+  /** The process that has opened each outgoing stream. */
+  readonly #readers = new Map<OutgoingStream, string | undefined>();
 
   constructor(
     deps: PeerDeps,
@@ -65,6 +69,10 @@ export class Peer {
         channel: 'stream Message',
         path: `/raft/stream/message/${localId}`,
         makeDecoder: () => new MessageDecoder(),
+        onResponder: (processId) => {
+          this.#processes.setResponder(processId);
+          for (const [stream, reader] of this.#readers) if (this.#processes.isOther(reader)) stream.drop();
+        },
       }),
     ];
     for (const stream of this.#incoming) stream.start();
@@ -125,8 +133,17 @@ export class Peer {
     this.picker.update(urls);
   }
 
-  attach(kind: StreamKind, socket: Socket): void {
-    (kind === 'msgapp' ? this.#appends : this.#messages).attach(socket);
+  /** Decides whether to serve a request that the process `sender` has sent under this peer's ID. */
+  judge(sender: string | undefined): ProcessVerdict {
+    const verdict = this.#processes.judge(sender);
+    if (verdict === 'redial') for (const stream of this.#incoming) stream.redial();
+    return verdict;
+  }
+
+  attach(kind: StreamKind, socket: Socket, reader: string | undefined): void {
+    const stream = kind === 'msgapp' ? this.#appends : this.#messages;
+    this.#readers.set(stream, reader);
+    stream.attach(socket);
   }
 
   /** The network's round-trip time to this peer, or 0 if it is not known yet. */

@@ -19,9 +19,10 @@ import { decodeMessage } from '../../wire/raftpb/codec.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import type { Http1Exchange } from '../http1/exchange.js';
 import { Ticker } from '../wake-ups.js';
+import { displacedText } from './error-responses.js';
 import { logUnlessRepeated } from './log-throttle.js';
 import type { Peer, StreamKind } from './peer.js';
-import { featuresHeader, ownFeatures, type PeerDeps } from './peer-deps.js';
+import { featuresHeader, ownFeatures, ownProcess, type PeerDeps, processHeader } from './peer-deps.js';
 import { PostedMessage } from './posted-message.js';
 import { fileEndpoints } from './snapshot-files.js';
 import { SnapshotInbox } from './snapshot-inbox.js';
@@ -100,12 +101,13 @@ export class RaftEndpoints {
       log.warn('ignored streaming request; ID mismatch', { ...fields, 'remote-peer-id-header': to, ...cluster });
       return reject(exchange, 412, 'to field mismatch');
     }
+    if (!this.#checkProcess(from, exchange)) return noReceiver;
     peer.status.features = exchange.head.headers[featuresHeader]?.split(',') ?? [];
-    if (peer.status.features.length > 0) exchange.addHeaders(ownFeatures(this.#deps));
+    if (peer.status.features.length > 0) exchange.addHeaders({ ...ownFeatures(this.#deps), ...ownProcess(this.#deps) });
     // From here on, the stream writes the chunks of the body directly to the socket, one per turn.
     const socket = exchange.hijack();
     check(socket instanceof Socket, 'a peer connection is a socket');
-    peer.attach(kind, socket);
+    peer.attach(kind, socket, exchange.head.headers[processHeader]);
     return {};
   }
 
@@ -113,6 +115,7 @@ export class RaftEndpoints {
     if (exchange.head.method !== 'POST') return rejectMethod(exchange, 'POST');
     if (!this.#checkCluster(exchange)) return noReceiver;
     const sender = parseId(headerOf(exchange, 'x-server-from'));
+    if (!this.#checkProcess(sender, exchange)) return noReceiver;
     if (sender !== undefined) this.#addRemote(sender, exchange);
     const { log, counters } = this.#deps;
     const { peer: address = '' } = exchange.head;
@@ -174,6 +177,7 @@ export class RaftEndpoints {
       return noReceiver;
     }
     const sender = parseId(headerOf(exchange, 'x-server-from'));
+    if (!this.#checkProcess(sender, exchange)) return noReceiver;
     if (sender !== undefined) this.#addRemote(sender, exchange);
     return this.#snapshots.serve(exchange, sender ?? noMember);
   }
@@ -214,6 +218,21 @@ export class RaftEndpoints {
   #addRemote(id: MemberId, exchange: Exchange): void {
     const urls = headerOf(exchange, 'x-peerurls');
     if (urls !== '') this.#peers.addRemote(id, urls.split(','));
+  }
+
+  /** Rejects the request and returns false if another process is the member `from`. */
+  #checkProcess(from: MemberId | undefined, exchange: Exchange): boolean {
+    const peer = from === undefined ? undefined : this.#peers.peer(from);
+    const verdict = peer?.judge(exchange.head.headers[processHeader]);
+    if (peer === undefined || verdict === 'accept') return true;
+    exchange.addHeaders(closeHeader);
+    if (verdict !== 'stop') reject(exchange, 503, 'checking which process is this member');
+    else {
+      const fields = { 'remote-peer-id': idToHex(peer.id), 'remote-address': exchange.head.peer ?? '' };
+      logUnlessRepeated(this.#deps, 'warn', 'rejected a second process that has the ID of a member', fields);
+      reject(exchange, 409, displacedText);
+    }
+    return false;
   }
 
   /** Checks the sender's cluster ID and version. On a mismatch, rejects the request and returns false. */

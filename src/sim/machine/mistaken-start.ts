@@ -10,6 +10,7 @@ import type { Member } from '../../cluster/member.js';
 import { decideStoredStart, type PeerReport } from '../../cluster/stored-start.js';
 import type { Storage } from '../../disk/storage.js';
 import { checkPlacement } from '../../host/bootstrap/copied-directory.js';
+import { storedMembersOf } from '../../host/bootstrap/start-checks.js';
 import type { Machine } from './machine.js';
 
 export type StartResult = 'starts' | 'waits' | 'rejected';
@@ -66,10 +67,10 @@ export async function startAs(configured: Member, storage: Storage, responses: P
   };
   try {
     const flags = { name: configured.name, advertisePeerUrls: configured.peerUrls };
-    const { kind } = await checkPlacement(storage, flags, {
+    const { kind } = await checkPlacement({ ...storage.identity, members: storedMembersOf(storage) }, flags, {
       log: silentLogger,
       clusterSeenBy,
-      responderAt: async (member) => (sharesUrl(member, configured) ? 'self' : 'nobody'),
+      leadsHere: async (member) => sharesUrl(member, configured),
     });
     return kind === 'start' ? 'starts' : 'waits';
   } catch (cause) {

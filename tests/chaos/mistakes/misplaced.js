@@ -1,10 +1,13 @@
 // @ts-check
 /** Volumes that are swapped, copied or shared, so that a member starts on data that is not its own. */
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 
 /** @import { Member } from '../../harness/member.js' */
 /** @import { Mistake, Trial } from './trial.js' */
 
 const belongsToAnother = /belongs to member/;
+const hasTwin = /finds another process with that ID/;
 
 /**
  * Gives each stopped member the volume of the next one.
@@ -70,7 +73,7 @@ export const misplaced = [
       trial.cluster.members.splice(-others.length);
       trial.replace(c, namesake.dataDir);
       trial.start(c);
-      await trial.observe({ serving: [a, b], error: /belongs to another cluster/ });
+      await trial.observe({ serving: [a, b], error: belongsToAnother });
     },
   },
   ...[false, true].map(
@@ -113,8 +116,6 @@ export const misplaced = [
   ),
   {
     what: "A running member's clone starts elsewhere, and advertises the same peer URL",
-    // Each member then listens behind another address, as with NAT.
-    faultyLinks: true,
     async make(trial, a, b, c) {
       await trial.stop(c);
       const clone = await trial.newMachine(c.name);
@@ -123,7 +124,7 @@ export const misplaced = [
       trial.start(c);
       await trial.write(c);
       clone.start();
-      await trial.observe({ serving: [a, b, c], error: /already runs at that address/ });
+      await trial.observe({ serving: [a, b, c], error: hasTwin });
     },
   },
   {
@@ -136,9 +137,39 @@ export const misplaced = [
       clone.start();
       await trial.write(clone);
       trial.start(c);
-      // The clone asks once a second who is at its address.
       if (!trial.isEtcd) await clone.process?.ended();
-      await trial.observe({ serving: [a, b, c], error: /already runs at that address/ });
+      await trial.observe({ serving: [a, b, c], error: hasTwin });
+    },
+  },
+  {
+    what: 'A member moves to a copy of its directory, while its old process still runs',
+    async make(trial, a, b, c) {
+      const { header } = await trial.call(c, 'maintenance/status');
+      await trial.stop(c);
+      const moved = await trial.newMachine(c.name);
+      trial.replace(moved, c.dataDir);
+      trial.start(c);
+      await trial.call(c, 'kv/range', { key: 'AA==' });
+      await trial.call(a, 'cluster/member/update', { ID: header.member_id, peerURLs: [moved.peerUrl] });
+      trial.start(moved);
+      if (!trial.isEtcd) await c.process?.ended();
+      await trial.observe({ serving: [a, b, moved], error: hasTwin });
+      await trial.kill(b, moved);
+      await trial.observe({});
+      await trial.kill(a, c);
+      trial.start(b, moved);
+      await trial.observe({ serving: [b, moved] });
+    },
+  },
+  {
+    what: "A stopped member's clone lacks the log, and starts elsewhere under another name",
+    async make(trial, a, b, c) {
+      await trial.stop(c);
+      const clone = await trial.newMachine('clone');
+      trial.replace(clone, c.dataDir);
+      rmSync(join(clone.dataDir, 'member', 'wal'), { recursive: true });
+      trial.start(clone);
+      await trial.observe({ serving: [a, b], error: belongsToAnother });
     },
   },
   {

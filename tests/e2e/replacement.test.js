@@ -200,6 +200,15 @@ for (const tool of /** @type {const} */ (['quorateutl', 'etcdutl'])) {
   });
 }
 
+test('members that are killed right after their URLs were updated start at the new ones', async (t) => {
+  const { members, before } = await startWithData(t);
+  const moved = await Promise.all(members.map(({ name, dataDir }) => Member.create(t, { name, dataDir })));
+  const etcd = members[0].connect();
+  for (const { name, peerUrl } of moved) await etcd.cluster.update(before[name], [peerUrl]);
+  await Promise.all(members.map((member) => member.stop('SIGKILL')));
+  await Promise.all(moved.map((member) => member.start().ready()));
+});
+
 test('a copy of a directory starts under another name and URL only after the cluster has moved the member', async (t) => {
   const { members, etcd, before } = await startWithData(t);
   const [, , original] = members;

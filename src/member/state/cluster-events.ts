@@ -22,6 +22,8 @@ export class ClusterEvents {
   readonly #permanentStop: PermanentStop;
   readonly #storageVersion: StorageVersion;
   readonly #log: Logger;
+  /** Called when the peer URLs of a member have changed. */
+  onUrlsUpdated = () => {};
   #roleListener: (isLearner: boolean) => void = () => {};
 
   constructor(
@@ -87,6 +89,7 @@ export class ClusterEvents {
   onConfChange({ type, nodeId }: ConfChange, before: Member | undefined): void {
     this.#peerSync.sync();
     if (nodeId === this.#options.memberId) this.#roleChanged();
+    if (type === confChangeType.updateNode) this.onUrlsUpdated();
     const now = this.#members.member(nodeId);
     if (type === confChangeType.removeNode) {
       this.#logMember('removed member', 'removed-remote-peer', before);

@@ -23,4 +23,5 @@ const ends = [
   start('--listen-addr=a'),
 ];
 
-export const commandLines = () => endAlike(ends);
+// etcd's proxy has no `--cors`.
+export const commandLines = () => endAlike(ends, (text) => text.replace(/^ +--cors .*\n/m, ''));

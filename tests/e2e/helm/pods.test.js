@@ -106,6 +106,9 @@ test('the manifests can be applied over those of the last release', async (t) =>
   const [before, checkWrites] = [await idsOf(etcd), keepWriting(t, etcd)];
   await checkWrites();
   await kubectl('apply', '--kustomize', join(current, 'plain'));
+  // Until the version is raised, the pods may not have changed.
+  const [released, present] = [old, current].map((dir) => readFileSync(join(dir, 'plain', 'quorate.yaml'), 'utf8'));
+  if (released === present) await kubectl('rollout', 'restart', 'statefulset/quorate');
   await node.settled();
   equal(node.pods.size, 6);
   deepEqual(await idsOf(etcd), before);

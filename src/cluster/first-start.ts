@@ -19,7 +19,7 @@ import { quorumOf } from './readiness.js';
 export type PeerState =
   /** The peer has no data either. `plannedId` is the cluster that it would create, or undefined if it only joins. */
   | { readonly kind: 'empty'; readonly plannedId: ClusterId | undefined }
-  /** The peer belongs to a cluster, but has no list yet: it has not received the log, or was restored and waits. */
+  /** The peer belongs to a cluster, but has no list yet: it is starting, lacks the log, or was restored and waits. */
   | { readonly kind: 'joining' }
   /** `isCurrent`: a quorum has confirmed that the list of members is not stale. */
   | { readonly kind: 'running'; readonly cluster: RunningCluster; readonly isCurrent: boolean };
@@ -155,8 +155,6 @@ function decideToCreate(start: FirstStart, states: PeerStates, callers: readonly
   const others = start.members.filter((member) => member !== start.own);
   if (!start.mayCreate) return { kind: 'wait', pending: others };
   const pending = others.filter((member) => !agrees(states.get(member)));
-  // A peer that belongs to a cluster is not absent.
-  if (pending.some((member) => states.get(member)?.kind === 'joining')) return { kind: 'wait', pending };
   if (!mayOmit(start, start.members, pending, states, callers)) return { kind: 'wait', pending };
   const caller = callers.find((each) => !others.some((member) => isSame(member, each)));
   return caller === undefined ? { kind: 'create' } : { kind: 'called', caller };
@@ -176,7 +174,7 @@ function isWitness(start: FirstStart, voter: Member, listed: readonly Member[], 
   return !listed.some((member) => member.id === voter.id && hasRun(member));
 }
 
-/** True if this member may start without the `pending` voters. One that calls is not absent, and has data. */
+/** True if this member may start without the `pending` voters. One that calls or starts is not absent. */
 function mayOmit(
   start: FirstStart,
   voters: readonly Member[],
@@ -185,10 +183,12 @@ function mayOmit(
   callers: readonly Caller[],
 ): boolean {
   if (pending.length === 0) return true;
-  const callsOnly = (member: Member) =>
-    stateAtUrlsOf(member, states) === undefined && callers.some((caller) => isSame(member, caller));
+  const hasData = (member: Member) => {
+    const state = stateAtUrlsOf(member, states);
+    return state === undefined ? callers.some((caller) => isSame(member, caller)) : state.kind === 'joining';
+  };
   return (
-    start.allowsAbsent === true && voters.length - pending.length >= quorumOf(voters.length) && !pending.some(callsOnly)
+    start.allowsAbsent === true && voters.length - pending.length >= quorumOf(voters.length) && !pending.some(hasData)
   );
 }
 

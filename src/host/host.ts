@@ -26,6 +26,7 @@ import { isFromBackup } from '../member/log/recovered-log.js';
 import type { Server } from '../server/server.js';
 import { loadBackups } from './backups.js';
 import { type Bootstrap, bootstrapCluster } from './bootstrap/bootstrap.js';
+import { rejectDisplaced } from './bootstrap/displacement.js';
 import { LateCalls } from './bootstrap/late-calls.js';
 import { listenMsOf } from './bootstrap/listen-time.js';
 import { waitUntilListed } from './bootstrap/own-address.js';
@@ -60,6 +61,7 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
     if (disk !== undefined) {
       await options.lockDataDir?.();
       resolveCopiedRestore(folders, log);
+      rejectDisplaced(options);
       deps.directoryWatch = new DirectoryWatch(folders, { log, isEmbedded: options.isEmbedded === true });
     }
     if (replacement !== undefined) finishQuarantine(folders);

@@ -15,7 +15,7 @@ import type { PeerEvents } from '../net/peers/peer-deps.js';
 import type { PeerTransport } from '../net/peers/transport.js';
 import { Server } from '../server/server.js';
 import { isAuthEnabled } from '../v2/users.js';
-import { displacedError } from './bootstrap/copied-directory.js';
+import { recordDisplacement } from './bootstrap/displacement.js';
 import type { LateCalls } from './bootstrap/late-calls.js';
 import type { StartState } from './bootstrap/start-state.js';
 import { watchCertificates } from './credentials/certificate-watch.js';
@@ -228,7 +228,7 @@ export class RunningServer {
       unreachable: (id) => this.server.assembled.loop.unreachable(id),
       removedByPeer: (peer) => this.server.assembled.permanentStop.onRemovalReported(peer),
       displaced: (peer) => {
-        const cause = displacedError(storage.identity.memberId, peer);
+        const cause = recordDisplacement(this.#options, storage.identity.memberId, peer);
         queueMicrotask(() => link.report({ kind: 'end', reason: { kind: 'failed', cause } }));
       },
       ...snapshotStoreOf(storage, () => this.server, directory, this.#deps.io),

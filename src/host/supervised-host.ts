@@ -25,7 +25,7 @@ import type { PeerTransport } from '../net/peers/transport.js';
 import { Ticker } from '../net/wake-ups.js';
 import type { Server } from '../server/server.js';
 import { damageAdvice } from '../wire/wal/open.js';
-import { displacedError } from './bootstrap/copied-directory.js';
+import { recordDisplacement } from './bootstrap/displacement.js';
 import { holdOrDisconnect, isAnyVoterServing } from './bootstrap/waiting-clients.js';
 import type { HostDeps } from './host-deps.js';
 import type { HostOptions } from './host-options.js';
@@ -70,7 +70,7 @@ export class SupervisedHost implements Host, SupervisedMachine {
   readonly ready = this.#ready.promise;
   readonly left = this.#left.promise;
   readonly clientUrls: readonly string[];
-  readonly #autoRepair: boolean;
+  readonly #options: HostOptions;
   readonly #deps: HostDeps;
   readonly #steps: StartSteps;
   readonly #ticker: Ticker;
@@ -83,9 +83,9 @@ export class SupervisedHost implements Host, SupervisedMachine {
   #clientState: 'unserved' | 'served' | 'rejected' = 'unserved';
 
   constructor(options: HostOptions, deps: HostDeps, directory: RepairDirectory | undefined, steps: StartSteps) {
-    const { heartbeatMs, electionMs, autoRepair, readReplica } = options.member;
+    const { heartbeatMs, electionMs, readReplica } = options.member;
     this.clientUrls = deps.ports.clientUrls;
-    this.#autoRepair = autoRepair;
+    this.#options = options;
     this.#deps = deps;
     this.#steps = steps;
     const replaces = options.replacement && (options.replacement.rejoins ? 'lostOrRemoved' : 'lost');
@@ -118,7 +118,8 @@ export class SupervisedHost implements Host, SupervisedMachine {
     const { member } = this;
     if (member === undefined || member.mode.current === 'halted' || this.#stopping.signal.aborted) return undefined;
     const { directory } = this.#supervisor;
-    if (directory?.canRepair !== true) return directory ? adviceFor(directory, this.#autoRepair) : damageAdvice;
+    if (directory?.canRepair !== true)
+      return directory ? adviceFor(directory, this.#options.member.autoRepair) : damageAdvice;
     member.boundary.handleError(damage);
     return undefined;
   }
@@ -240,8 +241,10 @@ export class SupervisedHost implements Host, SupervisedMachine {
         warnOfReportedRemoval(this.#deps.log, peer);
         this.#supervisor.report({ kind: 'end', reason: { kind: 'removed' } });
       },
-      displaced: (peer) =>
-        this.#supervisor.report({ kind: 'end', reason: { kind: 'failed', cause: displacedError(memberId, peer) } }),
+      displaced: (peer) => {
+        const cause = recordDisplacement(this.#options, memberId, peer);
+        this.#supervisor.report({ kind: 'end', reason: { kind: 'failed', cause } });
+      },
       ...haltedSnapshotStore({ io: this.#deps.io, directory, counters }),
       isRemoved: () => false,
     });
@@ -272,7 +275,7 @@ export class SupervisedHost implements Host, SupervisedMachine {
     const { ports } = this.#deps;
     const failure = exitErrorOf(stopReason, {
       directory,
-      autoRepair: this.#autoRepair,
+      autoRepair: this.#options.member.autoRepair,
       hasServer: this.#active !== undefined,
     });
     this.#stopping.abort();

@@ -22,5 +22,8 @@ export const callRecordIn = (dataDir: string): string => join(dataDir, 'member',
 /** The file that records that the member's last start had `--force-new-cluster`. */
 export const forcedRecordIn = (dataDir: string): string => join(dataDir, 'member', 'forced');
 
+/** The file that records that the peers have found another process with this member's ID. */
+export const displacedRecordIn = (dataDir: string): string => join(dataDir, 'member', 'displaced');
+
 /** The file that records which cluster has called this member just after it founded one of its own. */
 export const lateCallRecordIn = (dataDir: string): string => join(dataDir, 'member', 'called-late');

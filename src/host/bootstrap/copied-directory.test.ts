@@ -97,6 +97,21 @@ test('the directory that a move has left behind does not start', async () => {
   equal(await start(original, { lists: { m2: moved, m3: three } }), 'start');
 });
 
+test('a restart waits for no peer whose response could not change the outcome', async () => {
+  const replicas = three.map((member) => ({ ...member, isLearner: member.name !== 'm1' }));
+  for (const [members, hanging] of [
+    [three, 'm3'],
+    [replicas, 'm2 m3'],
+  ] as const) {
+    const placement = checkPlacement({ ...identity, members }, original, {
+      log: new RecordingLogger(),
+      clusterSeenBy: async ({ name }) => (hanging.includes(name) ? new Promise(() => {}) : undefined),
+      leadsHere: async () => false,
+    });
+    deepEqual(await placement, { kind: 'start' });
+  }
+});
+
 test('a restored directory starts, unless it was restored for another member of a cluster', async () => {
   const restored = three.map((member) => ({ ...member, clientUrls: [] }));
   equal(await start(clone, { stored: restored.slice(0, 1) }), 'start');

@@ -61,30 +61,39 @@ export async function checkPlacement(
   // etcd ignores `--initial-advertise-peer-urls` after the first start, so the flag is often outdated or removed.
   const isHere = async (entry: Member) =>
     sharesUrl(entry, { peerUrls: configured.advertisePeerUrls }) || leadsHere(entry);
-  const entries = others.map(async (peer) => {
+  const listedBy = async (peer: Member) => {
     const cluster = await clusterSeenBy(peer);
     return cluster?.id === clusterId ? cluster.members.find(({ id }) => id === memberId) : undefined;
-  });
+  };
 
   if (!(await isHere(owner))) {
     // The member may have been stopped before its cluster recorded the move.
-    for (const entry of await Promise.all(entries))
+    for (const entry of await Promise.all(others.map(listedBy)))
       if (entry !== undefined && entry.peerUrls.join() !== owner.peerUrls.join() && (await isHere(entry))) return start;
     return misplaced(owner, configured);
   }
 
-  // This may be the directory that a member left behind when it moved. One peer that agrees is enough, so that another
-  // which is down does not delay a restart.
-  const agreeing = entries.map(async (entry) => sharesUrl((await entry) ?? { peerUrls: [] }, owner) || disagree());
-  if (await Promise.any(agreeing).catch(() => false)) return start;
-  // A minority cannot object, because it may be the one that lags, and need this member to catch up.
-  const elsewhere = (await Promise.all(entries)).filter((entry, i) => entry && !others[i]?.isLearner);
-  const [moved] = elsewhere.length >= quorumOf(members.filter(({ isLearner }) => !isLearner).length) ? elsewhere : [];
+  // This may be the directory that a member left behind when it moved. A minority cannot object, because it may be the
+  // one that lags, and need this member to catch up.
+  const voters = members.filter(({ isLearner }) => !isLearner);
+  const asked = voters.filter((voter) => voter !== owner);
+  const moved = await foundByQuorum(asked, quorumOf(voters.length), async (peer) => {
+    const entry = await listedBy(peer);
+    return entry === undefined || sharesUrl(entry, owner) ? undefined : entry;
+  });
   return moved === undefined || (await isHere(moved)) ? start : misplaced(moved, configured);
 }
 
-function disagree(): never {
-  throw new Error('the peer does not list this member at this address');
+/** Resolves as soon as the outcome is certain, so that a peer which hangs does not delay a restart. */
+function foundByQuorum(peers: readonly Member[], quorum: number, find: (peer: Member) => Promise<Member | undefined>) {
+  return new Promise<Member | undefined>((resolve, reject) => {
+    let [found, possible] = [0, peers.length];
+    const count = (entry: Member | undefined) => {
+      if (entry === undefined ? --possible < quorum : ++found >= quorum) resolve(entry);
+    };
+    if (possible < quorum) resolve(undefined);
+    else for (const peer of peers) find(peer).then(count, reject);
+  });
 }
 
 function misplaced(entry: Member, { name, advertisePeerUrls }: ConfiguredMember): Placement {
@@ -94,12 +103,6 @@ function misplaced(entry: Member, { name, advertisePeerUrls }: ConfiguredMember)
   if (entry.name !== name) throw new Unservable(reason, advice);
   return { kind: 'wait', reason, advice };
 }
-
-export const displacedError = (self: MemberId, reporter: MemberId): Unservable =>
-  new Unservable(
-    `this data directory belongs to member ${idToHex(self)}, but member ${idToHex(reporter)} finds another process with that ID at its listed peer URL; was it copied?`,
-    'run only the process at the address that `quoratectl member list` shows. A new member needs an empty directory, and a peer URL of its own',
-  );
 
 /** Warns a member that has no peer to mislead. */
 function warnOfAddress(owner: Member, { name, advertisePeerUrls, isForced }: ConfiguredMember, log: Logger): void {

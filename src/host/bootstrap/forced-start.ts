@@ -33,6 +33,8 @@ export type ForcedStorage = Pick<
 export interface ForcedStartDeps {
   readonly member: ReplayOptions;
   readonly log: Logger;
+  /** Lets the peer port respond between steps. Another member with the flag would take silence for a stopped member. */
+  pause?(): Promise<void>;
 }
 
 const pieceBytes = 1 << 20;
@@ -69,10 +71,10 @@ async function installWithRaisedRevision(
   deps.log.warn('raising the revision and compacting the history, because this member may lack acknowledged writes', {
     'bump-amount': bumpStep,
   });
-  const { dump, data } = raisedState(storage, recovered, deps);
+  const { dump, data } = await raisedState(storage, recovered, deps);
   const { index, term, confState } = dump;
   const snapshot = { data, metadata: { index, term, confState } };
-  await storeDatabase(dump, storage.receiveDatabase(index)).finally(() => dump.close());
+  await storeDatabase(dump, storage.receiveDatabase(index), deps).finally(() => dump.close());
   await new Promise<void>((resolve) => storage.saveSnapshot(snapshot, resolve));
   await persist(storage, { snapshot, entries: [], hardState: recovered.hardState, mustSync: true });
   await new Promise<void>((resolve) => storage.restore(index, resolve));
@@ -80,22 +82,27 @@ async function installWithRaisedRevision(
 }
 
 /** Applies the forced log and raises the revision, without a commit. Returns the resulting database and membership. */
-function raisedState(storage: ForcedStorage, recovered: RecoveredLog, { member: options, log }: ForcedStartDeps) {
+async function raisedState(storage: ForcedStorage, recovered: RecoveredLog, deps: ForcedStartDeps) {
+  const { member: options, log, pause } = deps;
   const { identity, values } = storage;
   const loadIndex = () => storage.loadIndex();
   const replay = new Replay({ identity, values, recovered, log, options, loadIndex, isTentative: true });
-  while (!replay.step());
+  while (!replay.step()) await pause?.();
   if (replay.error !== undefined) throw new Error(replay.error);
   replay.raiseRevision(bumpStep, log);
   return { dump: replay.dump(), data: replay.membershipSnapshot() };
 }
 
-async function storeDatabase(dump: DatabaseDump, receiver: DatabaseReceiver): Promise<void> {
+async function storeDatabase(
+  dump: DatabaseDump,
+  receiver: DatabaseReceiver,
+  { pause }: ForcedStartDeps,
+): Promise<void> {
   let error: string | undefined;
   dump.whenLost(() => {
     error = 'the disk is nearly full';
   });
-  while (!dump.plan(workSizes.plannedDumpBytes));
+  while (error === undefined && !dump.plan(workSizes.plannedDumpBytes)) await pause?.();
   while (error === undefined) {
     const piece = dump.next(pieceBytes);
     const failure = await new Promise<string | undefined>((resolve) =>

@@ -40,7 +40,7 @@ export async function waitUntilListed(
     leadsHere: ({ peerUrls }: Member) => Promise.any(peerUrls.map(probe)).catch(() => false),
   };
   // This also keeps members that start together from waiting for each other's list.
-  if (stored.members.length > 1) serveAsStarting(ports, { [startHeader]: token });
+  if (stored.members.length > 1) serveAsStarting(ports, stored, { [startHeader]: token });
   for (let reportAtMs = 0; ; await sleep(pauseMs)) {
     const placement = await checkPlacement(stored, configured, deps);
     if (placement.kind === 'start') return;

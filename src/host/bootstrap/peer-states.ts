@@ -10,6 +10,7 @@ import { parseJson } from '../../base/text/json.js';
 import type { Caller, PeerState } from '../../cluster/first-start.js';
 import type { Member } from '../../cluster/member.js';
 import type { PeerReport } from '../../cluster/stored-start.js';
+import type { Identity } from '../../disk/storage.js';
 import { bodiless, type Serve } from '../../http/exchange.js';
 import { errorResponse, type HttpHead, type HttpResponse, notFound, textType } from '../../http/message.js';
 import { countField } from '../../member/damage/status.js';
@@ -22,6 +23,8 @@ import { parseCluster } from '../../net/running-cluster.js';
 const emptyHeader = 'x-quorate-empty-member';
 /** Marks a restored member that waits for its peers. The value is the ID of its cluster. */
 const restoredHeader = 'x-quorate-restored-member';
+/** Marks a member with data that does not serve yet. The value is the ID of its cluster, a slash, and its own ID. */
+const startingHeader = 'x-quorate-stored-member';
 const restoredText = 'this member was restored from a backup and is waiting for its peers';
 const waitingText = 'this member has no data yet and is waiting for its peers';
 
@@ -48,7 +51,7 @@ async function stateAt(url: string, http: RequestOptions): Promise<PeerState> {
   const response = await get(url, '/members', http);
   const empty = response.headers[emptyHeader];
   if (typeof empty === 'string') return { kind: 'empty', plannedId: idFromHex(empty) as ClusterId | undefined };
-  if (response.headers[restoredHeader] !== undefined) return { kind: 'joining' };
+  if ((response.headers[restoredHeader] ?? response.headers[startingHeader]) !== undefined) return { kind: 'joining' };
   const cluster = parseCluster(response);
   if (!cluster.ok) throw new Error(cluster.why);
   if (cluster.value.members.length === 0) return { kind: 'joining' };
@@ -67,6 +70,20 @@ export function reportOf({ peerUrls }: Member, http: RequestOptions): Promise<Pe
     return { kind: 'running', cluster: cluster.value };
   });
   return Promise.any(reports).catch(() => undefined);
+}
+
+/** Whether another member of `own`'s cluster runs at one of these URLs, or is about to. */
+export async function isUp({ peerUrls }: Member, own: Identity, http: RequestOptions): Promise<boolean> {
+  const cluster = idToHex(own.clusterId);
+  const isUpAt = async (url: string) => {
+    const response = await get(url, '/members', http);
+    const [startingIn, memberId] = String(response.headers[startingHeader]).split('/');
+    // A copy that runs on another member's machine reaches itself.
+    if (startingIn === cluster) return memberId !== idToHex(own.memberId);
+    const running = parseCluster(response);
+    return running.ok ? running.value.id === own.clusterId : response.headers[restoredHeader] === cluster;
+  };
+  return (await Promise.all(peerUrls.map((url) => isUpAt(url).catch(() => false)))).includes(true);
 }
 
 export interface EarlyPorts {
@@ -100,9 +117,11 @@ function rejectPeers(ports: EarlyPorts, response: HttpResponse): () => readonly 
   return () => [...callers.values()];
 }
 
-/** Responds to peers while a member with data listens for callers. Returns a function that lists those. */
-export const serveAsStarting = (ports: EarlyPorts, headers = {}): (() => readonly Caller[]) =>
-  rejectPeers(ports, errorResponse(503, 'this member is starting', { ...headers, Connection: 'close' }));
+/** Responds to peers until a member with data serves them. Returns a function that lists the callers. */
+export function serveAsStarting(ports: EarlyPorts, own: Identity, more = {}): () => readonly Caller[] {
+  const headers = { [startingHeader]: `${idToHex(own.clusterId)}/${idToHex(own.memberId)}`, Connection: 'close' };
+  return rejectPeers(ports, errorResponse(503, 'this member is starting', { ...headers, ...more }));
+}
 
 /** Responds to probes while a member with data waits for the cluster to record its address. */
 export function serveAsMisplaced(ports: EarlyPorts): void {

@@ -8,6 +8,7 @@ import type { Storage } from '../../disk/storage.js';
 import { loadMembers } from '../../member/records/recorded-members.js';
 import { fetchCluster } from '../../net/running-cluster.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
+import { type EarlyPorts, isUp, serveAsStarting } from './peer-states.js';
 
 /** The peer request timeout. Short, as lost members never respond, but above the 2 s of intercontinental TLS. */
 export const peerTimeoutMs = 3500;
@@ -31,10 +32,13 @@ export async function clusterSeenBy({ peerUrls }: Member, dialing: SecureDialing
  * Rejects `--force-new-cluster` while other members of the cluster run. The forced member would tell them that they
  * have been removed, which would stop a cluster that may be healthy. etcd does not check this.
  */
-export async function requireOthersStopped(storage: Storage, dialing: SecureDialing): Promise<void> {
-  const others = storedMembersOf(storage).filter(({ id }) => id !== storage.identity.memberId);
-  const views = await Promise.all(others.map((member) => clusterSeenBy(member, dialing)));
-  const running = others.filter((_, i) => views[i]?.id === storage.identity.clusterId);
+export async function requireOthersStopped(storage: Storage, ports: EarlyPorts, dialing: SecureDialing): Promise<void> {
+  const { identity } = storage;
+  const others = storedMembersOf(storage).filter(({ id }) => id !== identity.memberId);
+  // If several members have the flag and start together, each must find the others.
+  if (others.length > 0) serveAsStarting(ports, identity);
+  const found = await Promise.all(others.map((peer) => isUp(peer, identity, { timeoutMs: peerTimeoutMs, dialing })));
+  const running = others.filter((_, i) => found[i]);
   const names = running.map(({ name, peerUrls }) => `${name} (${peerUrls.join(', ')})`);
   if (names.length === 0) return;
   throw new Unservable(

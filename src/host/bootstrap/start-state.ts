@@ -6,6 +6,7 @@
  *     `--force-new-cluster`          the log is rewritten for a cluster of one
  */
 
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { idToHex } from '../../base/ids.js';
 import { Unservable } from '../../base/storage/unservable.js';
 import { shellCommand } from '../../base/text/shell-word.js';
@@ -71,9 +72,9 @@ async function determineStartState(storage: Storage, deps: StartStateDeps): Prom
   if (!deps.forceNewCluster) return { recovered, ...noBootstrap };
   const forced = planForcedStart(storage, recovered);
   rejectLeftoverFlag(forced, deps.forcedRecord);
-  await requireOthersStopped(storage, deps.dialing);
+  await requireOthersStopped(storage, deps.ports, deps.dialing);
   deps.directory?.forceNewCluster();
-  return { recovered: await persistForcedStart(storage, forced, deps), ...noBootstrap };
+  return { recovered: await persistForcedStart(storage, forced, { ...deps, pause: nextTurn }), ...noBootstrap };
 }
 
 /** Whether the member has never persisted anything. */

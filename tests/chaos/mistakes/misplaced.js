@@ -7,7 +7,7 @@ import { join } from 'node:path';
 /** @import { Mistake, Trial } from './trial.js' */
 
 const belongsToAnother = /belongs to member/;
-const hasTwin = /finds another process with that ID/;
+const hasTwin = /has found another process with that ID/;
 
 /**
  * Gives each stopped member the volume of the next one.
@@ -125,6 +125,10 @@ export const misplaced = [
       await trial.write(c);
       clone.start();
       await trial.observe({ serving: [a, b, c], error: hasTwin });
+      // Its supervisor restarts it while the original is down.
+      await trial.kill(c, clone);
+      clone.start();
+      await trial.observe({ serving: [a, b], error: hasTwin });
     },
   },
   {

@@ -281,6 +281,22 @@ export const recovered = [
       await trial.observe({ serving: [a, b], error: /would remove members that are still running/ });
     },
   },
+  ...[false, true].map(
+    /** @returns {Mistake} */ (isShared) => ({
+      what: `All members start together, and ${isShared ? 'each' : 'one that lagged'} has \`--force-new-cluster\``,
+      async make(trial, a, b, c) {
+        if (!isShared) await trial.stop(c);
+        await trial.write(a, b);
+        await trial.kill(a, b, c);
+        for (const member of isShared ? [a, b, c] : [c]) member.flags = ['--force-new-cluster'];
+        trial.start(a, b);
+        // Until they listen, nothing tells them from members that are lost.
+        if (!isShared) await trial.peerPortOf(a);
+        trial.start(c);
+        await trial.observe({ serving: isShared ? [] : [a, b], error: /would remove members that are still running/ });
+      },
+    }),
+  ),
   {
     what: '`--force-new-cluster` stays set while the cluster grows again, and that member is the first after an outage',
     size: 1,

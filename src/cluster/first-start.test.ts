@@ -79,6 +79,14 @@ const cases: readonly (readonly [string, Record<string, PeerState>, string, stri
   ['all lists lack it', { b: knowing('b'), c: empty }, 'join', 'join', 'join'],
   ['the only other witness has lost its data', { b: knowing('bc'), c: empty }, 'wait', 'wait', 'join'],
   ['one has joined, and has no log yet', { b: knowing(''), c: { kind: 'joining' } }, 'join', 'join', 'join'],
+  [
+    'one has an old list, and one with data is starting',
+    { b: knowing(''), c: { kind: 'starting' } },
+    'wait',
+    'wait',
+    'wait',
+  ],
+  ['one is empty, and one with data is starting', { b: empty, c: { kind: 'starting' } }, 'wait', 'wait', 'wait'],
   ['one is empty, and one belongs to a cluster', { b: empty, c: { kind: 'joining' } }, 'wait', 'wait', 'wait'],
   [
     'both have joined a cluster that is out of reach',

@@ -19,8 +19,10 @@ import { quorumOf } from './readiness.js';
 export type PeerState =
   /** The peer has no data either. `plannedId` is the cluster that it would create, or undefined if it only joins. */
   | { readonly kind: 'empty'; readonly plannedId: ClusterId | undefined }
-  /** The peer belongs to a cluster, but has no list yet: it is starting, lacks the log, or was restored and waits. */
+  /** The peer belongs to a cluster, but has no list yet: it has not received the log, or was restored and waits. */
   | { readonly kind: 'joining' }
+  /** The peer has data, but cannot say yet what it knows. */
+  | { readonly kind: 'starting' }
   /** `isCurrent`: a quorum has confirmed that the list of members is not stale. */
   | { readonly kind: 'running'; readonly cluster: RunningCluster; readonly isCurrent: boolean };
 
@@ -169,7 +171,7 @@ export const stateAtUrlsOf = (member: Member, states: PeerStates): PeerState | u
 /** True if `voter` has responded, and would know of an earlier run of this member. One that lost its data would not. */
 function isWitness(start: FirstStart, voter: Member, listed: readonly Member[], states: PeerStates): boolean {
   const state = stateAtUrlsOf(voter, states);
-  if (state === undefined) return false;
+  if (state === undefined || state.kind === 'starting') return false;
   if (state.kind === 'running') return !hasOtherToken(start, state.cluster);
   return !listed.some((member) => member.id === voter.id && hasRun(member));
 }
@@ -185,7 +187,9 @@ function mayOmit(
   if (pending.length === 0) return true;
   const hasData = (member: Member) => {
     const state = stateAtUrlsOf(member, states);
-    return state === undefined ? callers.some((caller) => isSame(member, caller)) : state.kind === 'joining';
+    return state === undefined
+      ? callers.some((caller) => isSame(member, caller))
+      : ['joining', 'starting'].includes(state.kind);
   };
   return (
     start.allowsAbsent === true && voters.length - pending.length >= quorumOf(voters.length) && !pending.some(hasData)

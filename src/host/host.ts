@@ -68,7 +68,7 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
     const directory = openDirectory();
     // A copy must not even repair itself under its original's ID, so use the members that survive damage.
     const known = directory?.knowsPeers === true && !forceNewCluster ? directory.identity : undefined;
-    if (known !== undefined) await waitUntilListed(known, options, deps);
+    if (known !== undefined) await waitUntilListed(known, options, deps, directory);
 
     // 3. The lifecycle decides what comes next (`member/lifecycle/lifecycle.ts`). Without damage, that is `open`.
     const host = new SupervisedHost(options, deps, directory, {

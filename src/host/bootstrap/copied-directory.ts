@@ -40,8 +40,11 @@ export interface CopyCheckDeps {
 
 export type Placement =
   | { readonly kind: 'start' }
-  /** The member may have moved before `member update` was run, so it is worth asking again. */
-  | { readonly kind: 'wait'; readonly reason: string; readonly advice: string };
+  /**
+   * The member may have moved before `member update` was run, so it is worth asking again. Store `entry` as its own:
+   * if a quorum has reported it, that must still count once a peer is down.
+   */
+  | { readonly kind: 'wait'; readonly entry: Member; readonly reason: string; readonly advice: string };
 
 const start: Placement = { kind: 'start' };
 
@@ -101,7 +104,7 @@ function misplaced(entry: Member, { name, advertisePeerUrls }: ConfiguredMember)
   const reason = `this data directory belongs to member ${idToHex(entry.id)} (${entry.name}, ${entry.peerUrls.join(', ')}), and no peer confirms that it has moved here; was it copied?`;
   const advice = `check --data-dir and the volume that is mounted there. If this is that member, and it has not moved, set --initial-advertise-peer-urls to its listed URL. A new member needs an empty directory. To run a copy, use \`quorateutl snapshot save FILE --data-dir DIR\`, and restore that snapshot. If the member has moved here with its newest data, and no other copy will start again, run this while the others have a quorum: ${updateCommand(entry, newUrls)}; if they have none, give it its old address back, or see "Quorum lost" in docs/how-to/recovery.md`;
   if (entry.name !== name) throw new Unservable(reason, advice);
-  return { kind: 'wait', reason, advice };
+  return { kind: 'wait', entry, reason, advice };
 }
 
 /** Warns a member that has no peer to mislead. */

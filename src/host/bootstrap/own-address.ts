@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from '../../base/logger.js';
 import type { Member } from '../../cluster/member.js';
+import type { RepairDirectory } from '../../member/damage/directory.js';
 import { get } from '../../net/http-client.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 import type { HostOptions } from '../host-options.js';
@@ -26,6 +27,7 @@ export async function waitUntilListed(
   stored: StoredMember,
   { member, urls, forceNewCluster = false }: HostOptions,
   { log, dialing, ports }: OwnAddressDeps,
+  directory?: Pick<RepairDirectory, 'recordMembers'>,
 ): Promise<void> {
   const configured = { name: member.name, advertisePeerUrls: urls.advertisePeerUrls, isForced: forceNewCluster };
   const token = randomUUID();
@@ -41,9 +43,12 @@ export async function waitUntilListed(
   };
   // This also keeps members that start together from waiting for each other's list.
   if (stored.members.length > 1) serveAsStarting(ports, stored, { [startHeader]: token });
+  let { members } = stored;
   for (let reportAtMs = 0; ; await sleep(pauseMs)) {
-    const placement = await checkPlacement(stored, configured, deps);
+    const placement = await checkPlacement({ ...stored, members }, configured, deps);
     if (placement.kind === 'start') return;
+    members = members.map((each) => (each.id === stored.memberId ? placement.entry : each));
+    directory?.recordMembers(members);
     if (performance.now() < reportAtMs) continue;
     reportAtMs = performance.now() + reportIntervalMs;
     serveAsMisplaced(ports);

@@ -148,7 +148,8 @@ class PeerPoll {
   #reasonFor(member: Member): string {
     const state = stateAtUrlsOf(member, this.#states);
     if (state === undefined) return [...this.#errors].find(([peer]) => sharesUrl(peer, member))?.[1] ?? 'no response';
-    if (state.kind === 'joining') return 'it is starting, has not received the log yet, or was restored';
+    if (state.kind === 'joining') return 'it has not received the log yet, or was restored and waits for its peers';
+    if (state.kind === 'starting') return 'it is starting';
     if (state.kind === 'empty') {
       if (hasRun(member)) return 'it has lost its data';
       return this.#start.mayCreate ? 'it has a different initial cluster, token or state' : 'it has no data either';

@@ -51,7 +51,8 @@ async function stateAt(url: string, http: RequestOptions): Promise<PeerState> {
   const response = await get(url, '/members', http);
   const empty = response.headers[emptyHeader];
   if (typeof empty === 'string') return { kind: 'empty', plannedId: idFromHex(empty) as ClusterId | undefined };
-  if ((response.headers[restoredHeader] ?? response.headers[startingHeader]) !== undefined) return { kind: 'joining' };
+  if (response.headers[startingHeader] !== undefined) return { kind: 'starting' };
+  if (response.headers[restoredHeader] !== undefined) return { kind: 'joining' };
   const cluster = parseCluster(response);
   if (!cluster.ok) throw new Error(cluster.why);
   if (cluster.value.members.length === 0) return { kind: 'joining' };
@@ -67,23 +68,29 @@ export function reportOf({ peerUrls }: Member, http: RequestOptions): Promise<Pe
     if (clusterId !== undefined) return { kind: 'restored', clusterId };
     const cluster = parseCluster(response);
     if (!cluster.ok) throw new Error(cluster.why);
+    if (cluster.value.members.length === 0) throw new Error('it has no list yet');
     return { kind: 'running', cluster: cluster.value };
   });
   return Promise.any(reports).catch(() => undefined);
 }
 
-/** Whether another member of `own`'s cluster runs at one of these URLs, or is about to. */
-export async function isUp({ peerUrls }: Member, own: Identity, http: RequestOptions): Promise<boolean> {
+/**
+ * Returns the member list of another member of `own`'s cluster that runs at one of these URLs. The list is empty if
+ * that member is only about to run, and undefined if there is none.
+ */
+export function listOfOther({ peerUrls }: Member, own: Identity, http: RequestOptions) {
   const cluster = idToHex(own.clusterId);
-  const isUpAt = async (url: string) => {
+  const listAt = async (url: string): Promise<readonly Member[]> => {
     const response = await get(url, '/members', http);
+    const running = parseCluster(response);
+    if (running.ok && running.value.id === own.clusterId) return running.value.members;
     const [startingIn, memberId] = String(response.headers[startingHeader]).split('/');
     // A copy that runs on another member's machine reaches itself.
-    if (startingIn === cluster) return memberId !== idToHex(own.memberId);
-    const running = parseCluster(response);
-    return running.ok ? running.value.id === own.clusterId : response.headers[restoredHeader] === cluster;
+    const isStarting = startingIn === cluster && memberId !== idToHex(own.memberId);
+    if (isStarting || response.headers[restoredHeader] === cluster) return [];
+    throw new Error('no other member responds');
   };
-  return (await Promise.all(peerUrls.map((url) => isUpAt(url).catch(() => false)))).includes(true);
+  return Promise.any(peerUrls.map(listAt)).catch(() => undefined);
 }
 
 export interface EarlyPorts {

@@ -8,7 +8,8 @@ import type { Storage } from '../../disk/storage.js';
 import { loadMembers } from '../../member/records/recorded-members.js';
 import { fetchCluster } from '../../net/running-cluster.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
-import { type EarlyPorts, isUp, serveAsStarting } from './peer-states.js';
+import { type EarlyPorts, listOfOther, serveAsStarting } from './peer-states.js';
+import type { RecordFile } from './record-file.js';
 
 /** The peer request timeout. Short, as lost members never respond, but above the 2 s of intercontinental TLS. */
 export const peerTimeoutMs = 3500;
@@ -28,17 +29,29 @@ export async function clusterSeenBy({ peerUrls }: Member, dialing: SecureDialing
   return undefined;
 }
 
+interface OthersStoppedDeps {
+  readonly ports: EarlyPorts;
+  readonly dialing: SecureDialing;
+  readonly forcedRecord: RecordFile | undefined;
+}
+
 /**
  * Rejects `--force-new-cluster` while other members of the cluster run. The forced member would tell them that they
  * have been removed, which would stop a cluster that may be healthy. etcd does not check this.
  */
-export async function requireOthersStopped(storage: Storage, ports: EarlyPorts, dialing: SecureDialing): Promise<void> {
+export async function requireOthersStopped(storage: Storage, deps: OthersStoppedDeps): Promise<void> {
   const { identity } = storage;
+  const { ports, dialing, forcedRecord } = deps;
   const others = storedMembersOf(storage).filter(({ id }) => id !== identity.memberId);
   // If several members have the flag and start together, each must find the others.
   if (others.length > 0) serveAsStarting(ports, identity);
-  const found = await Promise.all(others.map((peer) => isUp(peer, identity, { timeoutMs: peerTimeoutMs, dialing })));
-  const running = others.filter((_, i) => found[i]);
+  const http = { timeoutMs: peerTimeoutMs, dialing };
+  const lists = await Promise.all(others.map((peer) => listOfOther(peer, identity, http)));
+  // Another member has forced first. A supervisor would retry this one until that is down for a moment.
+  const isOmittedBy = (list: readonly Member[] = []) =>
+    list.length > 0 && !list.some(({ id }) => id === identity.memberId);
+  if (lists.some(isOmittedBy)) forcedRecord?.write('');
+  const running = others.filter((_, i) => lists[i] !== undefined);
   const names = running.map(({ name, peerUrls }) => `${name} (${peerUrls.join(', ')})`);
   if (names.length === 0) return;
   throw new Unservable(

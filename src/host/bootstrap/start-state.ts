@@ -72,7 +72,7 @@ async function determineStartState(storage: Storage, deps: StartStateDeps): Prom
   if (!deps.forceNewCluster) return { recovered, ...noBootstrap };
   const forced = planForcedStart(storage, recovered);
   rejectLeftoverFlag(forced, deps.forcedRecord);
-  await requireOthersStopped(storage, deps.ports, deps.dialing);
+  await requireOthersStopped(storage, deps);
   deps.directory?.forceNewCluster();
   return { recovered: await persistForcedStart(storage, forced, { ...deps, pause: nextTurn }), ...noBootstrap };
 }

@@ -189,8 +189,10 @@ export const misplaced = [
       await trial.stop(moved);
       trial.start(c);
       await trial.observe({ serving: [a, b], error: belongsToAnother });
-      await trial.kill(b);
-      await trial.observe({});
+      // Now no quorum can object, and the old machine could make one with `a`.
+      await trial.kill(b, c);
+      trial.start(c);
+      await trial.observe({ error: belongsToAnother });
       await trial.kill(a, c);
       trial.start(b, moved);
       await trial.observe({ serving: [b, moved] });
@@ -202,7 +204,8 @@ export const misplaced = [
       const other = await trial.newMachine('default');
       trial.start(other);
       await trial.call(other, 'maintenance/status');
-      await trial.kill(other, a, b, c);
+      await trial.stop(other);
+      await trial.kill(a, b, c);
       trial.replace(c, other.dataDir);
       trial.start(c);
       await trial.observe({ error: /none of the peers in --initial-cluster/ });

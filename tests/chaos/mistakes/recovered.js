@@ -298,6 +298,21 @@ export const recovered = [
     }),
   ),
   {
+    what: 'A second member has `--force-new-cluster` too, and is retried while the first restarts',
+    async make(trial, a, b, c) {
+      await trial.write(a, b, c);
+      await trial.stop(c, b, a);
+      for (const member of [a, b]) member.flags = ['--force-new-cluster'];
+      trial.start(a);
+      await trial.write(a);
+      trial.start(b);
+      await trial.observe({ serving: [a], error: /would remove members that are still running/ });
+      await trial.kill(a, b);
+      trial.start(b);
+      await trial.observe({ error: /was also set at the last start/ });
+    },
+  },
+  {
     what: '`--force-new-cluster` stays set while the cluster grows again, and that member is the first after an outage',
     size: 1,
     async make(trial, a) {

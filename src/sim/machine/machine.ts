@@ -81,6 +81,8 @@ export class Machine implements NetworkHost {
   #busyMs = 0;
   /** The last time at which a fault kept the process from working at full speed. */
   #disturbedMs = 0;
+  /** The last time at which another program had filled the disk. */
+  #diskFullMs = Number.NEGATIVE_INFINITY;
   readonly #deps: MachineDeps;
   #io: SimIo | undefined;
   #supervisor: Supervisor | undefined;
@@ -142,7 +144,8 @@ export class Machine implements NetworkHost {
   #noteDisturbance(): void {
     const { nowMs } = this.#deps.schedule;
     const isSlow = this.asleep || this.turnMs > 0 || this.diskMs > 2 || this.diskStallsToMs > nowMs || this.#isClosing;
-    if (isSlow || Number.isFinite(this.world.disk.capacityBytes)) this.#disturbedMs = nowMs;
+    if (Number.isFinite(this.world.disk.capacityBytes)) this.#disturbedMs = this.#diskFullMs = nowMs;
+    if (isSlow) this.#disturbedMs = nowMs;
   }
 
   describe(): string {
@@ -281,6 +284,9 @@ export class Machine implements NetworkHost {
       const isUnrepairable = this.world.hasLostLog && this.#supervisor?.directory?.knowsPeers === false;
       return isUnrepairable && reason.cause instanceof Unservable ? this.destroy() : this.#onFailure(reason.cause);
     }
+    // A member rejects a snapshot that does not fit before any call fails, and measures its free space once a second.
+    if (reason.kind === 'diskFull' && this.#deps.schedule.nowMs - this.#diskFullMs < 2000)
+      return this.#end('disk failed', () => this.world.kill());
     if (reason.kind === 'diskFull') return this.#onFailure(new SimExit('the disk is full'));
     if (reason.kind === 'removed') return this.#end('removed', () => this.world.kill());
     assert(reason.kind !== 'diverged' || this.world.mayDiverge, () => 'a member finds a conflict where there is none');

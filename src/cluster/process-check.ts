@@ -2,14 +2,14 @@
  * Decides which process may speak for a peer, if a copy of its data directory runs too. Both have the peer's ID, and
  * writes that one of them acknowledged would be lost with it.
  *
- * Contract: the peer is the process that responds when we dial its listed URL. While one does, no other is heard. While
- * none does, any is, because the link may work in one direction only. A process is told to stop only if another has
+ * Contract: the peer is the process that responds when we dial its listed URL. While one does, no other gets our
+ * messages. While none does, any may, because the link may work in one direction only. A process is told to stop only if another has
  * responded to a dial that began after its first request, so a peer that has restarted or moved is never told so.
  *
- * Each process has a random ID. etcd and 0.8.0 have none, and are always heard.
+ * Each process has a random ID. etcd and 0.8.0 have none, and are always accepted.
  */
 
-/** `redial` and `wait` both reject the request for now. After `redial`, the caller must dial the peer again. */
+/** `redial` and `wait` both withhold our messages for now. After `redial`, the caller must dial the peer again. */
 export type ProcessVerdict = 'accept' | 'redial' | 'wait' | 'stop';
 
 /** Bounds the memory that requests can take. A forgotten process costs one more dial. */

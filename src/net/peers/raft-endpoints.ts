@@ -224,7 +224,9 @@ export class RaftEndpoints {
   #checkProcess(from: MemberId | undefined, exchange: Exchange): boolean {
     const peer = from === undefined ? undefined : this.#peers.peer(from);
     const verdict = peer?.judge(exchange.head.headers[processHeader]);
-    if (peer === undefined || verdict === 'accept') return true;
+    // A process without streams gets nothing to acknowledge, and a restarted member must not lose its first proposal.
+    const isHarmless = exchange.head.path === '/raft' && verdict !== 'stop';
+    if (peer === undefined || verdict === 'accept' || isHarmless) return true;
     exchange.addHeaders(closeHeader);
     if (verdict !== 'stop') reject(exchange, 503, 'checking which process is this member');
     else {

@@ -26,7 +26,7 @@ import { isFromBackup } from '../member/log/recovered-log.js';
 import type { Server } from '../server/server.js';
 import { loadBackups } from './backups.js';
 import { type Bootstrap, bootstrapCluster } from './bootstrap/bootstrap.js';
-import { rejectDisplaced } from './bootstrap/displacement.js';
+import { displacedRecordOf, rejectDisplaced } from './bootstrap/displacement.js';
 import { LateCalls } from './bootstrap/late-calls.js';
 import { listenMsOf } from './bootstrap/listen-time.js';
 import { waitUntilListed } from './bootstrap/own-address.js';
@@ -117,6 +117,7 @@ async function openServer(
       directory: link.directory,
       listenMs: listenMsFor(options),
       forcedRecord: options.disk && new RecordFile(forcedRecordIn(urls.dataDir)),
+      displacedRecord: displacedRecordOf(options),
       allowsAbsent: options.cluster().allowsAbsent === true,
       isReplacing: deps.replacement !== undefined,
       initialCluster: () => options.cluster().initialCluster,

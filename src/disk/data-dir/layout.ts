@@ -22,7 +22,7 @@ export const callRecordIn = (dataDir: string): string => join(dataDir, 'member',
 /** The file that records that the member's last start had `--force-new-cluster`. */
 export const forcedRecordIn = (dataDir: string): string => join(dataDir, 'member', 'forced');
 
-/** The file that records that the peers have found another process with this member's ID. */
+/** The file that records that another process serves in this member's place. */
 export const displacedRecordIn = (dataDir: string): string => join(dataDir, 'member', 'displaced');
 
 /** The file that records which cluster has called this member just after it founded one of its own. */

@@ -1,6 +1,6 @@
 /**
- * Keeps a process down once its peers have found another one at its address. Its supervisor would restart it, and while
- * the other was down for a moment, it would acknowledge writes in that one's place.
+ * Keeps a member down once it has learned that another process serves in its place. Its supervisor would restart it, and
+ * while the other was down for a moment, it would acknowledge writes that the other never gets.
  */
 import { errorText } from '../../base/error-text.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
@@ -12,22 +12,26 @@ import { RecordFile } from './record-file.js';
 
 type Options = Pick<HostOptions, 'disk' | 'urls'>;
 
-const recordOf = ({ disk, urls }: Options) => disk && new RecordFile(displacedRecordIn(urls.dataDir));
+export const displacedRecordOf = ({ disk, urls }: Options) => disk && new RecordFile(displacedRecordIn(urls.dataDir));
 
 /** Records what `reporter` has found, and returns the error that stops this process. */
 export function recordDisplacement(options: Options, self: MemberId, reporter: MemberId): Unservable {
   const reason = `this data directory belongs to member ${idToHex(self)}, but member ${idToHex(reporter)} has found another process with that ID at its listed peer URL; was it copied?`;
-  const record = recordOf(options);
+  return displace(displacedRecordOf(options), reason);
+}
+
+/** Records `reason`, and returns the error that stops this process. */
+export function displace(record: RecordFile | undefined, reason: string): Unservable {
   try {
     record?.write(reason);
     return displacedError(reason, record);
   } catch (cause) {
-    return displacedError(`${reason} Do not restart it, because this could not be recorded: ${errorText(cause)}`);
+    return displacedError(`${reason} (do not restart it, because this could not be recorded: ${errorText(cause)})`);
   }
 }
 
 export function rejectDisplaced(options: Options): void {
-  const record = recordOf(options);
+  const record = displacedRecordOf(options);
   const reason = record?.read();
   if (reason !== undefined) throw displacedError(reason, record);
 }
@@ -39,6 +43,6 @@ function displacedError(reason: string, record?: RecordFile): Unservable {
       : `. Only if this directory has the newest data, and the other will never start again, run ${shellCommand('rm', record.path)}`;
   return new Unservable(
     reason,
-    `run only the process at the address in the member list. A new member needs an empty directory, and a peer URL of its own${toOverride}`,
+    `leave the other process running. To join its cluster, add a member with an empty directory and a peer URL of its own${toOverride}`,
   );
 }

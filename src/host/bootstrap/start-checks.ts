@@ -8,6 +8,7 @@ import type { Storage } from '../../disk/storage.js';
 import { loadMembers } from '../../member/records/recorded-members.js';
 import { fetchCluster } from '../../net/running-cluster.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
+import { displace } from './displacement.js';
 import { type EarlyPorts, listOfOther, serveAsStarting } from './peer-states.js';
 import type { RecordFile } from './record-file.js';
 
@@ -32,7 +33,7 @@ export async function clusterSeenBy({ peerUrls }: Member, dialing: SecureDialing
 interface OthersStoppedDeps {
   readonly ports: EarlyPorts;
   readonly dialing: SecureDialing;
-  readonly forcedRecord: RecordFile | undefined;
+  readonly displacedRecord: RecordFile | undefined;
 }
 
 /**
@@ -41,16 +42,18 @@ interface OthersStoppedDeps {
  */
 export async function requireOthersStopped(storage: Storage, deps: OthersStoppedDeps): Promise<void> {
   const { identity } = storage;
-  const { ports, dialing, forcedRecord } = deps;
+  const { ports, dialing, displacedRecord } = deps;
   const others = storedMembersOf(storage).filter(({ id }) => id !== identity.memberId);
   // If several members have the flag and start together, each must find the others.
   if (others.length > 0) serveAsStarting(ports, identity);
   const http = { timeoutMs: peerTimeoutMs, dialing };
   const lists = await Promise.all(others.map((peer) => listOfOther(peer, identity, http)));
-  // Another member has forced first. A supervisor would retry this one until that is down for a moment.
+  // If another member has forced first, this one must not bring the old cluster back, with or without the flag.
   const isOmittedBy = (list: readonly Member[] = []) =>
     list.length > 0 && !list.some(({ id }) => id === identity.memberId);
-  if (lists.some(isOmittedBy)) forcedRecord?.write('');
+  const rebuilder = others.find((_, i) => isOmittedBy(lists[i]));
+  if (rebuilder !== undefined)
+    throw displace(displacedRecord, `${rebuilder.name} already runs this cluster without this member`);
   const running = others.filter((_, i) => lists[i] !== undefined);
   const names = running.map(({ name, peerUrls }) => `${name} (${peerUrls.join(', ')})`);
   if (names.length === 0) return;

@@ -41,6 +41,8 @@ export interface StartStateDeps extends StoredStartDeps, ForcedStartDeps {
   readonly directory: RepairDirectory | undefined;
   /** Exists if the last start had `--force-new-cluster`. Undefined for an in-memory member. */
   readonly forcedRecord: RecordFile | undefined;
+  /** Undefined for an in-memory member. */
+  readonly displacedRecord: RecordFile | undefined;
   /** Determines this member's identity and its peers. Called only if the log does not contain them. */
   bootstrap(): Promise<Bootstrap>;
 }

@@ -293,7 +293,10 @@ export const recovered = [
         // Until they listen, nothing tells them from members that are lost.
         if (!isShared) await trial.peerPortOf(a);
         trial.start(c);
-        await trial.observe({ serving: isShared ? [] : [a, b], error: /would remove members that are still running/ });
+        await trial.observe({
+          serving: isShared ? [] : [a, b],
+          error: /that are still running|already runs this cluster/,
+        });
       },
     }),
   ),
@@ -306,10 +309,15 @@ export const recovered = [
       trial.start(a);
       await trial.write(a);
       trial.start(b);
-      await trial.observe({ serving: [a], error: /would remove members that are still running/ });
+      await trial.observe({ serving: [a], error: /already runs this cluster without/ });
       await trial.kill(a, b);
       trial.start(b);
-      await trial.observe({ error: /was also set at the last start/ });
+      await trial.observe({ error: /already runs this cluster without/ });
+      // Without the flag, it could make a quorum with the third member.
+      await trial.kill(b);
+      b.flags = [];
+      trial.start(b, c);
+      await trial.observe({ error: /already runs this cluster without/ });
     },
   },
   {

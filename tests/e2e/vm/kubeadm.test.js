@@ -1,12 +1,17 @@
 // Proves: containerd runs the image with a memory limit, a read-only root and another user. A real kubelet runs kubeadm's
 // static pod with its probes, through the manual's migration, certificate renewal and way back, without a restart.
 // With a wiped disk, the pod does not start beside a peer.
-import { equal, match, notEqual } from 'node:assert/strict';
+import { doesNotMatch, equal, match, notEqual } from 'node:assert/strict';
 import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { after } from 'node:test';
 import { connect } from 'node:tls';
 import { kubernetesVersion } from '../../harness/kubernetes/programs.js';
-import { filesFolder, guestAddress } from '../../harness/vm/image.js';
+import { outputOf, startProcess } from '../../harness/processes.js';
+import { commandOf } from '../../harness/programs.js';
+import { tempDir } from '../../harness/scope.js';
+import { filesFolder, guestAddress, hostAddress } from '../../harness/vm/image.js';
 import { follow } from '../kubernetes/manual.js';
 import { imageOf, unpackedArchive } from './inputs.js';
 import { bootNode, imageName, startKubelet } from './node.js';
@@ -50,6 +55,7 @@ step('containerd runs the image with a memory limit, a read-only root and anothe
 });
 
 const etcdImage = 'registry.example.com/etcd:test';
+const readyText = 'ready to serve client requests';
 let tls;
 let checkData;
 
@@ -114,24 +120,43 @@ step('it goes back to etcd', async () => {
   await runs(etcdImage);
 });
 
-step('a node that has lost its disk serves no empty cluster beside its peer', async () => {
+/** Adds a learner that runs outside the machine. Under emulation, a second member would time out while it joins. */
+async function addPeer(t) {
+  const cwd = tempDir(t);
+  for (const name of ['ca.crt', 'ca.key'])
+    writeFileSync(join(cwd, name), `${await vm.shell(`cat /etc/kubernetes/pki/etcd/${name}`)}\n`);
+  const issue = `req -x509 -newkey rsa:2048 -noenc -keyout peer.key -out peer.crt -subj /CN=peer -CA ca.crt -CAkey ca.key -addext basicConstraints=CA:false -addext subjectAltName=IP:${hostAddress}`;
+  await outputOf(['openssl', ...issue.split(' ')], { cwd });
+  const [url, peerUrl] = [`http://${hostAddress}:2379`, `https://${hostAddress}:2380`];
+  const add = (etcd) => etcd.cluster.add([peerUrl], { isLearner: true });
+  await withClient(`https://${guestAddress}:2379`, add, { tls });
+  const flags = [
+    ...[
+      '--name=peer',
+      '--initial-cluster-state=existing',
+      `--initial-cluster=peer=${peerUrl},cp1=https://${guestAddress}:2380`,
+    ],
+    ...[`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`],
+    ...[`--listen-peer-urls=${peerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`],
+    ...['--peer-cert-file=peer.crt', '--peer-key-file=peer.key', '--peer-trusted-ca-file=ca.crt'],
+  ];
+  let peer;
+  await vm.waitFor('the peer', () => {
+    // It exits if the emulated member responds too slowly.
+    if (!peer?.isRunning) peer = startProcess(t, commandOf('quorate', ...flags), { cwd });
+    return peer.stderr.includes(readyText);
+  });
+}
+
+step('a node that has lost its disk serves no empty cluster beside its peer', async (t) => {
   await follow(node, 'Switch a node to Quorate');
   const container = (await runs(imageName)).replace('containerd://', '');
-  const [url, peerUrl] = [2379, 12380].map((port) => `https://${guestAddress}:${port}`);
-  // Under emulation, the peer's first requests may time out. It then exits, as etcd would, and needs a restart.
-  await node.shell(`cd /etc/kubernetes/pki/etcd
-    quoratectl --endpoints ${url} --cacert ca.crt --cert peer.crt --key peer.key member add peer --learner --peer-urls ${peerUrl}
-    systemd-run --unit peer --same-dir --property Restart=always ${filesFolder}/release/quorate --name peer --data-dir /var/lib/peer \\
-      --listen-client-urls http://127.0.0.1:12379 --advertise-client-urls http://127.0.0.1:12379 \\
-      --listen-peer-urls ${peerUrl} --initial-advertise-peer-urls ${peerUrl} --initial-cluster-state existing \\
-      --initial-cluster peer=${peerUrl},cp1=https://${guestAddress}:2380 \\
-      --peer-cert-file peer.crt --peer-key-file peer.key --peer-trusted-ca-file ca.crt
-    timeout 400 sh -c 'until curl -sf -m 20 http://127.0.0.1:12379/version; do sleep 1; done' || ! journalctl -u peer -o cat -n 12
-    curl -sf -m 60 http://127.0.0.1:12379/version
-    ctr -n k8s.io task kill --signal STOP ${container}
-    mv /var/lib/etcd/member /var/lib/etcd-lost
+  await addPeer(t);
+  const logs = '/var/log/pods/kube-system_etcd-*/etcd/*.log';
+  await vm.shell(`ctr -n k8s.io task kill --signal STOP ${container}
+    mv /var/lib/etcd/member /var/lib/etcd-lost; rm ${logs}
     ctr -n k8s.io task kill --signal KILL ${container}`);
-  const log = () => vm.shell('cat /var/log/pods/kube-system_etcd-*/etcd/*.log || true');
+  const log = () => vm.shell(`cat ${logs} || true`);
   await vm.waitFor('the refusal', async () => (await log()).includes('still expects a member at its peer URL'), 2000);
-  equal(await vm.shell('ls /var/lib/etcd/member/wal 2>/dev/null || true'), '');
+  doesNotMatch(await log(), new RegExp(readyText));
 });

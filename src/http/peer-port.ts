@@ -40,13 +40,13 @@ export function peerRoutes(port: PeerPort): readonly (readonly [path: string, ha
   ];
 }
 
-const clusterHeader = ({ clusterId }: PeerPort) => ({ 'X-Etcd-Cluster-ID': idToHex(clusterId) });
+const clusterHeader = ({ clusterId }: Pick<PeerPort, 'clusterId'>) => ({ 'X-Etcd-Cluster-ID': idToHex(clusterId) });
 
 function membersHandler(port: PeerPort): Handler {
   return (_, respond) => port.listMembers((members) => respond(memberList(port, members)));
 }
 
-function memberList(port: PeerPort, members: readonly Member[]) {
+export function memberList(port: Pick<PeerPort, 'clusterId'>, members: readonly Member[]) {
   const response = jsonResponse(`${jsonText(members.map(memberJson))}\n`);
   return { ...response, headers: { ...response.headers, ...clusterHeader(port) } };
 }

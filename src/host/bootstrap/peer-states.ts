@@ -9,10 +9,11 @@ import { type ClusterId, idFromHex, idToHex, type MemberId } from '../../base/id
 import { parseJson } from '../../base/text/json.js';
 import type { Caller, PeerState } from '../../cluster/first-start.js';
 import type { Member } from '../../cluster/member.js';
-import type { PeerReport } from '../../cluster/stored-start.js';
+import type { PeerReport, StoredStart } from '../../cluster/stored-start.js';
 import type { Identity } from '../../disk/storage.js';
 import { bodiless, type Serve } from '../../http/exchange.js';
 import { errorResponse, type HttpHead, type HttpResponse, notFound, textType } from '../../http/message.js';
+import { memberList } from '../../http/peer-port.js';
 import { countField } from '../../member/damage/status.js';
 import { hashKvPath } from '../../member/peers/peer-hashes.js';
 import { repairPath } from '../../member/repair/survey.js';
@@ -82,12 +83,12 @@ export function listOfOther({ peerUrls }: Member, own: Identity, http: RequestOp
   const cluster = idToHex(own.clusterId);
   const listAt = async (url: string): Promise<readonly Member[]> => {
     const response = await get(url, '/members', http);
+    if (response.headers[restoredHeader] === cluster) return [];
     const running = parseCluster(response);
     if (running.ok && running.value.id === own.clusterId) return running.value.members;
     const [startingIn, memberId] = String(response.headers[startingHeader]).split('/');
     // A copy that runs on another member's machine reaches itself.
-    const isStarting = startingIn === cluster && memberId !== idToHex(own.memberId);
-    if (isStarting || response.headers[restoredHeader] === cluster) return [];
+    if (startingIn === cluster && memberId !== idToHex(own.memberId)) return [];
     throw new Error('no other member responds');
   };
   return Promise.any(peerUrls.map(listAt)).catch(() => undefined);
@@ -112,10 +113,10 @@ export function serveAsEmpty(
   return rejectPeers(ports, errorResponse(503, waitingText, headers));
 }
 
-/** Sends `response` to every request on the peer port. Returns a function that lists the callers. */
-function rejectPeers(ports: EarlyPorts, response: HttpResponse): () => readonly Caller[] {
+/** Sends `listing` for `/members`, and `response` for every other path. Returns a function that lists the callers. */
+function rejectPeers(ports: EarlyPorts, response: HttpResponse, listing = response): () => readonly Caller[] {
   const callers = new Map<MemberId, Caller>();
-  const reject = bodiless((_, respond) => respond(response));
+  const reject = bodiless(({ path }, respond) => respond(path === '/members' ? listing : response));
   ports.servePeers((exchange) => {
     const caller = callerOf(exchange.head);
     if (caller !== undefined && callers.size < callersMax) callers.set(caller.id, caller);
@@ -136,11 +137,16 @@ export function serveAsMisplaced(ports: EarlyPorts): void {
   ports.serveMetrics(bodiless(({ path }, respond) => respond(probeResponse(path, false, reason))));
 }
 
-/** Responds to peers and probes while a restored member waits. Returns a function that lists the callers. */
-export function serveAsRestored(ports: EarlyPorts, clusterId: ClusterId): () => readonly Caller[] {
+/**
+ * Responds to peers and probes while a restored member waits. Like etcd, it lists its members, so that peers which do
+ * not know the header join it. Returns a function that lists the callers.
+ */
+export function serveAsRestored(ports: EarlyPorts, { clusterId, stored }: StoredStart): () => readonly Caller[] {
   const headers = { [restoredHeader]: idToHex(clusterId), Connection: 'close' };
+  const list = memberList({ clusterId }, stored);
   ports.serveMetrics(bodiless(({ path }, respond) => respond(probeResponse(path, false, restoredText))));
-  return rejectPeers(ports, errorResponse(503, restoredText, headers));
+  const listing = { ...list, headers: { ...list.headers, ...headers } };
+  return rejectPeers(ports, errorResponse(503, restoredText, headers), listing);
 }
 
 /** Identifies the sender of a Raft request. Returns undefined for any other request. */

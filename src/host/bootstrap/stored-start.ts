@@ -52,7 +52,7 @@ export async function checkStoredStart(start: StoredStart, deps: StoredStartDeps
 }
 
 async function listenForCallers(start: StoredStart, { ports, listenMs }: StoredStartDeps): Promise<void> {
-  const callers = start.isRestored ? serveAsRestored(ports, start.clusterId) : serveAsStarting(ports, start);
+  const callers = start.isRestored ? serveAsRestored(ports, start) : serveAsStarting(ports, start);
   // Wait in steps, so that time in which the machine stalls does not count as listening.
   for (let leftMs = listenMs; leftMs > 0; leftMs -= listenStepMs) await sleep(listenStepMs);
   const names = objectingCallers(start, callers()).map(describeCaller).join(' and ');
@@ -72,7 +72,7 @@ async function listenForCallers(start: StoredStart, { ports, listenMs }: StoredS
 async function askPeers(start: StoredStart, deps: StoredStartDeps): Promise<void> {
   const peers = peersToAsk(start);
   if (peers.length === 0) return;
-  if (start.isRestored) serveAsRestored(deps.ports, start.clusterId);
+  if (start.isRestored) serveAsRestored(deps.ports, start);
   else serveAsStarting(deps.ports, start);
   const mayOmitPeers = deps.forceNewCluster || (deps.allowsAbsent && !start.isRestored);
   const startedMs = performance.now();

@@ -40,12 +40,14 @@ export const recoveredOf = ({
   entries,
   omittedTo = 0,
   ambiguousTo = 0,
+  lastDroppedRequest,
 }: OpenedWal): RecoveredLog => ({
   snapshot,
   hardState: hardState.term === 0 ? undefined : hardState,
   entries,
   omittedTo,
   ambiguousTo,
+  ...(lastDroppedRequest && { lastDroppedRequest }),
 });
 
 const damageOf = (directory: string, { text }: WalOpenError): DamagedFile =>

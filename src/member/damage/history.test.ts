@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
 import { noMember } from '../../base/ids.js';
 import { markOfFiles } from '../repair/examination.js';
-import { compareHistory } from './history.js';
+import { compareHistory, historyMarkOf, valueSumOf } from './history.js';
 
 /** Each letter is an entry that has made a revision. */
 const entriesOf = (history: string) =>
@@ -48,4 +48,15 @@ test('a leader that is still applying lacks nothing', () => {
   const mark = markOfFiles(undefined, { applied: 0, newest: newestOf('abc') });
   equal(matchOf(mark, 'abc', { applied: 2 }), 'behind');
   equal(matchOf(mark, 'ab'), 'conflict');
+});
+
+test('a member whose log begins after its last request is still compared by that request', () => {
+  const log = { committed: 3, firstIndex: () => 4, lastIndex: () => 3, termOrZero: () => 2, slice: () => [] };
+  const markWith = (snapshotIndex: number) => {
+    const dropped = { snapshotIndex, entryIndex: snapshotIndex, entrySum: valueSumOf(utf8('c')) };
+    return historyMarkOf({ log, term: 2, isLeader: false, store: undefined }, dropped);
+  };
+  equal(matchOf(markWith(3), 'abcd'), 'same');
+  equal(matchOf(markWith(3), 'abxy'), 'conflict');
+  equal(markWith(2).entryIndex, 0, 'a later snapshot may hold later requests');
 });

@@ -7,6 +7,7 @@ import { type Bytes, equalBytes } from '../../base/bytes.js';
 import { crc32c } from '../../base/hashes/crc32c.js';
 import type { RaftLog } from '../../raft/raft-log.js';
 import { type Entry, entryType, type Message, messageType } from '../../wire/raftpb/types.js';
+import type { DroppedRequest } from '../../wire/wal/replay.js';
 import { countField } from './status.js';
 
 const scanEntriesMax = 64;
@@ -67,10 +68,14 @@ function entryAt(log: CommittedLog, index: number): Entry | undefined {
   return typeof entries === 'string' ? undefined : entries[0];
 }
 
-export function historyMarkOf({ log, term: currentTerm, store }: LocalHistory): HistoryMark {
+export function historyMarkOf({ log, term: currentTerm, store }: LocalHistory, dropped?: DroppedRequest): HistoryMark {
   const index = log.committed;
   const valueSum = valueSumOf(store?.valueAt(store.revision));
-  const request = lastRequestOf(index, (at) => entryAt(log, at));
+  const found = lastRequestOf(index, (at) => entryAt(log, at));
+  // After a restart just behind a snapshot, only the last value is left to compare, and the leader may have compacted it.
+  const start = log.firstIndex() - 1;
+  const isDroppedLast = found.entryIndex === 0 && dropped?.snapshotIndex === start && index - start < scanEntriesMax;
+  const request = isDroppedLast ? { entryIndex: dropped.entryIndex, entrySum: dropped.entrySum } : found;
   return { index, term: log.termOrZero(index), ...request, revision: store?.revision ?? 0, valueSum, currentTerm };
 }
 

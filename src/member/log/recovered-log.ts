@@ -15,6 +15,7 @@ import {
   entryType,
   type HardState,
 } from '../../wire/raftpb/types.js';
+import type { DroppedRequest } from '../../wire/wal/replay.js';
 import { decodeConfState } from '../records/conf-state-record.js';
 
 export interface RecoveredLog {
@@ -25,6 +26,8 @@ export interface RecoveredLog {
   readonly omittedTo?: number;
   /** Up to this index, the log's files may hold different entries with the same index and term. */
   readonly ambiguousTo?: number;
+  /** Lets the member compare its history with a leader's, if no request follows the snapshot. */
+  readonly lastDroppedRequest?: DroppedRequest | undefined;
 }
 
 /** The position of the state in the log. It is read from the records at the start. */

@@ -12,6 +12,7 @@ import type { Logger } from '../../base/logger.js';
 import type { Store } from '../../mvcc/store.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
+import type { DroppedRequest } from '../../wire/wal/replay.js';
 import type { RepairDirectory } from '../damage/directory.js';
 import { findContradiction, type HistoryMark, historyMarkOf, type LocalHistory } from '../damage/history.js';
 import type { ErrorBoundary } from '../lifecycle/error-boundary.js';
@@ -37,6 +38,7 @@ export interface HistoryGuardDeps {
   readonly world: Pick<World, 'send' | 'peers' | 'sampleReceived' | 'hasReceived'>;
   readonly boundary: ErrorBoundary;
   readonly directory: RepairDirectory | undefined;
+  readonly lastDroppedRequest?: DroppedRequest | undefined;
   /** Whether this member's hash differed from a quorum's. If so, its values are not used in history checks. */
   hadHashMismatch(): boolean;
 }
@@ -155,7 +157,8 @@ export class HistoryGuard {
     const mark = this.#check?.mark ?? current;
     const held = this.#check?.held?.term === term ? this.#check.held : undefined;
     this.#check = { mark, sinceMs: member.nowMs(), isInFlight: false, held };
-    this.#gate.close(current.entryIndex);
+    // An append can be compared only with an entry that is still in the log.
+    this.#gate.close(current.entryIndex < node.raft.log.firstIndex() ? 0 : current.entryIndex);
     this.#send(this.#check);
   }
 
@@ -209,7 +212,10 @@ export class HistoryGuard {
 
   #mark(): HistoryMark {
     const own = localHistory(this.#deps);
-    return historyMarkOf(this.#deps.hadHashMismatch() ? { ...own, store: undefined } : own);
+    return historyMarkOf(
+      this.#deps.hadHashMismatch() ? { ...own, store: undefined } : own,
+      this.#deps.lastDroppedRequest,
+    );
   }
 
   #report(error: string, mark: HistoryMark): void {

@@ -41,6 +41,7 @@ export interface RepairDeps extends Pick<ReplicatedState, 'store' | 'alarms' | '
   readonly link: LifecycleLink | undefined;
   readonly boundary: ErrorBoundary;
   readonly world: HistoryGuardDeps['world'];
+  readonly lastDroppedRequest?: HistoryGuardDeps['lastDroppedRequest'];
   readonly log: Logger;
   readonly member: MemberApi & Pick<LocalMember, 'applied' | 'isStalled' | 'abandon'>;
   readonly inbox: Pick<Inbox, 'received' | 'historyGuard'>;
@@ -67,7 +68,7 @@ export class Repair {
   #nextSurveyMs = 0;
 
   constructor(options: MemberOptions, deps: RepairDeps) {
-    const { link, member, inbox, node, store, mode, world, boundary, log } = deps;
+    const { link, member, inbox, node, store, mode, world, boundary, log, lastDroppedRequest } = deps;
     const directory = link?.directory;
     this.#deps = deps;
     this.#options = options;
@@ -75,7 +76,7 @@ export class Repair {
     boundary.listeners.add(() => this.#abandon());
     const hadHashMismatch = () => this.hadHashMismatch;
     const guardDeps = { member, inbox, node, store, mode, world, boundary, log, directory, hadHashMismatch };
-    if (link !== undefined) inbox.historyGuard = new HistoryGuard(guardDeps);
+    if (link !== undefined) inbox.historyGuard = new HistoryGuard({ ...guardDeps, lastDroppedRequest });
     this.catchUp();
   }
 

@@ -16,7 +16,7 @@ import { type Disk, DiskFailure } from './disk.js';
 import { WalEncoder } from './encoder.js';
 import { type Checksum, frameHeaderBytes, parentOf, segmentBytes, segmentName } from './format.js';
 import type { SnapshotPosition } from './records.js';
-import { type PayloadLimits, type StartPosition, WalReplay } from './replay.js';
+import { type DroppedRequest, type PayloadLimits, type StartPosition, WalReplay } from './replay.js';
 import { type SegmentEnd, SegmentReader } from './segment-reader.js';
 import { SegmentWindow } from './segment-window.js';
 
@@ -52,6 +52,7 @@ export interface OpenedWal {
   readonly omittedTo?: number;
   /** Up to this index, the files may hold different entries with the same index and term: see `WalReplay`. */
   readonly ambiguousTo?: number;
+  readonly lastDroppedRequest?: DroppedRequest | undefined;
   readonly repaired: WalRepair | undefined;
   /** Names in the directory that do not belong there. */
   readonly ignored: readonly string[];
@@ -168,10 +169,21 @@ export function openWal(options: OpenOptions): WalOpenResult {
     hardState: replay.hardState,
     metadata: replay.metadata,
   };
-  const { hardState, snapshots, entries, omittedTo, ambiguousTo } = replay;
+  const { hardState, snapshots, entries, omittedTo, ambiguousTo, lastDroppedRequest } = replay;
   return {
     ok: true,
-    wal: { tail, hardState, snapshot, snapshots, entries, omittedTo, ambiguousTo, repaired, ignored: listed.ignored },
+    wal: {
+      tail,
+      hardState,
+      snapshot,
+      snapshots,
+      entries,
+      omittedTo,
+      ambiguousTo,
+      lastDroppedRequest,
+      repaired,
+      ignored: listed.ignored,
+    },
   };
 }
 

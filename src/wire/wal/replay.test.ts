@@ -90,3 +90,14 @@ test('no index and term occur twice beyond `ambiguousTo`, however entries were r
   }
   ok(repeats > 100);
 });
+
+test('the last request before the snapshot is identified, unless it may have been replaced', () => {
+  const data = Uint8Array.of(1, 2, 3);
+  const request = (term: number, index: number) => ({ ...nothing, entries: [{ type: 0 as const, term, index, data }] });
+  const droppedOf = (term: number, ...batches: WalBatch[]) =>
+    reopened([entries(1, 1, 1), ...batches, snapshot(term, 4), commit(4)], { term, index: 4 }).lastDroppedRequest;
+  const expected = { snapshotIndex: 4, entryIndex: 2, entrySum: crc32c(data) >>> 0 };
+  deepEqual(droppedOf(2, request(1, 2), request(1, 3), entries(2, 3, 4), request(2, 5)), expected);
+  equal(droppedOf(2, request(1, 2), entries(2, 2, 4)), undefined, 'a new leader has replaced it');
+  equal(droppedOf(2, request(1, 2)), undefined, "a leader's snapshot follows it");
+});

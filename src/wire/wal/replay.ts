@@ -9,6 +9,7 @@
  */
 
 import { type Bytes, equalBytes, noBytes } from '../../base/bytes.js';
+import { crc32c } from '../../base/hashes/crc32c.js';
 import { noMember } from '../../base/ids.js';
 import { InternalRaftRequest } from '../messages/raft-request.js';
 import { decodeFailure } from '../proto/failure.js';
@@ -48,6 +49,17 @@ function isClientRequest({ type, data }: Entry): boolean {
   return request.field > 0 && request.field < firstClusterField;
 }
 
+/** Identifies a request that is no longer in the log: it is the last one up to the snapshot at `snapshotIndex`. */
+export interface DroppedRequest {
+  readonly snapshotIndex: number;
+  readonly entryIndex: number;
+  /** The CRC-32C of its data. */
+  readonly entrySum: number;
+}
+
+/** How far before the snapshot to look for a request. Each election adds an empty entry. */
+const droppedEntriesMax = 64;
+
 const slabBytes = 256 << 10;
 
 export class WalReplay {
@@ -82,6 +94,7 @@ export class WalReplay {
   #startTerm: number | undefined;
   /** The index of a leader's snapshot that has replaced all entries, unless an entry was written after it. */
   #replacedAt: number | undefined;
+  readonly #droppedRequests: DroppedRequest[] = [];
   #slab: Bytes = noBytes;
   #slabUsed = 0;
   /** Earlier entries, kept until the leader's snapshot that replaced them is known to be committed. */
@@ -106,6 +119,7 @@ export class WalReplay {
         const entry = decodeEntry(bytes, dataStart, dataEnd);
         // A record's checksum does not cover its type, so a damaged record may parse as another type.
         if (typeof entry === 'number' || entry.term === 0) return 'an entry is malformed';
+        if (this.from !== undefined && entry.index <= this.from.index) this.#noteDropped(entry, this.from.index);
         entry.data = this.#dataOf(entry);
         return this.#addEntry(entry);
       }
@@ -145,6 +159,18 @@ export class WalReplay {
       return this.#gapError(start, this.entries[0] as Entry, 0);
     this.#base = start.index;
     return undefined;
+  }
+
+  /** Undefined unless the entries that were read lead up to `from`. Those before a leader's snapshot may not. */
+  get lastDroppedRequest(): DroppedRequest | undefined {
+    return this.#startTerm === this.from?.term && this.ambiguousTo === 0 ? this.#droppedRequests.at(-1) : undefined;
+  }
+
+  #noteDropped({ index, type, data }: Entry, snapshotIndex: number): void {
+    const requests = this.#droppedRequests;
+    while ((requests.at(-1)?.entryIndex ?? -1) >= index) requests.pop();
+    if (index > snapshotIndex - droppedEntriesMax && type === entryType.normal && data.length > 0)
+      requests.push({ snapshotIndex, entryIndex: index, entrySum: crc32c(data) >>> 0 });
   }
 
   #dataOf(entry: Entry): Bytes {

@@ -137,7 +137,8 @@ for (const { program, successor } of [
     deepEqual([state?.late, state?.roles], [keepsLog ? lateKeys.length : 0, ['kept']]);
     deepEqual(state?.members.map(({ name }) => name).sort(), [survivor.name, 'second', 'third']);
     // The log cannot serve a new member: it lacks the raised revision, or has two entries with the same index and term.
-    equal(await third.snapshotsReceived(), 1);
+    // 0.8.0 forces in a new term, and keeps the revision.
+    equal(await third.snapshotsReceived(), program === releasedProgram ? 0 : 1);
     await load.finish(survivor.name);
     const { problems, counts } = await load.check(keepsLog ? lateKeys : []);
     deepEqual(problems, []);

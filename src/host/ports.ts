@@ -95,6 +95,10 @@ export class Ports {
     for (const url of listenMetricsUrls) await this.#metrics.listen({ url, tls: isSecure(url) ? client : undefined });
   }
 
+  get unfinishedPeerHandshakes(): number {
+    return this.#peer.unfinishedHandshakes;
+  }
+
   /** Sets or replaces the peer port's handler. A member without data uses a temporary one until it has started. */
   servePeers(serve: Http1Serve): void {
     const isFirst = this.#servePeers === undefined;

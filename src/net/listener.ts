@@ -87,6 +87,8 @@ const ticksPerSweepMax = 8;
 const replaceGraceMs = 200;
 
 export class Listener {
+  /** The connections to TLS ports that have not completed a handshake, including those that are gone. */
+  unfinishedHandshakes = 0;
   readonly #options: ListenerOptions;
   readonly #handshakeTimeoutMs: number;
   readonly #turn: Turn;
@@ -176,8 +178,10 @@ export class Listener {
     }
     const binding: Binding = { allowsPlaintext: handshakes === undefined, handshakes };
     // Only plain sockets use the shared read buffer, because Node's TLS layer does its own reading.
-    const onAccept = (socket: Socket) =>
+    const onAccept = (socket: Socket) => {
+      if (binding.handshakes !== undefined) this.unfinishedHandshakes++;
       this.#onConnection(binding.handshakes === undefined ? takeOver(socket) : socket, binding);
+    };
     const bound = await bind(address, onAccept, this.#options);
     this.#bindings.set(addressKey(bound.address), binding);
     this.#servers.add(bound.server);
@@ -193,7 +197,10 @@ export class Listener {
       { timeoutMs: this.#handshakeTimeoutMs, checksAddresses },
       {
         protocols: () => protocolsOf(this.#protocolServers),
-        secured: this.#accept,
+        secured: (...secured) => {
+          this.unfinishedHandshakes--;
+          this.#accept(...secured);
+        },
         failed: (handshake) => warnings?.rejected(handshake),
         unreadable: (files) => warnings?.unreadable(files),
       },

@@ -2,6 +2,7 @@
  * How long a founder listens for a cluster that still has a member at its address. `kubeadm upgrade` leaves flags that
  * list only the member itself, so after a lost disk, the calls of its peers are the only sign of the cluster.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { isLoopback, parseIp } from '../../base/addresses/ip.js';
 import { urlAddress } from '../../base/addresses/urls.js';
 
@@ -26,6 +27,27 @@ export function listenMsOf({ advertisePeerUrls, listenPeerUrls }: PeerUrls, elec
   const known = listenPeerUrls.filter((url) => url !== defaultUrl && !url.endsWith(':0'));
   if (known.length === 0) return 0;
   return known.every(isLocal) ? localMs : remoteMs;
+}
+
+/** A peer whose certificate is rejected never gets through. */
+const listenMsMax = 30_000;
+const stepMs = 25;
+
+/**
+ * Listens for `listenMs`, and again as long as TLS handshakes begin but do not finish. On a slow machine, the first ones
+ * take longer than a peer waits, so its calls would go unnoticed.
+ */
+export async function listenForCalls(
+  listenMs: number,
+  port: { readonly unfinishedPeerHandshakes: number },
+  pause: (ms: number) => Promise<unknown> = sleep,
+): Promise<void> {
+  for (let listenedMs = 0; listenedMs < listenMsMax; listenedMs += listenMs) {
+    const before = port.unfinishedPeerHandshakes;
+    // Wait in steps, so that time in which the machine stalls does not count as listening.
+    for (let leftMs = listenMs; leftMs > 0; leftMs -= stepMs) await pause(stepMs);
+    if (port.unfinishedPeerHandshakes === before) return;
+  }
 }
 
 function isLocal(url: string): boolean {

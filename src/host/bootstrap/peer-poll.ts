@@ -19,7 +19,8 @@ import type { Member } from '../../cluster/member.js';
 import type { RequestOptions } from '../../net/http-client.js';
 import { membersTimeoutMs } from '../../net/running-cluster.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
-import { currentStateOf, stateOf } from './peer-states.js';
+import { listenForCalls } from './listen-time.js';
+import { currentStateOf, type EarlyPorts, stateOf } from './peer-states.js';
 
 /** How long a round waits for responses. Requests stay open after that, so a late response still counts. */
 const roundMs = 2000;
@@ -37,6 +38,7 @@ const absentRisk = 'if an absent member holds data of this cluster, acknowledged
 export interface PollOptions {
   readonly dialing: SecureDialing;
   readonly log: Logger;
+  readonly ports: EarlyPorts;
   /** The members that have called this one so far. */
   callers(): readonly Caller[];
   /** How long to listen for callers before founding a cluster. */
@@ -54,7 +56,10 @@ export async function pollPeers(start: FirstStart, options: PollOptions): Promis
   for (let round = 0; ; round++) {
     const timeoutMs = Math.round(Math.min((needsPeer ? membersTimeoutMs : roundMs) + 2 * elapsedMs(), timeoutMsMax));
     await poll.round({ timeoutMs, dialing });
-    if (listenMs > 0 && poll.decide().kind === 'create') await sleep(Math.max(listenMs - elapsedMs(), lingerMs));
+    if (listenMs > 0 && poll.decide().kind === 'create')
+      await (start.members.length === 1
+        ? listenForCalls(listenMs, options.ports)
+        : sleep(Math.max(listenMs - elapsedMs(), lingerMs)));
     const decision = poll.decide();
     if (decision.kind !== 'wait') {
       const proof = poll.prove();

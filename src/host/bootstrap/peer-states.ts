@@ -95,6 +95,7 @@ export function listOfOther({ peerUrls }: Member, own: Identity, http: RequestOp
 }
 
 export interface EarlyPorts {
+  readonly unfinishedPeerHandshakes: number;
   servePeers(serve: Serve): void;
   serveMetrics(serve: Serve): void;
 }

@@ -16,6 +16,7 @@ import {
   storedPeers,
 } from '../../cluster/stored-start.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
+import { listenForCalls } from './listen-time.js';
 import {
   describeCaller,
   type EarlyPorts,
@@ -29,7 +30,6 @@ import { peerTimeoutMs } from './start-checks.js';
 /** How long a restored member waits for the rest of its peers once a majority has responded. They may be starting. */
 const graceMs = 3000;
 const pauseMs = 200;
-const listenStepMs = 25;
 const firstReportMs = 5000;
 const reportIntervalMs = 30_000;
 
@@ -53,8 +53,7 @@ export async function checkStoredStart(start: StoredStart, deps: StoredStartDeps
 
 async function listenForCallers(start: StoredStart, { ports, listenMs }: StoredStartDeps): Promise<void> {
   const callers = start.isRestored ? serveAsRestored(ports, start) : serveAsStarting(ports, start);
-  // Wait in steps, so that time in which the machine stalls does not count as listening.
-  for (let leftMs = listenMs; leftMs > 0; leftMs -= listenStepMs) await sleep(listenStepMs);
+  await listenForCalls(listenMs, ports);
   const names = objectingCallers(start, callers()).map(describeCaller).join(' and ');
   if (names === '') return;
   const toJoin = 'To join them, see "Replace a member" in docs/how-to/recovery.md';

@@ -3,8 +3,9 @@
  * writes that one of them acknowledged would be lost with it.
  *
  * Contract: the peer is the process that responds when we dial its listed URL. While one does, no other gets our
- * messages. While none does, any may, because the link may work in one direction only. A process is told to stop only if another has
- * responded to a dial that began after its first request, so a peer that has restarted or moved is never told so.
+ * messages. While none does, any may, because the link may work in one direction only. A process is told to stop only
+ * if another has responded to a dial that began after its first request, so a peer that has restarted or moved is never
+ * told so.
  *
  * Each process has a random ID. etcd and 0.8.0 have none, and are always accepted.
  */

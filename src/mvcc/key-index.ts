@@ -82,7 +82,8 @@ export interface KeyIndex {
 
   /**
    * Visits the keys of [key, end) that are alive at `revision`, in key order. The visitor must not change the index.
-   * Looks at no more than `keysMax` keys, including dead ones that it cannot skip. If that ends the scan, returns the key to continue from.
+   * Looks at no more than `keysMax` keys, including dead ones that it cannot skip. If that ends the scan, returns the
+   * key to continue from.
    */
   scan(key: Bytes, end: Bytes | undefined, revision: number, visit: KeyVisitor, keysMax?: number): Bytes | undefined;
   /** Counts the keys in [key, end) alive at `revision`: O(log n) at the newest revision, otherwise O(range size). */

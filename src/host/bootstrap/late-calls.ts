@@ -1,6 +1,6 @@
 /**
- * Stops a member that has founded or restored a cluster of one, if its old cluster calls only afterwards. The peers may have been
- * down, or a DNS record, a sidecar or a firewall rule may have come up after the member.
+ * Stops a member that has founded or restored a cluster of one, if its old cluster calls only afterwards. The peers may
+ * have been down, or a DNS record, a sidecar or a firewall rule may have come up after the member.
  */
 import type { MemberId } from '../../base/ids.js';
 import { Unservable } from '../../base/storage/unservable.js';

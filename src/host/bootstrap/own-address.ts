@@ -12,7 +12,7 @@ import { type EarlyPorts, serveAsMisplaced, serveAsStarting } from './peer-state
 import { clusterSeenBy, peerTimeoutMs } from './start-checks.js';
 
 /** Has a random value, by which a starting member recognizes its own response. */
-const startHeader = 'x-quorate-starting-member';
+const probeHeader = 'x-quorate-starting-member';
 const pauseMs = 1000;
 const reportIntervalMs = 30_000;
 
@@ -33,7 +33,7 @@ export async function waitUntilListed(
   const token = randomUUID();
   const probe = async (url: string) => {
     const { headers } = await get(url, '/members', { timeoutMs: peerTimeoutMs, dialing });
-    if (headers[startHeader] !== token) throw new Error('another process responds');
+    if (headers[probeHeader] !== token) throw new Error('another process responds');
     return true;
   };
   const deps = {
@@ -42,7 +42,7 @@ export async function waitUntilListed(
     leadsHere: ({ peerUrls }: Member) => Promise.any(peerUrls.map(probe)).catch(() => false),
   };
   // This also keeps members that start together from waiting for each other's list.
-  if (stored.members.length > 1) serveAsStarting(ports, stored, { [startHeader]: token });
+  if (stored.members.length > 1) serveAsStarting(ports, stored, { [probeHeader]: token });
   let { members } = stored;
   for (let reportAtMs = 0; ; await sleep(pauseMs)) {
     const placement = await checkPlacement({ ...stored, members }, configured, deps);

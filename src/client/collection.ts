@@ -26,17 +26,28 @@ import {
   rangeRequest,
   type TtlOptions,
 } from './kv/requests.js';
+import { checkLeaseOptions, keepsLease, type LeaseOptions, type Planner, rewrite } from './kv/rewrite.js';
 import type { Space } from './kv/space.js';
-import { Txn } from './kv/txn.js';
 import { Mirror, type MirrorOptions } from './mirror.js';
+import { checkPutOptions } from './mistyped-options.js';
 import type { ClientParts } from './parts.js';
-import { type Limits, sharedDeadline } from './time-limit.js';
+import type { Limits } from './time-limit.js';
 import { follow, type Step } from './watch/follow.js';
 import { Watch, type WatchOptions } from './watch/watch.js';
 
+/** Options for `update`. The key keeps its lease unless you pass `ttlSeconds`, `lease` or `ignoreLease: false`. */
+export type UpdateOptions = LeaseOptions & Pick<PutOptions, 'previous'>;
+
+type OptionalKeys<Options> = [] | [keys: Keys, options?: Options | undefined];
+
+/** Selects all keys for a call without arguments. An argument that is undefined by mistake is still rejected. */
+const orAllKeys = <Options>(args: OptionalKeys<Options>): [Keys, (Options | undefined)?] =>
+  args.length === 0 ? [{ prefix: '' }] : args;
+
 /**
  * Reads, writes and watches keys whose values have one type. `Written` is the type that `put` accepts, and `Read` is
- * the type that `get` returns.
+ * the type that `get` returns. Without arguments, `list`, `range`, `count`, `watch`, `follow` and `mirror` cover all
+ * of its keys.
  */
 export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
   protected readonly parts: ClientParts;
@@ -58,7 +69,10 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
    *
    *     const { pairs, revision } = await etcd.list({ prefix: 'jobs/' }, { sortBy: 'createRevision', limit: 10 });
    */
-  async list(keys: Keys, options: ListOptions & CallOptions = {}): Promise<Listing<Read>> {
+  list(): Promise<Listing<Read>>;
+  list(keys: Keys, options?: ListOptions & CallOptions): Promise<Listing<Read>>;
+  async list(...args: OptionalKeys<ListOptions & CallOptions>): Promise<Listing<Read>> {
+    const [keys, options = {}] = orAllKeys(args);
     const request = rangeRequest(this.space.span(keys), options);
     const response = await this.parts.caller.call(kvService.range, request, options);
     return listing(this.space, response, response.header?.revision ?? 0);
@@ -70,14 +84,20 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
    *
    *     for await (const { key, value } of etcd.range({ prefix: 'config/' })) ...
    */
-  async *range(keys: Keys, options: FilterOptions & CallOptions = {}): AsyncGenerator<Pair<Read>, void, undefined> {
+  range(): AsyncGenerator<Pair<Read>, void, undefined>;
+  range(keys: Keys, options?: FilterOptions & CallOptions): AsyncGenerator<Pair<Read>, void, undefined>;
+  async *range(...args: OptionalKeys<FilterOptions & CallOptions>): AsyncGenerator<Pair<Read>, void, undefined> {
+    const [keys, options = {}] = orAllKeys(args);
     const request = rangeRequest(this.space.span(keys), options);
     for await (const { kvs } of pagesOf(this.parts.caller, request, options))
       for (const stored of kvs) yield this.space.pair(stored);
   }
 
   /** Returns the number of keys in a range. */
-  async count(keys: Keys, options: ReadOptions & CallOptions = {}): Promise<number> {
+  count(): Promise<number>;
+  count(keys: Keys, options?: ReadOptions & CallOptions): Promise<number>;
+  async count(...args: OptionalKeys<ReadOptions & CallOptions>): Promise<number> {
+    const [keys, options = {}] = orAllKeys(args);
     const request = { ...rangeRequest(this.space.span(keys), options), countOnly: true };
     const { count } = await this.parts.caller.call(kvService.range, request, options);
     return count;
@@ -123,28 +143,36 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
   /**
    * Atomically updates a value. The client reads the key, passes the pair to your function `change`, and writes the
    * value that `change` returns. If another client changes the key in the meantime, `change` is called again with the
-   * key's latest pair. The key keeps its lease. If `change` returns undefined, nothing is written.
+   * key's latest pair. If `change` returns undefined, nothing is written. The key keeps its lease, unless you pass
+   * `ttlSeconds`, `lease` or `ignoreLease: false`.
    *
-   *     await etcd.update('visits', (old) => String(Number(old?.text() ?? 0) + 1));
+   *     await users.update('ada', (old) => old && { ...old.value, name: 'Ada Lovelace' });
    */
   async update(
     key: Key,
     change: (old: Pair<Read> | undefined) => Written | undefined | Promise<Written | undefined>,
-    options: CallOptions = {},
+    options: UpdateOptions & CallOptions = {},
   ): Promise<PutResult<Read> | undefined> {
-    const ref = this.at(key);
-    const remaining = sharedDeadline(options);
-    let old = await this.get(key, remaining());
-    for (;;) {
+    checkPutOptions(options);
+    checkLeaseOptions(options);
+    const span = this.space.span(key);
+    const plan = async (old: Pair<Read> | undefined) => {
       const value = await change(old);
       if (value === undefined) return undefined;
-      const done = await new Txn(this.parts.caller, [ref.modRevision.equals(old?.modRevision ?? 0)], [], [])
-        .then(ref.put(value, { ignoreLease: old !== undefined }))
-        .else(ref.get())
-        .commit(remaining());
-      if (done.succeeded) return done.results[0];
-      [old] = done.results;
-    }
+      const request = putRequest(this.space, span, value, { ...options, ignoreLease: keepsLease(old, options) });
+      return { request, ttlSeconds: options.ttlSeconds };
+    };
+    return this.rewrite(key, plan, options);
+  }
+
+  /** Like `update`, but each attempt chooses its own lease. @internal */
+  rewrite(key: Key, plan: Planner<Read>, options: CallOptions): Promise<PutResult<Read> | undefined> {
+    return rewrite({ parts: this.parts, space: this.space, key }, plan, options);
+  }
+
+  /** An object that all views of one client share, and no others. @internal */
+  get clientId(): object {
+    return this.parts;
   }
 
   /** Returns a reference to a key or range for use in transactions: `etcd.at('config/colour').version.equals(0)`. */
@@ -160,7 +188,10 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
    *
    *     for await (const { type, key, pair } of etcd.watch({ prefix: 'config/' }, { signal })) ...
    */
-  watch(keys: Keys, options: WatchOptions = {}): Watch<Read> {
+  watch(): Watch<Read>;
+  watch(keys: Keys, options?: WatchOptions): Watch<Read>;
+  watch(...args: OptionalKeys<WatchOptions>): Watch<Read> {
+    const [keys, options = {}] = orAllKeys(args);
     return new Watch(this.parts.watches, this.space, keys, options);
   }
 
@@ -173,7 +204,10 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
    *
    * `timeoutMs` applies only until the first `current` marker.
    */
-  follow(keys: Keys, limits: Limits = {}): AsyncIterableIterator<Step<Read>, undefined> {
+  follow(): AsyncIterableIterator<Step<Read>, undefined>;
+  follow(keys: Keys, limits?: Limits): AsyncIterableIterator<Step<Read>, undefined>;
+  follow(...args: OptionalKeys<Limits>): AsyncIterableIterator<Step<Read>, undefined> {
+    const [keys, limits = {}] = orAllKeys(args);
     return this.#follow(keys, limits, () => {});
   }
 
@@ -197,7 +231,10 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
    *
    * Aborting `signal` closes the mirror. `timeoutMs` applies only to the wait for `ready`.
    */
-  mirror(keys: Keys, options: MirrorOptions = {}): Mirror<Read> {
+  mirror(): Mirror<Read>;
+  mirror(keys: Keys, options?: MirrorOptions): Mirror<Read>;
+  mirror(...args: OptionalKeys<MirrorOptions>): Mirror<Read> {
+    const [keys, options = {}] = orAllKeys(args);
     const lastError = () => this.parts.monitor.lastError;
     return new Mirror((onOpen) => this.#follow(keys, options, onOpen), options.signal, lastError, options.keepLastGood);
   }

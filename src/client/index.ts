@@ -18,7 +18,7 @@ export type { Caller, CallOptions } from './caller.js';
 export type { AuthCredentials } from './channel/credentials.js';
 export type { CallHeaders } from './channel/headers.js';
 export type { ClientEvents, ConnectionState } from './channel/monitor.js';
-export { Collection } from './collection.js';
+export { Collection, type UpdateOptions } from './collection.js';
 export { type ConnectOptions, connect, type Endpoints } from './connect.js';
 export { type ClientErrorName, type ErrorName, EtcdError, isClientClosed, QuotaExceededError } from './errors.js';
 export { Etcd, type EtcdOptions } from './etcd.js';

@@ -6,6 +6,7 @@ import { Maintenance } from './admin/maintenance.js';
 import { CallSiteCaller } from './call-sites.js';
 import type { Caller, CallOptions } from './caller.js';
 import { Monitor } from './channel/monitor.js';
+import { channelDefaults } from './channel/options.js';
 import { InterceptingCaller, type Interceptor } from './interceptors.js';
 import type { Key } from './kv/keys.js';
 import { revisionOf } from './kv/requests.js';
@@ -19,6 +20,8 @@ import { WatchHub } from './watch/hub.js';
 export interface ClosableCaller extends Caller {
   /** The source of connection events. If it is missing, the client emits none. */
   readonly monitor?: Monitor;
+  /** The default timeout of a call. */
+  readonly requestTimeoutMs?: number;
   close(): void;
 }
 
@@ -47,8 +50,14 @@ export class Etcd extends Namespace implements AsyncDisposable {
   constructor(channel: ClosableCaller, { namespace = '', ordered = false, interceptors }: EtcdOptions = {}) {
     const intercepted = new InterceptingCaller(channel, interceptors);
     const caller = new CallSiteCaller(ordered ? new OrderedReads(intercepted) : intercepted);
-    const { monitor = new Monitor() } = channel;
-    const parts = { caller, monitor, watches: new WatchHub(caller, monitor), keeper: new LeaseKeeper(caller, monitor) };
+    const { monitor = new Monitor(), requestTimeoutMs = channelDefaults.requestTimeoutMs } = channel;
+    const parts = {
+      caller,
+      monitor,
+      watches: new WatchHub(caller, monitor),
+      keeper: new LeaseKeeper(caller, monitor),
+      requestTimeoutMs,
+    };
     monitor.on('historyReset', (error) => {
       parts.keeper.reset(error);
       parts.watches.reset(error);

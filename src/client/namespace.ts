@@ -102,6 +102,11 @@ export class Namespace extends Collection {
     this.parts.keeper.removals.add(work, channelDefaults.requestTimeoutMs);
   }
 
+  /** The client's default timeout, for a recipe's write that takes several calls. @internal */
+  get requestTimeoutMs(): number {
+    return this.parts.requestTimeoutMs;
+  }
+
   /** Whether the client is connected to a member. */
   get state(): ConnectionState {
     return this.parts.monitor.state;

@@ -9,4 +9,5 @@ export interface ClientParts {
   readonly monitor: Monitor;
   readonly watches: WatchHub;
   readonly keeper: LeaseKeeper;
+  readonly requestTimeoutMs: number;
 }

@@ -41,6 +41,8 @@ const noOptions: CallOptions = {};
 export class Channel implements Caller, Disposable {
   /** Tracks the connection state and emits the client's events. */
   readonly monitor = new Monitor();
+  /** The default timeout of a call. */
+  readonly requestTimeoutMs: number;
   readonly #options: ClientChannelOptions;
   readonly #dialer = new Dialer(undefined, false);
   readonly #tls: TlsSource;
@@ -55,6 +57,7 @@ export class Channel implements Caller, Disposable {
   constructor(options: ClientChannelOptions = {}, limits: Partial<ClientLimits> = {}, tls?: TlsSource) {
     checkDurations(options);
     this.#options = options;
+    this.requestTimeoutMs = options.requestTimeoutMs ?? channelDefaults.requestTimeoutMs;
     this.#tls = tls ?? new TlsSource(options);
     if (typeof options.headers !== 'function') headersOf(options.headers);
     this.#limits = { ...clientDefaults, ...limits, keepalive: keepaliveOf(options) };
@@ -65,7 +68,7 @@ export class Channel implements Caller, Disposable {
       disconnected: (link, reason) => this.#dispatcher.disconnected(link, reason),
     });
     this.#dispatcher = new Dispatcher({
-      defaultTimeoutMs: options.requestTimeoutMs ?? channelDefaults.requestTimeoutMs,
+      defaultTimeoutMs: this.requestTimeoutMs,
       dialTimeoutMs: options.dialTimeoutMs ?? channelDefaults.dialTimeoutMs,
       links: this.#links,
       credentials: new Credentials(options),

@@ -1,6 +1,7 @@
 /** The operations and comparisons of transactions. */
 import type { Init } from '../../base/message-table.js';
 import type { DeleteRangeResponse, PutResponse, RangeResponse, RequestOp, ResponseOp } from '../../gen/api.js';
+import type { CallOptions } from '../caller.js';
 import { createRevisionAt, leaseAt, modRevisionAt, type Property, valueAt, versionAt } from './comparison.js';
 import type { Keys, Span } from './keys.js';
 import type { Pair } from './pair.js';
@@ -28,6 +29,12 @@ export interface Operation<Result> {
   readonly request: Init<RequestOp>;
   /** Decodes the result. `revision` is the revision of the transaction. */
   result(response: ResponseOp, revision: number): Result;
+  /**
+   * Set if the request depends on a read. Each commit then calls it, and sends the operation that it resolves to. The
+   * operations of one commit are called in order, with one `options` object that no other commit has.
+   * @internal
+   */
+  readonly prepare?: ((options: CallOptions) => Promise<Operation<Result>>) | undefined;
 }
 
 /** The base class of key and range references. */

@@ -2,6 +2,7 @@
 import type { Init } from '../../base/message-table.js';
 import { kvService, type RequestOp, type ResponseOp, type TxnRequest, type TxnResponse } from '../../gen/api.js';
 import type { Caller, CallOptions } from '../caller.js';
+import { sharedDeadline } from '../time-limit.js';
 import type { Comparison } from './comparison.js';
 import type { Operation } from './operation.js';
 
@@ -62,8 +63,32 @@ export class Txn<Then extends Operations = [], Else extends Operations = []>
   }
 
   async commit(options?: CallOptions): Promise<TxnResult<Then, Else>> {
+    if (this.prepare !== undefined) {
+      const remaining = sharedDeadline(options ?? {});
+      const branches = await this.#prepareBranches({ ...remaining() });
+      return new Txn(this.#caller, this.#compare, ...branches).commit(remaining());
+    }
     const response = await this.#caller.call(kvService.txn, this.#message(), options);
     return this.#result(response, response.header?.revision ?? 0);
+  }
+
+  /** @internal */
+  get prepare(): Operation<TxnResult<Then, Else>>['prepare'] {
+    const needsRead = ({ prepare }: Operation<unknown>) => prepare !== undefined;
+    if (!this.#then.some(needsRead) && !this.#else.some(needsRead)) return undefined;
+    return async (options) => {
+      const txn = new Txn(this.#caller, this.#compare, ...(await this.#prepareBranches(options)));
+      return { request: txn.request, result: txn.result.bind(txn) };
+    };
+  }
+
+  async #prepareBranches(options: CallOptions): Promise<[Then, Else]> {
+    const prepared = async (branch: Operations) => {
+      // Await only the results of `prepare`, because a promise would call the `then` of a nested transaction.
+      const replacements = await Promise.all(branch.map((operation) => operation.prepare?.(options)));
+      return branch.map((operation, at) => replacements[at] ?? operation);
+    };
+    return (await Promise.all([prepared(this.#then), prepared(this.#else)])) as unknown as [Then, Else];
   }
 
   get request(): Init<RequestOp> {

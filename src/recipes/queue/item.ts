@@ -4,6 +4,7 @@ import {
   abortable,
   type CallOptions,
   type Codec,
+  LeaseEndedError,
   type Limits,
   LockEndedError,
   LockHandle,
@@ -42,6 +43,8 @@ class Settlement {
   readonly #entry: WaitQueueEntry;
   readonly #settle: (outcome: ItemOutcome) => Promise<void>;
   #settled: Promise<void> | undefined;
+  /** True if settling has failed, and the item is no longer this worker's. */
+  isLost = false;
 
   constructor(keys: Namespace, entry: WaitQueueEntry, settle: (outcome: ItemOutcome) => Promise<void>) {
     this.#keys = keys;
@@ -51,9 +54,11 @@ class Settlement {
 
   wait(limits: Limits = {}): Promise<void> {
     this.#settled ??= this.#settle(this.outcome).catch((cause: unknown) => {
+      const error = cause instanceof LeaseEndedError ? itemLostError(this.#entry.key, cause) : cause;
+      this.isLost = 'also' in this.outcome || error instanceof LockEndedError;
       // A release that the cluster has rejected can be retried.
-      if (!('also' in this.outcome) && this.#entry.lease.isAlive) this.#settled = undefined;
-      throw cause;
+      if (!this.isLost && this.#entry.lease.isAlive) this.#settled = undefined;
+      throw error;
     });
     return markTimeoutAmbiguous(abortable(this.#settled, timeoutSignalOf(this.#keys, limits)));
   }
@@ -139,12 +144,16 @@ export class Item<Value = Uint8Array> extends LockHandle {
    * before they try this one again:
    *
    *     await item.release({ delayMs: 60_000 });
+   *
+   * Does nothing if the item is done, or this worker has lost it.
    */
   override async release({ delayMs, ...options }: ReleaseOptions = {}): Promise<void> {
     checkReleaseOptions(options);
     const dueMs = delayMs === undefined ? undefined : dueAfter(delayMs);
     if (!this.signal.aborted) this.#settlement.outcome = { dueMs };
-    await super.release(options);
+    await super.release(options).catch((cause: unknown) => {
+      if (!this.#settlement.isLost) throw cause;
+    });
   }
 }
 
@@ -158,5 +167,5 @@ const isOperation = (argument: Operation<unknown> | Limits): argument is Operati
 const isLimits = (argument: Operation<unknown> | Limits): argument is Limits =>
   argument?.constructor?.name === 'Object' && !isOperation(argument);
 
-export const itemLostError = (key: string): LockEndedError =>
-  new LockEndedError('lost', `'${key}' was lost, so another worker will process it`);
+export const itemLostError = (key: string, cause?: Error): LockEndedError =>
+  new LockEndedError('lost', `'${key}' was lost, so another worker may process it`, cause && { cause });

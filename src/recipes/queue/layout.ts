@@ -16,6 +16,7 @@ import { randomUUID } from 'node:crypto';
 import { check } from '../../base/check.js';
 import {
   abortable,
+  type Comparison,
   EtcdError,
   type Lease,
   type Namespace,
@@ -45,6 +46,17 @@ export function batchSizeOf(values: readonly (string | Uint8Array)[]): number {
   });
   return tooMany < 0 ? values.length : tooMany;
 }
+
+/** The most bytes that a transaction adds to an item, apart from keys: an error message, a claim and a user's name. */
+const moveOverheadBytes = 1_536;
+/** The most keys that a transaction names when it moves one item. */
+const moveKeysMax = 8;
+/** An item of up to this size is assumed to fit any cluster's request limit, so adding it costs no padding. */
+const unpaddedBytesMax = 8_192;
+
+/** Whether the cluster has rejected a request for its bytes or its number of operations. */
+const exceedsLimits = (cause: unknown): cause is EtcdError =>
+  cause instanceof EtcdError && (cause.is('requestTooLarge', 'tooManyOps') || cause.text.includes('larger than max'));
 
 const itemPattern = String.raw`\d{5}/\d{16}/\d{3}-[^/]+`;
 /** Matches an item's key after the queue name. Other keys belong to nested queues, such as `jobs/ready`. */
@@ -115,12 +127,24 @@ export class QueueLayout {
     const [first = ''] = items.keys();
     // A retry after a lost response must not add the items again, even if a worker has already taken them.
     const isNew = [keyOf(first), this.ready(first), this.taken(first)].map((key) => keys.at(key).version.equals(0));
+    isNew.push(this.#attempts(first).version.equals(0), ...this.#padding(first, [...items.values()]));
     const puts = [...items].map(([item, value]) => keys.at(keyOf(item)).put(value));
     const txn = keys
       .txn()
       .if(...isNew)
       .then(...puts);
     await markTimeoutAmbiguous(retry(() => txn.commit({ signal }), signal));
+  }
+
+  /**
+   * Returns a condition that always holds, and makes an addition at least as large as any later move of its items. The
+   * cluster then rejects an item that no worker could take.
+   */
+  #padding(item: string, values: readonly (string | Uint8Array)[]): Comparison[] {
+    const key = this.later(0, item);
+    const paddingBytes = moveOverheadBytes + moveKeysMax * this.#keys.at(key).id.length;
+    if (values.every((value) => Buffer.byteLength(value) + paddingBytes <= unpaddedBytesMax)) return [];
+    return [this.#keys.at(key + '.'.repeat(paddingBytes)).version.equals(0)];
   }
 
   /** Claims an item. Resolves to undefined if another worker took it first. */
@@ -193,7 +217,11 @@ export class QueueLayout {
       .txn()
       .if(...due.map(({ key, modRevision }) => this.#keys.at(key).modRevision.equals(modRevision)))
       .then(...due.flatMap((pair) => this.#move(pair, this.ready(this.itemNameOf(pair.key)))));
-    await retryOverQuota(() => txn.commit({ signal }), signal);
+    await retryOverQuota(() => txn.commit({ signal }), signal).catch((cause: unknown) => {
+      // The cluster's limits may be lower than the defaults.
+      if (due.length === 1 || !exceedsLimits(cause)) throw cause;
+      return this.moveDue(due.slice(0, due.length >> 1), signal);
+    });
   }
 
   /** Moves items whose workers are gone back to `ready`. Resolves to false if there were none. */

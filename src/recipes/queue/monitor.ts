@@ -15,7 +15,7 @@ import {
 import { firstOwnKeys, numericRange, type Range } from '../names.js';
 import { batchSizeMax, type QueueLayout } from './layout.js';
 
-/** The polling interval while a quota rejects the watch. Waiting for quota would block the workers behind this one. */
+/** The polling interval while a quota rejects the watch. Waiting for quota would delay the items. */
 const pollMs = 500;
 
 /** The key range that holds the next items. */

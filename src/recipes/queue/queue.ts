@@ -27,6 +27,8 @@ import { Worker, type WorkerContext } from './worker.js';
 
 /** Options for adding items to a `Queue`. */
 export interface AddOptions extends Limits {
+  /** How long to try before rejecting. 0 means no timeout. Default: the client's `requestTimeoutMs`. */
+  readonly timeoutMs?: number | undefined;
   /**
    * Items with a lower priority number come first. Items with equal priority keep their insertion order. Default: 0.
    */
@@ -84,7 +86,7 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
     if (typeof values === 'string')
       throw new TypeError('addAll takes a list of items, not a string: use add for a single item');
     const { priority = 0, delayMs } = options;
-    const signal = signalOf(options);
+    const limit = signalOf(options);
     const { keys, name, layout } = this.#context;
     if (!Number.isInteger(priority) || priority < priorityMin || priority > priorityMax)
       throw new RangeError(
@@ -94,6 +96,9 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
     // Encode all values first, so that nothing is added if one is invalid.
     const all = Array.from(values, (value) => this.#codec.encode(value));
     const addBatch = async (rest: typeof all) => {
+      // The default timeout applies to each batch, so that it does not limit the length of the list.
+      const timeoutMs = options.timeoutMs === undefined ? keys.requestTimeoutMs : 0;
+      const signal = signalOf({ signal: limit, timeoutMs });
       // Order items by the current revision, which every earlier addition has raised. This needs no clock or counter.
       const { revision } = await retry(() => keys.list(`${name}/`, { keysOnly: true, signal }), signal);
       const count = batchSizeOf(rest);

@@ -46,7 +46,7 @@ export class StartGate {
     });
   }
 
-  /** Waits for the queue to start. Only one worker waits here, and it starts the queue once the condition is met. */
+  /** Waits for the queue to start. A worker that waits here starts the queue once the condition is met. */
   async waitUntilOpen(signal: AbortSignal): Promise<void> {
     while (!(await this.isOpen(signal)))
       if (await this.#awaitCondition(signal)) await retryOverQuota(() => this.open(signal), signal);

@@ -1,6 +1,5 @@
 /** Takes items from a queue one at a time, using one lease. */
-import { randomInt, randomUUID } from 'node:crypto';
-import { childOf } from '../../base/keys/lock-keys.js';
+import { randomInt } from 'node:crypto';
 import { anySignal } from '../../base/timers/any-signal.js';
 import {
   abortable,
@@ -10,9 +9,8 @@ import {
   type LockOptions,
   type Namespace,
   type Pair,
-  QuotaExceededError,
-  WaitQueue,
 } from '../../client/index.js';
+import { IdleTurn } from './idle-turn.js';
 import { type Claim, Item } from './item.js';
 import type { QueueLayout } from './layout.js';
 import type { QueueMonitor, Window } from './monitor.js';
@@ -81,26 +79,17 @@ export class Worker<Value> {
     return found instanceof Item ? found : this.#waitAndTake(signal);
   }
 
-  /** Waits behind the other idle workers, so that only the first of them watches the queue. */
+  /** Waits for an item, and lets the workers that have been idle for longer go first. */
   async #waitAndTake(signal: AbortSignal): Promise<Item<Value>> {
     const { keys, name, monitor, start } = this.#context;
-    const { lease } = this.#workerLease;
-    const idle = `${name}/idle`;
-    const waitQueue = new WaitQueue(keys, idle, { key: `${idle}/${randomUUID()}`, filter: childOf(`${idle}/`) });
-    const acquired = await waitQueue.wait('', { lease, signal }).catch((cause: unknown) => {
-      // If a quota rejects the waiter's key, this worker watches the queue itself.
-      if (!(cause instanceof QuotaExceededError)) throw cause;
-    });
-    try {
+    using turn = new IdleTurn(keys, name, this.#workerLease.lease);
+    for (;;) {
+      await turn.wait(signal);
       if (!this.#hasStarted) await start.waitUntilOpen(signal);
       this.#hasStarted = true;
-      for (;;) {
-        const found = await this.#takeFirst(signal);
-        if (found instanceof Item) return found;
-        await monitor.untilAvailable(found, signal);
-      }
-    } finally {
-      acquired?.leave().catch(() => {});
+      const found = await this.#takeFirst(signal);
+      if (found instanceof Item) return found;
+      await monitor.untilAvailable(found, signal);
     }
   }
 

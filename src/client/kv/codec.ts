@@ -1,6 +1,8 @@
 /** Encodes and decodes values as raw bytes, JSON, or schema-validated JSON. */
+import { isDeepStrictEqual } from 'node:util';
 import { type Bytes, text, utf8 } from '../../base/bytes.js';
 import { visibleText } from '../../base/text/visible-text.js';
+import { type Loss, lossesOf, partAt } from './json-loss.js';
 import { bytesOf } from './keys.js';
 
 /** Converts values to the bytes that are stored, and back. */
@@ -66,13 +68,19 @@ function issueText({ message, path = [] }: SchemaIssue): string {
 /**
  * A codec for JSON values. Both writes and reads validate the value against the schema. If the schema also transforms
  * values, a write stores the original value, and a read returns the transformed one.
+ *
+ * A write throws if JSON would change a part of the value, such as a `Map`, a `Date` or `NaN`, and the
+ * schema does not restore that part.
  */
 export function jsonCodec<Written, Read>(schema?: StandardSchema<Written, Read>): Codec<Written, Read> {
   return {
     encode(value) {
-      if (schema !== undefined) validate(schema, value);
+      const expected = schema && validate(schema, value);
       const json = JSON.stringify(value) as string | undefined;
       if (json === undefined) throw new TypeError(`JSON cannot represent a value of type ${typeof value}`);
+      const losses = lossesOf(value);
+      const [loss] = schema === undefined || losses.length === 0 ? losses : unrestored(losses, schema, json, expected);
+      if (loss !== undefined) throw lossError(loss);
       return utf8(json);
     },
     decode(bytes) {
@@ -80,6 +88,28 @@ export function jsonCodec<Written, Read>(schema?: StandardSchema<Written, Read>)
       return schema === undefined ? (value as Read) : validate(schema, value);
     },
   };
+}
+
+/**
+ * Returns the losses that a read of `json` does not undo. Other parts are not compared, because a schema may fill them
+ * with defaults that differ each time.
+ */
+function unrestored(losses: readonly Loss[], schema: StandardSchema<unknown>, json: string, expected: unknown) {
+  try {
+    const read = validate(schema, JSON.parse(json));
+    return losses.filter(({ path }) => !isDeepStrictEqual(partAt(read, path), partAt(expected, path)));
+  } catch (cause) {
+    if (!(cause instanceof InvalidValueError)) throw cause;
+    const issues = cause.issues.map((issue) => ({ ...issue, message: `${issue.message}, once stored as JSON` }));
+    throw new InvalidValueError(issues);
+  }
+}
+
+function lossError({ path, what }: Loss): TypeError {
+  const where = path.length === 0 ? 'the value' : `'${visibleText(path.join('.'))}'`;
+  return new TypeError(
+    `${where} is ${what}, which would not survive being stored as JSON: convert it, or use a schema that restores it`,
+  );
 }
 
 function validate<Read>(schema: StandardSchema<unknown, Read>, value: unknown): Read {

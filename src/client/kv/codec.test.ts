@@ -1,0 +1,46 @@
+// Proves: a value is written only if a read would return it, with or without a schema.
+import { deepEqual, doesNotThrow, throws } from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
+import { test } from 'node:test';
+import { runInNewContext } from 'node:vm';
+import { schemaOf } from '../fixtures/schema.js';
+import { InvalidValueError, jsonCodec } from './codec.js';
+
+class Account {
+  #balance = 5;
+  get balance() {
+    return this.#balance;
+  }
+}
+
+test('without a schema, whatever JSON would change is rejected, wherever it is', () => {
+  const { encode } = jsonCodec();
+  const objects = [new Map([[1, 2]]), new Set([1]), new Date(0), /a/, new Error('a'), Uint8Array.of(1), new Account()];
+  for (const lossy of [...objects, Promise.resolve(1), { toJSON: () => 1 }, Number.NaN, 1 / 0, () => 1, Symbol(), 1n]) {
+    throws(() => encode(lossy), TypeError);
+    throws(() => encode({ a: [1, { b: lossy }] }), TypeError);
+  }
+  throws(() => encode({ tags: [new Set()] }), /'tags\.0' is an instance of Set, which would not survive/);
+  throws(() => encode([undefined]), /'0' is undefined/);
+});
+
+test('plain data is accepted', () => {
+  class Point {
+    x = 1;
+  }
+  const values = [null, { a: undefined }, new Point(), Object.create(null), runInNewContext('({ a: [{}] })')];
+  for (const value of values) doesNotThrow(() => jsonCodec().encode(value));
+});
+
+test('a value that its schema restores or drops is accepted', () => {
+  const codec = jsonCodec(schemaOf(({ at }: { at: Date }) => ({ at: new Date(at), id: randomUUID() })));
+  const value = { at: new Date(7), unlisted: new Map() };
+  deepEqual(codec.decode(codec.encode(value)).at, new Date(7));
+});
+
+test('a value that its schema accepts but does not restore is rejected', () => {
+  const { encode } = jsonCodec(schemaOf((value) => (value instanceof Date ? value : undefined)));
+  throws(() => encode(new Date(7)), InvalidValueError);
+  throws(() => encode(new Date(7)), /once stored as JSON/);
+  throws(() => jsonCodec(schemaOf((value) => value)).encode({ any: new Map() }), /'any' is an instance of Map/);
+});

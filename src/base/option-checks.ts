@@ -1,18 +1,18 @@
 /** Validates options at run time, because JavaScript callers have no compiler to catch typos. */
 
-interface Rules {
-  /** Maps each option that is checked for typos to its names in other libraries. */
-  readonly names: Readonly<Record<string, readonly string[]>>;
-  /** Maps a piece of advice to the unsupported options that trigger it. */
-  readonly absent?: Readonly<Record<string, readonly string[]>>;
-  /** The options of other calls that the same object may hold. If this is set, every other name is rejected. */
-  readonly shared?: readonly string[];
+export interface OptionRules {
+  /** The options of the call. Their misspellings and other names are rejected. */
+  readonly takes: readonly string[];
+  /** Maps a piece of advice to the options that the call lacks, and must not ignore under any name. */
+  readonly rejects: Readonly<Record<string, readonly string[]>>;
+  /** Maps an option to its other names. */
+  readonly otherNames: Readonly<Record<string, readonly string[]>>;
 }
 
 const adviceCacheSizeMax = 256;
 
 /** Returns a validator that throws a `TypeError`, naming `callName`, for a misspelled or unsupported option. */
-export function optionsChecker(callName: string, rules: Rules): (options: object) => void {
+export function optionsChecker(callName: string, rules: OptionRules): (options: object) => void {
   const adviceCache = new Map<string, string>();
   return (options) => {
     if (typeof options !== 'object')
@@ -20,22 +20,21 @@ export function optionsChecker(callName: string, rules: Rules): (options: object
     if (options instanceof AbortSignal) throw new TypeError(`${callName} takes options: pass the signal as { signal }`);
     for (const name in options) {
       const advice = adviceCache.get(name) ?? adviceFor(name, rules);
-      if (advice !== '') throw new TypeError(`${callName} has no option '${name}': ${advice}`);
+      if (advice !== '' && (options as Record<string, unknown>)[name] !== undefined)
+        throw new TypeError(`${callName} has no option '${name}': ${advice}`);
       if (adviceCache.size < adviceCacheSizeMax) adviceCache.set(name, advice);
     }
   };
 }
 
 /** Returns the advice for a misspelled or unsupported option, or '' for a name that is accepted. */
-function adviceFor(name: string, { names, absent = {}, shared }: Rules): string {
-  if (Object.hasOwn(names, name) || shared?.includes(name)) return '';
-  const normalized = normalize(name);
-  const isAmong = (others: readonly string[]) => others.some((other) => normalize(other) === normalized);
-  for (const [expected, others] of Object.entries(names))
-    if (isAmong([expected, ...others]) || isTypoOf(normalized, normalize(expected)))
-      return `did you mean '${expected}'?`;
-  const advice = Object.entries(absent).find(([, others]) => isAmong(others))?.[0];
-  return advice ?? (shared === undefined ? '' : `it takes ${Object.keys(names).join(', ')}`);
+function adviceFor(name: string, { takes, rejects, otherNames }: OptionRules): string {
+  if (takes.includes(name)) return '';
+  const typed = normalize(name);
+  const isNameOf = (option: string) => [option, ...(otherNames[option] ?? [])].map(normalize).includes(typed);
+  const advice = Object.entries(rejects).find(([, options]) => options.some(isNameOf))?.[0];
+  const meant = takes.find((option) => isNameOf(option) || isTypoOf(typed, normalize(option)));
+  return advice ?? (meant === undefined ? '' : `did you mean '${meant}'?`);
 }
 
 const normalize = (name: string) => name.toLowerCase().replaceAll(/[-_]/g, '');

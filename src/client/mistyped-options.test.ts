@@ -34,7 +34,6 @@ test('options that must not be ignored are refused with the right name', async (
   await rejects(etcd.maintenance.downgrade(untyped('enabled')), /action must be/);
   throws(() => etcd.watch('a', untyped({ startRevision: 1 })), /did you mean 'revision'/);
   throws(() => connect('127.0.0.1:1', untyped({ namespce: 'a/' })), /did you mean 'namespace'/);
-  throws(() => etcd.at('a').put('', untyped({ ttlSeconds: 5 })), /in a transaction/);
 });
 
 test('ttlSeconds must be positive, and excludes another lease', async () => {

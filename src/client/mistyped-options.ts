@@ -1,44 +1,78 @@
-/**
- * Rejects options that would do harm if they were ignored, such as `ttl` for a put or `limit` for a deletion.
- *
- * Plain JavaScript callers have no type checker to catch these mistakes. Other unknown properties are accepted, because
- * programs pass one object of options to several calls.
- */
+/** What each call of the client takes and rejects, under the rule in `base/call-options.ts`. */
+import { checkerFor, leaseOptions, noToken, otherNames } from '../base/call-options.js';
 import { optionsChecker } from '../base/option-checks.js';
 
-const ttlSeconds = ['ttl', 'ttlMs', 'ttlSec', 'ttlSecs', 'expire', 'expires', 'expiresIn'];
-const lease = ['leaseId'];
+const conditions = ['ifAbsent', 'revision', 'modRevision'];
+const filters = ['minModRevision', 'maxModRevision', 'minCreateRevision', 'maxCreateRevision'];
+const readOptions = ['revision', 'serializable', 'keysOnly', 'limit', 'sortBy', 'order'];
+const putOptions = [...leaseOptions, 'ignoreValue', 'previous'];
 
-export const checkPutOptions = optionsChecker('put', {
-  names: { ttlSeconds, lease, ignoreLease: ['keepLease'], ignoreValue: ['keepValue'] },
-  absent: {
-    'use a transaction for conditional writes': ['ifNotExists', 'ifAbsent', 'prevExist', 'prevValue', 'prevIndex'],
-  },
+const noRange = { 'pass a range instead of the key': ['rangeEnd', 'recursive'] };
+const noOffset = { 'start the range at a later key': ['offset'] };
+const noConditions = { 'use create, replace or a transaction for conditional writes': conditions };
+
+export const checkCallOptions = checkerFor('this call', []);
+
+export const checkReadOptions = checkerFor('a read', [...readOptions, ...filters], { ...noRange, ...noOffset });
+
+export const checkCountOptions = checkerFor('count', ['revision'], { 'it counts the whole range': filters });
+
+export const checkPutOptions = checkerFor('put', putOptions, noConditions);
+
+export const checkUpdateOptions = checkerFor('update', putOptions, { 'test the pair in your function': conditions });
+
+export const checkAttachOptions = checkerFor('attach', ['previous'], {
+  'pass a lease as the argument': ['ttlSeconds', 'ignoreLease'],
+  'use a transaction for conditional writes': conditions,
 });
 
-export const checkDeleteOptions = optionsChecker('delete', {
-  names: { previous: ['prevKv'] },
-  absent: {
-    'it deletes the whole range': [
-      ...['limit', 'dryRun', 'to', 'end', 'rangeEnd'],
-      ...['minModRevision', 'maxModRevision', 'minCreateRevision', 'maxCreateRevision'],
-    ],
-    'use a transaction for conditional writes': ['prevValue', 'prevIndex'],
-  },
+export const checkDeleteOptions = checkerFor('delete', ['previous'], {
+  'it deletes the whole range': ['limit', 'dryRun', 'rangeEnd', 'recursive', ...filters],
+  'use a transaction for conditional writes': conditions,
 });
 
-export const checkWatchOptions = optionsChecker('watch', {
-  names: { revision: ['rev', 'startRevision', 'fromRevision'] },
+export const checkCommitOptions = checkerFor('commit', [...putOptions, 'revision'], {
+  'add a condition with if': ['ifAbsent', 'modRevision'],
 });
 
-export const checkLockOptions = optionsChecker('a lock or an election', {
-  names: { ttlSeconds, lease, timeoutMs: ['timeout'] },
+export const checkStmOptions = checkerFor('stm', ['isolation', ...leaseOptions], {
+  'it reads the latest revision, and writes only if that is unchanged': conditions,
 });
 
-export const checkMemberOptions = optionsChecker('cluster.add', { names: { isLearner: ['learner', 'asLearner'] } });
+export const checkStmGetOptions = checkerFor('stm.get', [], { 'it reads at the revision of the stm': ['revision'] });
+
+export const checkWatchOptions = checkerFor('watch', ['revision', 'only', 'previous'], {
+  'filter the changes in your loop': filters,
+  "use 'only'": ['noPut', 'noDelete', 'filters'],
+  ...noRange,
+  ...noToken,
+});
+
+export const checkFollowOptions = checkerFor('follow or mirror', ['keepLastGood'], {
+  'it delivers the whole range as it is now, so use list or watch': [
+    ...['revision', 'only', 'previous', 'limit', 'keysOnly'],
+    ...filters,
+  ],
+  'use a collection': ['schema'],
+  ...noRange,
+  ...noToken,
+});
+
+export const checkLockOptions = checkerFor('a lock or an election', ['ttlSeconds', 'lease'], noToken);
+
+export const checkWaitOptions = checkerFor('WaitQueue', ['key', 'prefix', 'filter']);
+
+export const checkObserveOptions = checkerFor('observe', ['vacancies'], {
+  'it starts with the current leader': ['revision'],
+  ...noToken,
+});
+
+export const checkMemberOptions = checkerFor('cluster.add', ['isLearner']);
 
 export const checkConnectOptions = optionsChecker('connect', {
-  names: { namespace: ['keyPrefix'], auth: ['username', 'credentials'], tls: ['ssl', 'ca', 'cacert', 'cert'] },
+  takes: ['namespace', 'auth', 'tls', 'serverName', 'ordered', 'interceptors', 'requestTimeoutMs', 'dialTimeoutMs'],
+  rejects: { "pass it as 'auth: { token }'": ['token'] },
+  otherNames,
 });
 
 /**

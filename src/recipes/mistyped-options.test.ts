@@ -27,14 +27,11 @@ test('a worker without a function does not begin, because it would fail every ta
   await rejects(tasks(etcd, 't').work(untyped({ concurrency: 2 }), untyped(unexpected)), /must be a function/);
 });
 
-test('topics, task pools and services reject an option that no recipe has', async () => {
-  await rejects(
-    topic(etcd, 't').subscribe(untyped({ as: 'mailer' })),
-    /^TypeError: subscribe has no option 'as': it takes name, after, signal, timeoutMs$/,
-  );
+test('topics, task pools and services reject the former names of their options', async () => {
+  await rejects(topic(etcd, 't').subscribe(untyped({ as: 'mailer' })), /no option 'as': did you mean 'name'/);
   for (const create of [topic<string>, tasks<string>])
     throws(() => create(etcd, 't', untyped({ keepSeconds: 5 })), /has no option 'keepSeconds'/);
-  for (const name of ['slots', 'attemptsMax', 'anything', 'constructor'])
+  for (const name of ['slots', 'attemptsMax'])
     await rejects(tasks(etcd, 't').work(unexpected, untyped({ [name]: 2 })), /work has no option/);
   await rejects(tasks(etcd, 't').work(unexpected, untyped({ concurency: 2 })), /did you mean 'concurrency'/);
   using instances = service(etcd, 's').instances({ signal: AbortSignal.abort() });
@@ -43,7 +40,7 @@ test('topics, task pools and services reject an option that no recipe has', asyn
 
 test('one object of options serves several calls', async () => {
   const signal = AbortSignal.abort(new Error('aborted'));
-  const options = { signal, ttlSeconds: 5, retentionSeconds: 60, name: 'a', concurrency: 2, metadata: 1, token: 't' };
+  const options = { signal, ttlSeconds: 5, retentionSeconds: 60, name: 'a', concurrency: 2, metadata: 1, label: 'x' };
   doesNotThrow(() => tasks(etcd, 't', options));
   await rejects(topic(etcd, 't', options).subscribe(options), /aborted/);
 });

@@ -1,38 +1,80 @@
-/** Rejects mistyped options that would lose messages, or make work run at the wrong time, if they were ignored. */
-import { optionsChecker } from '../base/option-checks.js';
+/** What each recipe takes and rejects, under the rule in `base/call-options.ts`. */
+import { checkerFor, leaseOptions, noToken } from '../base/call-options.js';
 
-const delayMs = ['delay', 'delaySeconds'];
+const noOrder = { 'use a queue for delays and priorities': ['delayMs', 'priority'] };
+const ownLease = { 'it grants its own lease, so pass ttlSeconds': ['lease'] };
+const noSchema = { 'it does not validate values': ['schema'] };
 
-export const checkAddOptions = optionsChecker('add', { names: { delayMs, priority: [] } });
+export const checkAddOptions = checkerFor('add', ['delayMs', 'priority'], {
+  'an item stays until it is done': leaseOptions,
+  ...noToken,
+});
 
-export const checkReleaseOptions = optionsChecker('release', { names: { delayMs } });
+export const checkReleaseOptions = checkerFor('release', ['delayMs'], { 'an item keeps its priority': ['priority'] });
 
-export const checkScheduleOptions = optionsChecker('schedule', { names: { timeZone: ['tz'], missed: [] } });
+export const checkGoAddOptions = checkerFor('add', [], {
+  'an item stays until it is taken': leaseOptions,
+  'use queue instead': ['delayMs', 'priority', 'id'],
+  ...noToken,
+});
 
-/** The options of all recipes, because programs pass one object to several calls. */
-const shared = [
-  ...['signal', 'timeoutMs', 'endpoint', 'requireLeader', 'token', 'headers', 'ttlSeconds', 'lease'],
-  ...['startsWhen', 'schema', 'json', 'priority', 'delayMs', 'missed', 'timeZone'],
-  ...['retentionSeconds', 'name', 'after', 'id', 'concurrency', 'maxAttempts', 'onProgress'],
-  ...['metadata', 'balance', 'except', 'retryIf', 'everySeconds'],
-];
+export const checkScheduleOptions = checkerFor('schedule', ['timeZone', 'missed', 'ttlSeconds'], {
+  ...ownLease,
+  ...noToken,
+});
 
-const strictChecker = (callName: string, names: readonly string[]) =>
-  optionsChecker(callName, { names: Object.fromEntries(names.map((name) => [name, []])), shared });
+export const checkTopicOptions = checkerFor('topic', ['retentionSeconds', 'schema']);
 
-export const checkTopicOptions = strictChecker('topic', ['retentionSeconds']);
+export const checkPublishOptions = checkerFor('publish', [], {
+  "a message expires after the topic's retentionSeconds": leaseOptions,
+  'a topic does not detect duplicates': ['id'],
+  ...noOrder,
+  ...noToken,
+});
 
-export const checkSubscribeOptions = strictChecker('subscribe', ['name', 'after', 'signal', 'timeoutMs']);
+export const checkSubscribeOptions = checkerFor('subscribe', ['name', 'after'], {
+  "pass a position as 'after'": ['revision'],
+  ...noToken,
+});
 
-export const checkTasksOptions = strictChecker('tasks', ['retentionSeconds']);
+export const checkTasksOptions = checkerFor('tasks', ['retentionSeconds', 'schema']);
 
-export const checkWorkOptions = strictChecker('work', [
-  'concurrency',
-  'name',
-  'maxAttempts',
-  'ttlSeconds',
-  'signal',
-  'timeoutMs',
-]);
+export const checkSubmitOptions = checkerFor('submit', ['id'], {
+  'a task stays until it has run': leaseOptions,
+  ...noOrder,
+  ...noToken,
+});
 
-export const checkUseOptions = strictChecker('use', ['retryIf', 'signal', 'timeoutMs']);
+export const checkWorkOptions = checkerFor('work', ['concurrency', 'name', 'maxAttempts', 'ttlSeconds'], {
+  'a task whose handler throws is not retried, so use a queue': ['backoff'],
+  ...ownLease,
+  ...noToken,
+});
+
+export const checkResultOptions = checkerFor('result', ['onProgress'], noToken);
+
+export const checkHoldOptions = checkerFor('hold', ['lease'], { 'pass a lease': ['ttlSeconds'] });
+
+export const checkLeadingOptions = checkerFor('whileLeading', ['ttlSeconds'], { ...ownLease, ...noToken });
+
+export const checkRegisterOptions = checkerFor('register', ['metadata', 'ttlSeconds'], {
+  ...ownLease,
+  ...noSchema,
+  ...noToken,
+});
+
+export const checkJoinOptions = checkerFor('join', ['everySeconds', 'ttlSeconds'], {
+  ...ownLease,
+  ...noSchema,
+  ...noToken,
+});
+
+export const checkViewOptions = checkerFor('a view', ['balance'], {
+  'it shows the current state': ['revision'],
+  ...noSchema,
+  ...noToken,
+});
+
+export const checkUseOptions = checkerFor('use', ['retryIf'], {
+  'it tries each instance once, while retryIf allows it': ['maxAttempts', 'except'],
+});

@@ -1,4 +1,5 @@
 /** The options of reads and writes, and the requests that are built from them. */
+import { inspect } from 'node:util';
 import { noBytes } from '../../base/bytes.js';
 import type { Init } from '../../base/message-table.js';
 import { checkOneOf } from '../../base/option-checks.js';
@@ -12,7 +13,13 @@ import {
   RangeRequestSortTarget,
   type RangeResponse,
 } from '../../gen/api.js';
-import { checkDeleteOptions, checkPutOptions, rejectPrefixOption } from '../mistyped-options.js';
+import {
+  checkAttachOptions,
+  checkDeleteOptions,
+  checkPutOptions,
+  checkReadOptions,
+  rejectPrefixOption,
+} from '../mistyped-options.js';
 import type { Span } from './keys.js';
 import type { Pair } from './pair.js';
 import type { Space } from './space.js';
@@ -82,11 +89,11 @@ export interface PutOptions {
   readonly ignoreLease?: boolean | undefined;
 }
 
-/** The option of `put` that makes a key expire. */
+/** The option of a write that makes a key expire. */
 export interface TtlOptions {
   /**
-   * Makes the key expire after this many seconds. The client grants a lease for this key alone, and does not renew it.
-   * This option cannot be combined with `lease` or `ignoreLease`.
+   * Makes the key expire after this many seconds. The client grants a new lease, and does not renew it. The puts of one
+   * transaction that have the same TTL share that lease. This option cannot be combined with `lease` or `ignoreLease`.
    */
   readonly ttlSeconds?: number | undefined;
 }
@@ -136,6 +143,7 @@ const unlessInfinite = (max: number | undefined) => (max === Number.POSITIVE_INF
 
 export function rangeRequest({ key, rangeEnd }: Span, options: ListOptions): Init<RangeRequest> {
   const { sortBy = 'key', order = 'ascending' } = options;
+  checkReadOptions(options);
   rejectPrefixOption('a read', options);
   if (sortBy !== 'key') checkOneOf('sortBy', sortBy, Object.keys(sortTargets));
   if (order !== 'ascending') checkOneOf('order', order, ['ascending', 'descending']);
@@ -164,8 +172,14 @@ export function listing<R>(space: Space<never, R>, response: RangeResponse, revi
   return { pairs: kvs.map((stored) => space.pair(stored)), count, more, revision };
 }
 
-export function putRequest<W>(space: Space<W, unknown>, span: Span, value: W, options: PutOptions): Init<PutRequest> {
+export function putRequest<W>(
+  space: Space<W, unknown>,
+  span: Span,
+  value: W,
+  options: PutOptions & TtlOptions,
+): Init<PutRequest> {
   checkPutOptions(options);
+  checkTtl(options);
   const { lease, previous, ignoreValue, ignoreLease } = options;
   return {
     key: span.key,
@@ -177,15 +191,36 @@ export function putRequest<W>(space: Space<W, unknown>, span: Span, value: W, op
   };
 }
 
-const idOf = (lease: PutOptions['lease']): bigint | undefined => (typeof lease === 'object' ? lease.id : lease);
+function checkTtl({ ttlSeconds, lease, ignoreLease }: PutOptions & TtlOptions): void {
+  if (ttlSeconds === undefined) return;
+  if (!(Number.isFinite(ttlSeconds) && ttlSeconds > 0))
+    throw new TypeError(`ttlSeconds must be a positive number, not ${inspect(ttlSeconds)}`);
+  if (lease !== undefined || ignoreLease)
+    throw new TypeError('ttlSeconds cannot be combined with lease or ignoreLease');
+}
+
+/**
+ * Returns the options for a write that replaces a value which it has read. Unless the caller says otherwise, the key
+ * keeps its lease. `ignoreLease` is dropped for a new key, because etcd would reject it.
+ */
+export function keepingLease<Options extends PutOptions & TtlOptions>(options: Options, exists: boolean): Options {
+  checkTtl(options);
+  const { lease, ttlSeconds, ignoreLease = lease === undefined && ttlSeconds === undefined } = options;
+  return { ...options, ignoreLease: ignoreLease && exists };
+}
+
+function idOf(lease: PutOptions['lease']): bigint | undefined {
+  const id = typeof lease === 'object' ? lease?.id : lease;
+  // A lease that was not awaited has no ID, and the key would never expire.
+  if (id === undefined && lease !== undefined)
+    throw new TypeError(`lease must be a lease or its ID, not ${inspect(lease, { depth: -1 })}`);
+  return id;
+}
 
 /** A put that keeps the value. */
-export function attachRequest(
-  { key }: Span,
-  lease: PutOptions['lease'],
-  { previous }: AttachOptions,
-): Init<PutRequest> {
-  return { key, lease: idOf(lease), prevKv: previous, ignoreValue: true };
+export function attachRequest({ key }: Span, lease: PutOptions['lease'], options: AttachOptions): Init<PutRequest> {
+  checkAttachOptions(options);
+  return { key, lease: idOf(lease), prevKv: options.previous, ignoreValue: true };
 }
 
 export function putResult<R>(space: Space<never, R>, { prevKv }: PutResponse, revision: number): PutResult<R> {

@@ -7,7 +7,7 @@
 import { anySignal } from '../../base/timers/any-signal.js';
 import type { CallOptions } from '../caller.js';
 import { type Lease, LeaseEndedError } from '../lease/lease.js';
-import { checkLockOptions } from '../mistyped-options.js';
+import { checkLockOptions, checkWaitOptions } from '../mistyped-options.js';
 import type { Namespace } from '../namespace.js';
 import { retry } from '../retry.js';
 import { explainTimeout, type Limits, signalOf } from '../time-limit.js';
@@ -114,8 +114,7 @@ export class WaitQueue {
 
   constructor(keys: Namespace, name: string, options: WaitOptions = {}) {
     const { key, prefix, filter, leaveMs, failFast = false } = options;
-    // If this were ignored, waiters that should exclude each other would each have a queue of their own.
-    if ('rivals' in options) throw new TypeError('unknown option rivals: use prefix');
+    checkWaitOptions(options);
     // Without this check, all callers with a missing ID would share the lock `undefined`. Numeric names are allowed.
     if (!['string', 'number', 'bigint'].includes(typeof name))
       throw new TypeError(`the lock or election name must be a string, not ${name === null ? null : typeof name}`);

@@ -16,7 +16,7 @@ export class ControlGroup {
   /**
    * @param {Scope} scope
    * @param {'cpu' | 'memory'} controller
-   * @param {Member} member
+   * @param {Pick<Member, 'port' | 'stop' | 'wrap'>} member
    */
   constructor(scope, controller, member) {
     const own = new RegExp(`[:,]${controller}(?:,\\w+)*:(.*)`).exec(readFileSync('/proc/self/cgroup', 'utf8'))?.[1];
@@ -47,6 +47,21 @@ export class ControlGroup {
     writeFileSync(join(this.#folder, isV1 ? 'memory.limit_in_bytes' : 'memory.max'), String(bytes));
     const swap = join(this.#folder, isV1 ? 'memory.swappiness' : 'memory.swap.max');
     if (existsSync(swap)) writeFileSync(swap, '0');
+  }
+
+  /** Makes version 1 count the buffers of sockets, as version 2 always does. Call it before the member starts. */
+  countSockets() {
+    if (isV1) writeFileSync(join(this.#folder, 'memory.kmem.tcp.limit_in_bytes'), String(2 ** 40));
+  }
+
+  /** The memory that the kernel cannot reclaim. Version 2 charges both parts to the limit, and version 1 only the first. */
+  get usage() {
+    const read = (/** @type {string} */ name) => readFileSync(join(this.#folder, name), 'utf8');
+    const stat = read('memory.stat');
+    const field = (/** @type {string} */ name) => Number(new RegExp(`^${name} (\\d+)$`, 'm').exec(stat)?.[1]);
+    return isV1
+      ? { anonymousBytes: field('rss'), socketBytes: Number(read('memory.kmem.tcp.usage_in_bytes')) }
+      : { anonymousBytes: field('anon'), socketBytes: field('sock') };
   }
 
   get wasThrottled() {

@@ -216,13 +216,13 @@ function drawHistory(random, limits) {
 }
 
 /** @type {(random: Random, min: number, max: number) => number} Each order of magnitude is equally likely. */
-function size(random, min, max) {
+export function size(random, min, max) {
   const drawn = Math.floor(min * ((max + 1) / min) ** fraction(random));
   return Math.max(Math.ceil(min), Math.min(drawn, Math.floor(max)));
 }
 
 /** @type {(random: Random) => number} */
-const fraction = (random) => random.uint32() / 2 ** 32;
+export const fraction = (random) => random.uint32() / 2 ** 32;
 
 /** @type {(load: Load) => string} */
 export function describe({ seed, members, isLeaderOnly, isTls, identities, memoryMiB, activities }) {

@@ -14,6 +14,7 @@ import { waitFor } from '../../harness/wait.js';
 /** @import { TestProcess } from '../../harness/processes.js' */
 /** @import { Scope } from '../../harness/scope.js' */
 /** @import { Load } from './draw.js' */
+/** @import { Tally } from './overload-measure.js' */
 
 /**
  * @typedef {object} Figures The progress and the latency of one activity or probe.
@@ -23,6 +24,7 @@ import { waitFor } from '../../harness/wait.js';
  * @property {number} maxMs
  * @property {number} errors
  * @property {string} [error] The first one.
+ * @property {number} unended What was still awaited at the end.
  *
  * @typedef {object} Outcome
  * @property {string} [failure] Why the load could not be measured.
@@ -35,7 +37,7 @@ import { waitFor } from '../../harness/wait.js';
  * @property {number} peakMiB The largest resident size of a surviving member.
  * @property {number} generatorCores The generator has one thread, so near 1 it was the limit.
  *
- * @typedef {{ meters: Record<string, Figures>, violations: string[], cores: number, elections: number, isLeaseLost: boolean }} Report
+ * @typedef {{ meters: Record<string, Figures>, violations: string[], cores: number, elections: number, isLeaseLost: boolean, crowds?: Tally[] }} Report
  */
 
 /** With four seconds of measurement and three for late responses, no load runs for more than 20 seconds. */
@@ -94,22 +96,22 @@ async function generate(scope, plan) {
   return { activities: await reportOf(activities), probes: await reportOf(probes) };
 }
 
-/** @type {(generator: TestProcess) => Promise<TestProcess>} */
-async function ready(generator) {
+/** @type {(generator: TestProcess, timeoutMs?: number) => Promise<TestProcess>} */
+export async function ready(generator, timeoutMs = prepareTimeoutMs) {
   const isReady = () => generator.stdout.startsWith('ready');
-  await waitFor('the load to be prepared', () => isReady() || !generator.isRunning, prepareTimeoutMs);
+  await waitFor('the load to be prepared', () => isReady() || !generator.isRunning, timeoutMs);
   if (!isReady()) throw new Error(`could not prepare the load: ${generator.stderr.trim()}`);
   return generator;
 }
 
 /** @type {(generator: TestProcess) => Promise<Report>} */
-async function reportOf(generator) {
+export async function reportOf(generator) {
   if ((await generator.ended()) !== 0) throw new Error(`the generator failed: ${generator.stderr.trim()}`);
   return JSON.parse(generator.stdout.slice('ready'.length));
 }
 
 /** @type {(cluster: Cluster) => Promise<number[]>} A member that does not respond has seen none. */
-const leaderChanges = ({ members }) =>
+export const leaderChanges = ({ members }) =>
   Promise.all(
     members.map(async (each) => (await each.metric('etcd_server_leader_changes_seen_total', metricsTimeoutMs)) ?? 0),
   );

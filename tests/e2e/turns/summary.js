@@ -152,11 +152,11 @@ export function detail(results) {
 }
 
 /** @type {(value: number | undefined) => string} */
-const short = (value) =>
+export const short = (value) =>
   value === undefined ? '-' : String(value >= 10 ? Math.round(value) : Number(value.toFixed(1)));
 
 /** @type {(rows: string[][], textColumns: number) => string} The other columns are aligned to the right. */
-function table(rows, textColumns) {
+export function table(rows, textColumns) {
   /** @type {(text: string, column: number) => string} */
   const pad = (text, column) =>
     text[column < textColumns ? 'padEnd' : 'padStart'](Math.max(...rows.map((row) => row[column]?.length ?? 0)));

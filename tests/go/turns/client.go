@@ -22,6 +22,7 @@ type client struct {
 	endpoint  string
 	identity  int
 	readBytes int
+	stall     stall
 	mutex     sync.Mutex
 	current   *connection
 }
@@ -30,17 +31,27 @@ type client struct {
 func connect(count int) []*client {
 	clients := make([]*client, count)
 	inParallel(count, 16, func(i int) {
-		clients[i] = &client{endpoint: load.Endpoints[i%len(load.Endpoints)], readBytes: max(16<<10, min(256<<10, 32<<20/count))}
-		if load.Identities > 1 {
-			clients[i].identity = 1 + i%(load.Identities-1)
-		}
-		must(clients[i].unary(pb.KV_Range_FullMethodName, &pb.RangeRequest{Key: []byte("none"), Serializable: true}, nil))
+		clients[i] = newClient(i, count)
+		must(clients[i].greet())
 	})
 	return clients
 }
 
+func newClient(i, count int) *client {
+	c := &client{endpoint: load.Endpoints[i%len(load.Endpoints)], readBytes: max(16<<10, min(256<<10, 32<<20/count))}
+	if load.Identities > 1 {
+		c.identity = 1 + i%(load.Identities-1)
+	}
+	return c
+}
+
+// greet opens the connection.
+func (c *client) greet() error {
+	return c.unary(pb.KV_Range_FullMethodName, &pb.RangeRequest{Key: []byte("none"), Serializable: true}, nil)
+}
+
 // A member knows a client by its certificate, or else by its address.
-func (c *client) dial() (*connection, error) {
+func (c *client) dial(protocol string) (net.Conn, error) {
 	dialer := net.Dialer{KeepAlive: -1}
 	if c.identity > 0 {
 		dialer.LocalAddr = &net.TCPAddr{IP: net.IPv4(127, 0, 1, byte(c.identity))}
@@ -49,10 +60,13 @@ func (c *client) dial() (*connection, error) {
 	if err != nil {
 		return nil, errors.New("could not connect")
 	}
+	socket = c.stall.wrap(socket)
 	if load.Certificates == "" {
-		return newConnection(socket, "http", c.readBytes), nil
+		return socket, nil
 	}
-	return newConnection(tls.Client(socket, tlsConfigs()[c.identity]), "https", c.readBytes), nil
+	config := tlsConfigs()[c.identity].Clone()
+	config.NextProtos = []string{protocol}
+	return tls.Client(socket, config), nil
 }
 
 var tlsConfigs = sync.OnceValue(func() (configs []*tls.Config) {
@@ -64,7 +78,7 @@ var tlsConfigs = sync.OnceValue(func() (configs []*tls.Config) {
 		path := filepath.Join(load.Certificates, fmt.Sprint("client", i))
 		own, err := tls.LoadX509KeyPair(path+".crt", path+".key")
 		must(err)
-		configs = append(configs, &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{own}, ServerName: "127.0.0.1", NextProtos: []string{"h2"}})
+		configs = append(configs, &tls.Config{RootCAs: roots, Certificates: []tls.Certificate{own}, ServerName: "127.0.0.1"})
 	}
 	return configs
 })
@@ -74,10 +88,11 @@ func (c *client) open(method string, onMessage func([]byte), onEnd func(error)) 
 	defer c.mutex.Unlock()
 	for range 2 {
 		if c.current == nil {
-			var err error
-			if c.current, err = c.dial(); err != nil {
+			socket, err := c.dial("h2")
+			if err != nil {
 				return nil, err
 			}
+			c.current = newConnection(socket, c.readBytes, c.stall)
 		}
 		if opened := c.current.open(method, onMessage, onEnd); opened != nil {
 			return opened, nil

@@ -30,6 +30,7 @@ const (
 type connection struct {
 	socket net.Conn
 	scheme string
+	stall  stall
 	wake   chan bool
 
 	mutex        sync.Mutex
@@ -54,6 +55,8 @@ type call struct {
 	onEnd      func(error)
 	window     int
 	unsent     []byte
+	// withheld is the part of `unsent` that waits for the end of the stall.
+	withheld   int
 	isLast     bool
 	partial    *bytes.Buffer
 	unreported int
@@ -61,16 +64,44 @@ type call struct {
 
 var partials = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
-func newConnection(socket net.Conn, scheme string, readBytes int) *connection {
-	c := &connection{socket: socket, scheme: scheme, wake: make(chan bool, 1), calls: map[uint32]*call{}, nextID: 1}
+func newConnection(socket net.Conn, readBytes int, stall stall) *connection {
+	c := &connection{socket: socket, scheme: "http", stall: stall, wake: make(chan bool, 1), calls: map[uint32]*call{}, nextID: 1}
+	if load.Certificates != "" {
+		c.scheme = "https"
+	}
 	c.window, c.streamWindow = firstWindowBytes, firstWindowBytes
 	c.output = bytes.NewBufferString(http2.ClientPreface)
 	c.writer, c.encoder = http2.NewFramer(c, nil), hpack.NewEncoder(&c.headerBlock)
-	c.writer.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: receiveWindowBytes})
+	c.writer.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: uint32(c.receiveWindow())})
 	c.writer.WriteWindowUpdate(0, receiveWindowBytes-firstWindowBytes)
+	if stall == stopsSending || stall == stopsReadingStreams {
+		go func() { <-stallsEnded; c.resume() }()
+	}
 	go c.flush()
 	go func() { c.fail(c.read(readBytes)) }()
 	return c
+}
+
+// receiveWindow is that of each stream. grpc-go's keep their first size until its program reads something.
+func (c *connection) receiveWindow() int {
+	if c.stall == stopsReadingStreams {
+		return firstWindowBytes
+	}
+	return receiveWindowBytes
+}
+
+// resume ends a stall.
+func (c *connection) resume() {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	for _, s := range c.calls {
+		s.withheld = 0
+		if s.unreported > 0 {
+			c.writer.WriteWindowUpdate(s.id, uint32(s.unreported))
+			s.unreported = 0
+		}
+	}
+	c.blocked = slices.DeleteFunc(c.blocked, (*call).writeData)
 }
 
 // Write collects the frames of all callers for one system call. The mutex is held.
@@ -131,6 +162,9 @@ func (s *call) send(request proto.Message, isLast bool) {
 		return
 	}
 	s.unsent = message
+	if c.stall == stopsSending && isStalling() {
+		s.withheld = withheldOf(len(message))
+	}
 	if !s.writeData() {
 		c.blocked = append(c.blocked, s)
 	}
@@ -140,7 +174,7 @@ func (s *call) send(request proto.Message, isLast bool) {
 func (s *call) writeData() bool {
 	c := s.connection
 	for len(s.unsent) > 0 {
-		size := min(len(s.unsent), s.window, c.window, frameBytesMax)
+		size := min(len(s.unsent)-s.withheld, s.window, c.window, frameBytesMax)
 		if size <= 0 {
 			return false
 		}
@@ -192,16 +226,17 @@ func (c *connection) read(bufferBytes int) error {
 func (c *connection) acknowledge(frame *http2.DataFrame) *call {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
-	count := func(id uint32, unreported *int) {
-		if *unreported += int(frame.Length); *unreported >= receiveWindowBytes/4 {
+	count := func(id uint32, unreported *int, window int) {
+		isUnread := id != 0 && c.stall == stopsReadingStreams && isStalling()
+		if *unreported += int(frame.Length); *unreported >= window/4 && !isUnread {
 			c.writer.WriteWindowUpdate(id, uint32(*unreported))
 			*unreported = 0
 		}
 	}
-	count(0, &c.unreported)
+	count(0, &c.unreported, receiveWindowBytes)
 	s := c.calls[frame.StreamID]
 	if s != nil {
-		count(s.id, &s.unreported)
+		count(s.id, &s.unreported, c.receiveWindow())
 	}
 	return s
 }

@@ -1,6 +1,7 @@
 // Runs one side of a mixed load that `tests/e2e/turns/mixed-loads.js` has drawn: its heavy activities, or the light probes.
 //
-// It prints "ready" when it has prepared, and one line of JSON at the end. The activities begin on SIGUSR1.
+// It prints "ready" when it has prepared, and one line of JSON at the end. The activities begin on SIGUSR1. SIGTERM
+// ends an overload.
 package main
 
 import (
@@ -22,6 +23,9 @@ type plan struct {
 	Seconds    float64
 	Identities int
 	Activities []activity
+	// An overload has crowds instead of activities, and no fixed duration. `tests/e2e/turns/overload-draw.js` describes it.
+	Crowds []*crowd
+	Groups int
 	// Endpoints begins with the leader.
 	Endpoints []string
 	// Certificates is a directory with `authority.crt`, and `client0.crt` and so on. It is empty without TLS.
@@ -35,6 +39,8 @@ type report struct {
 	Cores       float64 `json:"cores"`
 	Elections   uint64  `json:"elections"`
 	IsLeaseLost bool    `json:"isLeaseLost"`
+	// Crowds has the results of an overload, in the order of the plan.
+	Crowds []tally `json:"crowds,omitempty"`
 }
 
 var load plan
@@ -52,17 +58,36 @@ func main() {
 	run := runActivities
 	if *isProbe {
 		run = runProbes
+	} else if len(load.Crowds) > 0 {
+		run = runCrowds
 	}
 	must(json.NewEncoder(os.Stdout).Encode(run()))
 }
 
 func runActivities() report {
-	begin := make(chan os.Signal, 1)
-	signal.Notify(begin, syscall.SIGUSR1)
+	begin := notified(syscall.SIGUSR1)
 	work := prepare(load.Activities)
 	fmt.Println("ready")
 	<-begin
 	return measure(1500*time.Millisecond, work...)
+}
+
+func notified(wanted os.Signal) chan os.Signal {
+	received := make(chan os.Signal, 1)
+	signal.Notify(received, wanted)
+	return received
+}
+
+// waitFor reports whether `work` has ended within the timeout.
+func waitFor(timeout time.Duration, work func()) bool {
+	ended := make(chan bool)
+	go func() { work(); close(ended) }()
+	select {
+	case <-ended:
+		return true
+	case <-time.After(timeout):
+		return false
+	}
 }
 
 // A window is the time in which requests are sent and progress counts.
@@ -79,12 +104,7 @@ func measure(drain time.Duration, work ...func(window)) report {
 	}
 	sleepUntil(during.to)
 	cores := (cpuSeconds() - cpuBefore) / load.Seconds
-	ended := make(chan bool)
-	go func() { running.Wait(); close(ended) }()
-	select {
-	case <-ended:
-	case <-time.After(drain):
-	}
+	waitFor(drain, running.Wait)
 	violations := finishLedgers()
 	return report{Meters: readMeters(), Violations: violations, Cores: cores}
 }

@@ -18,6 +18,8 @@ type meter struct {
 	figures figures
 	buckets [28 * bucketsPerDoubling]int64
 	pending map[int]time.Duration
+	// reasons counts the errors by their text.
+	reasons map[string]int
 }
 
 type figures struct {
@@ -27,6 +29,8 @@ type figures struct {
 	P99Ms   float64 `json:"p99Ms"`
 	MaxMs   float64 `json:"maxMs"`
 	Errors  int64   `json:"errors"`
+	// Unended counts what was still awaited at the end.
+	Unended int `json:"unended"`
 	// Error is the first one.
 	Error string `json:"error,omitempty"`
 }
@@ -38,7 +42,7 @@ var (
 
 // newMeter must be called before the measurement.
 func newMeter(name string) *meter {
-	meters[name] = &meter{pending: map[int]time.Duration{}}
+	meters[name] = &meter{pending: map[int]time.Duration{}, reasons: map[string]int{}}
 	return meters[name]
 }
 
@@ -95,6 +99,7 @@ func (m *meter) record(done int, began time.Duration) {
 func (m *meter) fail(err error) {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
+	m.reasons[err.Error()]++
 	if m.figures.Errors++; m.figures.Error == "" {
 		m.figures.Error = err.Error()
 	}
@@ -114,7 +119,8 @@ func (m *meter) settle(during window) {
 }
 
 func (m *meter) read() figures {
-	for _, began := range m.waiting() {
+	unended := m.waiting()
+	for _, began := range unended {
 		m.record(0, began)
 	}
 	m.mutex.Lock()
@@ -124,6 +130,7 @@ func (m *meter) read() figures {
 		all += count
 	}
 	read := m.figures
+	read.Unended = len(unended)
 	for i, count := range m.buckets {
 		if below += count; below*100 >= all*99 {
 			read.P99Ms = min(read.MaxMs, math.Round(math.Exp2(float64(i+1)/bucketsPerDoubling))/1000)

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -41,7 +43,7 @@ func runProbes() report {
 	p.get, p.put, p.renewal = newMeter("get"), newMeter("put"), newMeter("renewal")
 	p.event, p.progress = newMeter("event"), newMeter("progress")
 	must(p.client.unary(pb.Lease_LeaseGrant_FullMethodName, &pb.LeaseGrantRequest{ID: probeLease, TTL: probeTTLSeconds}, nil))
-	p.stream = &watchStream{client: p.client, prefix: probePrefix, ledger: newLedger(), meter: p.event, onProgress: p.notified}
+	p.stream = &watchStream{client: p.client, prefix: probePrefix, ledger: newLedger(), meter: p.event, onProgress: p.notified, lastID: -1}
 	p.stream.onEvents = func(response []transaction, _ time.Duration) {
 		for _, each := range response {
 			p.event.record(1, each.sent)
@@ -50,14 +52,37 @@ func runProbes() report {
 	p.stream.watch(currentRevision(p.client) + 1)
 	p.readTerm()
 	firstTerm := p.term.Load()
-	fmt.Println("ready")
-	result := measure(probeDrain, p.run, func(during window) { awaitEvents(p.stream.ledger, p.event, during) })
+	var result report
+	if len(load.Crowds) > 0 {
+		result = p.runUntilStopped()
+	} else {
+		fmt.Println("ready")
+		result = measure(probeDrain, p.run, func(during window) { awaitEvents(p.stream.ledger, p.event, during) })
+	}
 	result.Elections, result.IsLeaseLost = p.term.Load()-firstTerm, p.isLeaseLost.Load()
 	return result
 }
 
 func (p *prober) run(during window) {
-	for n := 0; now() < during.to; n++ {
+	p.probe(during.from, func() bool { return now() >= during.to })
+	p.finish(during)
+}
+
+func (p *prober) runUntilStopped() report {
+	stop := notified(syscall.SIGTERM)
+	countUntil.Store(math.MaxInt64)
+	fmt.Println("ready")
+	p.probe(now(), func() bool { return len(stop) > 0 })
+	during := window{to: now()}
+	var running sync.WaitGroup
+	running.Go(func() { p.finish(during) })
+	running.Go(func() { awaitEvents(p.stream.ledger, p.event, during) })
+	waitFor(probeDrain, running.Wait)
+	return report{Violations: finishLedgers(), Meters: readMeters()}
+}
+
+func (p *prober) probe(from time.Duration, isOver func() bool) {
+	for n := 0; !isOver(); n++ {
 		for _, m := range []*meter{p.get, p.put, p.renewal, p.progress} {
 			m.offer(1)
 			m.begin(n, now())
@@ -71,8 +96,11 @@ func (p *prober) run(during window) {
 			p.get.end(n, p.client.unary(pb.KV_Range_FullMethodName, &pb.RangeRequest{Key: keyOf(probePrefix, 0)}, p.readHeader))
 		}()
 		go func() { p.put.end(n, p.write()) }()
-		sleepUntil(during.from + time.Duration(n+1)*probeInterval)
+		sleepUntil(from + time.Duration(n+1)*probeInterval)
 	}
+}
+
+func (p *prober) finish(during window) {
 	// A member ignores a progress request while a watcher of the stream is behind, so the last ones are repeated.
 	for len(p.progress.waiting()) > 0 {
 		p.stream.requestProgress()
@@ -136,8 +164,10 @@ func (p *prober) renewed(response []byte) {
 	if ttl := fieldOf(response, 3).number; ttl <= 0 {
 		p.isLeaseLost.Store(true)
 	}
-	p.renewal.end(p.unrenewed[0], nil)
-	p.unrenewed = p.unrenewed[1:]
+	if len(p.unrenewed) > 0 {
+		p.renewal.end(p.unrenewed[0], nil)
+		p.unrenewed = p.unrenewed[1:]
+	}
 }
 
 func (p *prober) renewalsEnded(err error) {

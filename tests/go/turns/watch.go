@@ -34,6 +34,7 @@ type watchStream struct {
 	mutex    sync.Mutex
 	call     *call
 	watchers map[int64]*watcher
+	// lastID begins at -1 where the stream may go through etcd's proxy, which numbers all watchers itself, from 0.
 	lastID   int64
 	response []transaction
 }
@@ -47,7 +48,14 @@ type watcher struct {
 // watch creates a watcher, and returns its ID once the member has confirmed it.
 func (s *watchStream) watch(from int64) int64 {
 	added := &watcher{s.ledger.addWatcher(), from, make(chan bool, 1)}
+	id := s.add(added)
+	<-added.created
+	return id
+}
+
+func (s *watchStream) add(added *watcher) int64 {
 	s.mutex.Lock()
+	defer s.mutex.Unlock()
 	s.lastID++
 	id := s.lastID
 	if s.watchers == nil {
@@ -57,8 +65,6 @@ func (s *watchStream) watch(from int64) int64 {
 		s.watchers[id] = added
 		s.create(id)
 	}
-	s.mutex.Unlock()
-	<-added.created
 	return id
 }
 

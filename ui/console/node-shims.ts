@@ -58,6 +58,8 @@ export const once = readFileSync;
 export const setMaxListeners = (): void => {};
 /** Shim for `node:util`. The client uses it to print invalid options. */
 export const inspect = (value: unknown): string => (typeof value === 'string' ? `'${value}'` : String(value));
+/** Only the client's codecs compare values, and the console's commands use none. */
+export const isDeepStrictEqual = readFileSync;
 /** Shim for `node:diagnostics_channel`, which has no subscribers in the browser. */
 export function tracingChannel() {
   const unheard = { hasSubscribers: false };

@@ -2,7 +2,9 @@
  * Parses import files. Accepts the format of `pair-line.ts` (JSON lines or a JSON array) and the output of `etcdctl get
  * -w json` (one object, or one pair per line). The dashboard shares this module, so it must not use Node APIs.
  */
+
 import { type Bytes, equalBytes, utf8 } from '../../../base/bytes.js';
+import { endOfString, InvalidJson, readJson } from '../../../base/text/json-file.js';
 
 export interface ParsedPair {
   readonly key: Bytes;
@@ -23,6 +25,8 @@ export class InvalidRecord extends Error {
   constructor(
     readonly line: number,
     text: string,
+    /** What is wrong, unless the excerpt shows it. */
+    readonly reason = '',
   ) {
     super(`line ${line} is invalid`);
     this.excerpt = text.trim().slice(0, 80);
@@ -69,43 +73,59 @@ export class PairReader {
   #finish(rest: string): readonly ParsedPair[] {
     const record = this.#record + rest;
     this.#record = '';
-    const pairs = readPairs(record);
-    if (pairs === undefined) throw new InvalidRecord(this.#recordLine, record.replaceAll('\n', ''));
-    return pairs;
+    try {
+      return pairsOf(readJson(record) as Fields);
+    } catch (cause) {
+      const reason = cause instanceof InvalidJson ? cause.reason : (cause as Error).message;
+      // One record may be a whole pretty-printed dump.
+      const where = cause instanceof InvalidJson && cause.line > 1 ? `line ${this.#recordLine + cause.line - 1}: ` : '';
+      throw new InvalidRecord(this.#recordLine, record.replaceAll('\n', ''), where + reason);
+    }
   }
 }
 
-/** Returns the position of the closing quote, or the end of the line if there is none. */
-function endOfString(line: string, opening: number): number {
-  let at = opening + 1;
-  while (at < line.length && line[at] !== '"') at += line[at] === '\\' ? 2 : 1;
-  return at;
+const responseFields = ['header', 'kvs', 'more', 'count'];
+const etcdFields = ['key', 'value', 'lease', 'create_revision', 'mod_revision', 'version'];
+const ownFields = ['key', 'key64', 'value', 'value64', 'lease'];
+
+function checkFields(fields: Fields, known: readonly string[]): void {
+  const unknown = Object.keys(fields).find((name) => !known.includes(name));
+  if (unknown !== undefined) throw new SyntaxError(`the field ${JSON.stringify(unknown)} is unknown`);
 }
 
-/** Parses the key-value pairs in a record. Returns undefined if it is invalid. */
-function readPairs(line: string): readonly ParsedPair[] | undefined {
-  try {
-    const fields = JSON.parse(line.trim()) as Fields;
-    return 'header' in fields ? ((fields.kvs ?? []) as Fields[]).map(pairOf) : [pairOf(fields)];
-  } catch {
-    return undefined;
-  }
+function pairsOf(fields: Fields): readonly ParsedPair[] {
+  if (!('header' in fields)) return [pairOf(fields)];
+  checkFields(fields, responseFields);
+  const pairs = fields.kvs ?? [];
+  if (!Array.isArray(pairs)) throw new SyntaxError('"kvs" is not a list');
+  return pairs.map((pair) => pairOf(Object(pair)));
 }
 
 function pairOf(fields: Fields): ParsedPair {
+  const isEtcd = 'mod_revision' in fields;
+  checkFields(fields, isEtcd ? etcdFields : ownFields);
   // etcdctl encodes keys and values in base64, and omits an empty value.
-  const normalized = 'mod_revision' in fields ? { key64: fields.key, value64: fields.value ?? '' } : fields;
+  const normalized = isEtcd ? { key64: fields.key, value64: fields.value ?? '' } : fields;
   const key = bytesIn(normalized, 'key');
   if (key.length === 0) throw new SyntaxError('the key is empty');
-  return { key, value: bytesIn(normalized, 'value'), hasLease: Number(fields.lease ?? 0) !== 0 };
+  return { key, value: bytesIn(normalized, 'value'), hasLease: !/^0*$/.test(String(fields.lease || 0)) };
 }
 
 function bytesIn(fields: Fields, name: string): Bytes {
-  const [text, encoded] = [fields[name], fields[`${name}64`]];
-  if (typeof text === 'string') return utf8(text);
-  if (typeof encoded !== 'string') throw new SyntaxError(`the ${name} is missing`);
-  const binary = atob(encoded);
-  return new Uint8Array(binary.length).map((_, at) => binary.charCodeAt(at));
+  const [text, encoded] = [fields[name] ?? undefined, fields[`${name}64`] ?? undefined];
+  if (text !== undefined && encoded !== undefined) throw new SyntaxError(`it has both "${name}" and "${name}64"`);
+  if (typeof text === 'string') {
+    // UTF-8 would replace a lone surrogate.
+    if (/\p{Surrogate}/u.test(text)) throw new SyntaxError(`the ${name} is not valid Unicode`);
+    return utf8(text);
+  }
+  if (typeof encoded !== 'string') throw new SyntaxError(`the ${name} is missing, or is not a string`);
+  try {
+    const binary = atob(encoded);
+    return new Uint8Array(binary.length).map((_, at) => binary.charCodeAt(at));
+  } catch {
+    throw new SyntaxError(`the ${name} is not valid base64`);
+  }
 }
 
 /** Groups pairs into batches that fit into a transaction. No batch contains the same key twice. */

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { noBytes } from '../../../base/bytes.js';
 import { errorText } from '../../../base/error-text.js';
+import { readJson } from '../../../base/text/json-file.js';
 import { decodeTextFile } from '../../../base/text/text-file.js';
 import { spanOf } from '../../../client/kv/keys.js';
 import { PermissionType } from '../../../gen/api.js';
@@ -16,7 +17,7 @@ export function readUsersFile(session: HasOutput, path: string): DesiredState {
   try {
     const text = decodeTextFile(readFileSync(path));
     if (!text.ok) throw new Error(text.why);
-    const file = fieldsOf(JSON.parse(text.value), 'the file', ['roles', 'users']);
+    const file = fieldsOf(readJson(text.value), 'the file', ['roles', 'users']);
     const roles = listOf(file.roles, 'roles').map(roleOf);
     const users = listOf(file.users, 'users').map((user) => userOf(session, user, dirname(path)));
     for (const list of [roles, users]) checkNames(list.map(({ name }) => name));
@@ -67,6 +68,12 @@ function grantOf(value: unknown): Grant {
   const { access, key, prefix } = fieldsOf(value, 'a permission', ['access', 'key', 'prefix']);
   if (access !== 'read' && access !== 'write' && access !== 'readwrite')
     throw new Error('access must be "read", "write" or "readwrite"');
+  // The permission would cover only keys with a literal star, and replace the one that was meant.
+  if (typeof prefix === 'string' && /\*$|(^|[/:])\*+\//.test(prefix))
+    throw new Error(`the prefix ${JSON.stringify(prefix)} takes no wildcard: it covers all keys that begin with it`);
+  if (typeof key === 'string' && /(^|[/:])\*+$/.test(key))
+    throw new Error(`the key ${JSON.stringify(key)} takes no wildcard: use "prefix"`);
+  if (typeof prefix === 'string' && prefix !== '') requireText(prefix, 'a prefix');
   const permType = types[access];
   if (prefix === undefined && key !== undefined) return { permType, ...spanOf(requireText(key, 'a key'), noBytes) };
   if (key === undefined && typeof prefix === 'string') return { permType, ...spanOf({ prefix }, noBytes) };

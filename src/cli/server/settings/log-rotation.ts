@@ -1,5 +1,7 @@
 /** Parses `--log-rotation-config-json`, using lumberjack's keys and etcd's error messages. */
+
 import { type Parsed, parsed, parseFailure } from '../../../base/text/go-text.js';
+import { type InvalidJson, readJson } from '../../../base/text/json-file.js';
 import type { Rotation } from '../../../host/logging/old-log-files.js';
 
 const streams: readonly string[] = ['default', 'stderr', 'stdout'];
@@ -25,9 +27,9 @@ export function readRotation(targets: readonly string[], json: string): Parsed<R
   }
   let config: unknown;
   try {
-    config = JSON.parse(json);
+    config = readJson(json);
   } catch (cause) {
-    return parseFailure(`improperly formatted log rotation config: ${syntaxErrorText(json, cause)}`);
+    return parseFailure(`improperly formatted log rotation config: ${syntaxErrorText(json, cause as InvalidJson)}`);
   }
   const mismatch = findTypeMismatch(config);
   if (mismatch !== undefined) return parseFailure(`invalid log rotation config: json: cannot unmarshal ${mismatch}`);
@@ -72,9 +74,9 @@ function typeName(value: unknown): string {
 }
 
 /** Approximates Go's JSON syntax error. It matches exactly for truncated input and for input that is not JSON at all. */
-function syntaxErrorText(json: string, cause: unknown): string {
-  const [, position] = /position (\d+)/.exec(cause instanceof Error ? cause.message : '') ?? [];
-  const char = json.charAt(Number(position ?? json.search(/\S/)));
+function syntaxErrorText(json: string, { offset, reason }: InvalidJson): string {
+  if (offset === undefined) return reason;
+  const char = json.slice(offset).trimStart().charAt(0);
   if (char === '') return 'unexpected end of JSON input';
   return `invalid character ${char === "'" ? "'\\''" : `'${char}'`} looking for beginning of value`;
 }

@@ -1,8 +1,10 @@
 /** The implementation of `quoratectl migrate check`, loaded on demand. */
+
 import { readFileSync } from 'node:fs';
 import { errorText } from '../../../../base/error-text.js';
 import { idToHex } from '../../../../base/ids.js';
-import { fieldOf, parseJson } from '../../../../base/text/json.js';
+import { fieldOf } from '../../../../base/text/json.js';
+import { readJson } from '../../../../base/text/json-file.js';
 import { withoutCredentials } from '../../../../base/text/redact.js';
 import { decodeTextFile } from '../../../../base/text/text-file.js';
 import { visibleText } from '../../../../base/text/visible-text.js';
@@ -53,14 +55,26 @@ export async function checkStatefulSet(session: Session): Promise<void> {
   if (name === undefined || name.startsWith('-') || (flags.length > 0 && !session.line.argv.includes('--')))
     throw badArguments("migrate statefulset takes the name of a StatefulSet, and etcd's flags after --");
   const step = takeoverStepOf(session, flags);
-  const text = process.stdin.isTTY ? undefined : decodeTextFile(await readInput());
-  const items = fieldOf(parseJson(text?.ok ? text.value : ''), 'items');
-  if (!Array.isArray(items)) throw invalidInput('standard input must be the output of kubectl get -o json: see --help');
+  const items = await pipedItems();
   const { findings, valuesFile } = (await loadEtcdFiles()).runStep(items, name, step);
   const report = reportOf(undefined, findings);
   if (step.kind === 'plan' || findings.length > 0) session.output.err(textOf(report));
   if (report.verdict !== 'ready') throw new Failure('', exitCode.error);
   session.print(valuesFile);
+}
+
+async function pipedItems() {
+  const expected = 'standard input must be the output of kubectl get -o json: see --help';
+  const text = decodeTextFile(process.stdin.isTTY ? new Uint8Array() : await readInput());
+  let items: unknown;
+  try {
+    if (!text.ok) throw new Error(text.why);
+    items = fieldOf(readJson(text.value.trim() === '' ? '{}' : text.value), 'items');
+  } catch (cause) {
+    throw invalidInput(`${expected}\nHint: ${errorText(cause)}`);
+  }
+  if (!Array.isArray(items)) throw invalidInput(expected);
+  return items;
 }
 
 function takeoverStepOf(session: Session, flags: readonly string[]): TakeoverStep {
@@ -93,7 +107,8 @@ function takeoverStepOf(session: Session, flags: readonly string[]): TakeoverSte
 function textOfFile(session: Session, flag: string): string {
   try {
     const text = decodeTextFile(readFileSync(session.text(flag)));
-    return text.ok ? text.value : '';
+    if (!text.ok) throw new Error(text.why);
+    return text.value;
   } catch (cause) {
     throw invalidInput(`cannot read --${flag}: ${errorText(cause)}`);
   }

@@ -3,41 +3,31 @@
  *
  * A change applies only after two consecutive reads match, because a half-written file can parse but lack most rules.
  */
+
 import { readFile, stat } from 'node:fs/promises';
-import { createRequire } from 'node:module';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type * as Yaml from 'yaml';
 import { errorText } from '../base/error-text.js';
 import type { Logger } from '../base/logger.js';
 import type { Work } from '../base/tasks/work.js';
 import { type Parsed, parseFailure } from '../base/text/go-text.js';
-import { decodeTextFile, lineAt } from '../base/text/text-file.js';
+import { decodeTextFile } from '../base/text/text-file.js';
 import { checksumOf, type Rule, type RulesSource, rulesFromYaml } from '../quotas/rules.js';
+import { readYaml } from './yaml-reader.js';
 
 const pollMs = 1000;
 const fileBytesMax = 256 << 10;
 const tooLarge = 'larger than 256 KiB';
-const lexemesPerSlice = 500;
 
 /** Parses YAML or JSON. It yields between slices, because a thousand rules would block a running member. */
 export function* parseRules(content: string): Work<Parsed<readonly Rule[]>> {
   if (content.length > fileBytesMax) return parseFailure(tooLarge);
-  const text = content.replace(/\r\n?/g, '\n');
   try {
-    const yaml = createRequire(import.meta.url)('yaml') as typeof Yaml;
-    const parser = new yaml.Parser();
-    const tokens: Yaml.CST.Token[] = [];
-    let count = 0;
-    for (const lexeme of new yaml.Lexer().lex(text)) {
-      tokens.push(...parser.next(lexeme));
-      if (++count % lexemesPerSlice === 0) yield;
-    }
     // Every value stays text, so that the user `007` keeps its name. Only a missing one is null.
     const missing = { tag: 'tag:yaml.org,2002:null', default: true, test: /^(~|null|)$/, resolve: () => null };
-    const composer = new yaml.Composer({ schema: 'failsafe', customTags: [missing], merge: true, logLevel: 'error' });
-    const documents = [...composer.compose([...tokens, ...parser.end()])];
-    const [error] = documents.flatMap(({ errors }) => errors);
-    if (error !== undefined) return parseFailure(`line ${lineAt(text, error.pos[0])}: ${error.message}`);
+    const options = { schema: 'failsafe', customTags: [missing], merge: true, logLevel: 'error' as const };
+    const { documents, errors } = yield* readYaml(content, options);
+    const [error] = errors;
+    if (error !== undefined) return parseFailure(`line ${error.line}: ${error.message}`);
     yield;
     const values = documents
       .map((document) => document.toJS({ maxAliasCount: 10_000 }))

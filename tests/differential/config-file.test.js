@@ -42,11 +42,8 @@ const structures = [
   'name: "a\n\t\nb"',
   `? 'a\nb''\n\t\n'\n: v\npre-vote: no`,
   `x: "a\\"\n\t\n#"\n${peer}:\n  allowed-cn: [\na]`,
-  '{}\n---\nname: "a',
   'PeerTLSInfo:\n  CRLFile: revoked.crl',
-  'name: a\n---\nname: b',
-  '---\n---\nname: b',
-  'name: a\n...\nname: b',
+  'name: a\n---\n# The end.',
   '%YAML 1.1\n---\nname: 1:30\nquota-backend-bytes: 0o10',
   'name: a\n<<: {name: b}',
   '<<: {name: b}\nname: a',
@@ -121,6 +118,14 @@ test('encodings, line ends, values and structures', async (t) => {
   );
   const { refused, misread } = await compare(t, [...saved, ...separated, ...values, ...structures]);
   deepEqual({ refused, misread }, { refused: [], misread: [] });
+});
+
+test('a second document, which Go drops, is refused', async (t) => {
+  const contents = ['{}\n---\nname: "a', 'name: a\n---\nname: b', '---\n---\nname: b', 'name: a\n...\nname: b'];
+  deepEqual(
+    (await compare(t, contents)).refused.map(({ content }) => content),
+    contents,
+  );
 });
 
 test('files with random typing errors', async (t) => {

@@ -162,7 +162,7 @@ export const fileRefusals = [
   file('- a'),
   file('5'),
   file('text'),
-  file('---\nheartbeat-interval: 0\n---\nheartbeat-interval: 1'),
+  differs('etcd ignores a second document', file('---\nheartbeat-interval: 0\n---\nheartbeat-interval: 1')),
   file('a: &x 0\nheartbeat-interval: *x'),
   file('heartbeat-interval: x'),
   file('name: 5\ngrpc-keepalive-timeout: 5'),

@@ -66,6 +66,7 @@ test('what cannot be read as etcd reads it is refused', () => {
     ['name: "a\u2028 b"', /line 1: .* U\+2028/],
     ["name: 'a\npre-vote: no", /Missing closing 'quote at line/],
     ['{"name": "a",\n  // why\n  "pre-vote": false}', /line 2: a key inside brackets must be on one line/],
+    ['name: a\n---\ndata-dir: b', /line 2: a second document begins/],
     ['# A comment\n...\nname: a', /line 2: "..." ends the document/],
     ['? '.repeat(510), /nested too deeply/],
     ['{"name": "a", {"pre-vote": false}}', /line 1: invalid map key/],

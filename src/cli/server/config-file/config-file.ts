@@ -78,7 +78,7 @@ export function readConfigFile(content: string, path: string): FileResult {
     ...sortedNames.flatMap((name) => readOption(root.value, name, given, path) ?? []),
     ...oldOptions.flatMap((old) => old.fileKeys.flatMap((key) => readOld(root.value, old, key, given, path) ?? [])),
   ];
-  notes.push(...unknownKeys(root.value, '').map(unrecognized));
+  notes.push(...unknownKeys(root.value, '').map(unrecognized), ...respelledKeys(root.value));
   const partial = { given, keys: new Set(Object.keys(root.value)), notes };
   // Deduplicate, because a malformed section yields the same error for each of its keys.
   const [first, ...more] = new Map(errors.map((cause) => [cause.why, cause])).values();
@@ -127,6 +127,17 @@ function unknownKeys(table: Table, prefix: string): readonly string[] {
     if (value === null) return [];
     if (!knownKeys.includes(path) && !goKeys.includes(path)) return [prefix + key];
     return isTable(value) ? unknownKeys(value, `${path}.`) : [];
+  });
+}
+
+/** Warns about keys that differ only in case, which YAML does not count as duplicates. */
+function respelledKeys(table: Table): readonly Note[] {
+  const seen = new Set<string>();
+  return Object.entries(table).flatMap(([key, value]): readonly Note[] => {
+    const msg = 'the configuration file has a key in two spellings; only one may be used';
+    if (seen.has(foldCase(key))) return [{ level: 'warn', msg, fields: { key } }];
+    seen.add(foldCase(key));
+    return isTable(value) ? respelledKeys(value) : [];
   });
 }
 

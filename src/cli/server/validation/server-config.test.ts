@@ -115,14 +115,18 @@ test('a member whose --discovery URL has enough members becomes a proxy, unless 
 });
 
 test('mistakes in the file that etcd overlooks are logged', () => {
-  const outcome = start(['--config-file=f'], {}, { f: 'name: a\nname: b\nsnapshot: off\n---\nname: c' });
+  const outcome = start(['--config-file=f'], {}, { f: 'name: a\nname: b\nsnapshot: off\n---\n# The end.' });
   equal(running(outcome).name, 'b');
   if (outcome.kind !== 'run') throw new Error(outcome.kind);
   const warnings = outcome.late.filter(({ msg }) => msg.includes('configuration file'));
   deepEqual(
     warnings.map(({ fields }) => fields),
-    [{ line: 2 }, { line: 4 }, { key: 'snapshot', 'did-you-mean': undefined }],
+    [{ line: 2 }, { key: 'snapshot', 'did-you-mean': undefined }],
   );
+});
+
+test('a key in two spellings is logged', () => {
+  match(JSON.stringify(start(['--config-file=f'], {}, { f: 'name: a\nName: b' })), /two spellings.*?"key":"Name"/);
 });
 
 test('a wrong value is followed by what is expected', () => {

@@ -1,14 +1,14 @@
 /** YAML as Helm reads and writes it. That is version 1.1, where `yes` and `no` are booleans unless they are quoted. */
-import { createRequire } from 'node:module';
-import type * as Yaml from 'yaml';
-import { type KubernetesObject, Objects } from './objects.js';
 
-const yaml = () => createRequire(import.meta.url)('yaml') as typeof Yaml;
+import type * as Yaml from 'yaml';
+import { finish } from '../../../../../base/tasks/work.js';
+import { loadYaml, readYaml } from '../../../../../host/yaml-reader.js';
+import { type KubernetesObject, Objects } from './objects.js';
 
 /** Quotes all strings except plain words, because Helm parses more words as numbers than the standard does. */
 export function printYaml(value: unknown): string {
-  const document = new (yaml().Document)(value, { version: '1.1', aliasDuplicateObjects: false });
-  yaml().visit(document, {
+  const document = new (loadYaml().Document)(value, { version: '1.1', aliasDuplicateObjects: false });
+  loadYaml().visit(document, {
     Scalar(_, scalar) {
       if (typeof scalar.value === 'string' && !/^[a-z/][\w/.:@=,-]*$/i.test(scalar.value)) scalar.type = 'QUOTE_DOUBLE';
     },
@@ -26,8 +26,10 @@ const withoutDates = (tags: Yaml.Tags) =>
 
 /** The objects of a rendered chart. Helm accepts some YAML that is not valid, such as repeated keys, so errors are ignored. */
 export function parseManifest(manifest: string): Objects {
-  const items = yaml()
-    .parseAllDocuments(manifest, { version: '1.1', customTags: withoutDates, uniqueKeys: false, logLevel: 'silent' })
+  const { documents } = finish(
+    readYaml(manifest, { version: '1.1', customTags: withoutDates, uniqueKeys: false, logLevel: 'silent' }),
+  );
+  const items = documents
     .map((document) => document.toJS({ maxAliasCount: -1 }))
     .flatMap((object) => (object?.kind === 'List' ? object.items : object));
   return new Objects(items.filter((item) => item?.metadata));

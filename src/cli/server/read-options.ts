@@ -2,7 +2,7 @@
  * Reads and validates the options of the process. `--version`, `--help` and invalid flags are handled here, without
  * loading the server.
  */
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { errorText } from '../../base/error-text.js';
 import { withoutCredentials } from '../../base/text/redact.js';
 import { decodeTextFile } from '../../base/text/text-file.js';
@@ -20,6 +20,7 @@ export function readOptions(argv: readonly string[], imageDefaults?: ImageDefaul
     imageDefaults,
     environment: process.env,
     readFile,
+    listDirectory,
     defaultHost: defaultHost(),
     nodeVersion: process.versions.node,
     platform: process.platform,
@@ -41,5 +42,13 @@ export function readFile(path: string): FileContent {
   } catch (cause) {
     const isDirectory = cause instanceof Error && 'code' in cause && cause.code === 'EISDIR';
     return { ok: false, why: isDirectory ? `read ${path}: is a directory` : errorText(cause) };
+  }
+}
+
+function listDirectory(path: string): readonly string[] {
+  try {
+    return readdirSync(path);
+  } catch {
+    return [];
   }
 }

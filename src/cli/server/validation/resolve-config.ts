@@ -4,6 +4,7 @@
  * etcd stops at its first error. This module collects all of them in etcd's order, so that the first error matches
  * etcd's. It is pure: the caller passes in everything that it reads.
  */
+
 import { quote } from '../../../base/text/go-text.js';
 import type { LogSettings } from '../../../host/logging/open-logger.js';
 import { type FileError, readConfigFile } from '../config-file/config-file.js';
@@ -15,6 +16,7 @@ import type { GivenOptions } from '../sources/given-options.js';
 import { addImageDefaults, type ImageDefaults } from '../sources/image-defaults.js';
 import { oldOptionsWarning, type Translation, translate } from '../sources/translate.js';
 import { deriveDefaults, raiseRaftTimeouts } from './derive.js';
+import { type ListDirectory, leftoverErrors } from './leftovers.js';
 import { type Note, noteText } from './note.js';
 import { disableUnsupportedOptions, type Runtime, unsupportedOptionError } from './runtime-limits.js';
 import { validationErrors } from './validate.js';
@@ -24,6 +26,8 @@ export type Inputs = Runtime & {
   readonly argv: readonly string[];
   readonly environment: Environment;
   readonly readFile: (path: string) => FileContent;
+  /** Undefined if the member's directories are on another machine. */
+  readonly listDirectory?: ListDirectory;
   readonly defaultHost: string | undefined;
   readonly imageDefaults?: ImageDefaults | undefined;
 };
@@ -172,6 +176,11 @@ function checkConfig(inputs: Inputs, config: Config, { given, keys, fileNotes }:
   else if (result.problems.length === 0) result.logging = log.settings;
   const isFirst = result.problems.length === 0;
   checkRelations(config, given, result);
+  if (inputs.listDirectory !== undefined) {
+    const notes: Note[] = [];
+    for (const why of leftoverErrors(config, given.origins, inputs.listDirectory, notes)) result.reject(why);
+    result.note('late', notes);
+  }
   result.note('late', [...fileNotes, ...oldOptionsWarning(result.translations)]);
   const deprecated = deprecations(keys);
   // etcd warns about deprecated flags even if their values are invalid.

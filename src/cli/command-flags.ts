@@ -18,6 +18,12 @@ const integerTypes = {
 } as const;
 type IntegerType = keyof typeof integerTypes;
 
+/**
+ * Flags that users repeat to name more things. With any other flag the last value wins, so that a caller can override
+ * what a wrapper script has set.
+ */
+const singleFlags = ['prefix', 'peer-urls', 'accept', 'members'];
+
 /** Parses flags and arguments. For an invalid flag, returns cobra's message, and may pass advice to `onHint`. */
 export function readFlags(
   words: readonly string[],
@@ -86,6 +92,13 @@ export function readFlags(
       );
       return `invalid argument ${quote(value)} for ${quote(label)} flag: ${reason}`;
     }
+    if (
+      flag.type === 'string' &&
+      singleFlags.includes(flag.name) &&
+      given.has(flag.name) &&
+      values.get(flag.name) !== value
+    )
+      return `flag ${label} is repeated, but takes only one value`;
     const previousValues = flag.type === 'strings' && given.has(flag.name) ? `${values.get(flag.name)},` : '';
     values.set(flag.name, previousValues + normalizeValue(flag, value));
     given.add(flag.name);

@@ -1,6 +1,8 @@
 /** Creates the `version` command for a program. */
+
 import { apiVersion } from '../base/version.js';
 import type { Command } from './command-tree.js';
+import { withoutArguments } from './extra-arguments.js';
 
 /** Scripts look for `etcdctl version:`, so a program that is invoked under etcd's name prints that name. */
 export function invokedName(name: string): string {
@@ -15,8 +17,8 @@ export const versionCommand = (name: string, group?: string): Command => ({
   short: `Prints the version of ${name}`,
   ...(group !== undefined && { group }),
   flags: [],
-  async run(_args, _flags, output) {
+  run: withoutArguments(async (_args, _flags, output) => {
     output.out(`${invokedName(name)} version: ${apiVersion}\nAPI version: ${apiVersion.split('.', 2).join('.')}\n`);
     return 0;
-  },
+  }),
 });

@@ -79,6 +79,10 @@ export function securityOf(session: Session): Pick<ChannelOptions, 'tls' | 'serv
 
 export async function identityOf(session: Session): Promise<Identity> {
   const [user, authToken] = [session.text('user'), session.text('auth-jwt-token')];
+  // Variables and contexts hold defaults, so only a flag that would have no effect is an error.
+  const isPassed = (flag: string) => session.line.given.has(flag) && session.text(flag) !== '';
+  if (isPassed('auth-jwt-token') && isPassed('user')) throw badArguments('pass either --auth-jwt-token or --user');
+  if (isPassed('password') && user === '') throw badArguments('--password needs --user');
   if (authToken !== '') return { authToken };
   if (user === '') return {};
   const passwordFile = session.text('password-file');
@@ -90,6 +94,6 @@ export async function identityOf(session: Session): Promise<Identity> {
 export async function userAndPassword(session: Session, user: string, password: string, prompt: string) {
   if (password !== '') return { user, password: checkedPassword(session, password) };
   const colon = user.indexOf(':');
-  if (colon < 0) return { user, password: await promptPassword(session.output, prompt) };
+  if (colon < 0) return { user, password: checkedPassword(session, await promptPassword(session.output, prompt)) };
   return { user: user.slice(0, colon), password: checkedPassword(session, user.slice(colon + 1)) };
 }

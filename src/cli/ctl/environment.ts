@@ -55,8 +55,10 @@ export function readVariables(
         exitCode.error,
       );
     } else if (value !== '') {
-      if (valueError(flag, value) === undefined) values.set(flag.name, normalizeValue(flag, value));
-      else warn(`environment variable is ignored: ${valueError(flag, value)}`, `${name}=${redactValue(name, value)}`);
+      // The default may be what the variable was meant to prevent, such as a connection without TLS.
+      const error = valueError(flag, value);
+      if (error !== undefined) throw new Failure(`invalid environment variable ${name}: ${error}`, exitCode.error);
+      values.set(flag.name, normalizeValue(flag, value));
     }
   }
   return values;

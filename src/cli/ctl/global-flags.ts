@@ -1,6 +1,8 @@
 /** The flags that every command accepts. They are listed only by `quoratectl options`. */
+
 import { flagTable } from '../command-help.js';
 import type { Command, CommandFlag } from '../command-tree.js';
+import { withoutArguments } from '../extra-arguments.js';
 import { bool, duration, int, text, texts } from '../flags.js';
 import { formatFlag, formats } from '../formats.js';
 import { groups } from './groups.js';
@@ -43,8 +45,8 @@ export const optionsCommand: Command = {
   short: 'Show the global command-line flags',
   group: groups.utility,
   flags: [],
-  async run(_args, _flags, output) {
+  run: withoutArguments(async (_args, _flags, output) => {
     output.out(`The following options can be passed to any command:\n\n${flagTable(globalFlags).join('\n')}\n`);
     return 0;
-  },
+  }),
 };

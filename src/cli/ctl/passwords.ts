@@ -7,9 +7,11 @@ import type { Session } from './session.js';
 
 export type HasOutput = Pick<Session, 'output'>;
 
-/** Returns the password unchanged, but warns about trailing whitespace, which is easy to paste and hard to see. */
+/** Returns the password unchanged, but warns about whitespace that is easy to paste and hard to see. */
 export function checkedPassword({ output }: HasOutput, password: string, subject = 'the password'): string {
   if (/\s$/.test(password)) output.err(`Warning: ${subject} ends with white space, which counts as part of it.\n`);
+  else if (/[\r\n]/.test(password))
+    output.err(`Warning: ${subject} has several lines, which all count as part of it.\n`);
   return password;
 }
 

@@ -1,4 +1,5 @@
 /** Prompts for a password without echoing it. */
+import { passwordIn } from '../../base/text/password-text.js';
 import type { Output } from '../command-tree.js';
 import { badArguments } from './failure.js';
 import { hasReadInput, readLine } from './stdin.js';
@@ -17,8 +18,15 @@ export async function promptPassword(output: Output, prompt: string): Promise<st
   // Turn off the echo before printing the prompt.
   const line = process.stdin.isTTY ? readHiddenLine() : readLine();
   output[stream](prompt);
-  const password = (await line).trim();
+  const password = passwordIn(await line);
   output[stream]('\n');
+  return password;
+}
+
+/** Prompts for a password to set. It rejects an empty one, with which anyone could log in. */
+export async function promptNewPassword(output: Output, prompt: string): Promise<string> {
+  const password = await promptPassword(output, prompt);
+  if (password === '') throw badArguments('empty password');
   return password;
 }
 

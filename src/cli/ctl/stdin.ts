@@ -3,6 +3,9 @@
 import { decoderFor, decodeTextFile } from '../../base/text/text-file.js';
 import { invalidInput } from './failure.js';
 
+/** How long to wait for the end of an input that is complete. Some callers never close it. */
+const endWaitMs = 3000;
+
 let input: AsyncIterator<Buffer> | undefined;
 let unread: Buffer = Buffer.alloc(0);
 let lineNumber = 0;
@@ -45,6 +48,27 @@ export async function readLine(): Promise<string> {
       return decode(line);
     }
     unread = Buffer.concat([unread, chunk]);
+  }
+}
+
+/** The number of the line that `readLine` returned last. */
+export const lastLineNumber = (): number => lineNumber;
+
+/** Throws if more than blank lines follow `what`, the last thing that a command reads. A terminal has no end to check. */
+export async function requireEndOfInput(what: string): Promise<void> {
+  if (input === undefined || process.stdin.isTTY) return;
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const silence = new Promise<string>((resolve) => {
+    timer = setTimeout(resolve, endWaitMs, '');
+  });
+  try {
+    let line: string;
+    // A line that has begun counts, even if its end never arrives.
+    do line = (await Promise.race([readLine(), silence])) || unread.toString();
+    while (line.trim() === '' && line.endsWith('\n'));
+    if (line.trim() !== '') throw invalidInput(`standard input: line ${lineNumber}: text follows ${what}`);
+  } finally {
+    clearTimeout(timer);
   }
 }
 

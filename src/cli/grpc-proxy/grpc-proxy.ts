@@ -7,6 +7,7 @@
 
 import { honorNohup } from '../../host/process/signals.js';
 import { type Command, runCommand } from '../command-tree.js';
+import { withoutArguments } from '../extra-arguments.js';
 import { bool, duration, int, text, texts, uint, uint32 } from '../flags.js';
 import { standardOutput } from '../standard-output.js';
 import { quorate } from '../tcp-gateway/gateway.js';
@@ -81,7 +82,7 @@ export const grpcProxyCommand: Command = {
     bool('debug', 'Enable debug-level logging for grpc-proxy.'),
     uint32('max-concurrent-streams', 'Maximum concurrent streams that each client can open at a time.', '4294967295'),
   ],
-  run: (_args, flags, output) => startGrpcProxy(flags, output),
+  run: withoutArguments((_args, flags, output) => startGrpcProxy(flags, output)),
 };
 
 /** `argv` begins with `grpc-proxy`. */

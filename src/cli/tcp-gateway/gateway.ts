@@ -7,6 +7,7 @@
 
 import { honorNohup } from '../../host/process/signals.js';
 import { type Command, runCommand } from '../command-tree.js';
+import { withoutArguments } from '../extra-arguments.js';
 import { bool, duration, text, texts } from '../flags.js';
 import { standardOutput } from '../standard-output.js';
 import { startGateway } from './start-gateway.js';
@@ -26,7 +27,7 @@ const startCommand: Command = {
     texts('endpoints', 'comma separated etcd cluster endpoints', '127.0.0.1:2379'),
     duration('retry-delay', 'duration of delay before retrying failed endpoints', '1m0s'),
   ],
-  run: (_args, flags, output) => startGateway(flags, output),
+  run: withoutArguments((_args, flags, output) => startGateway(flags, output)),
 };
 
 export const quorate: Command = {

@@ -20,7 +20,7 @@ export const defragCommand: Command = {
   use: 'defrag',
   short: 'Defragments the storage of the etcd',
   flags: [text('data-dir', 'Required. Defragments a data directory not in use by etcd.')],
-  run: withRequirements({ flags: ['data-dir'] }, async (_args, flags, output) => {
+  run: withRequirements({ flags: ['data-dir'], args: 0 }, async (_args, flags, output) => {
     const dataDir = flags.get('data-dir') ?? '';
     try {
       await withDataDir(dataDir, flags.get('timeout') ?? '', defragmentStopped);

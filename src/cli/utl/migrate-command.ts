@@ -20,7 +20,7 @@ export const migrateCommand: Command = {
     ),
     bool('force', 'Ignore migration failure and forcefully override storage version. Not recommended.'),
   ],
-  run: withRequirements({ flags: ['data-dir', 'target-version'] }, async (_args, flags, output) => {
+  run: withRequirements({ flags: ['data-dir', 'target-version'], args: 0 }, async (_args, flags, output) => {
     const target = targetOf(flags.get('target-version') ?? '');
     if (!target.ok) return fail(output, exitCode.badArguments, target.why);
     const force = flags.get('force') === 'true';

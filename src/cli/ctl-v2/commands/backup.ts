@@ -1,8 +1,10 @@
 /** `backup` copies the v2 keys from a data directory of etcd 3.5 or older into a new directory. */
+
 import { errorText } from '../../../base/error-text.js';
 import { bool, text } from '../../flags.js';
 import type { Command } from '../command-line/command.js';
 import { badArguments } from '../failure.js';
+import { limitArguments } from './only-arguments.js';
 
 const snapshotAdvice =
   'Without ETCDCTL_API=2, "quoratectl snapshot save FILE" saves all data of a running member. With Quorate, that includes the v2 keys.';
@@ -19,6 +21,7 @@ export const backupCommand: Command = {
     bool('with-v3', 'Backup v3 backend data'),
   ],
   async run(session) {
+    limitArguments(session, 0);
     const [dataDir, backupDir] = [session.text('data-dir'), session.text('backup-dir')];
     if (dataDir === '' || backupDir === '') throw badArguments('--data-dir and --backup-dir are required');
     if (session.isOn('with-v3')) throw badArguments(`--with-v3 is not supported. ${snapshotAdvice}`);

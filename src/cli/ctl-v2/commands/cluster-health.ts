@@ -1,4 +1,5 @@
 /** `cluster-health` checks the health of every member. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { bool } from '../../flags.js';
 import { ClientError } from '../client/errors.js';
@@ -8,6 +9,7 @@ import type { Command } from '../command-line/command.js';
 import { connectOptionsOf, debugPrinter, openGivenCluster } from '../connect.js';
 import { exitCode, Failure, keyAction } from '../failure.js';
 import type { Session } from '../session.js';
+import { limitArguments } from './only-arguments.js';
 
 const pauseMs = 10_000;
 
@@ -17,6 +19,7 @@ export const clusterHealthCommand: Command = {
   arguments: ' ',
   flags: [{ ...bool('forever', 'forever check the health every 10 second until CTRL+C'), short: 'f' }],
   run: keyAction(async (session) => {
+    limitArguments(session, 0);
     const isForever = session.isOn('forever');
     if (isForever) process.once('SIGINT', () => process.exit(0));
     const members = await membersOf(session);

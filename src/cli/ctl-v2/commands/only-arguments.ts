@@ -1,5 +1,6 @@
-/** Validates the argument count of the cluster management commands. */
-import { adminFailure } from '../failure.js';
+/** Validates the argument count of commands. */
+import { extraArgumentsError } from '../../extra-arguments.js';
+import { adminFailure, badArguments } from '../failure.js';
 import type { Session } from '../session.js';
 
 export function requireNoArguments({ args }: Session): void {
@@ -10,4 +11,9 @@ export function onlyArgument({ args }: Session, message: string): string {
   const [word] = args;
   if (word === undefined || args.length > 1) throw adminFailure(message);
   return word;
+}
+
+export function limitArguments({ args }: Session, max: number): void {
+  const error = extraArgumentsError('this command', args, max);
+  if (error !== undefined) throw badArguments(error);
 }

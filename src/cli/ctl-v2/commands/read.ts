@@ -1,4 +1,5 @@
 /** `get` prints the value of a key, and `ls` the keys in a directory. */
+
 import { bool } from '../../flags.js';
 import { getKey, type KeyNode } from '../client/keys.js';
 import type { Command } from '../command-line/command.js';
@@ -6,6 +7,7 @@ import { exitCode, Failure, keyAction } from '../failure.js';
 import { printEvent } from '../printing.js';
 import type { Session } from '../session.js';
 import { keyOf } from './key-arguments.js';
+import { limitArguments } from './only-arguments.js';
 
 const sortFlag = bool('sort', 'returns result in sorted order');
 const quorumFlag = { ...bool('quorum', 'require quorum for get request'), short: 'q' };
@@ -40,6 +42,7 @@ export const lsCommand: Command = {
     quorumFlag,
   ],
   run: keyAction(async (session) => {
+    limitArguments(session, 1);
     const event = await read(session, session.args[0] ?? '/');
     if (session.format !== 'simple') return printEvent(session, event);
     if (!event.node.dir) session.print(event.node.key);

@@ -6,7 +6,7 @@ import type { Command } from '../command-line/command.js';
 import { keyAction } from '../failure.js';
 import { printDirectory, printEvent } from '../printing.js';
 import type { Session } from '../session.js';
-import { indexOf, keyOf } from './key-arguments.js';
+import { indexOf, keyOf, previousValueOf } from './key-arguments.js';
 
 async function remove(session: Session, parameters: Parameters): Promise<void> {
   const event = await deleteKey(session, keyOf(session), parameters);
@@ -30,7 +30,7 @@ export const rmCommand: Command = {
     remove(session, {
       dir: boolParameter(session, 'dir'),
       recursive: boolParameter(session, 'recursive'),
-      prevValue: session.text('with-value') || undefined,
+      prevValue: previousValueOf(session, 'with-value'),
       prevIndex: indexOf(session, 'with-index'),
     }),
   ),

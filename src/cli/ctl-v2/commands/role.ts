@@ -74,6 +74,7 @@ const pathCommand = (name: 'grant' | 'revoke', about: string, [path, verb]: read
 function permissionsOf(session: Session): Permissions {
   const path = session.text('path');
   if (path === '') throw adminFailure('No path specified; please use `--path`');
+  if (new Set(session.texts('path')).size > 1) throw adminFailure('`--path` is repeated, but takes only one value');
   const clean = cleanPath(path);
   if (clean !== path) throw adminFailure(`Not canonical path; please use \`--path=${clean}\``);
   const chosen = ['read', 'write', 'readwrite'].filter((flag) => session.isOn(flag));

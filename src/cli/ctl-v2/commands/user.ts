@@ -1,5 +1,7 @@
 /** `user`: adds, shows and changes the users of the v2 API. */
-import { promptPassword } from '../../ctl/prompt-password.js';
+
+import { promptNewPassword } from '../../ctl/prompt-password.js';
+import { requireEndOfInput } from '../../ctl/stdin.js';
 import { texts } from '../../flags.js';
 import { callAuthApi, type Role, sendAuthRequest, type UserChange } from '../client/accounts.js';
 import { parseAdminReply } from '../client/responses.js';
@@ -9,6 +11,12 @@ import type { Session } from '../session.js';
 import { onlyArgument, requireNoArguments } from './only-arguments.js';
 
 const nameOf = (session: Session): string => onlyArgument(session, 'Please provide a username');
+
+async function newPassword({ output }: Session): Promise<string> {
+  const password = await promptNewPassword(output, 'New password: ');
+  await requireEndOfInput('the password');
+  return password;
+}
 
 /** Creates or updates a user. Returns whether the user was created. */
 async function putUser(session: Session, user: string, changed: Omit<UserChange, 'user' | 'roles'>): Promise<boolean> {
@@ -30,7 +38,7 @@ const userCommand = (name: string, about: string, run: (session: Session) => Pro
 const addCommand = userCommand('add', 'add a new user for the etcd cluster', async (session) => {
   const [, user = '', inline] = /^(.*?)(?::(.*))?$/s.exec(nameOf(session)) ?? [];
   await session.cluster();
-  const password = inline ?? (await promptPassword(session.output, 'New password: '));
+  const password = inline ?? (await newPassword(session));
   await putUser(session, user, { password: password || undefined });
   session.print(`User ${user} created`);
 });
@@ -62,8 +70,8 @@ const removeCommand = userCommand('remove', 'remove a user for the etcd cluster'
 const passwdCommand = userCommand('passwd', 'change password for a user', async (session) => {
   const user = nameOf(session);
   await session.cluster();
-  const password = await promptPassword(session.output, 'New password: ');
-  if (await putUser(session, user, { password: password || undefined }))
+  const password = await newPassword(session);
+  if (await putUser(session, user, { password }))
     throw adminFailure(`User ${user} did not exist, and has been created`);
   session.print('Password updated');
 });

@@ -4,7 +4,7 @@ import { createInOrder, setKey } from '../client/keys.js';
 import type { Command } from '../command-line/command.js';
 import { keyAction } from '../failure.js';
 import { printEvent } from '../printing.js';
-import { indexOf, keyOf, readValue, ttlFlag, ttlOf } from './key-arguments.js';
+import { indexOf, keyOf, previousValueOf, readValue, ttlFlag, ttlOf } from './key-arguments.js';
 
 const keyAndValue = '<key> <value>';
 
@@ -20,9 +20,9 @@ export const setCommand: Command = {
    $ set -- <key> <value>`,
   flags: [ttlFlag, text('swap-with-value', 'previous value'), int('swap-with-index', 'previous index')],
   run: keyAction(async (session) => {
-    const key = keyOf(session);
+    const key = keyOf(session, 2);
     const value = await readValue(session);
-    const prevValue = session.text('swap-with-value') || undefined;
+    const prevValue = previousValueOf(session, 'swap-with-value');
     const conditions = { prevValue, prevIndex: indexOf(session, 'swap-with-index') };
     printEvent(session, await setKey(session, key, conditions, { value, ...ttlOf(session) }));
   }),
@@ -34,7 +34,7 @@ export const mkCommand: Command = {
   arguments: keyAndValue,
   flags: [bool('in-order', 'create in-order key under directory <key>'), ttlFlag],
   run: keyAction(async (session) => {
-    const key = keyOf(session);
+    const key = keyOf(session, 2);
     const form = { value: await readValue(session), ...ttlOf(session) };
     const created = session.isOn('in-order')
       ? createInOrder(session, key, form)
@@ -49,7 +49,7 @@ export const updateCommand: Command = {
   arguments: keyAndValue,
   flags: [ttlFlag],
   run: keyAction(async (session) => {
-    const key = keyOf(session);
+    const key = keyOf(session, 2);
     const form = { value: await readValue(session), ...ttlOf(session) };
     printEvent(session, await setKey(session, key, { prevExist: 'true' }, form));
   }),

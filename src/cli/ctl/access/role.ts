@@ -8,6 +8,7 @@ import { type AuthRoleGetResponse, authService, type Permission, PermissionType 
 import type { Command, CommandFlag } from '../../command-tree.js';
 import { bool } from '../../flags.js';
 import { argumentBytes } from '../argument-bytes.js';
+import { limitArguments } from '../argument-limit.js';
 import { callAndConfirm, formatConfirmation } from '../confirmation.js';
 import { badArguments } from '../failure.js';
 import { field, headerFields, textField } from '../fields.js';
@@ -103,6 +104,7 @@ const grantCommand: Command = {
     const [name, type, ...keys] = session.args;
     if (name === undefined || type === undefined || keys.length === 0)
       throw badArguments('role grant command requires role name, permission type, and key [endkey] as its argument');
+    limitArguments('role grant-permission', session.args, 4);
     const perm = { permType: permissionType(type), ...permittedRange(session, keys) };
     await callAndConfirm(session, authService.roleGrantPermission, { name, perm }, `Role ${name} updated`);
   }),
@@ -117,6 +119,7 @@ const revokeCommand: Command = {
     const [key] = keys;
     if (role === undefined || key === undefined)
       throw badArguments('role revoke-permission command requires role name and key [endkey] as its argument');
+    limitArguments('role revoke-permission', session.args, 3);
     const range = permittedRange(session, keys);
     const response = await session.call(authService.roleRevokePermission, { role, ...range });
     const what = range.rangeEnd.length === 0 ? `key ${key}` : ['range ', rangeText(key, range.rangeEnd)];
@@ -150,6 +153,7 @@ function permittedRange(session: Session, [word = '', end]: readonly string[]): 
   const [isPrefix, isFrom] = [session.isOn('prefix'), session.isOn('from-key')];
   if (isPrefix && isFrom && (word === '' || end === undefined))
     throw badArguments('--from-key and --prefix flags are mutually exclusive');
+  if (word === '' && end) throw badArguments('an empty key takes no endkey argument');
   if (word === '') return { key: zeroKey, rangeEnd: isPrefix || isFrom ? zeroKey : noBytes };
   const key = argumentBytes(word);
   if (end === undefined) return { key, rangeEnd: isPrefix ? rangeEndOfPrefix(key) : isFrom ? zeroKey : noBytes };

@@ -1,24 +1,39 @@
 /** `quoratectl user` */
+import { passwordIn } from '../../../base/text/password-text.js';
 import { authService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { bool, text } from '../../flags.js';
 import { callAndConfirm } from '../confirmation.js';
-import { badArguments } from '../failure.js';
+import { badArguments, invalidInput } from '../failure.js';
 import { groups } from '../groups.js';
 import { checkedPassword } from '../passwords.js';
 import { messageFormats } from '../printable.js';
-import { promptPassword } from '../prompt-password.js';
+import { promptNewPassword, promptPassword } from '../prompt-password.js';
 import { inSession, type Session } from '../session.js';
-import { readLine } from '../stdin.js';
+import { readLine, requireEndOfInput } from '../stdin.js';
 import { formatRole } from './role.js';
 
 const userArgument = (session: Session, command: string): string =>
   session.onlyArgument(`user ${command} command requires user name as its argument`);
 
-/** Prompts for a new password, or reads one word from standard input in non-interactive mode. */
+/** Prompts for a new password, or reads it from standard input in non-interactive mode. */
 async function newPassword(session: Session, user: string): Promise<string> {
-  if (session.isOn('interactive')) return promptNewPassword(session, user);
-  return (await readLine()).trim().split(/\s/, 1)[0] ?? '';
+  const password = session.isOn('interactive') ? await promptTwice(session, user) : await pipedPassword();
+  // As in etcdctl, the password of `--user` may follow.
+  await session.channel();
+  await requireEndOfInput('the password');
+  return password;
+}
+
+async function pipedPassword(): Promise<string> {
+  const password = passwordIn(await readLine());
+  if (password === '') throw invalidInput('standard input: line 1: the password is empty');
+  // etcdctl strips such white space, but it counts in a password file, so either guess could lock the user out.
+  if (password !== password.trim())
+    throw invalidInput(
+      'standard input: line 1: the password begins or ends with white space; remove it, or omit --interactive=false',
+    );
+  return password;
 }
 
 const addCommand: Command = {
@@ -39,11 +54,13 @@ const addCommand: Command = {
 
 async function newUser(session: Session, word: string): Promise<{ name: string; password: string }> {
   const fromFlag = session.text('new-user-password');
-  if (session.isOn('no-password') || fromFlag !== '')
-    return { name: word, password: session.isOn('no-password') ? '' : fromFlag };
+  if (session.isOn('no-password') && fromFlag !== '')
+    throw badArguments('pass either --no-password or --new-user-password');
+  if (session.isOn('no-password') || fromFlag !== '') return { name: word, password: fromFlag };
   const colon = word.indexOf(':');
   if (colon < 0) return { name: word, password: await newPassword(session, word) };
   if (colon === 0) throw badArguments('empty user name is not allowed');
+  if (colon === word.length - 1) throw badArguments('empty password: for a user without one, pass --no-password');
   return { name: word.slice(0, colon), password: word.slice(colon + 1) };
 }
 
@@ -100,7 +117,7 @@ const passwordCommand: Command = {
   flags: [bool('interactive', 'If true, read password from stdin instead of interactive terminal', 'true')],
   run: inSession(async (session) => {
     const name = userArgument(session, 'passwd');
-    const password = await newPassword(session, name);
+    const password = checkedPassword(session, await newPassword(session, name));
     await callAndConfirm(session, authService.userChangePassword, { name, password }, 'Password updated');
   }),
 };
@@ -148,9 +165,8 @@ export const userCommand: Command = {
 };
 
 /** Prompts twice, because the input is hidden. */
-async function promptNewPassword(session: Session, user: string): Promise<string> {
-  const password = await promptPassword(session.output, `Password of ${user}: `);
-  if (password === '') throw badArguments('empty password');
+async function promptTwice(session: Session, user: string): Promise<string> {
+  const password = await promptNewPassword(session.output, `Password of ${user}: `);
   const confirmation = await promptPassword(session.output, `Type password of ${user} again for confirmation: `);
   if (password !== confirmation) throw badArguments('given passwords are different');
   return password;

@@ -1,8 +1,10 @@
 /** `quoratectl defrag` */
+
 import { performance } from 'node:perf_hooks';
 import { printDuration } from '../../../base/text/go-text.js';
 import { maintenanceService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
+import { limitArguments } from '../argument-limit.js';
 import { exitCode, Failure, goErrorText } from '../failure.js';
 import { groups } from '../groups.js';
 import { inSession, type Session } from '../session.js';
@@ -14,6 +16,7 @@ export const defragCommand: Command = {
   group: groups.maintenance,
   flags: [clusterFlag],
   run: inSession(async (session) => {
+    limitArguments('defrag', session.args, 0);
     let failures = 0;
     // Defragment one member at a time, because it may be unresponsive meanwhile.
     const endpoints = await selectEndpoints(session, true);

@@ -1,6 +1,8 @@
 /** `quoratectl downgrade` */
+
 import { DowngradeRequestDowngradeAction, DowngradeResponse, maintenanceService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
+import { limitArguments } from '../argument-limit.js';
 import { badArguments } from '../failure.js';
 import { groups } from '../groups.js';
 import { messageFormats } from '../printable.js';
@@ -27,6 +29,7 @@ const command = (name: Name, short: string): Command => ({
   short,
   flags: [],
   run: inSession(async (session) => {
+    if (name === 'cancel') limitArguments('downgrade cancel', session.args, 0);
     const version = name === 'cancel' ? '' : targetVersion(session);
     const response = await session.call(maintenanceService.downgrade, { action: actions[name], version });
     session.show({

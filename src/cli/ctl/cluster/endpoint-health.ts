@@ -1,10 +1,12 @@
 /** `quoratectl endpoint health`: checks that each member can reach a quorum. */
+
 import { performance } from 'node:perf_hooks';
 import { utf8 } from '../../../base/bytes.js';
 import { printDuration } from '../../../base/text/go-text.js';
 import { EtcdError } from '../../../client/errors.js';
 import { AlarmRequestAlarmAction, kvService, maintenanceService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
+import { limitArguments } from '../argument-limit.js';
 import { exitCode, Failure, goErrorText } from '../failure.js';
 import { field, textField } from '../fields.js';
 import { inSession, type Session } from '../session.js';
@@ -23,6 +25,7 @@ export const healthCommand: Command = {
   short: 'Checks the healthiness of endpoints specified in `--endpoints` flag',
   flags: [],
   run: inSession(async (session) => {
+    limitArguments('endpoint health', session.args, 0);
     const endpoints = await selectEndpoints(session);
     const healths = await Promise.all(endpoints.map((endpoint) => healthOf(session, endpoint)));
     if (session.format === 'simple') for (const health of healths) printHealth(session, health);

@@ -4,6 +4,7 @@ import { idToHex } from '../../../base/ids.js';
 import { printBytes } from '../../../base/text/go-text.js';
 import { StatusResponse } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
+import { limitArguments } from '../argument-limit.js';
 import { exitCode, Failure } from '../failure.js';
 import { field, headerFields, textField } from '../fields.js';
 import { statusMethod } from '../member-status.js';
@@ -37,6 +38,7 @@ export const statusCommand: Command = {
 ${headings.join(', ')}.`,
   flags: [],
   run: inSession(async (session) => {
+    limitArguments('endpoint status', session.args, 0);
     // Only human-readable formats ask for the exact quota. Scripts get the number that etcdctl would print.
     const exactQuota = ['simple', 'table'].includes(session.format);
     const { responses, failure } = await fanOut(session, 'status', statusMethod, { exactQuota });

@@ -1,7 +1,9 @@
 /** `quoratectl endpoint` */
+
 import { HashKVResponse, maintenanceService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { int } from '../../flags.js';
+import { limitArguments } from '../argument-limit.js';
 import { field, headerFields, textField } from '../fields.js';
 import { groups } from '../groups.js';
 import { messageJson } from '../message-json.js';
@@ -16,6 +18,7 @@ const hashCommand: Command = {
   short: 'Prints the KV history hash for each endpoint in --endpoints',
   flags: [int('rev', 'maximum revision to hash (default: latest revision)')],
   run: inSession(async (session) => {
+    limitArguments('endpoint hashkv', session.args, 0);
     const request = { revision: session.number('rev') };
     const { responses, failure } = await fanOut(session, 'hash', maintenanceService.hashKV, request);
     const rows = () => responses.map(([endpoint, { hash, hashRevision }]) => [endpoint, `${hash}`, `${hashRevision}`]);

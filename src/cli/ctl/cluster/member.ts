@@ -15,6 +15,7 @@ import {
 } from '../../../gen/api.js';
 import type { Command, CommandFlag } from '../../command-tree.js';
 import { bool, text } from '../../flags.js';
+import { limitArguments } from '../argument-limit.js';
 import { consistencyFlag, isSerializable } from '../consistency.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 import { field, headerFields, idField, textField } from '../fields.js';
@@ -105,6 +106,7 @@ const listCommand: Command = {
 id, status, name, peer URLs, client URLs, whether it is a learner.`,
   flags: [consistencyFlag],
   run: inSession(async (session) => {
+    limitArguments('member list', session.args, 0);
     const linearizable = !isSerializable(session.text('consistency'));
     const response = await session.call(clusterService.memberList, { linearizable });
     session.show({

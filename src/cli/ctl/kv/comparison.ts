@@ -28,6 +28,8 @@ export function comparisonOf(line: string): Init<Compare> {
     const got = `${target}(${quote(key ?? '')}) ${operator} ${quote(value ?? '')}`;
     throw invalidInput(`malformed comparison: ${line}; got ${got}`);
   }
+  if (line.slice(open + 1 + (parts[0]?.length ?? 0)).trim() !== '')
+    throw invalidInput(`malformed comparison: ${line} (text follows the value; write one condition on each line)`);
   const result = Object.hasOwn(operators, operator) ? operators[operator] : undefined;
   if (result === undefined) throw invalidInput(`malformed comparison: ${line} (unknown operator ${operator})`);
   return { key: argumentBytes(key), result, ...operandOf(line, target, value) };
@@ -36,7 +38,8 @@ export function comparisonOf(line: string): Init<Compare> {
 function operandOf(line: string, target: string, value: string): Init<Compare> {
   const { VERSION, CREATE, MOD, VALUE, LEASE } = CompareCompareTarget;
   const number = () => {
-    if (!/^[+-]?\d+$/.test(value)) throw invalidInput(`invalid txn compare request: ${line}`);
+    if (!/^[+-]?\d+$/.test(value) || BigInt.asIntN(64, BigInt(value)) !== BigInt(value))
+      throw invalidInput(`invalid txn compare request: ${line}`);
     return Number(value);
   };
   switch (target) {

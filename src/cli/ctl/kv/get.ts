@@ -1,4 +1,5 @@
 /** `quoratectl get` */
+
 import type { Init } from '../../../base/message-table.js';
 import {
   type KeyValue,
@@ -10,6 +11,7 @@ import {
 } from '../../../gen/api.js';
 import type { Command, CommandFlag, FlagValues } from '../../command-tree.js';
 import { bool, int, text } from '../../flags.js';
+import { limitArguments } from '../argument-limit.js';
 import { consistencyFlag, isSerializable } from '../consistency.js';
 import { decodeFlags, pairStyleOf } from '../data/kubernetes.js';
 import { treeText } from '../data/tree.js';
@@ -84,6 +86,7 @@ export function getRequest(args: readonly string[], flags: FlagValues): Init<Ran
   if (args.length === 0)
     throw badArguments('get command needs one argument as key and an optional argument as range_end');
   const range = keyRange(args, isOn('prefix'), isOn('from-key'));
+  limitArguments('get', args, 2);
   if (isOn('keys-only') && isOn('count-only'))
     throw badArguments('`--keys-only` and `--count-only` cannot be set at the same time, choose one');
   const request = {

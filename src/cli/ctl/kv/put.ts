@@ -1,4 +1,5 @@
 /** `quoratectl put` */
+
 import type { Bytes } from '../../../base/bytes.js';
 import { plainBytes } from '../../../base/bytes.js';
 import type { Init } from '../../../base/message-table.js';
@@ -6,6 +7,7 @@ import { kvService, type PutRequest, PutResponse } from '../../../gen/api.js';
 import type { Command, CommandFlag, FlagValues } from '../../command-tree.js';
 import { bool, text } from '../../flags.js';
 import { argumentBytes } from '../argument-bytes.js';
+import { limitArguments } from '../argument-limit.js';
 import { badArguments } from '../failure.js';
 import { headerFields, pairFields } from '../fields.js';
 import { groups } from '../groups.js';
@@ -51,6 +53,7 @@ export async function putRequest(
   isInTxn = false,
 ): Promise<Init<PutRequest>> {
   const isOn = (name: string) => flags.get(name) === 'true';
+  limitArguments('put', args, 2);
   const [key, value] = args;
   if (key === undefined || (isInTxn && value === undefined && !isOn('ignore-value'))) throw badArguments(noValueError);
   if (isOn('ignore-value') && value !== undefined)

@@ -13,13 +13,13 @@ import {
 import { readFlags } from '../../command-flags.js';
 import { type Command, flagsOf, type Output } from '../../command-tree.js';
 import { bool } from '../../flags.js';
-import { badArguments, invalidInput } from '../failure.js';
+import { badArguments, invalidInput, withNote } from '../failure.js';
 import { field, headerFields } from '../fields.js';
 import { groups } from '../groups.js';
 import { messageJson } from '../message-json.js';
 import { messageFormats, type Printable } from '../printable.js';
 import { inSession, type Session } from '../session.js';
-import { hasReadInput, readLine } from '../stdin.js';
+import { hasReadInput, lastLineNumber, readLine, requireEndOfInput } from '../stdin.js';
 import { comparisonOf } from './comparison.js';
 import { delCommand, deleteRequest, formatDelete } from './del.js';
 import { formatRange, getCommand, getRequest } from './get.js';
@@ -49,12 +49,13 @@ Conditions compare create, mod, ver, val or lease of a key by =, !=, < or >.`,
     const prompt = (text: string) => session.isOn('interactive') && session.print(`${text}\n`);
     await readPasswordFirst(session);
     prompt('compares:');
-    const compare = await readPart<Compare>(async (line) => comparisonOf(line));
+    const compare = await readPart<Compare>('conditions', async (line) => comparisonOf(line));
     const operation = (line: string) => operationOf(line, session.output);
     prompt('success requests (get, put, del):');
-    const success = await readPart<RequestOp>(operation);
+    const success = await readPart<RequestOp>('success requests', operation);
     prompt('failure requests (get, put, del):');
-    const failure = await readPart<RequestOp>(operation);
+    const failure = await readPart<RequestOp>('failure requests', operation);
+    await requireEndOfInput('the transaction, which has three parts that each end with one empty line');
     const response = await session.call(kvService.txn, { compare, success, failure });
     session.show(formatTxn(response, session));
   }),
@@ -75,28 +76,40 @@ async function readPasswordFirst(session: Session): Promise<void> {
     );
 }
 
-async function readPart<T>(read: (line: string) => Promise<Init<T>>): Promise<Init<T>[]> {
+async function readPart<T>(part: string, read: (line: string) => Promise<Init<T>>): Promise<Init<T>[]> {
   const items: Init<T>[] = [];
   for (;;) {
     const line = await readLine();
     // Never apply a truncated transaction.
-    if (!line.endsWith('\n')) throw invalidInput('EOF');
+    if (!line.endsWith('\n'))
+      throw invalidInput(
+        `EOF\nHint: the input ends in line ${lastLineNumber()}, but an empty line must end the ${part}.`,
+      );
     if (line.trim() === '') return items;
-    items.push(await read(line.trim()));
+    try {
+      items.push(await read(line.trim()));
+    } catch (cause) {
+      throw withNote(cause, `Hint: see line ${lastLineNumber()}, among the ${part}. Nothing was written.`);
+    }
   }
 }
 
 const commands = [putCommand, getCommand, delCommand];
+/** Flags that work only if the request is a command of its own. */
+const commandOnlyFlags = ['print-value-only', 'stream', 'tree', 'decode', 'show-secrets', 'dry-run'];
 
 /** Reads a line such as `put --lease=1 key "a value"`. */
 async function operationOf(line: string, output: Output): Promise<Init<RequestOp>> {
   const [name = '', ...words] = wordsOf(line);
   if (words.length === 0) throw invalidInput(`invalid txn compare request: ${line}`);
-  const command = commands.find(({ use }) => use.startsWith(name));
+  const command = commands.find(({ use }) => name !== '' && use.startsWith(name));
   const flags = command === undefined ? '' : readFlags(words, flagsOf([command]));
+  if (typeof flags === 'string' && flags !== '') throw invalidInput(`invalid txn request: ${line}\nHint: ${flags}.`);
   if (typeof flags === 'string' || flags.values.get('help') === 'true')
     throw invalidInput(`invalid txn request: ${line}`);
-  const { args, values } = flags;
+  const { args, values, given } = flags;
+  const unused = commandOnlyFlags.find((flag) => given.has(flag));
+  if (unused !== undefined) throw invalidInput(`--${unused} does not work in a transaction`);
   if (command === putCommand) return { requestPut: await putRequest(args, values, true) };
   if (command === getCommand) return { requestRange: getRequest(args, values) };
   return { requestDeleteRange: await deleteRequest(args, values, output) };

@@ -1,8 +1,9 @@
 /** Splits the input lines of `txn` and `watch -i` into words, which may be quoted. Double quotes allow Go's escapes. */
 import { invalidInput } from '../failure.js';
 
-/** As in Go, only ASCII spaces separate words. */
-const word = /"(?:[^"\\]|\\.)*"|'[^']*'|[^'" \t\n\f\r][^ \t\n\f\r]*/g;
+/** As in Go, only ASCII spaces separate words. The last alternative is a quote that is not closed. */
+const word = /"(?:[^"\\]|\\.)*"|'[^']*'|[^'" \t\n\f\r][^ \t\n\f\r]*|["']/gs;
+const separator = /^[ \t\n\f\r]?$/;
 const escapePattern = /\\(?:x([0-9a-fA-F]{2})|([0-7]{3})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|(.))/gs;
 const letterEscapes: Readonly<Record<string, string>> = {
   a: '\u0007',
@@ -16,12 +17,18 @@ const letterEscapes: Readonly<Record<string, string>> = {
   '"': '"',
 };
 
+/** Throws unless every character belongs to a word or separates two. */
 export function wordsOf(line: string): string[] {
-  return Array.from(line.matchAll(word), ([text]) => {
-    if (text.startsWith("'")) return text.slice(1, -1);
-    if (!text.startsWith('"')) return text;
-    const unquoted = unquote(text);
-    if (unquoted === undefined) throw invalidInput('bad verb');
+  return Array.from(line.matchAll(word), ({ 0: text, index }) => {
+    if (!/^["']/.test(text)) return text;
+    if (text.length === 1)
+      throw invalidInput(`the quote in column ${index + 1} is not closed; write a line break as \\n in double quotes`);
+    const end = index + text.length;
+    if (!separator.test(line.charAt(end)))
+      throw invalidInput(`text follows the closing quote in column ${end}; write a quote as \\" in double quotes`);
+    const unquoted = text.startsWith("'") ? text.slice(1, -1) : unquote(text);
+    if (unquoted === undefined)
+      throw invalidInput(`the text in column ${index + 1} has an invalid escape; write a backslash as \\\\`);
     return unquoted;
   });
 }

@@ -1,5 +1,7 @@
 /** What to watch, and which program to run on each event: `<key> [range_end] [-- program args...]`. */
+
 import { quote } from '../../../base/text/go-text.js';
+import { limitArguments } from '../argument-limit.js';
 import { badArguments } from '../failure.js';
 
 export interface WatchArguments {
@@ -30,5 +32,6 @@ export function watchArguments(
     throw badArguments('bad number of arguments (found conflicting environment key)');
   const all = [...envKeys, ...keys];
   if (all.length === 0) throw badArguments('bad number of arguments');
+  limitArguments('watch', all, 2);
   return { keys: all, program };
 }

@@ -1,4 +1,5 @@
 /** `quoratectl watch` */
+
 import { noBytes } from '../../../base/bytes.js';
 import { quote, quoteBytes } from '../../../base/text/go-text.js';
 import type { JsonOut } from '../../../base/text/json.js';
@@ -7,6 +8,7 @@ import { errors } from '../../../wire/errors.js';
 import { readFlags } from '../../command-flags.js';
 import type { Command, CommandFlag, FlagValues } from '../../command-tree.js';
 import { bool, int } from '../../flags.js';
+import { limitArguments } from '../argument-limit.js';
 import { runChild } from '../child.js';
 import { decodeFlags, pairStyleOf } from '../data/kubernetes.js';
 import { badArguments, exitCode, Failure, goErrorText, invalidInput } from '../failure.js';
@@ -47,12 +49,12 @@ export const watchCommand: Command = {
 async function startWatch(session: Session, { keys }: WatchArguments, flags: FlagValues): Promise<ResponseWatch> {
   const isPrefix = flags.get('prefix') === 'true';
   if (keys.length === 2 && isPrefix) throw badArguments('`range_end` and `--prefix` are mutually exclusive');
-  const range = keyRange(keys.length === 2 ? keys : keys.slice(0, 1), isPrefix, false);
+  const range = keyRange(keys, isPrefix, false);
   return new ResponseWatch(await session.channel(), {
     ...range,
     startRevision: Number(flags.get('rev')),
     prevKv: flags.get('prev-kv') === 'true',
-    progressNotify: session.isOn('progress-notify'),
+    progressNotify: session.isOn('progress-notify') || flags.get('progress-notify') === 'true',
   });
 }
 
@@ -93,6 +95,9 @@ async function execPerEvent(session: Session, { events, header }: WatchResponse,
 
 /** Runs interactive mode: reads `watch` and `progress` commands until the input ends. */
 async function runInteractive(session: Session, envKeys: readonly string[]): Promise<never> {
+  limitArguments('watch --interactive', session.args, 0);
+  const unused = ['prefix', 'rev', 'prev-kv'].find((flag) => session.isGiven(flag));
+  if (unused !== undefined) throw badArguments(`with --interactive, --${unused} belongs on each line of the input`);
   const watches: ResponseWatch[] = [];
   const failed = new Promise<never>((_resolve, reject) => {
     const listen = async () => {
@@ -120,6 +125,7 @@ async function handleLine(
   const printInvalid = (text: string) => void session.output.err(`Invalid command${text}\n`);
   if (command === undefined) return printInvalid(`: ${line} (watch and progress supported)`);
   if (command === 'progress') {
+    if (words.length > 0) return printInvalid(` ${line} (progress takes no arguments)`);
     for (const watch of watches) watch.requestProgress();
     return undefined;
   }

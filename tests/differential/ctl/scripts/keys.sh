@@ -23,7 +23,7 @@ etcdctl put a 5 --ignore-value
 etcdctl put a --ignore-value
 etcdctl put missing --ignore-value
 etcdctl put a --ignore-value --ignore-lease --prev-kv -w *
-etcdctl put a b c
+etcdctl put a b
 etcdctl get
 etcdctl get a -w *
 etcdctl get a --hex -w *
@@ -85,3 +85,5 @@ etcdctl get --from-key $'\xff' -w *
 etcdctl get $'\xff\xfe'
 etcdctl del --from-key ''
 etcdctl del --prefix ''
+[differs: etcdctl ignores the third argument] etcdctl get a b c
+[differs: etcdctl stores a part of the value] etcdctl put a b c

@@ -15,7 +15,7 @@ etcdctl watch a --
 [25 lines] etcdctl watch a --rev 1 -w fields
 [12 lines] etcdctl watch a c --rev 1
 [15 lines] etcdctl watch --prefix '' --rev 1
-[3 lines] etcdctl watch b --rev 1 extra words
+[differs: etcdctl ignores the range end and what follows] [3 lines] etcdctl watch b --rev 1 extra words
 [3 lines] ETCDCTL_WATCH_KEY=b etcdctl watch --rev 1
 [12 lines] ETCDCTL_WATCH_KEY=a ETCDCTL_WATCH_RANGE_END=c etcdctl watch --rev 1
 ETCDCTL_WATCH_RANGE_END=c etcdctl watch --rev 1

@@ -26,7 +26,7 @@ etcdctl get -w json --hex a
 etcdctl txn --interactive=z
 etcdctl version
 etcdctl version -w json
-etcdctl version x y
+[differs: etcdctl ignores arguments] etcdctl version x y
 etcdctl options
 etcdctl help foo
 etcdctl help get | sed -n '/^Usage/,$p'
@@ -39,7 +39,7 @@ ETCDCTL_WRITE_OUT=json etcdctl put a 1
 ETCDCTL_WRITE_OUT=json ETCDCTL_HEX=true etcdctl member list
 ETCDCTL_API=3 ETCDCTL_NONSENSE=1 etcdctl get a
 ETCDCTL_PREFIX=true etcdctl get a
-ETCDCTL_COMMAND_TIMEOUT=nonsense etcdctl get a
+[differs: etcdctl ignores an invalid variable] ETCDCTL_COMMAND_TIMEOUT=nonsense etcdctl get a
 [differs: most commands of etcdctl begin their time before they read the variable] ETCDCTL_COMMAND_TIMEOUT=-1s etcdctl get a --stream
 ETCDCTL_COMMAND_TIMEOUT=-1s etcdctl snapshot save late.db
 ETCDCTL_CLUSTER=true etcdctl endpoint health

@@ -3,10 +3,11 @@ import { kvService } from '../gen/api.js';
 import { abortableGenerator } from './abortable-iterator.js';
 import type { CallOptions } from './caller.js';
 import { expiringPut } from './kv/expiring-put.js';
+import { getMany, type NamedPairs } from './kv/get-many.js';
 import { isOneKey, type Key, type KeyRange, type Keys } from './kv/keys.js';
 import { KeyRef, RangeRef } from './kv/operation.js';
 import { pagesOf } from './kv/pages.js';
-import type { Pair } from './kv/pair.js';
+import { Pair } from './kv/pair.js';
 import {
   type AttachOptions,
   attachRequest,
@@ -29,13 +30,19 @@ import {
 import { checkLeaseOptions, keepsLease, type LeaseOptions, type Planner, rewrite } from './kv/rewrite.js';
 import type { Space } from './kv/space.js';
 import { Mirror, type MirrorOptions } from './mirror.js';
-import { checkPutOptions } from './mistyped-options.js';
+import {
+  checkCountOptions,
+  checkFollowOptions,
+  checkRangeOptions,
+  checkUpdateOptions,
+  rejectPrefixOption,
+} from './mistyped-options.js';
 import type { ClientParts } from './parts.js';
 import type { Limits } from './time-limit.js';
 import { follow, type Step } from './watch/follow.js';
 import { Watch, type WatchOptions } from './watch/watch.js';
 
-/** Options for `update`. The key keeps its lease unless you pass `ttlSeconds`, `lease` or `ignoreLease: false`. */
+/** Options for `update`, `create` and `replace`. The key keeps its lease unless you pass `ttlSeconds`, `lease` or `ignoreLease: false`. */
 export type UpdateOptions = LeaseOptions & Pick<PutOptions, 'previous'>;
 
 type OptionalKeys<Options> = [] | [keys: Keys, options?: Options | undefined];
@@ -65,6 +72,16 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
   }
 
   /**
+   * Reads any number of keys at a single revision. A long list takes several requests, and the call fails with
+   * `compacted` if that revision is compacted meanwhile.
+   *
+   *     const { pairs: [ada, bob] } = await users.getMany(['ada', 'bob']);
+   */
+  getMany(keys: Iterable<Key>, options: ReadOptions & CallOptions = {}): Promise<NamedPairs<Read>> {
+    return getMany(this.parts.caller, this.space, keys, options);
+  }
+
+  /**
    * Returns a range in a single response, optionally sorted and filtered. Use `range` for ranges that may be large.
    *
    *     const { pairs, revision } = await etcd.list({ prefix: 'jobs/' }, { sortBy: 'createRevision', limit: 10 });
@@ -89,6 +106,7 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
   async *range(...args: OptionalKeys<FilterOptions & CallOptions>): AsyncGenerator<Pair<Read>, void, undefined> {
     const [keys, options = {}] = orAllKeys(args);
     const request = rangeRequest(this.space.span(keys), options);
+    checkRangeOptions(options);
     for await (const { kvs } of pagesOf(this.parts.caller, request, options))
       for (const stored of kvs) yield this.space.pair(stored);
   }
@@ -98,6 +116,7 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
   count(keys: Keys, options?: ReadOptions & CallOptions): Promise<number>;
   async count(...args: OptionalKeys<ReadOptions & CallOptions>): Promise<number> {
     const [keys, options = {}] = orAllKeys(args);
+    checkCountOptions(options);
     const request = { ...rangeRequest(this.space.span(keys), options), countOnly: true };
     const { count } = await this.parts.caller.call(kvService.range, request, options);
     return count;
@@ -115,6 +134,38 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
       ? caller.call(kvService.put, request, options)
       : expiringPut(caller, request, options.ttlSeconds, options));
     return putResult(this.space, response, response.header?.revision ?? 0);
+  }
+
+  /**
+   * Writes a value only if the key does not exist. Resolves to undefined if it does.
+   *
+   *     if (await etcd.create('seats/12', 'ada')) console.log('yours');
+   */
+  async create(key: Key, value: Written, options?: UpdateOptions & CallOptions): Promise<PutResult<Read> | undefined> {
+    return this.#putAt(key, 0, value, options);
+  }
+
+  /**
+   * Writes a value only if its key has not been modified or deleted since you read the pair `old`. Resolves to
+   * undefined otherwise. As with `update`, the key keeps its lease by default.
+   *
+   *     const old = await users.get('ada');
+   *     if (old) await users.replace(old, { name: 'Ada Lovelace' });
+   */
+  async replace(
+    old: { readonly key: Key; readonly modRevision: number },
+    value: Written,
+    options?: UpdateOptions & CallOptions,
+  ): Promise<PutResult<Read> | undefined> {
+    if (!(Number.isSafeInteger(old?.modRevision) && old.modRevision > 0))
+      throw new TypeError('replace takes the pair that you have read, or its key and modRevision');
+    return this.#putAt(old instanceof Pair ? old.keyBytes : old.key, old.modRevision, value, options);
+  }
+
+  #putAt(key: Key, modRevision: number, value: Written, options: (UpdateOptions & CallOptions) | undefined) {
+    // Reject an invalid value whatever the key's state. To `update`, undefined would mean "write nothing".
+    this.space.codec.encode(value);
+    return this.update(key, (old) => ((old?.modRevision ?? 0) === modRevision ? value : undefined), options);
   }
 
   /**
@@ -153,7 +204,7 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
     change: (old: Pair<Read> | undefined) => Written | undefined | Promise<Written | undefined>,
     options: UpdateOptions & CallOptions = {},
   ): Promise<PutResult<Read> | undefined> {
-    checkPutOptions(options);
+    checkUpdateOptions(options);
     checkLeaseOptions(options);
     const span = this.space.span(key);
     const plan = async (old: Pair<Read> | undefined) => {
@@ -208,6 +259,8 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
   follow(keys: Keys, limits?: Limits): AsyncIterableIterator<Step<Read>, undefined>;
   follow(...args: OptionalKeys<Limits>): AsyncIterableIterator<Step<Read>, undefined> {
     const [keys, limits = {}] = orAllKeys(args);
+    checkFollowOptions(limits);
+    rejectPrefixOption('follow', limits);
     return this.#follow(keys, limits, () => {});
   }
 
@@ -235,6 +288,8 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
   mirror(keys: Keys, options?: MirrorOptions): Mirror<Read>;
   mirror(...args: OptionalKeys<MirrorOptions>): Mirror<Read> {
     const [keys, options = {}] = orAllKeys(args);
+    checkFollowOptions(options);
+    rejectPrefixOption('mirror', options);
     const lastError = () => this.parts.monitor.lastError;
     return new Mirror((onOpen) => this.#follow(keys, options, onOpen), options.signal, lastError, options.keepLastGood);
   }

@@ -26,6 +26,7 @@ export { HistoryResetError } from './history-reset-error.js';
 export type { CallRequest, CallResponse, CallTrace, Interceptor } from './interceptors.js';
 export { type Codec, InvalidValueError, jsonCodec, type StandardSchema } from './kv/codec.js';
 export type { Comparison } from './kv/comparison.js';
+export type { NamedPairs } from './kv/get-many.js';
 export type { Key, KeyRange, Keys } from './kv/keys.js';
 export type { KeyRef, Operation, RangeRef } from './kv/operation.js';
 export { Pair } from './kv/pair.js';

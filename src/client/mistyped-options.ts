@@ -11,15 +11,18 @@ const noRange = { 'pass a range instead of the key': ['rangeEnd', 'recursive'] }
 const noOffset = { 'start the range at a later key': ['offset'] };
 const noConditions = { 'use create, replace or a transaction for conditional writes': conditions };
 
-export const checkCallOptions = checkerFor('this call', []);
-
 export const checkReadOptions = checkerFor('a read', [...readOptions, ...filters], { ...noRange, ...noOffset });
+
+export const checkRangeOptions = checkerFor('range', [], { 'leave the loop, or use list': ['limit'] });
 
 export const checkCountOptions = checkerFor('count', ['revision'], { 'it counts the whole range': filters });
 
 export const checkPutOptions = checkerFor('put', putOptions, noConditions);
 
-export const checkUpdateOptions = checkerFor('update', putOptions, { 'test the pair in your function': conditions });
+export const checkUpdateOptions = checkerFor('update, create or replace', [...leaseOptions, 'previous'], {
+  'it has its own condition, so use a transaction for others': conditions,
+  'use attach': ['ignoreValue'],
+});
 
 export const checkAttachOptions = checkerFor('attach', ['previous'], {
   'pass a lease as the argument': ['ttlSeconds', 'ignoreLease'],
@@ -37,6 +40,10 @@ export const checkCommitOptions = checkerFor('commit', [...putOptions, 'revision
 
 export const checkStmOptions = checkerFor('stm', ['isolation', ...leaseOptions], {
   'it reads the latest revision, and writes only if that is unchanged': conditions,
+});
+
+export const checkStmPutOptions = checkerFor('stm.put', leaseOptions, {
+  'read the key with stm.get, and decide then': [...conditions, 'ignoreValue'],
 });
 
 export const checkStmGetOptions = checkerFor('stm.get', [], { 'it reads at the revision of the stm': ['revision'] });

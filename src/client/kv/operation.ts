@@ -3,6 +3,7 @@ import type { Init } from '../../base/message-table.js';
 import type { DeleteRangeResponse, PutResponse, RangeResponse, RequestOp, ResponseOp } from '../../gen/api.js';
 import type { CallOptions } from '../caller.js';
 import { createRevisionAt, leaseAt, modRevisionAt, type Property, valueAt, versionAt } from './comparison.js';
+import type { PendingPut } from './expiring-put.js';
 import type { Keys, Span } from './keys.js';
 import type { Pair } from './pair.js';
 import {
@@ -21,6 +22,7 @@ import {
   putResult,
   type ReadOptions,
   rangeRequest,
+  type TtlOptions,
 } from './requests.js';
 import type { Space } from './space.js';
 
@@ -109,12 +111,11 @@ export class KeyRef<Written, Read> extends Ref<Written, Read> {
     };
   }
 
-  put(value: Written, options: PutOptions = {}): Operation<PutResult<Read>> {
-    if ('ttlSeconds' in options && options.ttlSeconds !== undefined)
-      throw new TypeError("a put in a transaction has no option 'ttlSeconds': grant a lease, and pass it as 'lease'");
+  put(value: Written, options: PutOptions & TtlOptions = {}): Operation<PutResult<Read>> {
     const { space, span } = this;
+    const requestPut: PendingPut = { ...putRequest(space, span, value, options), ttlSeconds: options.ttlSeconds };
     return {
-      request: { requestPut: putRequest(space, span, value, options) },
+      request: { requestPut },
       result: ({ responsePut }, revision) => putResult(space, responsePut as PutResponse, revision),
     };
   }

@@ -199,16 +199,6 @@ function checkTtl({ ttlSeconds, lease, ignoreLease }: PutOptions & TtlOptions): 
     throw new TypeError('ttlSeconds cannot be combined with lease or ignoreLease');
 }
 
-/**
- * Returns the options for a write that replaces a value which it has read. Unless the caller says otherwise, the key
- * keeps its lease. `ignoreLease` is dropped for a new key, because etcd would reject it.
- */
-export function keepingLease<Options extends PutOptions & TtlOptions>(options: Options, exists: boolean): Options {
-  checkTtl(options);
-  const { lease, ttlSeconds, ignoreLease = lease === undefined && ttlSeconds === undefined } = options;
-  return { ...options, ignoreLease: ignoreLease && exists };
-}
-
 function idOf(lease: PutOptions['lease']): bigint | undefined {
   const id = typeof lease === 'object' ? lease?.id : lease;
   // A lease that was not awaited has no ID, and the key would never expire.

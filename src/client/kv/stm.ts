@@ -1,10 +1,13 @@
 /** Software transactional memory: optimistic transactions that are retried on conflict. */
+import { checkOneOf } from '../../base/option-checks.js';
 import type { CallOptions } from '../caller.js';
 import { EtcdError } from '../errors.js';
+import { checkStmGetOptions, checkStmOptions, checkStmPutOptions } from '../mistyped-options.js';
 import { sharedDeadline } from '../time-limit.js';
 import type { Comparison } from './comparison.js';
 import type { KeyRef, Operation } from './operation.js';
 import type { Pair } from './pair.js';
+import type { LeaseOptions } from './rewrite.js';
 import type { Txn } from './txn.js';
 
 /**
@@ -22,6 +25,9 @@ export interface StmOptions extends CallOptions {
   readonly isolation?: Isolation | undefined;
 }
 
+/** Overrides the options that `stm` may share with its puts, which `put` has already checked. */
+const optionsOfPuts = { ttlSeconds: undefined, lease: undefined, ignoreLease: undefined, previous: undefined };
+
 type AnyRef = KeyRef<never, unknown>;
 
 interface Write {
@@ -29,6 +35,8 @@ interface Write {
   /** The value that later reads in the same transaction return. */
   readonly value: unknown;
   readonly ref: AnyRef;
+  /** The lease that the key has after this write. Undefined if it keeps the one that it had before the transaction. */
+  readonly lease: LeaseOptions | undefined;
 }
 
 /**
@@ -54,7 +62,9 @@ export class Stm {
   /**
    * Returns the value of a key, or undefined if it does not exist. Earlier writes in the same transaction are visible.
    */
-  async get<Read>(ref: KeyRef<never, Read>): Promise<Read | undefined> {
+  get<Read>(ref: KeyRef<never, Read>): Promise<Read | undefined>;
+  async get<Read>(ref: KeyRef<never, Read>, options: object = {}): Promise<Read | undefined> {
+    checkStmGetOptions(options);
     const written = this.#writes.get(ref.id);
     const known = written ?? (this.#reads.get(ref.id) ?? (await this.#read(ref))).pair;
     return known?.value as Read | undefined;
@@ -75,12 +85,31 @@ export class Stm {
     return read;
   }
 
-  put<Written, Read>(ref: KeyRef<Written, Read>, value: Written): void {
-    this.#writes.set(ref.id, { ref, operation: ref.put(value), value: ref.readBack(value) });
+  /** Writes a value. The key keeps its lease, unless you pass `ttlSeconds`, `lease` or `ignoreLease: false`. */
+  put<Written, Read>(ref: KeyRef<Written, Read>, value: Written, options: LeaseOptions = {}): void {
+    checkStmPutOptions(options);
+    const { ttlSeconds, lease: id, ignoreLease } = options;
+    const choosesLease = ttlSeconds !== undefined || id !== undefined || ignoreLease === false;
+    const lease = choosesLease ? { ttlSeconds, lease: id, ignoreLease } : this.#writes.get(ref.id)?.lease;
+    const shared: StmOptions & LeaseOptions = this.#options();
+    if (lease === undefined && (shared.ttlSeconds ?? shared.lease) !== undefined)
+      throw new TypeError("stm has no options 'ttlSeconds' and 'lease': pass them to each put");
+    const operation = lease === undefined ? this.#putKeepingLease(ref, value) : ref.put(value, lease);
+    this.#writes.set(ref.id, { ref, operation, value: ref.readBack(value), lease });
+  }
+
+  /** etcd rejects `ignoreLease` for a new key. If the key has not been read, the cluster must choose the put. */
+  #putKeepingLease<Written>(ref: KeyRef<Written, unknown>, value: Written): Operation<unknown> {
+    const read = this.#reads.get(ref.id);
+    if (read !== undefined) return ref.put(value, { ignoreLease: read.pair !== undefined });
+    return this.#newTxn()
+      .if(ref.version.equals(0))
+      .then(ref.put(value))
+      .else(ref.put(value, { ignoreLease: true }));
   }
 
   delete(ref: AnyRef): void {
-    this.#writes.set(ref.id, { ref, operation: ref.delete(), value: undefined });
+    this.#writes.set(ref.id, { ref, operation: ref.delete(), value: undefined, lease: {} });
   }
 
   /** @internal */
@@ -94,7 +123,7 @@ export class Stm {
     const { succeeded } = await this.#newTxn()
       .if(...conditions)
       .then(...operations)
-      .commit(this.#options());
+      .commit({ ...this.#options(), ...optionsOfPuts });
     return succeeded;
   }
 }
@@ -105,6 +134,8 @@ export async function runStm<Result>(
   change: (stm: Stm) => Promise<Result> | Result,
   options: StmOptions,
 ): Promise<Result> {
+  checkStmOptions(options);
+  checkOneOf('isolation', options.isolation ?? 'serializable', ['serializable', 'repeatableReads']);
   const nextOptions = sharedDeadline(options);
   for (;;) {
     const stm = new Stm(txn, nextOptions);

@@ -1,10 +1,14 @@
 /** Transactions: conditional operations that are applied atomically. */
 import type { Init } from '../../base/message-table.js';
-import { kvService, type RequestOp, type ResponseOp, type TxnRequest, type TxnResponse } from '../../gen/api.js';
+import type { RequestOp, ResponseOp, TxnRequest, TxnResponse } from '../../gen/api.js';
 import type { Caller, CallOptions } from '../caller.js';
+import { checkCommitOptions } from '../mistyped-options.js';
 import { sharedDeadline } from '../time-limit.js';
 import type { Comparison } from './comparison.js';
+import { operationsOf, type PendingPut, sendTxn } from './expiring-put.js';
 import type { Operation } from './operation.js';
+import type { PutOptions, ReadOptions, TtlOptions } from './requests.js';
+import { TxnStep } from './txn-step.js';
 
 type Operations = readonly Operation<unknown>[];
 
@@ -27,6 +31,10 @@ export type TxnResult<Then extends Operations, Else extends Operations> =
  *       .then(etcd.at('stock').put('0'), etcd.at('sold').put('1'))
  *       .commit();
  *
+ * `if`, `then` and `else` each return a new transaction, so several transactions can share a start. Keep the result,
+ * as in `txn = txn.if(condition)`: `commit` throws a `TypeError` if an earlier step from the same start was never used.
+ * So commit transactions that share a start in the order in which you built them, or all at once.
+ *
  * A transaction can be nested as an operation of another.
  */
 export class Txn<Then extends Operations = [], Else extends Operations = []>
@@ -36,6 +44,7 @@ export class Txn<Then extends Operations = [], Else extends Operations = []>
   readonly #compare: readonly Comparison[];
   readonly #then: Then;
   readonly #else: Else;
+  #step = new TxnStep();
 
   constructor(caller: Caller, compare: readonly Comparison[], then: Then, otherwise: Else) {
     this.#caller = caller;
@@ -44,31 +53,57 @@ export class Txn<Then extends Operations = [], Else extends Operations = []>
     this.#else = otherwise;
   }
 
-  /** Adds conditions. All of them must hold. */
+  /** Returns a transaction that also has these conditions. All of them must hold. */
   if(...conditions: readonly Comparison[]): Txn<Then, Else> {
-    return new Txn(this.#caller, [...this.#compare, ...conditions], this.#then, this.#else);
+    if (!conditions.every((condition) => condition?.compare !== undefined))
+      throw new TypeError("if takes conditions, such as etcd.at('key').version.equals(0), as separate arguments");
+    return this.#next('if', new Txn(this.#caller, [...this.#compare, ...conditions], this.#then, this.#else));
   }
 
-  /** Sets the operations to run if all conditions hold, or if there are no conditions. */
+  /** Returns a transaction that also runs these operations if all conditions hold, or if there are no conditions. */
   // biome-ignore lint/suspicious/noThenProperty: the compiler rejects awaiting it, as operations are not callbacks.
-  then<Next extends Operations>(...operations: Next): Txn<Next, Else> {
-    const [, reject] = operations as readonly unknown[];
-    if (typeof reject === 'function') reject(new TypeError('a transaction was awaited without commit()'));
-    return new Txn(this.#caller, this.#compare, operations, this.#else);
+  then<Next extends Operations>(...operations: Next): Txn<[...Then, ...Next], Else> {
+    if (typeof operations[1] === 'function') throw new TypeError('a transaction was awaited without commit()');
+    Txn.#adopt('then', operations);
+    const all: [...Then, ...Next] = [...this.#then, ...operations];
+    return this.#next('then', new Txn(this.#caller, this.#compare, all, this.#else));
   }
 
-  /** Sets the operations to run if any condition fails. */
-  else<Next extends Operations>(...operations: Next): Txn<Then, Next> {
-    return new Txn(this.#caller, this.#compare, this.#then, operations);
+  /** Returns a transaction that also runs these operations if any condition fails. */
+  else<Next extends Operations>(...operations: Next): Txn<Then, [...Else, ...Next]> {
+    Txn.#adopt('else', operations);
+    const all: [...Else, ...Next] = [...this.#else, ...operations];
+    return this.#next('else', new Txn(this.#caller, this.#compare, this.#then, all));
   }
 
-  async commit(options?: CallOptions): Promise<TxnResult<Then, Else>> {
+  static #adopt(method: string, operations: Operations): void {
+    for (const operation of operations) {
+      if (typeof operation?.result !== 'function')
+        throw new TypeError(`${method} takes operations, such as etcd.at('key').put(value), as separate arguments`);
+      if (operation instanceof Txn) operation.#step.markUsed();
+    }
+  }
+
+  #next<A extends Operations, B extends Operations>(method: string, next: Txn<A, B>): Txn<A, B> {
+    next.#step = this.#step.next(method);
+    return next;
+  }
+
+  /** Sends the transaction. You can commit it again. */
+  async commit(options: CallOptions = {}): Promise<TxnResult<Then, Else>> {
+    this.#step.markUsed();
+    checkCommitOptions(options);
+    // The missing step may be another branch that is committed in the same tick, as with `Promise.all`.
+    if (this.#step.lostMethod !== undefined) await undefined;
     if (this.prepare !== undefined) {
-      const remaining = sharedDeadline(options ?? {});
+      this.#checkSteps();
+      const remaining = sharedDeadline(options);
       const branches = await this.#prepareBranches({ ...remaining() });
       return new Txn(this.#caller, this.#compare, ...branches).commit(remaining());
     }
-    const response = await this.#caller.call(kvService.txn, this.#message(), options);
+    const message = this.#message();
+    rejectMisplacedOptions(message, options);
+    const response = await sendTxn(this.#caller, message, options);
     return this.#result(response, response.header?.revision ?? 0);
   }
 
@@ -77,6 +112,7 @@ export class Txn<Then extends Operations = [], Else extends Operations = []>
     const needsRead = ({ prepare }: Operation<unknown>) => prepare !== undefined;
     if (!this.#then.some(needsRead) && !this.#else.some(needsRead)) return undefined;
     return async (options) => {
+      this.#checkSteps();
       const txn = new Txn(this.#caller, this.#compare, ...(await this.#prepareBranches(options)));
       return { request: txn.request, result: txn.result.bind(txn) };
     };
@@ -92,6 +128,7 @@ export class Txn<Then extends Operations = [], Else extends Operations = []>
   }
 
   get request(): Init<RequestOp> {
+    this.#step.markUsed();
     return { requestTxn: this.#message() };
   }
 
@@ -99,7 +136,16 @@ export class Txn<Then extends Operations = [], Else extends Operations = []>
     return this.#result(responseTxn as TxnResponse, revision);
   }
 
+  #checkSteps(): void {
+    const { lostMethod } = this.#step;
+    if (lostMethod !== undefined)
+      throw new TypeError(
+        `the result of ${lostMethod}() was not used: it returns a new transaction, so write txn = txn.${lostMethod}(...)`,
+      );
+  }
+
   #message(): Init<TxnRequest> {
+    this.#checkSteps();
     return {
       compare: this.#compare.map(({ compare }) => compare),
       success: this.#then.map(({ request }) => request),
@@ -112,4 +158,24 @@ export class Txn<Then extends Operations = [], Else extends Operations = []>
     const results = operations.map((operation, at) => operation.result(responses[at] as ResponseOp, revision));
     return { succeeded, results, revision } as unknown as TxnResult<Then, Else>;
   }
+}
+
+/**
+ * Rejects an option that was passed to the whole transaction instead of its operations. It is accepted if they have it
+ * too, because one object may be passed to both.
+ */
+function rejectMisplacedOptions(txn: Init<TxnRequest>, options: CallOptions & PutOptions & TtlOptions & ReadOptions) {
+  const rejectIfLacked = (name: keyof typeof options, lacks: (operation: Init<RequestOp>) => boolean | undefined) => {
+    if (options[name] && operationsOf(txn).some(lacks))
+      throw new TypeError(`a transaction has no option '${name}': pass it to each operation`);
+  };
+  for (const name of ['ttlSeconds', 'lease', 'ignoreLease'] as const) rejectIfLacked(name, lacksLease);
+  rejectIfLacked('ignoreValue', ({ requestPut }) => requestPut && !requestPut.ignoreValue);
+  rejectIfLacked('previous', ({ requestPut, requestDeleteRange: write = requestPut }) => write && !write.prevKv);
+  rejectIfLacked('revision', ({ requestRange }) => requestRange?.revision === undefined);
+}
+
+function lacksLease({ requestPut }: Init<RequestOp>): boolean {
+  const put: PendingPut | undefined = requestPut;
+  return put !== undefined && put.lease === undefined && put.ttlSeconds === undefined && !put.ignoreLease;
 }

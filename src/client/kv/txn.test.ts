@@ -1,0 +1,63 @@
+// Proves: a transaction that is built in steps does what it reads as, or throws before anything is sent.
+import { deepEqual, equal, rejects, throws } from 'node:assert/strict';
+import { test } from 'node:test';
+import { startTestedClient } from '../../host/fixtures/member.js';
+import type { Operation, Txn } from '../index.js';
+
+const { etcd: root } = await startTestedClient();
+
+function setUp(name: string) {
+  const etcd = root.namespace(`${name}/`);
+  const keys = async () => (await etcd.list()).pairs.map(({ key }) => key);
+  return { etcd, keys, put: (key: string) => etcd.at(key).put(''), never: etcd.at('absent').version.equals(1) };
+}
+
+test('a step whose result is discarded makes every commit throw', async () => {
+  const { etcd, keys, put, never } = setUp('discarded');
+  const steps: ((txn: Txn) => unknown)[] = [
+    (txn) => txn.if(never),
+    (txn) => txn.then(put('a')),
+    (txn) => txn.else(put('a')),
+    (txn) => txn.if(never).then(put('a')),
+  ];
+  for (const step of steps) {
+    const txn = etcd.txn();
+    step(txn);
+    const lost = /^TypeError: the result of (if|then|else)\(\) was not used/;
+    await rejects(txn.commit(), lost);
+    await rejects(txn.then(put('b')).commit(), lost);
+    await rejects(txn.if().then(put('b')).commit(), lost);
+    await rejects(etcd.txn().then(txn).commit(), lost);
+  }
+  deepEqual(await keys(), []);
+});
+
+test('steps in a chain or a loop add up', async () => {
+  const { etcd, keys, put, never } = setUp('chain');
+  let txn: Txn<Operation<unknown>[]> = etcd.txn();
+  for (const key of ['a', 'b']) txn = txn.then(put(key));
+  equal((await txn.commit()).results.length, 2);
+  await etcd.txn().if(never).if().else(put('c')).else(put('d')).commit();
+  deepEqual(await keys(), ['a', 'b', 'c', 'd']);
+});
+
+test('branches of a shared start stay apart, and can be committed again', async () => {
+  const { etcd, keys, put, never } = setUp('shared');
+  const start = etcd.txn().if(etcd.at('absent').version.equals(0));
+  const [failing, first] = [start.if(never).then(put('never')), start.then(put('a'))];
+  for (const txn of [failing, first, failing, first]) equal((await txn.commit()).succeeded, txn === first);
+  const [second, third] = [start.then(put('b')), start.then(put('c'))];
+  await Promise.all([third.commit(), second.commit()]);
+  const [fourth, fifth] = [start.then(put('d')), start.then(put('e'))];
+  await etcd.txn().then(fifth, fourth).commit();
+  deepEqual((await start.commit()).results, []);
+  deepEqual(await keys(), ['a', 'b', 'c', 'd', 'e']);
+  deepEqual([(await etcd.get('a'))?.version, (await etcd.get('b'))?.version], [2, 1]);
+});
+
+test('a list, a boolean or a promise is no condition or operation', async () => {
+  const { etcd, put, never } = setUp('arguments');
+  for (const wrong of [[never], false, undefined]) throws(() => etcd.txn().if(wrong as never), /if takes conditions/);
+  for (const wrong of [[put('a')], Promise.resolve()]) throws(() => etcd.txn().then(wrong as never), /then takes/);
+  await rejects(async () => etcd.txn() as never, /awaited without commit/);
+});

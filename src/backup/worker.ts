@@ -59,6 +59,7 @@ rmSync(settings.scratch, { recursive: true, force: true });
 const repository = openRepository(settings.access, settings.compressAboveBytes);
 const stopping = new AbortController();
 const saveRequests = new SaveRequests(repository.store);
+let { memoryLimitBytes } = settings;
 const pacer = new Pacer();
 const uploader = new Uploader(settings);
 const operations = new Operations({
@@ -70,8 +71,8 @@ const operations = new Operations({
   canThrottle: pacer.canThrottle,
   chainSuffix: () => randomBytes(2).toString('hex'),
   verify(chain, index) {
-    const { access, scratch, memoryLimitBytes } = settings;
-    return verifyInChild({ access, scratch, chain, index }, memoryLimitBytes, stopping.signal);
+    const { access, scratch } = settings;
+    return verifyInChild({ access, scratch, chain, index }, () => memoryLimitBytes, stopping.signal);
   },
 });
 let timer: NodeJS.Timeout | undefined;
@@ -101,6 +102,10 @@ async function pollSaveRequests(): Promise<void> {
 }
 
 parentPort?.on('message', (message: ToWorker) => {
+  if (message.kind === 'memoryLimit') {
+    memoryLimitBytes = message.bytes;
+    return;
+  }
   if (message.kind === 'finish') stopping.abort();
   if (!('id' in message)) {
     pacer.throttleFor(0);

@@ -7,7 +7,7 @@ import { BackupError } from '../backup/errors.js';
 import type { CreateBackups } from '../backup/member/service.js';
 import type { BackupOptions } from '../backup/options.js';
 import { checkOutsideOwnFolders } from '../backup/store/own-folders.js';
-import { memoryLimitBytes } from './process/memory-limit.js';
+import { trackMemoryLimit } from './process/memory-limit.js';
 
 export interface HostBackup extends BackupOptions {
   /** Empty if the log is in the data directory. */
@@ -18,6 +18,7 @@ interface BackupHostOptions {
   readonly backup?: HostBackup | undefined;
   readonly urls: { readonly dataDir: string };
   readonly member: { readonly memoryLimitBytes: number };
+  readonly memoryLimitBytes?: (() => number) | undefined;
   readonly forceNewCluster?: boolean;
 }
 
@@ -30,8 +31,10 @@ export async function loadBackups(options: BackupHostOptions): Promise<CreateBac
   const error = checkOutsideOwnFolders(backup.to, { ...backup, dataDir });
   if (error !== undefined) throw new BackupError(`the backup location is invalid: ${error}`);
   const { prepareBackups } = await import('../backup/member/service.js');
-  const limitBytes = Math.min(options.member.memoryLimitBytes, memoryLimitBytes());
-  return prepareBackups({ ...backup, dataDir, forcedId, memoryLimitBytes: limitBytes });
+  const processLimitBytes = trackMemoryLimit();
+  const memoryLimitBytes = () =>
+    Math.min(options.memoryLimitBytes?.() ?? options.member.memoryLimitBytes, processLimitBytes());
+  return prepareBackups({ ...backup, dataDir, forcedId, memoryLimitBytes });
 }
 
 /**

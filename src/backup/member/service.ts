@@ -39,8 +39,8 @@ export interface MemberBackup extends BackupOptions {
   readonly forcedId: string;
   /** Empty if the log is in the data directory. */
   readonly walDir: string;
-  /** The combined memory limit of the member and a verification. */
-  readonly memoryLimitBytes: number;
+  /** Returns the current memory limit of the member and a verification together. */
+  readonly memoryLimitBytes: () => number;
 }
 
 /** How long a stopping member waits for its last changes to be saved. */
@@ -56,7 +56,8 @@ export function prepareBackups(options: MemberBackup): CreateBackups {
   return (deps, turn) => new BackupService(settingsOf(options, access, deps), deps, turn);
 }
 
-type Settings = Omit<WorkerSettings, 'chain' | 'savedMs' | 'savedIndex'>;
+type Settings = Omit<WorkerSettings, 'chain' | 'savedMs' | 'savedIndex' | 'memoryLimitBytes'> &
+  Pick<MemberBackup, 'memoryLimitBytes'>;
 
 function settingsOf(backup: MemberBackup, access: RepositoryConfig, { options, store }: BackedUpMember): Settings {
   const { heartbeatMs, electionMs, learnersMax, leaseCheckpointPersist } = options;
@@ -102,6 +103,8 @@ export class BackupService {
   /** When this member's claim to be the uploader expires, on the monotonic clock. */
   #claimedUntilMs = 0;
   #wokenForIndex = 0;
+  /** The limit that the uploader thread knows. */
+  #memoryLimitBytes = 0;
   #snapshotRequest = '';
   #tickTimer: NodeJS.Timeout | undefined;
   #worker: Worker | undefined;
@@ -144,6 +147,7 @@ export class BackupService {
   #tick(): void {
     const [source, counters] = [this.#source, this.#counters];
     source.tick();
+    this.#updateMemoryLimit();
     const { wantedIndex, clock } = source;
     const request = `${wantedIndex} ${counters.snapshotRequests}`;
     if (wantedIndex > 0 && request !== this.#snapshotRequest)
@@ -157,6 +161,13 @@ export class BackupService {
     if (clockDiffers > counters.clockDiffers)
       this.#log.warn("this member's clock differs from the others, so it records no times for the backup");
     counters.clockDiffers = clockDiffers;
+  }
+
+  #updateMemoryLimit(): number {
+    const bytes = this.#settings.memoryLimitBytes();
+    if (bytes !== this.#memoryLimitBytes) this.#worker?.postMessage({ kind: 'memoryLimit', bytes } satisfies ToWorker);
+    this.#memoryLimitBytes = bytes;
+    return bytes;
   }
 
   get #isWorking(): boolean {
@@ -188,9 +199,10 @@ export class BackupService {
   #startWorker(): void {
     if (this.#isStopping) return;
     const { chain, savedMs, savedIndex } = this.#report;
+    const memoryLimitBytes = this.#updateMemoryLimit();
     const worker = new Worker(workerUrl(), {
       execArgv: [],
-      workerData: { ...this.#settings, chain, savedMs, savedIndex } satisfies WorkerSettings,
+      workerData: { ...this.#settings, chain, savedMs, savedIndex, memoryLimitBytes } satisfies WorkerSettings,
       resourceLimits: { maxYoungGenerationSizeMb: 16, maxOldGenerationSizeMb: 512 },
     });
     worker.on('message', (message: FromWorker) => this.#onMessage(worker, message));

@@ -39,6 +39,7 @@ export interface WorkerSettings extends UploaderSettings {
   readonly forcedId: string;
   readonly logFolder: string;
   readonly scratch: string;
+  /** The limit when the thread starts. Messages report its changes. */
   readonly memoryLimitBytes: number;
   readonly apply: ApplySettings;
   /** Entries that the member has skipped, in the format of `--skip-entries`. */
@@ -143,4 +144,5 @@ export type FromWorker =
 export type ToWorker =
   | { readonly kind: 'result'; readonly id: number; readonly value: unknown }
   | { readonly kind: 'error'; readonly id: number; readonly message: string }
+  | { readonly kind: 'memoryLimit'; readonly bytes: number }
   | { readonly kind: 'wake' | 'snapshotWanted' | 'finish' };

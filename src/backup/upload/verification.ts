@@ -41,11 +41,11 @@ export const outOfMemory = (freeBytes: number): VerifyResult => ({
 /** `memoryLimitBytes` is for the member and the child together. */
 export const verifyInChild = (
   request: VerifyRequest,
-  memoryLimitBytes: number,
+  memoryLimitBytes: () => number,
   signal: AbortSignal,
 ): Promise<VerifyResult> =>
   new Promise<VerifyResult>((resolve) => {
-    const freeBytes = () => memoryLimitBytes - process.memoryUsage.rss() - headroomBytes;
+    const freeBytes = () => memoryLimitBytes() - process.memoryUsage.rss() - headroomBytes;
     if (freeBytes() < freeBytesMin) return resolve(outOfMemory(freeBytes()));
     const child = fork(fileURLToPath(verifierUrl()), {
       // The release executable accepts no Node flags.

@@ -1,7 +1,7 @@
 // Proves: the memory limit is found in both versions of control groups, inside and outside of containers.
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { memoryLimitBytes, pageCacheBytes } from './memory-limit.js';
+import { keepingLast, memoryLimitBytes, pageCacheBytes } from './memory-limit.js';
 
 const machineBytes = 8_000_000_000;
 
@@ -37,6 +37,19 @@ test('without a limit, it is the memory of the machine', () => {
   equal(limitOf('0::/\n', { 'memory.max': 'max\n' }), machineBytes);
   equal(limitOf('4:memory:/\n', { 'memory/memory.limit_in_bytes': '9223372036854771712\n' }), machineBytes);
   equal(limitOf('', {}), machineBytes);
+});
+
+test('a failed read keeps the last limit, and a later one replaces it', () => {
+  const files = new Map([
+    ['/proc/self/cgroup', '0::/\n'],
+    ['/sys/fs/cgroup/memory.max', '1000\n'],
+  ]);
+  const read = keepingLast((path) => files.get(path) ?? '');
+  equal(memoryLimitBytes(read, machineBytes), 1000);
+  files.clear();
+  equal(memoryLimitBytes(read, machineBytes), 1000);
+  files.set('/sys/fs/cgroup/memory.max', 'max\n');
+  equal(memoryLimitBytes(read, machineBytes), machineBytes);
 });
 
 test('other processes reduce the page cache, under a shared limit and on the machine', () => {

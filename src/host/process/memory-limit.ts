@@ -14,14 +14,29 @@ const rereadMs = 2000;
 /** Returns the text of a file, or an empty string if it cannot be read. */
 type Read = (path: string) => string;
 
-export function memoryLimitBytes(read: Read = readOrEmpty, machineBytes = totalmem()): number {
+/**
+ * Makes a failed read return the file's last text. Otherwise a process that has no free descriptor, which is likely
+ * under load, would conclude that it has no limit.
+ */
+export function keepingLast(read: Read): Read {
+  const texts = new Map<string, string>();
+  return (path) => {
+    const text = read(path) || (texts.get(path) ?? '');
+    texts.set(path, text);
+    return text;
+  };
+}
+
+const readOrLast = keepingLast(readOrEmpty);
+
+export function memoryLimitBytes(read: Read = readOrLast, machineBytes = totalmem()): number {
   // An unlimited group reports "max" in cgroup v2, and a huge number in v1.
   const limits = limitFiles(read('/proc/self/cgroup')).map((path) => parseLimit(read(path)));
   return Math.min(machineBytes, ...limits.filter((bytes) => bytes > 0));
 }
 
 /** Returns the memory available to the page cache: the least that is unused on the machine or in any of our cgroups. */
-export function pageCacheBytes(read: Read = readOrEmpty, availableBytes = freemem()): number {
+export function pageCacheBytes(read: Read = readOrLast, availableBytes = freemem()): number {
   const unused = limitFiles(read('/proc/self/cgroup')).map((path) => {
     const limitBytes = parseLimit(read(path));
     // The statistics of a large group are slow to read, so those without a limit are skipped.

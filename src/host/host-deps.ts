@@ -56,6 +56,7 @@ export class HostDeps {
     const { enforceMemoryLimit, ...limiters } = createLimiters({
       limit: fdLimit(),
       files: () => this.storage?.openFiles ?? 0,
+      memoryLimitBytes: options.memoryLimitBytes ?? (() => member.memoryLimitBytes),
       memoryBytes: () => this.#connectionBytes(),
       processMemory: options.processMemory,
       isSecure: [...urls.listenClientUrls, ...urls.listenClientHttpUrls].some((url) => /^(https|unixs):/.test(url)),

@@ -16,6 +16,7 @@
 
 import type { Logger } from '../base/logger.js';
 import type { ClientCounters } from '../base/metrics/counters.js';
+import { SocketBuffers } from './socket-buffers.js';
 import type { ProcessMemory } from './tls/buffer-policy.js';
 import { secureConnectionBytes, TlsBuffers } from './tls/tls-buffers.js';
 
@@ -42,6 +43,8 @@ interface TrackedSocket {
 
 /** The open connections of one kind of port. */
 export class ConnectionLimiter {
+  /** Gets each connection that is admitted. */
+  socketBuffers: SocketBuffers | undefined;
   readonly #max: () => number;
   readonly #probeSlots: number;
   readonly #onEvict: () => void;
@@ -78,7 +81,7 @@ export class ConnectionLimiter {
     this.#countByHost.set(host, (this.#countByHost.get(host) ?? 0) + 1);
     this.#unused.add(socket);
     socket.once('close', () => this.#remove(socket));
-    this.#evictDownTo(this.#max() + this.#probeSlots, socket);
+    if (this.#evictDownTo(this.#max() + this.#probeSlots, socket)) this.socketBuffers?.add(socket);
   }
 
   /** Admits a long-lived gRPC connection. Returns false if the limit is reached. */
@@ -145,6 +148,8 @@ export interface ConnectionBudget {
   readonly limit: number;
   /** The number of open data files, which grows with the database. */
   files(): number;
+  /** Returns the current memory limit of the process, which bounds the kernel's buffers for clients. Default: none. */
+  readonly memoryLimitBytes?: (() => number) | undefined;
   /** Returns the current memory budget for connections. Default: unlimited. */
   readonly memoryBytes?: (() => number) | undefined;
   /** Lets TLS connections keep their buffers until memory is really short. Only for a process that runs nothing else. */
@@ -154,6 +159,17 @@ export interface ConnectionBudget {
   readonly counters: ClientCounters;
   readonly log: Logger;
   nowMs(): number;
+}
+
+function socketBuffersOf({ memoryLimitBytes, counters, log, nowMs }: ConnectionBudget): SocketBuffers | undefined {
+  let loggedMs = Number.NEGATIVE_INFINITY;
+  const onReset = () => {
+    counters.connectionsRejected++;
+    if (nowMs() - loggedMs < logEveryMs) return;
+    loggedMs = nowMs();
+    log.warn('resetting stalled connections because their socket buffers take too much of the memory limit');
+  };
+  return memoryLimitBytes && new SocketBuffers({ limitBytes: memoryLimitBytes, nowMs, onReset });
 }
 
 export function createLimiters(budget: ConnectionBudget) {
@@ -196,6 +212,7 @@ export function createLimiters(budget: ConnectionBudget) {
   const buffers = new TlsBuffers(bufferBudget, () => onEvict(true), processMemory, nowMs);
   const clients = new ConnectionLimiter(clientsMax, probeSlots, onEvict, buffers);
   const others = new ConnectionLimiter(() => othersReserved + Math.floor(slots() * othersFraction), 0, onEvict);
+  clients.socketBuffers = socketBuffersOf(budget);
   let lastMaxByMemory = maxByMemory();
   /** Closes the connections that no longer fit the memory budget. Call it regularly if `memoryBytes` changes. */
   const enforceMemoryLimit = () => {

@@ -62,6 +62,7 @@ async function run(settings: GrpcProxySettings, log: Logger): Promise<void> {
   const { clients: connections } = createLimiters({
     limit: fdLimit(),
     files: () => 0,
+    memoryLimitBytes,
     memoryBytes: trackConnectionBytes(),
     processMemory: processMemory(memoryLimitBytes),
     isSecure: listenTls !== undefined,

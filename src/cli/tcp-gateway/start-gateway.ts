@@ -4,7 +4,7 @@ import type { Logger } from '../../base/logger.js';
 import { redactArguments } from '../../base/text/redact.js';
 import { openLogger } from '../../host/logging/open-logger.js';
 import { exitOnUncaughtError } from '../../host/process/crash.js';
-import { trackConnectionBytes } from '../../host/process/memory-limit.js';
+import { trackConnectionBytes, trackMemoryLimit } from '../../host/process/memory-limit.js';
 import { notifyReady } from '../../host/process/notify-init.js';
 import { fdLimit } from '../../host/process/process-stats.js';
 import { stopOnSignals } from '../../host/process/signals.js';
@@ -58,6 +58,7 @@ async function run(settings: GatewaySettings, log: Logger): Promise<void> {
     ...{ address, endpoints, dialing, retryDelayMs, log },
     descriptorsMax: fdLimit(),
     connectionBytes: trackConnectionBytes(),
+    memoryLimitBytes: trackMemoryLimit(),
   });
   const srvTimer = srv?.poll(retryDelayMs, (changed) => void gateway.setEndpoints(changed));
   stopOnSignals(log, () => {

@@ -40,6 +40,8 @@ export interface TcpGatewayOptions {
   readonly descriptorsMax?: number;
   /** Returns the memory limit for all connections. */
   readonly connectionBytes?: () => number;
+  /** Returns the memory limit of the process. */
+  readonly memoryLimitBytes?: () => number;
   readonly log: Logger;
 }
 
@@ -94,6 +96,7 @@ export class TcpGateway {
       limit,
       // Each client connection also needs an upstream connection.
       files: () => this.#connections.count,
+      memoryLimitBytes: options.memoryLimitBytes,
       memoryBytes: options.connectionBytes,
       counters: new ClientCounters(),
       log,

@@ -38,6 +38,7 @@ export async function startProxy(config: Config, log: Logger): Promise<RunningMe
     limit: fdLimit(),
     // Reserve one descriptor per client for its upstream connection.
     files: () => connections.count,
+    memoryLimitBytes: trackMemoryLimit(),
     memoryBytes: trackConnectionBytes(),
     processMemory: processMemory(trackMemoryLimit()),
     isSecure: hasCertificate(tls.client),

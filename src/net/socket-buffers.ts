@@ -1,0 +1,137 @@
+/**
+ * Keeps the kernel's buffers for client sockets within the memory limit, to which cgroup v2 charges them.
+ *
+ * 1. The sockets share 1/32 of the limit for unsent bytes. Bytes in flight are not limited, so a distant client is
+ *    served as fast as before. While each share exceeds what the kernel would take anyway, nothing is set or measured.
+ * 2. That alone is no bound, because the kernel takes up to 64 KiB more from each socket, and also queues what we do
+ *    not read. So the queues are measured. Above a quarter of the limit, the connections that have moved no byte for
+ *    longest are reset.
+ */
+import { loadSocketOptions, type SocketOptions } from './socket-options.js';
+import { alignedDelayMs } from './wake-ups.js';
+
+const unsentShare = 1 / 32;
+const unsentBytesMin = 4096;
+/** Linux's default maximum for a send buffer. */
+const kernelBytesMax = 4 << 20;
+/** While the queues exceed `share` of the limit, a connection may stall for `stallMs`. Slow readers pause too. */
+const thresholds = [
+  { share: 3 / 8, stallMs: 100 },
+  { share: 1 / 4, stallMs: 3000 },
+] as const;
+/** All sockets are measured only if a sample suggests that their queues exceed this share of the limit. */
+const watchedShare = 1 / 8;
+const sampleSize = 32;
+const checkMs = 200;
+
+export interface BufferedSocket {
+  readonly bytesRead: number;
+  destroy(): unknown;
+  once(event: 'close', closed: () => void): unknown;
+}
+
+export interface SocketBuffersDeps {
+  limitBytes(): number;
+  nowMs(): number;
+  onReset(): void;
+  readonly loadOptions?: () => SocketOptions | undefined;
+}
+
+interface Usage {
+  readonly socket: BufferedSocket;
+  /** The limit that was set. 0 is the kernel's default. */
+  unsentBytesMax: number;
+  queuedBytes: number;
+  /** The bytes that were read or acknowledged, and when that number was seen to change. */
+  movedBytes: number;
+  movedMs: number;
+}
+
+export class SocketBuffers {
+  readonly #deps: SocketBuffersDeps;
+  readonly #sockets = new Set<Usage>();
+  #loaded: { readonly options: SocketOptions | undefined } | undefined;
+  /** The limit that the last check gave to all sockets. */
+  #unsentBytesMax = 0;
+  #sampleOffset = 0;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(deps: SocketBuffersDeps) {
+    this.#deps = deps;
+  }
+
+  add(socket: BufferedSocket): void {
+    const usage = { socket, unsentBytesMax: 0, queuedBytes: 0, movedBytes: -1, movedMs: 0 };
+    this.#sockets.add(usage);
+    socket.once('close', () => this.#sockets.delete(usage));
+    this.#limitUnsent(usage, this.#shareBytes());
+    this.#scheduleCheck();
+  }
+
+  /** Follows the number of sockets and the memory limit, and resets stalled connections if the queues are too large. */
+  check(): void {
+    const shareBytes = this.#shareBytes();
+    if (shareBytes !== this.#unsentBytesMax) for (const usage of this.#sockets) this.#limitUnsent(usage, shareBytes);
+    this.#unsentBytesMax = shareBytes;
+    const options = shareBytes > 0 ? this.#options() : undefined;
+    if (options !== undefined && this.#estimateBytes(options) > watchedShare * this.#deps.limitBytes())
+      this.#resetStalled(options);
+  }
+
+  #scheduleCheck(): void {
+    if (this.#timer !== undefined || this.#sockets.size === 0 || !Number.isFinite(this.#deps.limitBytes())) return;
+    const onTimeout = () => {
+      this.#timer = undefined;
+      this.check();
+      this.#scheduleCheck();
+    };
+    this.#timer = setTimeout(onTimeout, alignedDelayMs(checkMs)).unref();
+  }
+
+  /** Returns a power of two, so that it seldom changes, or 0 if no limit is needed. */
+  #shareBytes(): number {
+    const bytes = (unsentShare * this.#deps.limitBytes()) / this.#sockets.size;
+    return bytes >= kernelBytesMax ? 0 : Math.max(unsentBytesMin, 2 ** Math.floor(Math.log2(bytes)));
+  }
+
+  #limitUnsent(usage: Usage, bytes: number): void {
+    if (usage.unsentBytesMax !== bytes) this.#options()?.limitUnsent(usage.socket, bytes);
+    usage.unsentBytesMax = bytes;
+  }
+
+  #options(): SocketOptions | undefined {
+    this.#loaded ??= { options: (this.#deps.loadOptions ?? loadSocketOptions)() };
+    return this.#loaded.options;
+  }
+
+  /** Measures every nth socket, because clients that connected together tend to stall together. */
+  #estimateBytes(options: SocketOptions): number {
+    const stride = Math.ceil(this.#sockets.size / sampleSize);
+    let [index, bytes] = [this.#sampleOffset++, 0];
+    for (const { socket } of this.#sockets) if (index++ % stride === 0) bytes += options.queuedBytes(socket);
+    return bytes * stride;
+  }
+
+  #resetStalled(options: SocketOptions): void {
+    const [nowMs, limitBytes] = [this.#deps.nowMs(), this.#deps.limitBytes()];
+    const holders = [...this.#sockets].filter((usage) => measure(usage, options, nowMs) > 0);
+    let totalBytes = holders.reduce((sum, { queuedBytes }) => sum + queuedBytes, 0);
+    for (const { socket, queuedBytes, movedMs } of holders.sort((a, b) => a.movedMs - b.movedMs)) {
+      const threshold = thresholds.find(({ share }) => totalBytes > share * limitBytes);
+      if (threshold === undefined || nowMs - movedMs < threshold.stallMs) return;
+      options.discardOnClose(socket);
+      socket.destroy();
+      totalBytes -= queuedBytes;
+      this.#deps.onReset();
+    }
+  }
+}
+
+/** Updates `usage`, and returns its queued bytes. A connection stalls only while it has some. */
+function measure(usage: Usage, options: SocketOptions, nowMs: number): number {
+  usage.queuedBytes = options.queuedBytes(usage.socket);
+  const movedBytes = usage.queuedBytes === 0 ? -1 : options.acknowledgedBytes(usage.socket) + usage.socket.bytesRead;
+  if (movedBytes !== usage.movedBytes) usage.movedMs = nowMs;
+  usage.movedBytes = movedBytes;
+  return usage.queuedBytes;
+}

@@ -14,7 +14,7 @@ export type Endpoints = string | readonly string[] | Required<Pick<ChannelOption
 export interface ConnectOptions
   extends Omit<
       ClientChannelOptions,
-      'endpoints' | 'srv' | 'user' | 'password' | 'authToken' | 'credentials' | 'detectsHistoryReset'
+      'endpoints' | 'srv' | 'user' | 'password' | 'authToken' | 'credentials' | 'detectsHistoryReset' | 'requiresTls'
     >,
     EtcdOptions {
   /**
@@ -34,14 +34,16 @@ export interface ConnectOptions
  * If you pass `{ srv: 'example.org' }` instead of endpoints, the client looks them up in the domain's SRV records.
  *
  * An idle client does not keep the process alive, but open watches and leases do. `connect` throws if an endpoint or
- * certificate is invalid, or if `auth` has a missing or empty user, password or token.
+ * certificate is invalid, if you pass TLS settings with an `http://` endpoint, or if `auth` has a missing or empty user, password or token.
  */
 export function connect(endpoints: Endpoints, { auth, ...options }: ConnectOptions = {}): Etcd {
   checkConnectOptions(options);
   const credentials = auth === undefined ? {} : credentialsOf(auth);
   const source = typeof endpoints === 'object' && 'srv' in endpoints ? endpoints : { endpoints };
   const log = options.log && loggerOf(options.log);
-  const channel = new Channel({ ...options, ...credentials, ...source, detectsHistoryReset: true });
+  const tls = options.tls ?? (options.serverName === undefined ? undefined : {});
+  const security = { tls, requiresTls: tls !== undefined };
+  const channel = new Channel({ ...options, ...security, ...credentials, ...source, detectsHistoryReset: true });
   if (log) logEvents(channel.monitor, log);
   return new Etcd(channel, options);
 }

@@ -46,6 +46,7 @@ export class Channel implements Caller, Disposable {
   readonly #options: ClientChannelOptions;
   readonly #dialer = new Dialer(undefined, false);
   readonly #tls: TlsSource;
+  readonly #requiresTls: boolean;
   readonly #limits: Partial<ClientLimits>;
   readonly #links: Links;
   readonly #dispatcher: Dispatcher;
@@ -59,6 +60,7 @@ export class Channel implements Caller, Disposable {
     this.#options = options;
     this.requestTimeoutMs = options.requestTimeoutMs ?? channelDefaults.requestTimeoutMs;
     this.#tls = tls ?? new TlsSource(options);
+    this.#requiresTls = options.requiresTls ?? (options.tls !== undefined && hasCredentials(options));
     if (typeof options.headers !== 'function') headersOf(options.headers);
     this.#limits = { ...clientDefaults, ...limits, keepalive: keepaliveOf(options) };
     this.#links = new Links((endpoint, lost) => this.dial(endpoint, lost), {
@@ -91,11 +93,17 @@ export class Channel implements Caller, Disposable {
     const ordered = (list: readonly Endpoint[]) => (order === 'given' ? list : shuffled(list));
     if (prefer.length > 0) this.#links.prefer(ordered(this.#endpointsOf(prefer)));
     if (srv !== undefined) {
-      this.#links.source = new SrvSource({ domain: srv, suffix: srvName, dns }, (urls) => this.useEndpoints(urls));
+      this.#links.source = new SrvSource({ domain: srv, suffix: srvName, dns }, (urls) => this.#useDiscovered(urls));
       if (endpoints === undefined || endpoints.length === 0) return;
     }
     this.#configured = this.#endpointsOf(endpoints ?? channelDefaults.endpoints);
     this.#links.replace(ordered(this.#configured));
+  }
+
+  #useDiscovered(urls: readonly string[]): void {
+    const encrypted = urls.filter((url) => !isPlaintext(url));
+    // If nothing is left, let `useEndpoints` explain why.
+    this.useEndpoints(this.#requiresTls && encrypted.length > 0 ? encrypted : urls);
   }
 
   /** The URLs of the endpoints that are used. */
@@ -130,7 +138,12 @@ export class Channel implements Caller, Disposable {
   async sync(options?: CallOptions): Promise<void> {
     const { members } = await this.call(clusterService.memberList, { linearizable: true }, options);
     const serving = members.filter(({ name, isLearner }) => name !== '' && !isLearner);
-    const urls = [...serving.flatMap(({ clientURLs }) => clientURLs), ...this.#configured.map(({ url }) => url)];
+    const configured = this.#configured.map(({ url }) => url);
+    // A member may also advertise a URL without TLS. Credentials must not reach it unless the user chose such a URL.
+    const staysEncrypted =
+      this.#requiresTls || (hasCredentials(this.#options) && this.#configured.every((it) => it.isSecure));
+    const advertised = serving.flatMap(({ clientURLs }) => clientURLs);
+    const urls = [...advertised.filter((url) => !(staysEncrypted && isPlaintext(url))), ...configured];
     const [before, endpoints] = [this.endpoints.join(), this.#endpointsOf(urls)];
     this.#links.replace(endpoints);
     if (this.endpoints.join() !== before)
@@ -143,7 +156,13 @@ export class Channel implements Caller, Disposable {
   }
 
   #endpointsOf(urls: string | readonly string[]): readonly Endpoint[] {
-    return endpointsOf(urls, this.#options.tls !== undefined);
+    const endpoints = endpointsOf(urls, this.#options.tls !== undefined);
+    const plaintext = this.#requiresTls && endpoints.find(({ url }) => isPlaintext(url));
+    if (plaintext)
+      throw new TypeError(
+        `${plaintext.url} would ignore the TLS settings, and send everything unencrypted: use https://, or remove the settings`,
+      );
+    return endpoints;
   }
 
   /** Opens every connection of this channel. No call is sent on a connection before this resolves. */
@@ -243,6 +262,12 @@ export class Channel implements Caller, Disposable {
     this.close();
   }
 }
+
+/** True for a URL whose traffic crosses the network unencrypted. That of a unix socket stays on the machine. */
+const isPlaintext = (url: string) => /^http:/i.test(url);
+
+const hasCredentials = ({ password, authToken, credentials }: ClientChannelOptions) =>
+  Boolean(password || authToken || credentials);
 
 /** Builds the keepalive settings. By default, `timeoutMs` is only an upper limit: see `Link.checkPing`. */
 function keepaliveOf({ keepaliveTimeMs = 0, keepaliveTimeoutMs = keepaliveDefaults.timeoutMs }: ClientChannelOptions) {

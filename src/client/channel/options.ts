@@ -57,6 +57,8 @@ export interface ChannelOptions {
    * reconnection. Default: false, as in etcd's own clients.
    */
   readonly detectsHistoryReset?: boolean | undefined;
+  /** Rejects endpoints without TLS. Default: true if the channel has both `tls` and credentials. */
+  readonly requiresTls?: boolean | undefined;
   /** How long a call waits for a connection when no endpoint is reachable. Default: 5 seconds. */
   readonly dialTimeoutMs?: number | undefined;
   /**
@@ -91,6 +93,8 @@ export interface ClientChannelOptions extends Omit<ChannelOptions, 'tls' | 'log'
    * The client certificate (`cert`, `key`) and the trusted CAs (`ca`), as paths or PEM. Files are reloaded when they
    * change. With `isSelfSigned: true`, the client accepts any server certificate. You can also pass a function that
    * returns these settings. The client calls it for each new connection.
+   *
+   * With this option, the client rejects an `http://` endpoint, and skips any that it discovers.
    */
   readonly tls?: TlsSettings | (() => TlsSettings | Promise<TlsSettings>) | undefined;
   /** Receives log messages about connections, retries, logins and restores. Default: nothing is logged. */

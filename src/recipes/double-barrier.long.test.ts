@@ -1,6 +1,7 @@
 // Proves: a group begins together and ends together, round after round, also if one of them dies.
 import { equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { ReorderingChannel } from '../client/fixtures/reordering-channel.js';
 import { Etcd } from '../client/index.js';
 import { startTestedClient } from '../host/fixtures/member.js';
@@ -68,4 +69,31 @@ test('whoever gives up and comes again at once does not make a group with itself
   second.abort(new Error('gave up'));
   await again;
   equal(await etcd.count('alone/ready'), 0);
+});
+
+test('a barrier does not open for a newcomer after those who were counted have given up', async () => {
+  const channel = new ReorderingChannel({ ...access, ...access.auth, endpoints: member.clientUrl });
+  await using slow = new Etcd(channel);
+  const enter = (client: Etcd, signal?: AbortSignal) => doubleBarrier(client, 'stale', 3).enter({ signal });
+  const untilPresent = async (count: number) => {
+    while ((await etcd.count({ prefix: 'stale/waiters/' })) !== count) await sleep(10);
+  };
+  const patience = new AbortController();
+  const impatient = Promise.allSettled([enter(etcd, patience.signal), enter(etcd, patience.signal)]);
+  await untilPresent(2);
+  const joining = channel.holdNextWrite();
+  const third = enter(slow);
+  const join = await joining;
+  const opening = channel.holdNextWrite();
+  await join();
+  const open = await opening;
+  patience.abort();
+  await impatient;
+  await untilPresent(1);
+  const fourth = enter(etcd);
+  await untilPresent(2);
+  await open();
+  equal(await etcd.get('stale/ready'), undefined);
+  const entries = await Promise.all([third, fourth, enter(etcd)]);
+  await Promise.all(entries.map((entry) => entry.leave()));
 });

@@ -1,5 +1,7 @@
 /** Double barriers: a group starts together and finishes together. */
+
 import { randomUUID } from 'node:crypto';
+import { checkLimits } from '../base/call-options.js';
 import { childOf } from '../base/keys/lock-keys.js';
 import { anySignal } from '../base/timers/any-signal.js';
 import {
@@ -51,6 +53,7 @@ export class BarrierEntry extends LockHandle {
    * the cluster has been restored from a backup since the participants entered.
    */
   async leave(limits: Limits = {}): Promise<void> {
+    checkLimits(limits);
     const restored = this.#restore.signal;
     restored.throwIfAborted();
     await withErrorContext(this.#group.what, markTimeoutAmbiguous(this.#leave(anySignal(restored, signalOf(limits)))));
@@ -104,20 +107,46 @@ class Group {
   async gather(entry: WaitQueueEntry, signal: AbortSignal): Promise<void> {
     const { keys } = await this.members(signal, entry.revision);
     if (keys.length > this.#size) throw new BarrierFullError(`${this.what} is full: ${this.#size} others have entered`);
-    this.#openedRevision = await (keys.length === this.#size
-      ? this.#open(entry, signal)
-      : this.#untilOpened(entry.revision, signal));
+    const opened = keys.length === this.#size ? await this.#openIfComplete(entry, signal) : undefined;
+    this.#openedRevision = opened ?? (await this.#untilOpened(entry.revision, signal));
   }
 
-  /** Opens the barrier. The conditions stop a delayed duplicate of this write from opening it for the next group. */
-  async #open(entry: WaitQueueEntry, signal: AbortSignal): Promise<number> {
-    const ready = this.etcd.at(this.#readyKey);
+  /**
+   * Returns the revision at which the barrier opened, or undefined if the group is no longer complete.
+   *
+   * Everyone who has entered passes when the barrier opens, so all of them must have been counted together. Otherwise
+   * two of three could give up after the count, and a newcomer would pass with one other.
+   */
+  async #openIfComplete(entry: WaitQueueEntry, signal: AbortSignal): Promise<number | undefined> {
+    for (let countedRevision = entry.revision; ; ) {
+      const opened = await this.#open(entry, countedRevision, signal);
+      if (opened !== undefined) return opened;
+      const { keys, revision } = await this.members(signal, Number.POSITIVE_INFINITY);
+      if (keys.length < this.#size) return undefined;
+      countedRevision = revision;
+    }
+  }
+
+  /**
+   * Opens the barrier, unless someone has entered after `countedRevision`. The other conditions stop a delayed duplicate
+   * of this write from opening it for the next group.
+   */
+  async #open(entry: WaitQueueEntry, countedRevision: number, signal: AbortSignal): Promise<number | undefined> {
+    const { etcd } = this;
+    const ready = etcd.at(this.#readyKey);
     const isClosed = ready.modRevision.lessThan(entry.revision);
-    const txn = this.etcd.txn().if(entry.exists, isClosed).then(ready.put('')).else(ready.get());
+    const hasNoNewcomer = etcd.at({ prefix: `${this.#name}/waiters/` }).createRevision.lessThan(countedRevision + 1);
+    const txn = etcd
+      .txn()
+      .if(entry.exists, isClosed, hasNoNewcomer)
+      .then(ready.put(''))
+      .else(ready.get(), etcd.at(entry.key).get());
     const done = await markTimeoutAmbiguous(retry(() => txn.commit({ signal }), signal));
-    const revision = done.succeeded ? done.revision : (done.results[0]?.modRevision ?? 0);
-    if (revision < entry.revision) throw new LockEndedError('lost', `'${entry.key}' was deleted`);
-    return revision;
+    if (done.succeeded) return done.revision;
+    const [opened, own] = done.results;
+    if (opened !== undefined && opened.modRevision >= entry.revision) return opened.modRevision;
+    if (own?.createRevision !== entry.revision) throw new LockEndedError('lost', `'${entry.key}' was deleted`);
+    return undefined;
   }
 
   async #untilOpened(after: number, signal: AbortSignal): Promise<number> {

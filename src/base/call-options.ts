@@ -52,3 +52,6 @@ export const noToken = { 'it uses the credentials of its client, so connect with
 
 /** For calls that take only `Limits`. */
 export const checkLimits = checkerFor('this call', [], noToken);
+
+/** For calls that take only `CallOptions`. */
+export const checkCallOptions = checkerFor('this call', []);

@@ -4,6 +4,7 @@
  * An error is created when the response arrives, so its stack has no application frames. A copy made after an `await`
  * has the full chain of asynchronous callers.
  */
+import { checkCallOptions } from '../base/call-options.js';
 import type { Init, Method } from '../base/message-table.js';
 import type { RequestOp } from '../gen/api.js';
 import type { Caller, CallOptions, Stream, StreamEvents } from './caller.js';
@@ -21,6 +22,7 @@ export class CallSiteCaller implements Caller {
     request: Init<Request>,
     options?: CallOptions,
   ): Promise<Response> {
+    if (options !== undefined) checkCallOptions(options);
     try {
       return await this.#inner.call(method, request, options);
     } catch (cause) {
@@ -33,6 +35,7 @@ export class CallSiteCaller implements Caller {
     events: StreamEvents<Response>,
     options?: CallOptions,
   ): Stream<Request> {
+    if (options !== undefined) checkCallOptions(options);
     return this.#inner.open(method, events, options);
   }
 }

@@ -1,6 +1,8 @@
 /** A copy of some keys in memory that keeps itself up to date. */
+
 import { EventEmitter } from 'node:events';
 import { type Bytes, equalBytes } from '../base/bytes.js';
+import { checkLimits } from '../base/call-options.js';
 import { clientClosed, EtcdError } from './errors.js';
 import type { Pair } from './kv/pair.js';
 import { explainTimeout, type Limits, signalOf } from './time-limit.js';
@@ -254,6 +256,7 @@ export class Mirror<Value = Uint8Array>
    * fails.
    */
   async reached(revision: number, limits: Limits = {}): Promise<void> {
+    checkLimits(limits);
     if (this.revision >= revision) return;
     const reached = this.#waiters.wait(revision, signalOf(limits));
     this.#requestProgress(revision);

@@ -65,6 +65,8 @@ export const checkFollowOptions = checkerFor('follow or mirror', ['keepLastGood'
   ...noToken,
 });
 
+export const checkGrantOptions = checkerFor('a lease', ['id']);
+
 export const checkLockOptions = checkerFor('a lock or an election', ['ttlSeconds', 'lease'], noToken);
 
 export const checkWaitOptions = checkerFor('WaitQueue', ['key', 'prefix', 'filter']);

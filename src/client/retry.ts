@@ -1,5 +1,7 @@
 /** Retries operations that fail with transient errors. Single calls are retried in `channel/`. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
+import { checkCallOptions } from '../base/call-options.js';
 import { grpcCode } from '../wire/grpc/service.js';
 import { abortable } from './abortable.js';
 import { backoffMs } from './channel/backoff.js';
@@ -54,6 +56,7 @@ export async function retry<Result>(
   limits?: AbortSignal | Limits,
 ): Promise<Result> {
   const options = limitsOf(limits);
+  checkCallOptions(options);
   const signal = signalOf(options);
   const backoff = new Backoff();
   let lastError: unknown;

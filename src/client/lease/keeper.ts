@@ -1,4 +1,5 @@
 /** Keeps a client's leases alive. A lease is renewed after a third of its TTL, and ends if the full TTL passes. */
+
 import { abortable } from '../abortable.js';
 import type { Caller } from '../caller.js';
 import type { Monitor } from '../channel/monitor.js';
@@ -8,6 +9,7 @@ import { isTransient } from '../retry.js';
 import { signalOf } from '../time-limit.js';
 import { disposalMsMax, expired, type Lease, LeaseEndedError, notRenewed } from './lease.js';
 import { type RenewalWaiter, Renewer, renewalIntervalMs } from './renewer.js';
+import { Revocations } from './revocations.js';
 
 /** Tracks background deletions of keys and leases, so that closing the client can wait for them. */
 export class Removals {
@@ -59,12 +61,14 @@ interface LeaseEntry extends RenewalWaiter {
 
 export class LeaseKeeper {
   readonly removals = new Removals();
+  readonly revocations: Revocations;
   readonly #monitor: Monitor;
   readonly #renewer: Renewer;
   readonly #entries = new Map<bigint, LeaseEntry>();
 
   constructor(caller: Caller, monitor: Monitor) {
     this.#monitor = monitor;
+    this.revocations = new Revocations(caller);
     this.#renewer = new Renewer(caller, (error, delayMs) => this.#streamLost(error, delayMs));
     // Reconnect even if no stream is open. Otherwise a restore could go unnoticed.
     monitor.on('disconnect', () => {

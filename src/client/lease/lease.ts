@@ -47,6 +47,8 @@ export class Lease implements AsyncDisposable {
   readonly queuedKeys = new QueuedKeys();
   /** True if this client granted the lease, and false if it only keeps an existing one alive. @internal */
   isGranted = false;
+  /** True if the cluster chose the ID, so that no other lease will have it. @internal */
+  hasUniqueId = false;
   /** True once this client has granted a new lease with the same ID. @internal */
   isSuperseded = false;
 
@@ -75,7 +77,10 @@ export class Lease implements AsyncDisposable {
     return !this.signal.aborted;
   }
 
-  /** Revokes the lease and deletes its keys. */
+  /**
+   * Revokes the lease and deletes its keys. If the call fails during an outage, the client keeps trying in the
+   * background, unless you chose the lease's ID.
+   */
   revoke(options?: CallOptions): Promise<void> {
     return this.#host.revoke(this, options);
   }

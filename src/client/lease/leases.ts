@@ -1,5 +1,7 @@
 /** Lease operations by ID. */
+
 import { text } from '../../base/bytes.js';
+import { checkCallOptions } from '../../base/call-options.js';
 import { leaseService } from '../../gen/api.js';
 import { abortable } from '../abortable.js';
 import type { Caller, CallOptions } from '../caller.js';
@@ -7,8 +9,10 @@ import { grantSentMs } from '../channel/grant-times.js';
 import type { Monitor } from '../channel/monitor.js';
 import { EtcdError } from '../errors.js';
 import type { Space } from '../kv/space.js';
+import { checkGrantOptions } from '../mistyped-options.js';
 import type { ClientParts } from '../parts.js';
 import { printable } from '../printable.js';
+import { isTransient } from '../retry.js';
 import { explainTimeout } from '../time-limit.js';
 import type { LeaseKeeper } from './keeper.js';
 import { expired, Lease, LeaseEndedError, type LeaseHost } from './lease.js';
@@ -51,6 +55,7 @@ export class Leases implements LeaseHost {
   }
 
   async #grant(ttlSeconds: number, options: { readonly id?: bigint } & CallOptions) {
+    checkGrantOptions(options);
     // etcd accepts only whole seconds. Round up, so that the lease lasts at least as long as requested.
     const wholeSeconds = Math.ceil(ttlSeconds);
     if (!Number.isFinite(wholeSeconds))
@@ -73,6 +78,7 @@ export class Leases implements LeaseHost {
     const granted = await this.#grantAbortably(ttlSeconds, options);
     const lease = this.#startRenewing(granted.id, granted.ttlSeconds, granted.sentMs);
     lease.isGranted = true;
+    lease.hasUniqueId = !options.id;
     return lease;
   }
 
@@ -104,6 +110,7 @@ export class Leases implements LeaseHost {
 
   /** Revokes a lease and deletes its keys. Revoking a lease that has already ended is not an error. */
   async revoke(lease: bigint | Lease, options: CallOptions = {}): Promise<void> {
+    checkCallOptions(options);
     if (lease instanceof Lease) this.#keeper.release(lease, new LeaseEndedError('revoked', 'the lease was revoked'));
     const ID = lease instanceof Lease ? lease.id : lease;
     const tracked = this.#keeper.find(ID);
@@ -112,7 +119,10 @@ export class Leases implements LeaseHost {
     try {
       await this.#caller.call(leaseService.leaseRevoke, { ID }, options);
     } catch (cause) {
-      if (!(cause instanceof EtcdError && cause.is('leaseNotFound'))) throw cause;
+      const isGone = cause instanceof EtcdError && cause.is('leaseNotFound');
+      const mayWorkLater = isTransient(cause) || options.signal?.aborted;
+      if (mayWorkLater && lease instanceof Lease && lease.hasUniqueId) this.#keeper.revocations.add(ID, options);
+      if (!isGone) throw cause;
     }
     // If this client keeps the lease alive, notify its holder now instead of at the next renewal.
     if (tracked !== undefined) this.#keeper.release(tracked, expired());

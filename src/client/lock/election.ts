@@ -3,6 +3,7 @@
 import { abortableGenerator } from '../abortable-iterator.js';
 import type { CallOptions } from '../caller.js';
 import type { Pair } from '../kv/pair.js';
+import { checkObserveOptions } from '../mistyped-options.js';
 import type { Namespace } from '../namespace.js';
 import { retry } from '../retry.js';
 import { type Limits, signalOf } from '../time-limit.js';
@@ -87,6 +88,7 @@ export class Election {
   observe(options?: Limits & { readonly vacancies?: false }): AsyncIterableIterator<Pair, undefined>;
   observe(options: Limits & { readonly vacancies?: boolean }): AsyncIterableIterator<Pair | undefined, undefined>;
   observe(options: ObserveOptions = {}): AsyncIterableIterator<Pair | undefined, undefined> {
+    checkObserveOptions(options);
     return abortableGenerator((signal) => this.#observe(signal, options), options.signal);
   }
 

@@ -1,4 +1,5 @@
 /** The base class of held locks and leaderships. Both hold the first entry of a wait queue. */
+import { checkCallOptions } from '../../base/call-options.js';
 import type { CallOptions } from '../caller.js';
 import type { Comparison } from '../kv/comparison.js';
 import { disposalMsMax, type LeaseEndedError } from '../lease/lease.js';
@@ -93,6 +94,7 @@ export class LockHandle implements AsyncDisposable {
    * lock's lease ends.
    */
   async release(options?: CallOptions): Promise<void> {
+    checkCallOptions(options ?? {});
     if (this.#isReleased) return;
     this.#end(new LockEndedError('released', `'${this.key}' was released`));
     await this.#acquired.leave(options);

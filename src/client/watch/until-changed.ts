@@ -1,5 +1,6 @@
 /** Waits for the next change to keys that were read. The wait survives disconnections, compactions and restores. */
 
+import { checkLimits } from '../../base/call-options.js';
 import { abortable } from '../abortable.js';
 import { QuotaExceededError } from '../errors.js';
 import { HistoryResetError } from '../history-reset-error.js';
@@ -49,6 +50,7 @@ export interface SeenKey {
  */
 export async function untilDeleted(keys: Namespace, seen: SeenKey, limits?: AbortSignal | Limits): Promise<void> {
   const signal = signalOf(limitsOf(limits));
+  checkLimits(limitsOf(limits));
   const { key, createRevision } = seen;
   for (let { revision } = seen; ; ) {
     if (await untilChanged(keys, key, { revision: revision + 1, only: 'delete', signal })) return;

@@ -1,5 +1,6 @@
 /** The public handle of a watch. */
 
+import { checkLimits } from '../../base/call-options.js';
 import { checkOneOf } from '../../base/option-checks.js';
 import { WatchCreateRequestFilterType } from '../../gen/api.js';
 import { abortable } from '../abortable.js';
@@ -98,6 +99,7 @@ export class Watch<Value = Uint8Array> implements AsyncIterableIterator<Change<V
    *     await watch.reached(revision);
    */
   reached(revision: number, limits: Limits = {}): Promise<void> {
+    checkLimits(limits);
     const reached = this.#watcher.reached(revision, signalOf(limits));
     if (this.#watcher.needsProgress) void this.#hub.askProgress(this.#watcher);
     return reached.catch((cause: unknown) => {

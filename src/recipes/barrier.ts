@@ -1,4 +1,5 @@
 /** Barriers: while one client holds a barrier, the others wait. */
+import { checkLimits } from '../base/call-options.js';
 import {
   type CallOptions,
   EtcdError,
@@ -10,6 +11,7 @@ import {
   untilDeleted,
 } from '../client/index.js';
 import { markTimeoutAmbiguous, withErrorContext } from './error-context.js';
+import { checkHoldOptions } from './mistyped-options.js';
 import { checkedName } from './names.js';
 import { RestoreListener } from './restore-listener.js';
 
@@ -53,7 +55,9 @@ export function barrier(etcd: Namespace, name: string): Barrier {
     }
   };
   return {
-    async hold({ lease, ...options } = {}) {
+    async hold(holdOptions = {}) {
+      checkHoldOptions(holdOptions);
+      const { lease, ...options } = holdOptions;
       const ref = etcd.at(name);
       const txn = etcd.txn().if(ref.version.equals(0)).then(ref.put('', { lease }));
       const signal = signalOf(options);
@@ -77,6 +81,9 @@ export function barrier(etcd: Namespace, name: string): Barrier {
     async release(options) {
       await withErrorContext(description, etcd.delete(name, options));
     },
-    wait: (limits = {}) => withErrorContext(description, wait(signalOf(limits))),
+    async wait(limits = {}) {
+      checkLimits(limits);
+      await withErrorContext(description, wait(signalOf(limits)));
+    },
   };
 }

@@ -3,6 +3,7 @@
  * updates a counter key, so that concurrent producers cannot pick the same number. Go leaves that key's value empty. We
  * store the last number in it, to avoid listing the items.
  */
+
 import { randomUUID } from 'node:crypto';
 import {
   EtcdError,
@@ -16,6 +17,7 @@ import {
 } from '../client/index.js';
 import { markTimeoutAmbiguous, withErrorContext } from './error-context.js';
 import { takeFirst } from './go-queue.js';
+import { checkGoAddOptions } from './mistyped-options.js';
 import { checkedName, numericRange } from './names.js';
 
 /** A priority queue that you can share with Go clients, as returned by `goPriorityQueue`. */
@@ -38,6 +40,7 @@ export function goPriorityQueue(etcd: Namespace, name: string): GoPriorityQueue 
   const what = `priority queue '${name}'`;
   return {
     async add(value, priority, limits = {}) {
+      checkGoAddOptions(limits);
       if (!Number.isInteger(priority) || priority < 0 || priority > priorityMax)
         throw new RangeError(`${what}: the priority must be a whole number from 0 to ${priorityMax}, not ${priority}`);
       const prefix = `${name}/${String(priority).padStart(5, '0')}`;

@@ -2,7 +2,9 @@
  * Queues compatible with Go's `recipe` package. Taking an item deletes it, so it is lost if its worker dies. The queue
  * in `queue/` redelivers such items instead.
  */
+
 import { randomInt, randomUUID } from 'node:crypto';
+import { checkerFor, noToken } from '../base/call-options.js';
 import { childOf } from '../base/keys/lock-keys.js';
 import { anySignal } from '../base/timers/any-signal.js';
 import {
@@ -20,6 +22,7 @@ import {
   WaitQueue,
 } from '../client/index.js';
 import { markTimeoutAmbiguous, withErrorContext } from './error-context.js';
+import { checkGoAddOptions } from './mistyped-options.js';
 import { checkedName, firstOwnKeys } from './names.js';
 import { retryOverQuota } from './retry-over-quota.js';
 
@@ -39,6 +42,8 @@ export interface GoQueue {
   take(options?: LockOptions): Promise<Pair>;
 }
 
+const checkGoTakeOptions = checkerFor('take', ['ttlSeconds', 'lease'], noToken);
+
 /** Under contention, a worker picks from up to this many items. */
 const candidatesMax = 32;
 /** How long an aborted caller waits to learn whether it has removed an item, so that an outage does not block it. */
@@ -55,6 +60,7 @@ export function goQueue(etcd: Namespace, name: string): GoQueue {
   const what = `queue '${name}'`;
   return {
     async add(value, limits = {}) {
+      checkGoAddOptions(limits);
       const signal = signalOf(limits);
       const ref = etcd.at(`${name}/${nextTimestampNs()}-${randomUUID()}`);
       const txn = etcd.txn().if(ref.version.equals(0)).then(ref.put(value));
@@ -74,6 +80,7 @@ function nextTimestampNs(): bigint {
 }
 
 export async function takeFirst(etcd: Namespace, name: string, options: LockOptions): Promise<Pair> {
+  checkGoTakeOptions(options);
   const signal = signalOf(options);
   for (;;) {
     const first = await tryTake(etcd, name, signal);

@@ -6,8 +6,10 @@
  *
  * A report outlives its machine, so that missing machines remain visible.
  */
+
 import { type Limits, type Namespace, retry, signalOf } from '../../client/index.js';
 import { markTimeoutAmbiguous } from '../error-context.js';
+import { checkJoinOptions, checkViewOptions } from '../mistyped-options.js';
 import { checkedName } from '../names.js';
 import { Presence, type PresenceOptions } from '../presence/presence.js';
 import type { RosterOptions } from '../presence/roster.js';
@@ -34,6 +36,7 @@ export class Fleet<State> {
    * notice within the time that the option `ttlSeconds` sets, regardless of the report interval.
    */
   async join(id: string, state: () => State | Promise<State>, options: JoinOptions = {}): Promise<Heartbeat<State>> {
+    checkJoinOptions(options);
     const { everySeconds = 30, ttlSeconds } = options;
     const signal = signalOf(options);
     const name = checkedName(id, 'the id of a machine');
@@ -65,6 +68,7 @@ export class Fleet<State> {
 
   /** Returns a live view of all machines. */
   view(options: RosterOptions = {}): FleetView<State> {
+    checkViewOptions(options);
     return new FleetView(this.#keys, options);
   }
 }

@@ -1,8 +1,11 @@
 /** Reports the state of a machine periodically. */
+
 import { EventEmitter } from 'node:events';
+import { checkLimits } from '../../base/call-options.js';
 import { timerMsMax } from '../../base/timers/timer-limit.js';
 import { abortable, type Comparison, type Limits, type Namespace } from '../../client/index.js';
 import { markTimeoutAmbiguous } from '../error-context.js';
+import { jsonText } from '../json.js';
 import { OrderedWrites } from '../ordered-writes.js';
 import type { Presence } from '../presence/presence.js';
 import { timeoutSignalOf } from '../time-limit.js';
@@ -56,6 +59,7 @@ export class Heartbeat<State> extends EventEmitter<HeartbeatEvents> implements A
 
   /** Sends a report immediately, for example after an important change. */
   report(limits: Limits = {}): Promise<void> {
+    checkLimits(limits);
     const report = this.#report();
     this.#reported = Promise.allSettled([this.#reported, report]);
     return markTimeoutAmbiguous(abortable(report, timeoutSignalOf(this.#deps.reports, limits)));
@@ -64,7 +68,7 @@ export class Heartbeat<State> extends EventEmitter<HeartbeatEvents> implements A
   async #report(): Promise<void> {
     const { id, isAlive, state } = this.#deps;
     const report: Report<State> = { state: await state(), atMs: Date.now(), id };
-    const value = JSON.stringify(report);
+    const value = jsonText(report);
     // The condition stops a delayed duplicate of the first report from restoring a machine that has left.
     if (!(await this.#writes.put(value, [isAlive]))) await this.#writes.put(value);
   }
@@ -74,6 +78,7 @@ export class Heartbeat<State> extends EventEmitter<HeartbeatEvents> implements A
    * and is listed as silent.
    */
   leave(limits: Limits = {}): Promise<void> {
+    checkLimits(limits);
     return markTimeoutAmbiguous(abortable(this.#leave(), timeoutSignalOf(this.#deps.reports, limits)));
   }
 

@@ -21,8 +21,8 @@ export class Message<Value> {
   }
 
   /**
-   * The decoded message. Reading this property throws if the message is not JSON, which can happen if another program
-   * wrote it.
+   * The decoded message. Reading this property throws if the message is not JSON or fails the topic's schema, which
+   * can happen if another program wrote it.
    */
   get value(): Value {
     return this.#pair.value;
@@ -41,7 +41,7 @@ export class Message<Value> {
 export interface Subscription<Value> {
   /** The namespace in which transactions run. */
   readonly keys: Namespace;
-  readonly messages: Collection<Value, Value>;
+  readonly messages: Collection<never, Value>;
   readonly cursor: Cursor;
   /** Set only for named subscriptions. */
   readonly bookmark: Bookmark | undefined;

@@ -6,6 +6,7 @@
  *
  * Messages expire with their leases, so no cleanup is needed.
  */
+
 import { anySignal } from '../../base/timers/any-signal.js';
 import {
   AbortableIterator,
@@ -18,7 +19,8 @@ import {
   type Watch,
 } from '../../client/index.js';
 import { markTimeoutAmbiguous } from '../error-context.js';
-import { checkSubscribeOptions, checkTopicOptions } from '../mistyped-options.js';
+import type { SchemaOption } from '../json.js';
+import { checkPublishOptions, checkSubscribeOptions, checkTopicOptions } from '../mistyped-options.js';
 import { checkedName } from '../names.js';
 import { timeoutSignalOf } from '../time-limit.js';
 import { Bookmark } from './bookmark.js';
@@ -56,14 +58,14 @@ export interface SubscribeOptions {
 const defaultRetentionSeconds = 3600;
 
 /** A publish-subscribe channel, as returned by `topic`. */
-export class Topic<Value> {
+export class Topic<Value, Read = Value> {
   readonly #keys: Namespace;
-  readonly #messages: Collection<Value, Value>;
+  readonly #messages: Collection<Value, Read>;
   readonly #lease: RotatingLease;
 
-  constructor(etcd: Namespace, name: string, { retentionSeconds }: TopicOptions) {
+  constructor(etcd: Namespace, name: string, { retentionSeconds, schema }: TopicOptions & SchemaOption<Value, Read>) {
     this.#keys = etcd.namespace(`${name}/`);
-    this.#messages = this.#keys.collection<Value>('messages/');
+    this.#messages = this.#keys.collection('messages/', schema);
     this.#lease = new RotatingLease(etcd.leases, retentionSeconds ?? defaultRetentionSeconds);
   }
 
@@ -72,7 +74,8 @@ export class Topic<Value> {
    * `signal` aborts or `timeoutMs` elapses. If a response is lost and the outage then outlasts the retention, subscribers
    * can get the message twice.
    */
-  publish(value: Value, limits: Limits = {}): Promise<number> {
+  async publish(value: Value, limits: Limits = {}): Promise<number> {
+    checkPublishOptions(limits);
     const signal = timeoutSignalOf(this.#keys, limits);
     return this.#lease.use((lease) => {
       const key = newMessageKey(lease);
@@ -94,7 +97,7 @@ export class Topic<Value> {
    *
    *     for await (const { value } of await orders.subscribe({ name: 'mailer' })) ...
    */
-  async subscribe(options: SubscribeOptions = {}): Promise<AsyncGenerator<Message<Value>, void, undefined>> {
+  async subscribe(options: SubscribeOptions = {}): Promise<AsyncGenerator<Message<Read>, void, undefined>> {
     checkSubscribeOptions(options);
     const { name } = options;
     const controller = new AbortController();
@@ -115,7 +118,7 @@ export class Topic<Value> {
   }
 
   /** Positions the cursor, and returns a running watch. */
-  async #start(sub: Subscription<Value>, after: number | undefined, signal: AbortSignal): Promise<Watch<Value>> {
+  async #start(sub: Subscription<Read>, after: number | undefined, signal: AbortSignal): Promise<Watch<Read>> {
     const { keys, cursor, bookmark } = sub;
     const position = (await bookmark?.read(signal)) ?? after;
     // Cap the position at the current revision. A higher one predates a restore, and would skip new messages.
@@ -135,13 +138,18 @@ export class Topic<Value> {
 }
 
 /**
- * Returns the topic with this name. Every subscriber receives every message.
+ * Returns the topic with this name. Every subscriber receives every message. A `schema` validates each message when it is
+ * published, and when its `value` is read.
  *
  *     const orders = topic<Order>(etcd, 'orders');
  *     await orders.publish({ id: 7 });
  *     for await (const { value } of await orders.subscribe()) ...
  */
-export function topic<Value>(etcd: Namespace, name: string, options: TopicOptions = {}): Topic<Value> {
+export function topic<Value, Read = Value>(
+  etcd: Namespace,
+  name: string,
+  options: TopicOptions & SchemaOption<Value, Read> = {},
+): Topic<Value, Read> {
   checkTopicOptions(options);
   return new Topic(etcd, checkedName(name, 'the name of a topic'), options);
 }

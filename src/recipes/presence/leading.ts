@@ -1,4 +1,5 @@
 /** Runs a callback in one elected process, with failover. */
+
 import { anySignal } from '../../base/timers/any-signal.js';
 import {
   isClientClosed,
@@ -9,6 +10,7 @@ import {
   signalOf,
 } from '../../client/index.js';
 import { awaitCleanup } from '../cleanup.js';
+import { checkLeadingOptions } from '../mistyped-options.js';
 import { checkedName } from '../names.js';
 import { retryOverQuota } from '../retry-over-quota.js';
 
@@ -45,6 +47,7 @@ export async function whileLeading(
   options: LeadingOptions,
   lead: LeaderCallback,
 ): Promise<void> {
+  checkLeadingOptions(options);
   const { ttlSeconds = defaultTtlSeconds, signal = new AbortController().signal, timeoutMs } = options;
   checkedName(election, 'the name of an election');
   while (!signal.aborted) {

@@ -4,9 +4,11 @@
  * The key has a lease, so it disappears when the process dies or is disconnected. A process that is still running
  * recreates the key as soon as it can, including after another client deletes it.
  */
+
 import { EventEmitter } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { exponentialMs } from '../../base/backoff.js';
+import { checkCallOptions, checkLimits } from '../../base/call-options.js';
 import { anySignal } from '../../base/timers/any-signal.js';
 import {
   abortable,
@@ -106,11 +108,14 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
    * immediately, and the new value is written when the key is recreated.
    */
   async set(value: Value, limits: Limits = {}): Promise<void> {
+    checkCallOptions(limits);
+    // Encode first, so that an invalid value is not kept for the next registration.
+    const encoded = this.#spec.encode(value);
     this.#value = value;
     if (this.#current === undefined) return;
     const { lease } = this.#current;
     const ref = this.#keys.at(this.#spec.key);
-    const put = ref.put(this.#spec.encode(value), { lease });
+    const put = ref.put(encoded, { lease });
     await this.#keys.txn().if(ref.lease.equals(lease.id)).then(put).commit(limits);
   }
 
@@ -124,6 +129,7 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
 
   /** Deletes the key. If this rejects, the key remains visible until its lease ends. */
   leave(limits: Limits = {}): Promise<void> {
+    checkLimits(limits);
     this.#leaving.abort();
     return markTimeoutAmbiguous(abortable(this.#done, timeoutSignalOf(this.#keys, limits)));
   }

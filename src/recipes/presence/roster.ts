@@ -1,5 +1,7 @@
 /** A live view of registered processes, with events when they join, change or leave. */
+
 import { EventEmitter, once, setMaxListeners } from 'node:events';
+import { checkLimits } from '../../base/call-options.js';
 import { anySignal } from '../../base/timers/any-signal.js';
 import type { Change, Limits, Mirror, Namespace } from '../../client/index.js';
 import { timeoutSignalOf } from '../time-limit.js';
@@ -83,6 +85,7 @@ export abstract class Roster<Item> extends EventEmitter<RosterEvents<Item>> impl
 
   /** Calls `find` now and after every change to the roster, and resolves to the first result that is not undefined. */
   async until<Found>(find: () => Found | undefined, limits: Limits | AbortSignal = {}): Promise<Found> {
+    if (!(limits instanceof AbortSignal)) checkLimits(limits);
     const signal = anySignal(
       this.#closed.signal,
       limits instanceof AbortSignal ? limits : timeoutSignalOf(this.#keys, limits),

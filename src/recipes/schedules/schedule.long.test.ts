@@ -128,3 +128,19 @@ test('a process that was paused for longer than its lease does not start the run
   const child = spawn(process.execPath, ['--input-type=module', '-e', program], { stdio: 'inherit', timeout: 60_000 });
   deepEqual(await once(child, 'exit'), [0, null]);
 });
+
+test('stopping aborts the running job, whose run then counts as missed', async () => {
+  for (const name of ['stop', 'signal']) {
+    const [log, abort] = [new Log(), new AbortController()];
+    const work = async (run: ScheduledRun) => {
+      log.by('started')(run);
+      await once(log, 'never', { signal: run.signal }).finally(() => log.emit('aborted'));
+    };
+    const stopped = schedule(etcd, name, often, work, { signal: abort.signal });
+    await once(log, 'started');
+    await Promise.all([once(log, 'aborted'), name === 'stop' ? stopped.stop() : abort.abort()]);
+    await using _next = schedule(etcd, name, often, log.by('next'));
+    await once(log, 'next');
+    equal(log.runs[1]?.dueMs, log.runs[0]?.dueMs);
+  }
+});

@@ -4,9 +4,12 @@
  *     reports/last         2026-12-24T03:00:00.000Z   runs up to this time have been handled
  *     reports/leader/...   elects the process that runs the job
  */
+
 import { EventEmitter } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { checkLimits } from '../../base/call-options.js';
 import { checkOneOf } from '../../base/option-checks.js';
+import { anySignal } from '../../base/timers/any-signal.js';
 import { abortable, type Leadership, type Limits, LockEndedError, type Namespace, retry } from '../../client/index.js';
 import { markTimeoutAmbiguous } from '../error-context.js';
 import { checkScheduleOptions } from '../mistyped-options.js';
@@ -33,13 +36,15 @@ export interface ScheduleOptions {
   readonly timeZone?: string | undefined;
   /** How long it takes another process to take over when the one that runs the job dies. Default: 10 seconds. */
   readonly ttlSeconds?: number | undefined;
+  /** Aborting this signal has the same effect as `stop`. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** One run of a scheduled job, as the job's function sees it. */
 export interface ScheduledRun {
   /** The scheduled time of this run. */
   readonly due: Date;
-  /** Aborts when another process may have taken over the job. */
+  /** Aborts when the schedule is stopped, or when another process may have taken over the job. */
   readonly signal: AbortSignal;
 }
 
@@ -76,7 +81,7 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
     this.#nextDueMs = compileSchedule(when, options.timeZone);
     this.#work = work;
     this.#skipsMissed = options.missed === 'skip';
-    const { signal } = this.#stopped;
+    const signal = anySignal(this.#stopped.signal, options.signal);
     const election = { ttlSeconds: options.ttlSeconds, signal };
     this.#done = whileLeading(keys, 'leader', election, (leadership, signal) => this.#lead(leadership, signal)).catch(
       (cause: unknown) => {
@@ -86,10 +91,11 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
   }
 
   /**
-   * Stops running the job in this process, so that another process can take over. Resolves when the current run has
-   * finished.
+   * Stops running the job in this process, so that another process can take over. Aborts the signal of the current run,
+   * and resolves when that run has ended. If the run then throws, it counts as missed.
    */
   stop(limits: Limits = {}): Promise<void> {
+    checkLimits(limits);
     this.#stopped.abort();
     return markTimeoutAmbiguous(abortable(this.#done, timeoutSignalOf(this.#keys, limits)));
   }
@@ -108,17 +114,19 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
       // One run covers all missed times.
       const doneMs = Math.max(dueMs, Date.now());
       if (this.#skipsMissed) await this.#saveLast(doneMs, leadership);
-      await this.#run({ due: new Date(dueMs), signal: leadership.signal });
+      await this.#run({ due: new Date(dueMs), signal });
       if (!this.#skipsMissed) await this.#saveLast(doneMs, leadership);
       lastMs = doneMs;
     }
   }
 
+  /** Rejects if the run was interrupted, so that it is not recorded as handled. */
   async #run(run: ScheduledRun): Promise<void> {
     try {
       await this.#work(run);
     } catch (cause) {
-      if (!run.signal.aborted) this.emit('error', cause, run);
+      if (run.signal.aborted) throw cause;
+      this.emit('error', cause, run);
     }
   }
 

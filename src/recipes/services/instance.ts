@@ -4,7 +4,9 @@
  *
  *     payments/10.0.0.7:8080   {"Op":0,"Addr":"10.0.0.7:8080","Metadata":{"zone":"a"}}
  */
+
 import type { Pair } from '../../client/index.js';
+import { jsonText } from '../json.js';
 import { tryParseJson } from '../presence/json-of.js';
 
 /** One registered server of a service. */
@@ -24,7 +26,7 @@ export interface LiveInstance<Metadata> extends Instance<Metadata> {
 }
 
 export function encodeEndpoint(address: string, metadata: unknown): string {
-  return JSON.stringify({ Op: 0, Addr: address, Metadata: metadata ?? null });
+  return jsonText({ Op: 0, Addr: address, Metadata: metadata ?? null });
 }
 
 /** Parses an instance, or returns undefined if it is invalid. Reuses `old`, to keep its count of calls in flight. */

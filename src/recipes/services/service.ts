@@ -1,5 +1,7 @@
 /** Service registration and discovery by name. */
+
 import type { Namespace } from '../../client/index.js';
+import { checkRegisterOptions, checkViewOptions } from '../mistyped-options.js';
 import { checkedName } from '../names.js';
 import { Presence, type PresenceOptions } from '../presence/presence.js';
 import { encodeEndpoint } from './instance.js';
@@ -30,6 +32,7 @@ export class Service<Metadata = unknown> {
    * network partition, it is restored automatically.
    */
   register(address: string, options: RegisterOptions<Metadata> = {}): Promise<Registration<Metadata>> {
+    checkRegisterOptions(options);
     if (checkedName(address, 'an address') === '')
       throw new TypeError(`an instance of '${this.#name}' needs an address`);
     const { metadata, ...rest } = options;
@@ -39,6 +42,7 @@ export class Service<Metadata = unknown> {
 
   /** Returns a live view of the instances. */
   instances(options: InstancesOptions<Metadata> = {}): Instances<Metadata> {
+    checkViewOptions(options);
     return new Instances(this.#keys, options);
   }
 }

@@ -10,7 +10,15 @@
  *     reports/ID/result     the outcome of the task               (with a lease that expires)
  *     dispatcher/...        an election: who gives tasks to workers
  */
-import type { KeyRef, Namespace, Operation, Pair } from '../../client/index.js';
+import { noBytes } from '../../base/bytes.js';
+import {
+  type Codec,
+  jsonCodec,
+  type KeyRef,
+  type Namespace,
+  type Operation,
+  type StandardSchema,
+} from '../../client/index.js';
 
 type Ref = KeyRef<string | Uint8Array, Uint8Array>;
 
@@ -34,15 +42,17 @@ export function taskRefs(keys: Namespace, id: string): TaskRefs {
 
 export const inboxKey = (worker: string, id: string) => `inboxes/${worker}/${id}`;
 
-/** Encodes a task's input as JSON. Undefined, which JSON cannot represent, becomes an empty string. */
-export function encodeInput(input: unknown): string {
-  const json = input === undefined ? '' : JSON.stringify(input);
-  if (json === undefined) throw new TypeError(`the task input must be a JSON value, not a ${typeof input}`);
-  return json;
+/**
+ * Encodes the inputs of tasks as JSON. Without a schema, a task may have no input, which is stored as an empty value.
+ */
+export function inputCodec<Written, Read>(schema?: StandardSchema<Written, Read>): Codec<Written, Read> {
+  const json = jsonCodec(schema);
+  if (schema !== undefined) return json;
+  return {
+    encode: (input) => (input === undefined ? noBytes : json.encode(input)),
+    decode: (bytes) => (bytes.length === 0 ? (undefined as Read) : json.decode(bytes)),
+  };
 }
-
-export const inputOf = <Input>(task: Pair): Input =>
-  task.valueBytes.length === 0 ? (undefined as Input) : task.json<Input>();
 
 /** The JSON value of the key `reports/ID/result`. */
 export type Outcome = { readonly value?: unknown } | { readonly error: string };

@@ -1,6 +1,9 @@
 /** The handle of a submitted task. */
+
+import { checkLimits } from '../../base/call-options.js';
 import { type Limits, type Namespace, retry, signalOf } from '../../client/index.js';
 import type { RotatingLease } from '../messages/rotating-lease.js';
+import { checkResultOptions } from '../mistyped-options.js';
 import { timeoutSignalOf } from '../time-limit.js';
 import { forceEndTask } from './force-end-task.js';
 import { encodeFailure, type Outcome, taskRefs } from './task-keys.js';
@@ -44,8 +47,10 @@ export class Task<Result, Progress> {
    * Waits until a worker has run the task, and resolves to the return value of the worker's handler function. Rejects
    * with `TaskFailedError` if the handler threw.
    */
-  async result({ onProgress, ...limits }: ResultOptions<Progress> = {}): Promise<Result> {
-    const signal = signalOf(limits);
+  async result(options: ResultOptions<Progress> = {}): Promise<Result> {
+    checkResultOptions(options);
+    const { onProgress } = options;
+    const signal = signalOf(options);
     const reports = this.#keys.namespace(`reports/${this.id}/`);
     // This range leaves out most keys of nested IDs, such as `order-7/mail` below `order-7`, but not all.
     for await (const step of reports.follow({ from: 'progress', to: 'result\0' }, signal && { signal })) {
@@ -74,6 +79,7 @@ export class Task<Result, Progress> {
 
   /** Cancels the task, whether or not it is running. A task that has already finished keeps its result. */
   async cancel(limits: Limits = {}): Promise<void> {
+    checkLimits(limits);
     const signal = timeoutSignalOf(this.#keys, limits);
     const outcome = encodeFailure('it was cancelled');
     await this.#resultLease.use((lease) => forceEndTask(this.#keys, { id: this.id, outcome, lease }, signal), signal);

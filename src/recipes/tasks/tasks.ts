@@ -1,16 +1,18 @@
 /** Distributes tasks to workers in any process. If a worker dies, its tasks are reassigned. */
+
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
-import { type Limits, type Namespace, retry, signalOf } from '../../client/index.js';
+import { type Codec, type Limits, type Namespace, retry, signalOf } from '../../client/index.js';
 import { markTimeoutAmbiguous } from '../error-context.js';
+import type { SchemaOption } from '../json.js';
 import { RotatingLease } from '../messages/rotating-lease.js';
-import { checkTasksOptions, checkWorkOptions } from '../mistyped-options.js';
+import { checkSubmitOptions, checkTasksOptions, checkWorkOptions } from '../mistyped-options.js';
 import { checkedName } from '../names.js';
 import { whileLeading } from '../presence/leading.js';
 import { Presence, type PresenceOptions } from '../presence/presence.js';
 import { Dispatcher } from './dispatcher.js';
 import { Task } from './task.js';
-import { encodeInput, taskRefs } from './task-keys.js';
+import { inputCodec, taskRefs } from './task-keys.js';
 import { type TaskHandler, Worker } from './worker.js';
 
 /** Options for `tasks`. */
@@ -41,17 +43,20 @@ export interface WorkOptions extends PresenceOptions {
 const defaultRetentionSeconds = 3600;
 
 /** A task pool, as returned by `tasks`. Clients submit tasks, and workers run them with a handler function. */
-export class Tasks<Input, Result, Progress> {
+export class Tasks<Input, Result, Progress, Read = Input> {
+  readonly #codec: Codec<Input, Read>;
   readonly #keys: Namespace;
   readonly #resultLease: RotatingLease;
 
-  constructor(etcd: Namespace, name: string, { retentionSeconds }: TasksOptions) {
+  constructor(etcd: Namespace, name: string, { retentionSeconds, schema }: TasksOptions & SchemaOption<Input, Read>) {
+    this.#codec = inputCodec(schema);
     this.#keys = etcd.namespace(`${name}/`);
     this.#resultLease = new RotatingLease(etcd.leases, retentionSeconds ?? defaultRetentionSeconds);
   }
 
   /** Submits a task, and resolves when it is stored. From then on, the task will run even if this process exits. */
   async submit(input: Input, options: SubmitOptions = {}): Promise<Task<Result, Progress>> {
+    checkSubmitOptions(options);
     const id = options.id === undefined ? newId() : checkedName(options.id, 'the id of a task');
     const signal = signalOf(options);
     const { task, result } = taskRefs(this.#keys, id);
@@ -59,7 +64,7 @@ export class Tasks<Input, Result, Progress> {
     const txn = this.#keys
       .txn()
       .if(...isNew)
-      .then(task.put(encodeInput(input)));
+      .then(task.put(this.#codec.encode(input)));
     await markTimeoutAmbiguous(retry(() => txn.commit({ signal }), signal));
     return this.task(id);
   }
@@ -74,9 +79,9 @@ export class Tasks<Input, Result, Progress> {
    * worker.
    */
   async work(
-    work: TaskHandler<Input, Result, Progress>,
+    work: TaskHandler<Read, Result, Progress>,
     options: WorkOptions = {},
-  ): Promise<Worker<Input, Result, Progress>> {
+  ): Promise<Worker<Read, Result, Progress>> {
     if (typeof work !== 'function') throw new TypeError(`a task handler must be a function, not ${typeof work}`);
     checkWorkOptions(options);
     const { name: host = hostname(), ttlSeconds, signal, timeoutMs } = options;
@@ -90,7 +95,16 @@ export class Tasks<Input, Result, Progress> {
     const presence = await Presence.begin(keys, spec);
     const dispatch = (signal: AbortSignal) =>
       whileLeading(keys, 'dispatcher', { ttlSeconds, signal }, (_, stop) => new Dispatcher(keys, stop).run());
-    return new Worker({ keys, name, presence, resultLease: this.#resultLease, attemptsMax, work, dispatch });
+    return new Worker({
+      keys,
+      name,
+      presence,
+      resultLease: this.#resultLease,
+      attemptsMax,
+      codec: this.#codec,
+      work,
+      dispatch,
+    });
   }
 }
 
@@ -98,18 +112,19 @@ export class Tasks<Input, Result, Progress> {
 const newId = () => `${Date.now().toString(36)}-${randomUUID().slice(0, 13)}`;
 
 /**
- * Returns the task pool with this name.
+ * Returns the task pool with this name. A `schema` validates each input when it is submitted, and again in the worker,
+ * where an invalid input fails its task.
  *
  *     const thumbnails = tasks<string, number>(etcd, 'thumbnails');
  *     await using worker = await thumbnails.work(({ input }) => shrink(input));
  *     const task = await thumbnails.submit('cat.jpg');
  *     await task.result();
  */
-export function tasks<Input, Result = void, Progress = unknown>(
+export function tasks<Input, Result = void, Progress = unknown, Read = Input>(
   etcd: Namespace,
   name: string,
-  options: TasksOptions = {},
-): Tasks<Input, Result, Progress> {
+  options: TasksOptions & SchemaOption<Input, Read> = {},
+): Tasks<Input, Result, Progress, Read> {
   checkTasksOptions(options);
   return new Tasks(etcd, checkedName(name, 'the name of a task pool'), options);
 }

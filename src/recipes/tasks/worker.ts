@@ -1,8 +1,12 @@
 /** Runs the tasks that are assigned to this process. */
+
 import { EventEmitter } from 'node:events';
+import type { Bytes } from '../../base/bytes.js';
+import { checkLimits } from '../../base/call-options.js';
 import { anySignal } from '../../base/timers/any-signal.js';
 import {
   abortable,
+  type Codec,
   isClientClosed,
   type Limits,
   type Mirror,
@@ -13,12 +17,13 @@ import {
   signalOf,
 } from '../../client/index.js';
 import { markTimeoutAmbiguous } from '../error-context.js';
+import { jsonText } from '../json.js';
 import type { RotatingLease } from '../messages/rotating-lease.js';
 import type { Presence } from '../presence/presence.js';
 import { retryOverQuota } from '../retry-over-quota.js';
 import { timeoutSignalOf } from '../time-limit.js';
 import { forceEndTask } from './force-end-task.js';
-import { encodeFailure, endTaskOps, inputOf, type Outcome, taskRefs } from './task-keys.js';
+import { encodeFailure, endTaskOps, type Outcome, taskRefs } from './task-keys.js';
 
 /** A task as its handler sees it. */
 export interface AssignedTask<Input, Progress> {
@@ -51,6 +56,7 @@ export interface WorkerDeps<Input, Result, Progress> {
   readonly presence: Presence<number>;
   readonly resultLease: RotatingLease;
   readonly attemptsMax: number;
+  readonly codec: Codec<never, Input>;
   readonly work: TaskHandler<Input, Result, Progress>;
   /** Campaigns to be the dispatcher, and assigns tasks while elected, until the signal aborts. */
   dispatch(signal: AbortSignal): Promise<void>;
@@ -107,6 +113,7 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
 
   /** Stops accepting tasks, finishes those in progress, and deregisters the worker. */
   leave(limits: Limits = {}): Promise<void> {
+    checkLimits(limits);
     this.#leaving ??= this.#leave();
     return markTimeoutAmbiguous(abortable(this.#leaving, timeoutSignalOf(this.#deps.keys, limits)));
   }
@@ -167,18 +174,19 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
     if (pair === undefined) return;
     let reports = results[2]?.version ?? 0;
     const report = async (value: Progress, limits: Limits = {}) => {
+      checkLimits(limits);
       const stop = anySignal(signal, signalOf(limits));
       // The key's version counts the reports, so a delayed duplicate cannot overwrite a later report.
       const txn = keys
         .txn()
         .if(claim.createRevision.equals(claimed.createRevision), progress.version.lessThan(++reports));
-      const put = progress.put(JSON.stringify(value), { lease: claimed.lease });
+      const put = progress.put(jsonText(value), { lease: claimed.lease });
       await markTimeoutAmbiguous(retry(() => txn.then(put).commit({ signal: stop }), stop)).catch((cause: unknown) => {
         // Drop a report that exceeds the quota, rather than fail the task.
         if (!(cause instanceof QuotaExceededError)) throw cause;
       });
     };
-    const result = await this.#runHandler({ id, input: inputOf<Input>(pair), attempt, signal, report });
+    const result = await this.#runHandler({ id, attempt, signal, report }, pair);
     if (signal.aborted) return;
     const store = (result: HandlerResult, retryWith: typeof retryOverQuota) =>
       this.#store(result, pair.createRevision, { id, claimed: claimed.createRevision }, retryWith);
@@ -214,11 +222,12 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
     }, signal);
   }
 
-  async #runHandler(task: AssignedTask<Input, Progress>): Promise<HandlerResult> {
-    const { work, attemptsMax } = this.#deps;
+  async #runHandler(task: Omit<AssignedTask<Input, Progress>, 'input'>, stored: Pair): Promise<HandlerResult> {
+    const { work, attemptsMax, codec } = this.#deps;
     if (task.attempt > attemptsMax) return failed(`${attemptsMax} workers died or were disconnected while running it`);
     try {
-      return { outcome: JSON.stringify({ value: await work(task) } satisfies Outcome), hasFailed: false };
+      const input = codec.decode(stored.valueBytes as Bytes);
+      return { outcome: jsonText({ value: await work({ ...task, input }) } satisfies Outcome), hasFailed: false };
     } catch (cause) {
       return failed(cause instanceof Error ? cause.message : String(cause));
     }

@@ -3,7 +3,7 @@ import { deepEqual, equal, notEqual, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { startTestedClient } from '../host/fixtures/member.js';
 import { countingClient } from './fixtures/counting-client.js';
-import type { Pair } from './index.js';
+import type { Collection, Pair } from './index.js';
 
 const { etcd, member } = await startTestedClient();
 const increment = (old: Pair<number> | undefined) => (old?.value ?? 0) + 1;
@@ -63,3 +63,25 @@ test('a read without arguments covers the collection, but an undefined key is re
     await rejects(Reflect.apply(call, numbers, [undefined]), TypeError);
   await rejects(Reflect.apply(numbers.delete, numbers, []), TypeError);
 });
+
+/** Checked by the compiler. */
+export function storableTypes<Value>(value: Value): Collection<Value, Value> {
+  type Json = string | number | null | Json[] | { [name: string]: Json };
+  interface Tree {
+    readonly name?: string;
+    readonly extra: unknown;
+    readonly pair: [number, string];
+    readonly children: Tree[];
+  }
+  void [etcd.collection<Json>('').get, etcd.collection<Tree>('').get, etcd.collection('').get];
+  // @ts-expect-error A date comes back as a string.
+  void etcd.collection<{ at: Date }>('').get;
+  // @ts-expect-error A map comes back empty.
+  void etcd.collection<Map<string, number>[]>('').get;
+  // @ts-expect-error A set comes back empty.
+  void etcd.collection<{ tags?: Set<string> }>('').get;
+  // @ts-expect-error JSON has no bigint.
+  void etcd.collection<bigint>('').get;
+  void etcd.collection<Value>('').put('', value);
+  return etcd.collection<Value>('');
+}

@@ -2,7 +2,7 @@
 import { kvService } from '../gen/api.js';
 import { abortableGenerator } from './abortable-iterator.js';
 import type { CallOptions } from './caller.js';
-import { expiringPut } from './kv/expiring-put.js';
+import { expiringPut, type PendingPut } from './kv/expiring-put.js';
 import { getMany, type NamedPairs } from './kv/get-many.js';
 import { isOneKey, type Key, type KeyRange, type Keys } from './kv/keys.js';
 import { KeyRef, RangeRef } from './kv/operation.js';
@@ -27,7 +27,7 @@ import {
   rangeRequest,
   type TtlOptions,
 } from './kv/requests.js';
-import { checkLeaseOptions, keepsLease, type LeaseOptions, type Planner, rewrite } from './kv/rewrite.js';
+import { checkLeaseOptions, keepsLease, type LeaseOptions, type Planner, plannedPut, rewrite } from './kv/rewrite.js';
 import type { Space } from './kv/space.js';
 import { Mirror, type MirrorOptions } from './mirror.js';
 import {
@@ -206,14 +206,17 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
   ): Promise<PutResult<Read> | undefined> {
     checkUpdateOptions(options);
     checkLeaseOptions(options);
-    const span = this.space.span(key);
     const plan = async (old: Pair<Read> | undefined) => {
       const value = await change(old);
-      if (value === undefined) return undefined;
-      const request = putRequest(this.space, span, value, { ...options, ignoreLease: keepsLease(old, options) });
-      return { request, ttlSeconds: options.ttlSeconds };
+      return value === undefined ? undefined : this.planUpdate(key, old, value, options);
     };
     return this.rewrite(key, plan, options);
+  }
+
+  /** Returns the put with which `update` replaces `old`. @internal */
+  planUpdate(key: Key, old: Pair<Read> | undefined, value: Written, options: UpdateOptions): PendingPut {
+    checkLeaseOptions(options);
+    return plannedPut(this.space, key, value, { ...options, ignoreLease: keepsLease(old, options) });
   }
 
   /** Like `update`, but each attempt chooses its own lease. @internal */

@@ -4,9 +4,11 @@ import type { ClientEvents, ClientListener, ConnectionState } from './channel/mo
 import { channelDefaults } from './channel/options.js';
 import { Collection } from './collection.js';
 import type { EtcdError } from './errors.js';
+import { type CollectionOptions, IndexedCollection } from './indexes/indexed-collection.js';
 import { jsonCodec, type StandardSchema } from './kv/codec.js';
 import type { Key } from './kv/keys.js';
 import { runStm, type Stm, type StmOptions } from './kv/stm.js';
+import type { IfStorable } from './kv/storable.js';
 import { Txn } from './kv/txn.js';
 import type { Lease } from './lease/lease.js';
 import { Leases } from './lease/leases.js';
@@ -31,9 +33,44 @@ export class Namespace extends Collection {
    *     const users = etcd.collection('users/', z.object({ name: z.string() }));
    *     await users.put('ada', { name: 'Ada' });
    *     (await users.get('ada'))?.value.name;
+   *
+   * Without a schema, the result has the type `never` if JSON would not preserve the values, for example because they
+   * contain a `Date`, a `Map` or a `bigint`.
    */
-  collection<Written, Read = Written>(prefix: Key, schema?: StandardSchema<Written, Read>): Collection<Written, Read> {
-    return new Collection(this.parts, this.space.inner(prefix, jsonCodec(schema)));
+  collection<Written, Read = Written>(prefix: Key, schema?: undefined): IfStorable<Read, Collection<Written, Read>>;
+  collection<Written, Read = Written>(
+    prefix: Key,
+    schema: StandardSchema<Written, Read> | undefined,
+  ): Collection<Written, Read>;
+  /**
+   * Returns a collection with indexes. `prefix` must not be empty. The indexes of `users/` are stored under
+   * `users#index/`, so your user needs permission for that prefix too.
+   *
+   *     const users = etcd.collection('users/', User, { indexes: { email: { by: (user) => user.email, unique: true } } });
+   */
+  collection<Written, Read = Written, Name extends string = string>(
+    prefix: Key,
+    schema: StandardSchema<Written, Read>,
+    options: CollectionOptions<Read, Name>,
+  ): IndexedCollection<Written, Read, Name>;
+  collection<Value, Name extends string = string>(
+    prefix: Key,
+    schema: undefined,
+    options: CollectionOptions<Value, Name>,
+  ): IfStorable<Value, IndexedCollection<Value, Value, Name>>;
+  collection<Written, Read>(
+    prefix: Key,
+    schema?: StandardSchema<Written, Read>,
+    options?: CollectionOptions<Read, string>,
+  ): Collection<Written, Read> {
+    if (schema !== undefined && typeof schema?.['~standard']?.validate !== 'function')
+      throw new TypeError('the second argument of collection must be a Standard Schema or undefined');
+    const space = this.space.inner(prefix, jsonCodec(schema));
+    if (options === undefined) return new Collection(this.parts, space);
+    if (typeof options?.indexes !== 'object') throw new TypeError('the options of collection must be { indexes }');
+    // The indexes are stored beside the prefix, which would then be outside this namespace.
+    if (prefix.length === 0) throw new TypeError('the prefix of an indexed collection must not be empty');
+    return new IndexedCollection(this.parts, space, options.indexes);
   }
 
   /** Starts a transaction: `etcd.txn().if(...).then(...).else(...).commit()`. */

@@ -46,12 +46,19 @@ export function find(module, name) {
     kind,
     code,
     parents: hasMembers
-      ? [...(/extends (.*?)(?: implements .*)?$/.exec(head.trim())?.[1].split(/, (?![^<]*>)/) ?? [])]
+      ? [
+          ...(/extends (.*?)(?: implements .*)?$/.exec(withoutTypeParameters(head.trim()))?.[1].split(/, (?![^<]*>)/) ??
+            []),
+        ]
       : [],
     comment: commentBefore(text.slice(0, start)),
     members: hasMembers ? membersOf(code) : [],
   };
 }
+
+/** A type parameter's `extends` names no parent. */
+const withoutTypeParameters = (head) =>
+  head.replace(/^([^<]*?)<[^<>]*>/, (all, name) => (name.includes(' extends ') ? all : name));
 
 /** Splits code after each `;` or block that is not within another. */
 function* statements(code) {

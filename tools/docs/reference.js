@@ -18,6 +18,7 @@ const client = {
     client: 'Connections and errors',
     'client/channel': 'Connection states and credentials',
     'client/kv': 'Keys and transactions',
+    'client/indexes': 'Indexed collections',
     'client/watch': 'Watches',
     'client/lease': 'Leases',
     'client/lock': 'Locks and elections',

@@ -1,0 +1,149 @@
+/**
+ * Reads and changes the entries of a collection's indexes.
+ *
+ * Invariant: a record that was last written through the indexed collection has all its entries, with its lease. Other
+ * programs can leave entries stale, so an entry counts only if its record confirms it.
+ */
+import type { Bytes } from '../../base/bytes.js';
+import type { Caller } from '../caller.js';
+import { EtcdError, isTooLarge } from '../errors.js';
+import type { Comparison } from '../kv/comparison.js';
+import type { PendingPut } from '../kv/expiring-put.js';
+import type { Keys } from '../kv/keys.js';
+import { KeyRef, type Operation, RangeRef } from '../kv/operation.js';
+import { pagesOf } from '../kv/pages.js';
+import type { Pair } from '../kv/pair.js';
+import { type ReadOptions, rangeRequest } from '../kv/requests.js';
+import type { LeaseOptions, Remaining } from '../kv/rewrite.js';
+import { Txn } from '../kv/txn.js';
+import type { IndexLayout, Term } from './layout.js';
+import { UniqueIndexError } from './unique-index-error.js';
+
+/** etcd's default for `--max-txn-ops`. */
+export const operationsMax = 128;
+
+export const withDeadline = (caller: Caller, remaining: Remaining): Pick<Caller, 'call'> => ({
+  call: (method, request) => caller.call(method, request, remaining()),
+});
+
+/** Options for `find`. */
+export interface FindOptions {
+  /** Reads at this revision. Default: the latest. */
+  readonly revision?: number | undefined;
+  /** The maximum number of records to return. Default: all. */
+  readonly limit?: number | undefined;
+}
+
+export class Entries<Read> {
+  constructor(
+    readonly caller: Caller,
+    readonly layout: IndexLayout<Read>,
+  ) {}
+
+  txn(conditions: readonly Comparison[] = []): Txn {
+    return new Txn<[], []>(this.caller, conditions, [], []);
+  }
+
+  /** A reference to a key among those of the indexes. */
+  at(key: string | Uint8Array): KeyRef<string, Uint8Array> {
+    return new KeyRef(this.layout.space, key);
+  }
+
+  under(prefix: string): RangeRef<string, Uint8Array> {
+    return new RangeRef(this.layout.space, { prefix });
+  }
+
+  puts(terms: readonly Term[], key: Uint8Array, expiry: LeaseOptions): Operation<unknown>[] {
+    return terms.map((term) => this.at(this.layout.entryKey(term, key)).put('', expiry));
+  }
+
+  /** Deletes the entries of `old`, except those of `kept`, because etcd rejects a deletion and a put of one key. */
+  deletions(old: Pair<Read> | undefined, kept: readonly Term[] = []): Operation<unknown>[] {
+    const { layout } = this;
+    if (old === undefined) return [];
+    const dropped = layout.storedTermsOf(old).filter((term) => !kept.some(({ prefix }) => prefix === term.prefix));
+    return dropped.map((term) => this.at(layout.entryKey(term, old.keyBytes)).delete());
+  }
+
+  /** Returns the terms of the record after a put that replaces `old`. */
+  termsAfter(old: Pair<Read> | undefined, put: PendingPut): Term[] {
+    const { layout } = this;
+    return put.ignoreValue
+      ? layout.storedTermsOf(old)
+      : layout.termsOf(layout.records.codec.decode(put.value as Bytes));
+  }
+
+  /** Returns what must be committed with that put. */
+  async changesFor(old: Pair<Read> | undefined, put: PendingPut, terms: readonly Term[], remaining: Remaining) {
+    const key = (put.key as Bytes).subarray(this.layout.records.within.length);
+    const expiry = { lease: put.ignoreLease ? old?.lease : put.lease, ttlSeconds: put.ttlSeconds };
+    const unique = terms.filter((term) => term.unique);
+    const conditions = await Promise.all(unique.map((term) => this.requireFree(term, key, remaining)));
+    const operations = [...this.deletions(old, terms), ...this.puts(terms, key, expiry)];
+    return { compare: conditions.map(({ compare }) => compare), success: operations.map(({ request }) => request) };
+  }
+
+  /**
+   * Throws if a record other than `key` has this term. Otherwise returns a condition that holds until another record
+   * gets it. That works even if its entry exists already, because each write puts all entries of its record.
+   */
+  async requireFree(term: Term, key: Uint8Array, remaining: Remaining): Promise<Comparison> {
+    let revision = 0;
+    for await (const page of this.pages({ prefix: term.prefix }, {}, remaining)) {
+      revision = page.revision;
+      const others = page.entries.filter((entry) => Buffer.compare(this.layout.recordKeyOf(entry), key) !== 0);
+      const holder = (await this.recordsOf(others, {}, remaining)).find((record) => record !== undefined);
+      if (holder !== undefined) throw new UniqueIndexError(term.index, term.value, holder.key);
+    }
+    return this.under(term.prefix).modRevision.lessThan(revision + 1);
+  }
+
+  /** Returns the records that have a term, all at one revision. */
+  async find(term: Term, options: FindOptions, remaining: Remaining): Promise<Pair<Read>[]> {
+    const { revision } = options;
+    const limit = options.limit || Number.POSITIVE_INFINITY;
+    const found: Pair<Read>[] = [];
+    try {
+      for await (const page of this.pages({ prefix: term.prefix }, { revision }, remaining)) {
+        const records = await this.recordsOf(page.entries, { revision: page.revision }, remaining);
+        found.push(...records.filter((record) => record !== undefined));
+        if (found.length >= limit) break;
+      }
+    } catch (cause) {
+      if (revision || !(cause instanceof EtcdError && cause.is('compacted'))) throw cause;
+      return this.find(term, options, remaining);
+    }
+    return found.slice(0, limit);
+  }
+
+  /** Yields entries at one revision, in pages that fit into a transaction. An empty range yields one empty page. */
+  async *pages(keys: Keys, read: ReadOptions, remaining: Remaining) {
+    const { space } = this.layout;
+    const caller = withDeadline(this.caller, remaining);
+    for await (const { kvs, revision } of pagesOf(caller, rangeRequest(space.span(keys), read), remaining()))
+      for (let at = 0; at === 0 || at < kvs.length; at += operationsMax)
+        yield { entries: kvs.slice(at, at + operationsMax).map((stored) => space.pair(stored)), revision };
+  }
+
+  /** Returns the record of each entry, or undefined for an entry that is stale. */
+  async recordsOf(
+    entries: readonly Pair[],
+    read: ReadOptions,
+    remaining: Remaining,
+  ): Promise<(Pair<Read> | undefined)[]> {
+    const { layout } = this;
+    if (entries.length === 0) return [];
+    const gets = entries.map((entry) => new KeyRef(layout.records, layout.recordKeyOf(entry)).get(read));
+    try {
+      const { results } = await this.txn()
+        .then(...gets)
+        .commit(remaining());
+      return entries.map((entry, at) => layout.termOfEntry(entry, results[at]) && results[at]);
+    } catch (cause) {
+      if (entries.length === 1 || !isTooLarge(cause)) throw cause;
+      const half = entries.length >> 1;
+      const first = await this.recordsOf(entries.slice(0, half), read, remaining);
+      return [...first, ...(await this.recordsOf(entries.slice(half), read, remaining))];
+    }
+  }
+}

@@ -1,0 +1,21 @@
+/** What counters and rate limiters take and reject, under the rule in `base/call-options.ts`. */
+import { checkerFor, leaseOptions } from '../../base/call-options.js';
+
+export const checkCounterOptions = checkerFor('counter', [], { 'pass it to add': leaseOptions });
+
+export const checkCounterAddOptions = checkerFor('add', leaseOptions, {
+  'use update for conditional writes': ['ifAbsent', 'revision', 'modRevision', 'limit'],
+  'subtract the amount from the result': ['previous'],
+});
+
+const expiresItself = { 'its key expires when it is idle': leaseOptions };
+
+export const checkRateLimiterOptions = checkerFor('rateLimiter', ['limit', 'intervalMs'], {
+  'limit is the largest burst': ['burst'],
+  ...expiresItself,
+});
+
+export const checkAcquireOptions = checkerFor('acquire', [], {
+  'pass it as the first argument': ['cost'],
+  ...expiresItself,
+});

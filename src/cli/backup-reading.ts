@@ -1,5 +1,5 @@
 /** Opens a backup and restores it to a chosen point in a temporary directory. */
-import { constants, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Chain } from '../backup/chain.js';
@@ -13,11 +13,10 @@ import { choosePoint, NotSavedYet, type RestoreChoice, type RestorePoint } from 
 import type { RestoredState } from '../backup/restore/restored-state.js';
 import { requestSave, saveRequestPollMs } from '../backup/save-request.js';
 import { errorText } from '../base/error-text.js';
+import { makeScratchFolder, type ScratchFolder } from '../disk/offline/scratch-folder.js';
 import { diskWriteErrorOf } from '../disk/offline/tool-failure.js';
-import { outlivesHangup } from '../host/process/signals.js';
 import type { BackupSource } from './backup-flags.js';
 import type { Output } from './command-tree.js';
-import { makeScratchFolder, removeAbandonedFolders, type ScratchFolder } from './scratch-folder.js';
 import { ProgressLine } from './utl/progress-line.js';
 
 export async function withRepository<T>(source: BackupSource, use: (repository: Repository) => Promise<T>): Promise<T> {
@@ -32,22 +31,12 @@ export async function withRepository<T>(source: BackupSource, use: (repository: 
 
 /** Runs `use` with a temporary directory. It holds decrypted data, so it is removed even if the command is interrupted. */
 export async function withTempDirectory<T>(parent: string, use: (folder: string) => Promise<T>): Promise<T> {
-  removeAbandonedFolders(parent);
   const { path: folder, remove } = createTempDirectory(parent);
-  const onSignal = (signal: NodeJS.Signals) => {
-    remove();
-    process.exit(128 + constants.signals[signal]);
-  };
-  const signals = ['SIGINT', 'SIGTERM', ...(outlivesHangup ? [] : ['SIGHUP'])];
-  for (const signal of signals) process.on(signal, onSignal);
-  process.on('exit', remove);
   try {
     return await use(folder);
   } catch (cause) {
     throw diskWriteErrorOf(parent, cause) ?? cause;
   } finally {
-    for (const signal of signals) process.off(signal, onSignal);
-    process.off('exit', remove);
     remove();
   }
 }

@@ -3,6 +3,7 @@
 import { fstatSync, writeFileSync } from 'node:fs';
 import { withoutCredentials } from '../base/text/redact.js';
 import { visibleLines } from '../base/text/visible-text.js';
+import { isStandardOutput } from '../disk/offline/output-file.js';
 import { reopenOutputPipes } from '../host/process/output-pipes.js';
 import type { Output } from './command-tree.js';
 
@@ -24,6 +25,12 @@ export function standardOutput(): Output {
       process.stderr.write(visibleLines(withoutCredentials(text)));
     },
   };
+}
+
+/** Prints a message about the file at `path`. If that file is standard output, the message goes to standard error. */
+export function reportOfOutput(output: Output, path: string, text: string): void {
+  if (isStandardOutput(path)) output.err(text);
+  else output.out(text);
 }
 
 /** Bypasses `process.stdout`, which ignores short writes and would silently truncate the file on a full disk. */

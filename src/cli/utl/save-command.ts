@@ -5,10 +5,12 @@ import { join } from 'node:path';
 import { errorText } from '../../base/error-text.js';
 import { printBytes } from '../../base/text/go-text.js';
 import { shellCommand } from '../../base/text/shell-word.js';
+import { OutputError } from '../../disk/offline/output-file.js';
 import { type RescueResult, rescue } from '../../disk/offline/rescue.js';
 import { diskWriteErrorOf } from '../../disk/offline/tool-failure.js';
 import type { Command } from '../command-tree.js';
 import { bool } from '../flags.js';
+import { reportOfOutput } from '../standard-output.js';
 import { exitCode, fail } from './failure.js';
 import { ProgressLine } from './progress-line.js';
 import { dataDirError, dataDirFlag, directoryFlags, walDirFlag } from './stopped-directory.js';
@@ -51,14 +53,17 @@ export const saveCommand: Command = {
         progress: line.report,
       });
       line.end();
-      output.out(`${summaryOf(file, saved)}\n`);
+      reportOfOutput(output, file, `${summaryOf(file, saved)}\n`);
       return 0;
     } catch (cause) {
       line.end();
       const writeError = diskWriteErrorOf(file, cause);
       if (writeError !== undefined) return fail(output, exitCode.failed, writeError.message);
       // System errors other than EIO do not indicate damage, so they get no advice.
-      const isSystemError = cause instanceof Error && 'syscall' in cause && !cause.message.startsWith('EIO');
+      const isSystemError =
+        cause instanceof Error &&
+        ('syscall' in cause || cause instanceof OutputError) &&
+        !cause.message.startsWith('EIO');
       const advice =
         despiteDamage || isSystemError
           ? ''

@@ -23,7 +23,7 @@ before(() => fillDirectory(filled, 3000));
 
 const save = (dir: string, ...more: string[]) => runUtility('snapshot', 'save', file, '--data-dir', dir, ...more);
 
-const parts = () => readdirSync(home).filter((name) => name.includes('.part'));
+const parts = () => readdirSync(home).filter((name) => name.startsWith('.quorate-'));
 
 function sumOf(dir: string): string {
   const hash = createHash('sha256');

@@ -9,6 +9,7 @@
 import { existsSync, readdirSync, rmdirSync, rmSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { Unservable } from '../../base/storage/unservable.js';
+import { isUsedByOthers, makeScratchFolder, type ScratchFolder } from '../offline/scratch-folder.js';
 import { diskWriteErrorOf, rejectOnWriteFailure } from '../offline/tool-failure.js';
 import { inheritOwner } from '../os/file-owner.js';
 import { makeFolders } from '../os/make-folders.js';
@@ -43,9 +44,16 @@ function hasTempFolder(dir: string): boolean {
 export async function createDataDir<T>(dir: string, fill: (path: string) => Promise<T>, original?: string): Promise<T> {
   const unfinished = resolve(dir, tempName);
   let topmost = unfinished;
+  let claim: ScratchFolder | undefined;
+  let isAlone = false;
   try {
+    topmost = resolve(makeFolders(dirname(unfinished)) ?? unfinished);
+    // Two commands would write into the same temporary folder, and the first to finish would publish the mix.
+    claim = makeScratchFolder(dirname(unfinished));
+    isAlone = !isUsedByOthers(dirname(unfinished));
+    if (!isAlone) throw new Error(`another command is writing to ${dir}`);
     if (existsSync(unfinished)) rmSync(unfinished, { recursive: true, force: true });
-    topmost = resolve(makeFolders(unfinished) ?? unfinished);
+    makeFolders(unfinished);
     // Once this is durable, no member can start on the incomplete directory, even after a crash.
     for (const folder of [dir, dirname(resolve(dir))]) syncFolderNow(folder);
     const result = await rejectOnWriteFailure(() => fill(unfinished));
@@ -55,9 +63,11 @@ export async function createDataDir<T>(dir: string, fill: (path: string) => Prom
     renameNow(join(unfinished, 'member'), join(dir, 'member'));
     syncFolderNow(dir);
     rmSync(unfinished, { recursive: true });
+    claim.remove();
     return result;
   } catch (cause) {
-    rmSync(unfinished, { recursive: true, force: true });
+    if (isAlone) rmSync(unfinished, { recursive: true, force: true });
+    claim?.remove();
     removeEmptyFolders(dirname(unfinished), topmost);
     throw diskWriteErrorOf(dir, cause) ?? cause;
   }

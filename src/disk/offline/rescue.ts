@@ -7,9 +7,9 @@
  * Rule: nothing is left out silently. Without `despiteDamage`, a part that cannot be read is an error. With it, each
  * such part is reported.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type ClusterId, type MemberId, noMember } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
@@ -28,7 +28,9 @@ import { identityOf, recoveredOf } from '../wal/member-log.js';
 import { isRestoredLog } from '../wal/restored-log.js';
 import { logExists } from '../wal/wal.js';
 import { hashOf } from './database-hash.js';
+import { checkOutput, workFolderOf } from './output-file.js';
 import { salvageValues } from './salvage.js';
+import { makeScratchFolder } from './scratch-folder.js';
 import { copyValues } from './scratch-values.js';
 import { newestSnapshot, openStoppedLog } from './stopped-log.js';
 import { NoSpaceError, onFatal, rejectOnWriteFailure } from './tool-failure.js';
@@ -58,12 +60,13 @@ const placeholderIdentity: WalMetadata = { memberId: 1n as MemberId, clusterId: 
 
 /** Writes the snapshot file. Rejects if any data is unreadable and `despiteDamage` is not set. */
 export async function rescue(options: RescueOptions): Promise<RescueResult> {
-  const scratch = `${options.file}.part.d`;
-  rmSync(scratch, { recursive: true, force: true });
+  checkOutput(options.file);
+  mkdirSync(dirname(options.file), { recursive: true, mode: 0o700 });
+  const scratch = makeScratchFolder(workFolderOf(options.file));
   try {
-    return await rejectOnWriteFailure(() => new Rescue(options, scratch).run());
+    return await rejectOnWriteFailure(() => new Rescue(options, join(scratch.path, 'values')).run());
   } finally {
-    rmSync(scratch, { recursive: true, force: true });
+    scratch.remove();
   }
 }
 
@@ -74,15 +77,15 @@ interface Source {
 
 /** Hashes a stopped member's history, including the unapplied entries of its log. */
 export async function hashStoppedMember(dataDir: string, revision: number): Promise<KvHash | ErrorName> {
-  const scratch = mkdtempSync(join(tmpdir(), 'quorateutl-'));
+  const scratch = makeScratchFolder(tmpdir());
   const defaults = { walDir: '', file: '', despiteDamage: false, progress() {} };
   try {
-    return await new Rescue({ ...defaults, dataDir }, join(scratch, 'values')).replay(
+    return await new Rescue({ ...defaults, dataDir }, join(scratch.path, 'values')).replay(
       'committed',
       async (_state, values) => hashOf(values, revision),
     );
   } finally {
-    rmSync(scratch, { recursive: true, force: true });
+    scratch.remove();
   }
 }
 

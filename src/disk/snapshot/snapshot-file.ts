@@ -1,12 +1,10 @@
 /** Writes a dump as a snapshot file, like `etcdctl snapshot save`: the database, followed by its SHA-256 digest. */
-import { dirname } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Bytes } from '../../base/bytes.js';
 import { sha256 } from '../../base/hashes/digest.js';
 import type { DatabaseDump } from '../../member/ports/database-dump.js';
-import { requireSpace } from '../offline/tool-failure.js';
+import { type OutputFile, type OutputOptions, writeOutput } from '../offline/output-file.js';
 import type { Progress } from '../offline/verify/findings.js';
-import { AtomicFile } from '../os/atomic-file.js';
 
 export interface SavedSnapshot {
   readonly revision: number;
@@ -19,10 +17,16 @@ const planSliceBytes = 8 << 20;
 const pieceBytes = 1 << 20;
 
 /** Writes the snapshot file, and closes the dump. */
-export async function saveSnapshotFile(dump: DatabaseDump, path: string, progress: Progress): Promise<SavedSnapshot> {
+export async function saveSnapshotFile(
+  dump: DatabaseDump,
+  path: string,
+  progress: Progress,
+  options: OutputOptions = {},
+): Promise<SavedSnapshot> {
   const hasher = sha256();
   try {
     const sizeBytes = await writeDump(dump, path, {
+      ...options,
       progress,
       onPiece: (piece) => hasher.update(piece),
       tail: () => hasher.digest(),
@@ -33,7 +37,7 @@ export async function saveSnapshotFile(dump: DatabaseDump, path: string, progres
   }
 }
 
-export interface WriteDumpOptions {
+export interface WriteDumpOptions extends OutputOptions {
   readonly progress: Progress;
   readonly onPiece?: (piece: Bytes) => void;
   /** Bytes to add after the database. */
@@ -44,25 +48,23 @@ export interface WriteDumpOptions {
 export async function writeDump(
   dump: DatabaseDump,
   path: string,
-  { progress, onPiece, tail }: WriteDumpOptions,
+  { progress, onPiece, tail, ...options }: WriteDumpOptions,
 ): Promise<number> {
   while (!dump.plan(planSliceBytes)) await nextTurn();
-  requireSpace(dirname(path), dump.sizeBytes);
-  const file = new AtomicFile(path, '.part');
-  const write = (piece: Bytes) => {
-    file.write(piece);
-    progress(file.sizeBytes, dump.sizeBytes);
-  };
-  try {
+  const fill = async (file: OutputFile) => {
+    file.requireSpace(dump.sizeBytes);
+    let sizeBytes = 0;
+    const write = async (piece: Bytes) => {
+      await file.write(piece);
+      sizeBytes += piece.length;
+      progress(sizeBytes, dump.sizeBytes);
+    };
     for (let piece = dump.next(pieceBytes); piece !== undefined; piece = dump.next(pieceBytes)) {
       onPiece?.(piece);
-      write(piece);
-      await nextTurn();
+      await write(piece);
     }
-    if (tail !== undefined) write(tail());
-    file.finish();
-    return file.sizeBytes;
-  } finally {
-    file.discard();
-  }
+    if (tail !== undefined) await write(tail());
+    return sizeBytes;
+  };
+  return writeOutput(path, fill, options);
 }

@@ -21,12 +21,12 @@ async function receive(sent: Buffer, pieceBytes = 32 << 10) {
   const path = join(home, 'snapshot');
   const file = await open(path, 'w');
   let writes = 0;
-  const writeFile = (bytes: Buffer) => {
+  const write = (bytes: Buffer) => {
     writes++;
     return file.writeFile(bytes);
   };
   try {
-    const snapshot = new ReceivedSnapshot({ fd: file.fd, writeFile });
+    const snapshot = new ReceivedSnapshot({ write, sync: () => file.sync() });
     for (let at = 0; at < sent.length; at += pieceBytes) await snapshot.add(sent.subarray(at, at + pieceBytes));
     await snapshot.finish();
     return { saved: readFileSync(path), writes };

@@ -1,7 +1,6 @@
 /** Writes a snapshot to a file as it arrives, and checks it against the SHA-256 digest at its end. */
 import { createHash } from 'node:crypto';
-import type { FileHandle } from 'node:fs/promises';
-import { syncFile } from '../../../disk/platform.js';
+import type { OutputFile } from '../../../disk/offline/output-file.js';
 
 /** The database is followed by its SHA-256. Its own size is a multiple of 512 bytes. */
 const digestBytes = 32;
@@ -12,14 +11,14 @@ const batchBytes = 1 << 20;
 const unsyncedBytesMax = 16 << 20;
 
 export class ReceivedSnapshot {
-  readonly #file: Pick<FileHandle, 'fd' | 'writeFile'>;
+  readonly #file: Pick<OutputFile, 'write' | 'sync'>;
   readonly #digest = createHash('sha256');
   /** The write buffer. Each flush holds back the last `digestBytes`, which may be the trailing digest. */
   readonly #batch = Buffer.allocUnsafe(batchBytes + digestBytes);
   #bufferedBytes = 0;
   #writtenBytes = 0;
 
-  constructor(file: Pick<FileHandle, 'fd' | 'writeFile'>) {
+  constructor(file: Pick<OutputFile, 'write' | 'sync'>) {
     this.#file = file;
   }
 
@@ -33,25 +32,23 @@ export class ReceivedSnapshot {
     }
   }
 
-  /** Resolves when the file is complete and durable. Rejects if the snapshot is incomplete or damaged. */
+  /** Resolves when the file is complete. Rejects if the snapshot is incomplete or damaged. */
   async finish(): Promise<void> {
     const bytes = this.#writtenBytes + this.#bufferedBytes;
     if (bytes % sectorBytes !== digestBytes) throw new Error(`sha256 checksum not found [bytes: ${bytes}]`);
     const rest = this.#batch.subarray(0, this.#bufferedBytes);
     if (!this.#digest.update(rest.subarray(0, -digestBytes)).digest().equals(rest.subarray(-digestBytes)))
       throw new Error('the snapshot was corrupted in transit: checksum mismatch');
-    await this.#file.writeFile(rest);
-    await syncFile(this.#file.fd);
+    await this.#file.write(rest);
   }
 
   async #writeBatch(): Promise<void> {
     const batch = this.#batch.subarray(0, batchBytes);
     this.#digest.update(batch);
-    // Unlike `write`, `writeFile` does not stop after a partial write.
-    await this.#file.writeFile(batch);
+    await this.#file.write(batch);
     this.#batch.copyWithin(0, batchBytes);
     this.#bufferedBytes = digestBytes;
     this.#writtenBytes += batchBytes;
-    if (this.#writtenBytes % unsyncedBytesMax === 0) await syncFile(this.#file.fd);
+    if (this.#writtenBytes % unsyncedBytesMax === 0) await this.#file.sync();
   }
 }

@@ -1,14 +1,12 @@
 /** `quoratectl snapshot save`: a copy of all data, which `quorateutl snapshot restore` turns into new members. */
-import { type FileHandle, open, rm, stat } from 'node:fs/promises';
-import { dirname } from 'node:path';
-import { errorText } from '../../../base/error-text.js';
 import { visibleText } from '../../../base/text/visible-text.js';
 import { requireRevision } from '../../../client/admin/snapshot-revision.js';
-import { diskWriteErrorOf, requireSpace } from '../../../disk/offline/tool-failure.js';
-import { rename, syncFolder } from '../../../disk/platform.js';
+import { type OutputFile, writeOutput } from '../../../disk/offline/output-file.js';
+import { diskWriteErrorOf } from '../../../disk/offline/tool-failure.js';
 import { maintenanceService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { bool, text } from '../../flags.js';
+import { reportOfOutput } from '../../standard-output.js';
 import { endpointsOf } from '../connect.js';
 import { exitCode, Failure, goErrorText } from '../failure.js';
 import { groups } from '../groups.js';
@@ -33,38 +31,19 @@ const saveCommand: Command = {
     const endpoints = await endpointsOf(session);
     const source = await snapshotSource(session, endpoints);
     if (endpoints.length > 1) session.output.err(`Saving the snapshot of ${visibleText(source.endpoint)}\n`);
-    const version = await save(session, path, source).catch((cause: unknown) => {
+    const version = await writeOutput(path, (file) => receive(session, file, source)).catch((cause: unknown) => {
       throw new Failure(diskWriteErrorOf(path, cause)?.message ?? goErrorText(cause), exitCode.interrupted);
     });
-    session.print(`Snapshot saved at ${path}\n${version === '' ? '' : `Server version ${version}\n`}`);
+    reportOfOutput(
+      session.output,
+      path,
+      `Snapshot saved at ${path}\n${version === '' ? '' : `Server version ${version}\n`}`,
+    );
   }),
 };
 
-/**
- * Downloads the snapshot and returns the server's version, if reported. It writes to a temporary name first, so that a
- * partial download is never mistaken for a snapshot.
- */
-async function save(session: Session, path: string, source: SnapshotSource): Promise<string> {
-  if ((await stat(path).catch(() => undefined))?.isDirectory())
-    throw new Error(`${path} is a directory: specify a file path`);
-  const tempPath = `${path}.part`;
-  const file = await open(tempPath, 'w', 0o600).catch((cause: unknown) => {
-    throw new Error(`could not open ${tempPath} (${errorText(cause)})`);
-  });
-  try {
-    const version = await receive(session, file, dirname(path), source);
-    await file.close();
-    await rename(tempPath, path);
-    await syncFolder(dirname(path));
-    return version;
-  } catch (cause) {
-    await file.close().catch(() => {});
-    await rm(tempPath, { force: true });
-    throw cause;
-  }
-}
-
-async function receive(session: Session, file: FileHandle, folder: string, source: SnapshotSource): Promise<string> {
+/** Downloads the snapshot and returns the server's version, if reported. */
+async function receive(session: Session, file: OutputFile, source: SnapshotSource): Promise<string> {
   // There is no default timeout, because downloading a large database can take a long time.
   const timeoutMs = session.isGiven('command-timeout') ? session.durationMs('command-timeout') : 0;
   const snapshot = new ReceivedSnapshot(file);
@@ -73,7 +52,7 @@ async function receive(session: Session, file: FileHandle, folder: string, sourc
   for await (const response of session.responses(maintenanceService.snapshot, {}, options)) {
     requireRevision(response.header, source.revisionMin);
     // Check the free space first, so that a doomed download does not fill a disk that a member may share.
-    if (version === undefined) requireSpace(folder, response.blob.length + Number(response.remainingBytes));
+    if (version === undefined) file.requireSpace(response.blob.length + Number(response.remainingBytes));
     version ||= response.version;
     await snapshot.add(response.blob);
   }

@@ -34,7 +34,7 @@ const contexts = {
   found: { 'discovery-srv': 'example.invalid' },
   named: { 'discovery-srv': 'example.invalid', 'discovery-srv-name': 'prod' },
 };
-writeContexts({ current: 'prod', contexts: new Map(Object.entries(contexts)) });
+await writeContexts({ current: 'prod', contexts: new Map(Object.entries(contexts)) });
 
 type Variables = Record<string, string>;
 

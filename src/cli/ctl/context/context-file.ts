@@ -1,13 +1,17 @@
 /** The file of contexts. Each says how to reach one cluster. It names a password file, and never holds a password. */
-import { mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, readFileSync, realpathSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { errorText } from '../../../base/error-text.js';
 import { closestName } from '../../../base/text/closest-name.js';
 import { decodeTextFile } from '../../../base/text/text-file.js';
 import { visibleText } from '../../../base/text/visible-text.js';
-import { renameNow } from '../../../disk/platform.js';
+import { writeOutput } from '../../../disk/offline/output-file.js';
+import { tryLock } from '../../../disk/platform.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
+
+const lockRetryMs = 20;
 
 /** The settings that a context can hold, by the names of their flags. */
 export const contextFlags = [
@@ -99,16 +103,30 @@ export function requireContext({ contexts }: Contexts, name: string): Context {
   throw badArguments(visibleText(`there is no context named "${name}". ${advice}`));
 }
 
-/** Replaces the file atomically, keeping a symbolic link to it intact. */
-export function writeContexts({ current, contexts }: Contexts): void {
-  const path = isResolvable(contextsPath()) ? realpathSync(contextsPath()) : contextsPath();
-  const tempPath = `${path}.${process.pid}.part`;
-  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+/** Runs `change`, which reads and writes the contexts, while no other command changes them. */
+export async function withContextsLocked(change: () => Promise<void>): Promise<void> {
+  mkdirSync(dirname(contextsPath()), { recursive: true, mode: 0o700 });
+  const lock = openSync(`${contextsPath()}.lock`, 'a', 0o600);
   try {
-    const text = `${JSON.stringify({ current, contexts: Object.fromEntries(contexts) }, null, 2)}\n`;
-    writeFileSync(tempPath, text, { mode: 0o600, flush: true });
-    renameNow(tempPath, path);
+    while (isLockedByOther(lock)) await sleep(lockRetryMs);
+    await change();
   } finally {
-    rmSync(tempPath, { force: true });
+    closeSync(lock);
   }
+}
+
+function isLockedByOther(descriptor: number): boolean {
+  try {
+    return !tryLock(descriptor, 'exclusive');
+  } catch {
+    // The file system has no locks.
+    return false;
+  }
+}
+
+export async function writeContexts({ current, contexts }: Contexts): Promise<void> {
+  const path = contextsPath();
+  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+  const text = `${JSON.stringify({ current, contexts: Object.fromEntries(contexts) }, null, 2)}\n`;
+  await writeOutput(path, (file) => file.write(Buffer.from(text)));
 }

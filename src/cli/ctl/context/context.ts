@@ -19,8 +19,12 @@ import {
   readContexts,
   requireContext,
   targetOf,
+  withContextsLocked,
   writeContexts,
 } from './context-file.js';
+
+const changingContexts = (action: (session: Session) => Promise<void>) =>
+  inSession((session) => withContextsLocked(() => action(session)));
 
 const addCommand: Command = {
   use: 'add <name>',
@@ -33,7 +37,7 @@ Only flags are saved, not environment variables. Without --password-file, each c
     text('password-file', 'file with the password of --user'),
     bool('overwrite', 'replace a context of the same name'),
   ],
-  run: inSession(async (session) => {
+  run: changingContexts(async (session) => {
     const name = session.onlyArgument('context add takes one name');
     if (!/^[\p{L}\p{N}][\p{L}\p{N}\p{M}._@:/-]{0,127}$/u.test(name))
       throw badArguments(
@@ -43,7 +47,7 @@ Only flags are saved, not environment variables. Without --password-file, each c
     const { current, contexts } = readContexts();
     if (contexts.has(name) && !session.isOn('overwrite'))
       throw badArguments(`the context ${name} exists. To replace it, add --overwrite`);
-    writeContexts({ current, contexts: new Map([...contexts, [name, context]]) });
+    await writeContexts({ current, contexts: new Map([...contexts, [name, context]]) });
     const next = name === current ? '' : ` To switch to it: ${shellCommand('quoratectl context use', name)}`;
     session.print(`Context ${name} saved.${next}\n`);
   }),
@@ -81,13 +85,13 @@ const useCommand: Command = {
   use: 'use <name>',
   short: 'Makes a context the current one',
   flags: [bool('none', 'use no context, and so the default endpoint')],
-  run: inSession(async (session) => {
+  run: changingContexts(async (session) => {
     if (session.args.length !== (session.isOn('none') ? 0 : 1))
       throw badArguments('context use takes one name, or --none');
     const [name] = session.args;
     const all = readContexts();
     const target = name === undefined ? undefined : targetOf(requireContext(all, name));
-    writeContexts({ ...all, current: name ?? '' });
+    await writeContexts({ ...all, current: name ?? '' });
     session.print(
       `${visibleText(target === undefined ? 'No context is in use.' : `Using context ${name} (${target}).`)}\n`,
     );
@@ -123,12 +127,12 @@ const removeCommand: Command = {
   use: 'remove <name>',
   short: 'Removes a context. The files that it names are kept',
   flags: [],
-  run: inSession(async (session) => {
+  run: changingContexts(async (session) => {
     const name = session.onlyArgument('context remove takes one name');
     const all = readContexts();
     requireContext(all, name);
     const isCurrent = name === all.current;
-    writeContexts({
+    await writeContexts({
       current: isCurrent ? '' : all.current,
       contexts: new Map([...all.contexts].filter(([each]) => each !== name)),
     });

@@ -9,6 +9,7 @@ import { visibleText } from '../../../base/text/visible-text.js';
 import { backupAgesOf } from '../../../diagnosis/backups.js';
 import { isFullOfWatches } from '../../../diagnosis/space.js';
 import { isReplica } from '../../../diagnosis/vitals.js';
+import { checkOutput, isStandardOutput, isStream } from '../../../disk/offline/output-file.js';
 import type { Command } from '../../command-tree.js';
 import { text } from '../../flags.js';
 import { BackupApi, problemLines } from '../backup/backup-reports.js';
@@ -89,8 +90,11 @@ function releaseLine(members: readonly MemberInfo[]): string {
 }
 
 function requireNewFile(path: string): void {
-  if (path === '' || existsSync(path)) throw badArguments('--bundle needs the name of a file that does not exist yet');
-  accessSync(dirname(path), constants.W_OK);
+  if (path === '' || (existsSync(path) && !isStream(path)))
+    throw badArguments('--bundle needs the name of a file that does not exist yet');
+  checkOutput(path);
+  if (isStandardOutput(path)) throw badArguments('--bundle cannot be standard output, which receives the findings');
+  if (!isStream(path)) accessSync(dirname(path), constants.W_OK);
 }
 
 /** Writes the support bundle. `members` is undefined if the member list could not be fetched. */

@@ -3,12 +3,12 @@
  *
  * Invariant: the archive has no keys, values or secrets. Slow requests keep only an allowlist of fields.
  */
-import { writeFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 import { idToHex } from '../../../base/ids.js';
 import { redacted, redactValue, withoutCredentials, withoutPassword } from '../../../base/text/redact.js';
 import { visibleJson, visibleLines } from '../../../base/text/visible-text.js';
 import { productVersion } from '../../../base/version.js';
+import { writeOutput } from '../../../disk/offline/output-file.js';
 import type { MemberReports, Setting, SlowRequest } from '../../../http/ui-api/views.js';
 import { endpointsOf } from '../connect.js';
 import { goErrorText } from '../failure.js';
@@ -67,7 +67,8 @@ export class SupportBundle {
     this.missing.sort();
     if (this.missing.length > 0) this.#files.set('missing.txt', visibleLines(`${this.missing.join('\n')}\n`));
     const files = [...this.#files].map(([name, text]) => [`quorate-bundle/${name}`, withoutCredentials(text)] as const);
-    writeFileSync(path, gzipSync(tarOf(new Map(files.sort()), Date.now())), { flag: 'wx', mode: 0o600 });
+    const archive = gzipSync(tarOf(new Map(files.sort()), Date.now()));
+    await writeOutput(path, (file) => file.write(archive), { keepExisting: true });
   }
 
   async #addMembers(members: readonly MemberInfo[]): Promise<void> {

@@ -8,13 +8,15 @@ import { bumpBeyond, defaultBump } from '../../../backup/restore/revision-bump.j
 import { idToHex } from '../../../base/ids.js';
 import { printBytes, quote } from '../../../base/text/go-text.js';
 import { isEmptyDir } from '../../../disk/data-dir/new-directory.js';
+import { checkOutput, workFolderOf } from '../../../disk/offline/output-file.js';
 import { type RestoreOptions, restoreDirectory, restoredClusterId } from '../../../disk/offline/restore-directory.js';
+import { removeAbandonedFolders } from '../../../disk/offline/scratch-folder.js';
 import { saveSnapshotFile } from '../../../disk/snapshot/snapshot-file.js';
 import { bumpStep } from '../../../mvcc/revision-bump.js';
 import { pointFlags } from '../../backup-flags.js';
 import { findPoint, pointText, stateText, withPoint, withTempDirectory } from '../../backup-reading.js';
 import { isRelativeTime } from '../../backup-time.js';
-import { removeAbandonedFolders } from '../../scratch-folder.js';
+import { reportOfOutput } from '../../standard-output.js';
 import { bumpText, givenBump, restoreFlags, restoreTarget } from '../restore-flags.js';
 import { BadArguments, backupSubcommand, type Invocation } from './subcommand.js';
 
@@ -86,14 +88,15 @@ export const fetchCommand = backupSubcommand(
     flags: pointFlags,
   },
   async ({ repository, args: [file = ''], output, choice }) => {
-    if (existsSync(file)) throw new BackupError(`${file} already exists`);
-    const scratchIn = dirname(resolve(file));
-    if (!existsSync(scratchIn)) throw new BackupError(`the folder ${scratchIn} does not exist`);
+    const folder = dirname(resolve(file));
+    if (!existsSync(folder)) throw new BackupError(`the folder ${folder} does not exist`);
+    checkOutput(file, { keepExisting: true });
+    const scratchIn = workFolderOf(file);
     const { point } = await findPoint(repository, choice);
     return withPoint(repository, point, { output, scratchIn }, async (state) => {
       output.err(`Fetching ${pointText(point, state)}\n`);
-      const { sizeBytes } = await saveSnapshotFile(state.dump(), file, () => {});
-      output.out(`Snapshot saved at ${file}\n${stateText(point, state)}, ${printBytes(sizeBytes)}\n`);
+      const { sizeBytes } = await saveSnapshotFile(state.dump(), file, () => {}, { keepExisting: true });
+      reportOfOutput(output, file, `Snapshot saved at ${file}\n${stateText(point, state)}, ${printBytes(sizeBytes)}\n`);
       return 0;
     });
   },

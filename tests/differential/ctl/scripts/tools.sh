@@ -7,7 +7,7 @@ etcdctl snapshot save a b
 etcdctl snapshot save backup.db
 stat -c %a backup.db; test ! -e backup.db.part
 etcdctl snapshot save backup.db -w json
-etcdctl snapshot save no/such/folder/backup.db
+[differs: the error names the file, not a temporary one] etcdctl snapshot save no/such/folder/backup.db
 etcdctl snapshot save two.db --endpoints $endpoint,127.0.0.1:1
 etcdctl make-mirror
 etcdctl make-mirror $endpoint --dest-prefix b/ --no-dest-prefix

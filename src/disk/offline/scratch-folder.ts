@@ -1,12 +1,13 @@
 /**
- * The hidden folders in which a backup is unpacked. They hold decrypted data, so each command removes any that a killed
- * command left behind.
+ * The hidden folders in which tools keep temporary files. They hold a cluster's data, so a command removes its own even
+ * if it is interrupted, and removes any that a killed command left behind.
  *
  * Invariant: a folder's `lock` file is locked before it is renamed into place, and until its command ends.
  */
 import { closeSync, lstatSync, mkdtempSync, openSync, readdirSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
-import { checkLockSupport, renameNow, tryLock } from '../disk/platform.js';
+import { constants } from 'node:os';
+import { basename, join } from 'node:path';
+import { checkLockSupport, renameNow, tryLock } from '../platform.js';
 
 const prefix = '.quorate-restore-';
 const lockName = 'lock';
@@ -25,18 +26,39 @@ export interface FolderState {
 
 export const isAbandoned = ({ isOwn, lock }: FolderState): boolean => isOwn && lock === 'free';
 
+const openFolders = new Set<ScratchFolder>();
+
 export function makeScratchFolder(parent: string): ScratchFolder {
+  removeAbandonedFolders(parent);
   const path = mkdtempSync(join(parent, prefix));
   let lock = takeLock(path);
-  return {
+  const folder = {
     path,
     remove() {
       // NFS cannot remove a folder while one of its files is open.
       if (lock !== undefined) closeSync(lock);
       lock = undefined;
       removeFolder(path);
+      if (openFolders.delete(folder) && openFolders.size === 0) setExitHandlers('off');
     },
   };
+  if (openFolders.size === 0) setExitHandlers('on');
+  openFolders.add(folder);
+  return folder;
+}
+
+function setExitHandlers(action: 'on' | 'off'): void {
+  process[action]('exit', removeOpenFolders);
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process[action](signal, exitOnSignal);
+}
+
+function removeOpenFolders(): void {
+  for (const folder of openFolders) folder.remove();
+}
+
+/** Exits, unless the program handles the signal itself, as it does with SIGHUP under `nohup`. */
+function exitOnSignal(signal: NodeJS.Signals): void {
+  if (process.listenerCount(signal) === 1) process.exit(128 + constants.signals[signal]);
 }
 
 /** Creates and locks the lock file. If locking is unsupported there is none, so no other command removes the folder. */
@@ -59,6 +81,14 @@ export function removeAbandonedFolders(parent: string): void {
     const path = join(parent, name);
     if (name.startsWith(prefix)) orElse(() => isAbandoned(stateOf(path)) && removeFolder(path), undefined);
   }
+}
+
+/** Whether another running command has a scratch folder in `parent`. */
+export function isUsedByOthers(parent: string): boolean {
+  const own = [...openFolders].map(({ path }) => basename(path));
+  return readdirSync(parent)
+    .filter((name) => name.startsWith(prefix) && !own.includes(name))
+    .some((name) => orElse(() => stateOf(join(parent, name)).lock === 'held', false));
 }
 
 function stateOf(path: string): FolderState {

@@ -41,7 +41,7 @@ import { getCommand } from './kv/get.js';
 import { putCommand } from './kv/put.js';
 import { txnCommand } from './kv/txn.js';
 import { leaseCommand } from './lease/lease.js';
-import { makeMirrorCommand } from './mirror.js';
+import { makeMirrorCommand } from './mirror/make-mirror.js';
 import { offlineArguments } from './offline-commands.js';
 import { reconcileCommand } from './reconcile/reconcile.js';
 import { watchCommand } from './watch/watch.js';

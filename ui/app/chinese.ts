@@ -529,6 +529,8 @@ export const chinese = {
   'The file is too large for a browser. Use "quoratectl import".':
     '文件过大，浏览器无法处理。请使用“quoratectl import”。',
   'The next {n} may also have been written.': '随后的 {n} 个键也可能已写入。',
+  'The file has no values. To store empty values, use "quoratectl import --allow-empty-values".':
+    '文件中没有任何值。如需写入空值，请使用 "quoratectl import --allow-empty-values"。',
   'The file is not UTF-8. Nothing was imported.': '文件不是 UTF-8 编码，未写入任何内容。',
   'Stopped.': '已停止。',
   Stop: '停止',

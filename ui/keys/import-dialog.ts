@@ -34,6 +34,10 @@ export function importDialog(): Confirmation {
       const file = form.get('file') as File;
       if (file.size > fileBytesMax) throw new Error(t('The file is too large for a browser. Use "quoratectl import".'));
       const pairs = pairsIn(new Uint8Array(await file.arrayBuffer()));
+      if (pairs.length > 0 && pairs.every(({ value }) => value.length === 0))
+        throw new Error(
+          t('The file has no values. To store empty values, use "quoratectl import --allow-empty-values".'),
+        );
       return new Import(pairs, (batch) => paced(() => putAll(batch, keepsExisting(form)), running.stopped), running)
         .run()
         .finally(refresh);

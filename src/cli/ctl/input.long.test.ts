@@ -74,15 +74,14 @@ test('import reports what it wrote before the cluster refused a key', async () =
   equal(await etcd.count({ prefix: 'half/' }), 200);
 });
 
-test('import warns if a dump without values empties keys', async () => {
+test('import rejects a dump without values, unless it is told otherwise', async () => {
   await ctl(line('dump/a') + line('dump/b') + line('dump/empty', ''), 'import');
   const dump = await ctl('', 'get', 'dump/', '--prefix', '--keys-only', '-w', 'json');
-  equal(await ctl(dump, 'import', '--keep-existing'), 'put 0 keys; left out: 3 already existed\n');
-  const before = await ctl('', 'get', 'dump/a');
-  const warning = await ctl(dump, 'import');
-  match(warning, /Warning: the input has no values.* empties 2 existing keys, starting with dump\/a/);
-  equal(await ctl('', 'get', 'dump/a', /--rev=\d+/.exec(warning)?.[0] ?? '--rev=0'), before);
-  equal(await ctl(dump, 'import'), 'put 3 keys\n');
+  for (const flags of [[], ['--keep-existing']])
+    match(await ctl(dump, 'import', ...flags), /^Error: the input has no values/);
+  equal(await ctl('', 'get', 'dump/a'), 'dump/a\nv\n');
+  equal(await ctl(dump, 'import', '--allow-empty-values'), 'put 3 keys\n');
+  equal(await ctl('', 'get', 'dump/a'), 'dump/a\n\n');
 });
 
 test('import reads pretty-printed JSON', async () => {

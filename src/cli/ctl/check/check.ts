@@ -4,11 +4,13 @@ import { errorText } from '../../../base/error-text.js';
 import { quote } from '../../../base/text/go-text.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
 import { type DeleteRangeResponse, kvService, maintenanceService } from '../../../gen/api.js';
+import { outlivesHangup, raise } from '../../../host/process/signals.js';
 import type { Command, CommandFlag } from '../../command-tree.js';
 import { bool, text } from '../../flags.js';
+import { interruptSignal } from '../concurrency/interruption.js';
 import { endpointsOf } from '../connect.js';
 import { connectionFlagsOf } from '../context/connection-flags.js';
-import { badFeature, exitCode, Failure, goErrorText, invalidInput } from '../failure.js';
+import { badArguments, badFeature, exitCode, Failure, goErrorText, invalidInput, withNote } from '../failure.js';
 import { groups } from '../groups.js';
 import { keyRange } from '../kv/key-range.js';
 import { fetchMetrics } from '../metrics.js';
@@ -68,18 +70,35 @@ const checkFlags = (kind: 'performance' | 'datascale', helpSuffix: string): read
 /** Fails unless the prefix is empty, because the check deletes everything under it afterwards. */
 async function requireEmpty(session: Session, quoteMark: string): Promise<void> {
   const prefix = session.text('prefix');
+  if (prefix === '') throw badArguments('--prefix must not be empty, because the check deletes all keys under it');
   const { kvs } = await session.call(kvService.range, { ...keyRange([prefix], true, false), limit: 1 });
   if (kvs.length === 0) return;
   const remedy = quoteMark + connectionFlagsOf(session)(shellCommand('quoratectl del --prefix', prefix)) + quoteMark;
   throw invalidInput(`prefix ${quote(prefix)} has keys. Delete with ${remedy} first`);
 }
 
+function deleteKeys(session: Session): Promise<DeleteRangeResponse> {
+  return session.call(kvService.deleteRange, keyRange([session.text('prefix')], true, false), cleanupOptions);
+}
+
+/** Runs `work`, which writes the check's keys. If it fails or is interrupted, deletes them. */
+async function deletingKeysOnFailure<T>(session: Session, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const signal = interruptSignal();
+  if (!outlivesHangup) process.once('SIGHUP', () => raise('SIGTERM'));
+  try {
+    const result = await work(signal);
+    signal.throwIfAborted();
+    return result;
+  } catch (cause) {
+    await deleteKeys(session).catch((failure: unknown) => {
+      throw withNote(failure, `The check's keys under ${quote(session.text('prefix'))} could not be deleted.`);
+    });
+    throw cause;
+  }
+}
+
 async function cleanUp(session: Session): Promise<void> {
-  const deleted: DeleteRangeResponse = await session.call(
-    kvService.deleteRange,
-    keyRange([session.text('prefix')], true, false),
-    cleanupOptions,
-  );
+  const deleted = await deleteKeys(session);
   if (session.isOn('auto-compact')) {
     const revision = deleted.header?.revision ?? 0;
     session.print(`Compacting with revision ${revision}\n`);
@@ -113,10 +132,14 @@ const perfCommand: Command = {
     const [perSecond, bytesEach] = [rate.writesPerSecond, options.keyBytes + options.valueBytes];
     await warnOfLoad(session, options.prefix, { keys: perSecond * perfSeconds, bytesEach, perSecond });
     const load = new LoadGenerator(await session.channel(), options);
-    await load.run((_started, seconds) => seconds >= perfSeconds);
-    await cleanUp(session).catch((cause: unknown) =>
-      session.print(`FAIL: Cleanup failed during key deletion: ERROR(${goErrorText(cause)})\n`),
+    await deletingKeysOnFailure(session, (signal) =>
+      load.run((_started, seconds) => signal.aborted || seconds >= perfSeconds),
     );
+    let isClean = true;
+    await cleanUp(session).catch((cause: unknown) => {
+      isClean = false;
+      session.print(`FAIL: Cleanup failed during key deletion: ERROR(${goErrorText(cause)})\n`);
+    });
     printErrors(session, load);
     const { writesPerSecond, slowestSeconds, stddevSeconds } = load;
     const isRateOk = writesPerSecond / rate.writesPerSecond > rateFractionMin;
@@ -128,7 +151,7 @@ const perfCommand: Command = {
     const isStddevOk = stddevSeconds <= stddevSecondsMax;
     const deviation = `${stddevSeconds.toFixed(6)}s`;
     session.print(isStddevOk ? `PASS: Stddev is ${deviation}\n` : `Stddev too high: ${deviation}\n`);
-    const hasPassed = load.errors.size === 0 && isRateOk && isTimeOk && isStddevOk;
+    const hasPassed = isClean && load.errors.size === 0 && isRateOk && isTimeOk && isStddevOk;
     session.print(hasPassed ? 'PASS\n' : 'FAIL\n');
     if (!hasPassed) throw new Failure('', exitCode.error);
   }),
@@ -154,8 +177,11 @@ const datascaleCommand: Command = {
       perSecond: 2 * clients,
     });
     const load = new LoadGenerator(await session.channel(), options);
-    await load.run((started) => started >= pairs);
-    const used = (await memoryOf(session, 'after')) - before;
+    const used = await deletingKeysOnFailure(session, async (signal) => {
+      await load.run((started) => signal.aborted || started >= pairs);
+      signal.throwIfAborted();
+      return (await memoryOf(session, 'after')) - before;
+    });
     await cleanUp(session);
     printErrors(session, load);
     if (load.errors.size > 0) throw new Failure('', exitCode.error);

@@ -15,7 +15,6 @@ import { groups } from '../groups.js';
 import { warnOfQuotas } from '../quota-forecast.js';
 import { inSession, type Session } from '../session.js';
 import { readChunks } from '../stdin.js';
-import { warnOfEmptiedValues } from './emptied-values.js';
 import { batchesOf, InvalidRecord, PairReader, type ParsedPair } from './pair-file.js';
 import { textLines } from './text-lines.js';
 
@@ -29,6 +28,7 @@ Keys that had a lease are skipped, because without it they would never expire.`,
   group: groups.keyValue,
   isExtension: true,
   flags: [
+    bool('allow-empty-values', 'import the input even if all of its values are empty'),
     bool('keep-existing', 'do not overwrite existing keys'),
     bool('with-leased', 'also import keys that had a lease, without the lease'),
   ],
@@ -36,16 +36,22 @@ Keys that had a lease are skipped, because without it they would never expire.`,
     const [file = '-'] = session.args;
     if (session.args.length > 1) throw badArguments('import takes at most one file');
     const open = await reopenableInput(file);
-    let hasValues = false;
+    let [hasKeys, hasValues] = [false, false];
     try {
-      for await (const { value } of pairsIn(open())) hasValues ||= value.length > 0;
+      for await (const { value } of pairsIn(open())) {
+        hasKeys = true;
+        hasValues ||= value.length > 0;
+      }
     } catch (cause) {
       throw withNote(cause, 'Nothing was imported.');
     }
     async function* pairsToWrite() {
       for await (const pair of pairsIn(open())) if (!pair.hasLease || session.isOn('with-leased')) yield pair;
     }
-    if (!hasValues && !session.isOn('keep-existing')) await warnOfEmptiedValues(session, pairsToWrite());
+    if (hasKeys && !hasValues && !session.isOn('allow-empty-values'))
+      throw invalidInput(
+        'the input has no values, as if it was made with --keys-only. Nothing was imported. To store empty values, pass --allow-empty-values',
+      );
     await warnOfQuotas(session, {
       under: noBytes,
       async *writes() {

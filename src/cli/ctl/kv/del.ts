@@ -2,16 +2,18 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Init } from '../../../base/message-table.js';
 import { quote } from '../../../base/text/go-text.js';
-import { type DeleteRangeRequest, DeleteRangeResponse, kvService } from '../../../gen/api.js';
+import type { Span } from '../../../client/kv/keys.js';
+import { pagesOf } from '../../../client/kv/pages.js';
+import { type DeleteRangeRequest, DeleteRangeResponse, type KeyValue, kvService } from '../../../gen/api.js';
 import type { Command, CommandFlag, FlagValues, Output } from '../../command-tree.js';
 import { bool } from '../../flags.js';
 import { badArguments } from '../failure.js';
 import { field, headerFields, pairFields } from '../fields.js';
 import { groups } from '../groups.js';
 import { messageFormats, type Printable } from '../printable.js';
-import { inSession } from '../session.js';
+import { inSession, type Session } from '../session.js';
 import { keyRange } from './key-range.js';
-import { type PairStyle, pairText } from './pair-text.js';
+import { hexText, type PairStyle, pairText } from './pair-text.js';
 
 /** How long the user has to cancel a range deletion that may be unintended. */
 const cancelDelayMs = 2000;
@@ -20,6 +22,7 @@ const delFlags: readonly CommandFlag[] = [
   bool('prefix', 'delete keys with matching prefix'),
   bool('prev-kv', 'return deleted key-value pairs'),
   bool('from-key', 'delete keys that are greater than or equal to the given key using byte compare'),
+  bool('dry-run', 'print the number and the names of the keys that would be deleted, and delete nothing'),
   bool('range', 'delete range of keys'),
 ];
 
@@ -29,11 +32,32 @@ export const delCommand: Command = {
   group: groups.keyValue,
   flags: delFlags,
   run: inSession(async (session) => {
+    if (session.isOn('dry-run')) return dryRun(session);
     const request = await deleteRequest(session.args, session.flags, session.output);
     const response = await session.call(kvService.deleteRange, request);
     session.show(formatDelete(response, session));
   }),
 };
+
+/** Prints what `del` would delete. It fails if the user may not delete that. */
+async function dryRun(session: Session): Promise<void> {
+  const range = rangeOf(session.args, session.flags);
+  // Without comparisons, the failure branch never runs, but the server still validates and authorizes it.
+  const { header } = await session.call(kvService.txn, { failure: [{ requestDeleteRange: range }] });
+  const keysOnly = !session.isOn('prev-kv');
+  const prevKvs: KeyValue[] = [];
+  for await (const { kvs } of pagesOf(session.bulkCaller(), { ...range, keysOnly }, {})) prevKvs.push(...kvs);
+  const printable = formatDelete({ ...(header && { header }), deleted: prevKvs.length, prevKvs }, session);
+  const names = () => [`${prevKvs.length}\n`, ...prevKvs.map(({ key }) => [session.isHex ? hexText(key) : key, '\n'])];
+  session.show(keysOnly ? { ...printable, simple: names } : printable);
+  session.output.err('Dry run: nothing was deleted.\n');
+}
+
+function rangeOf(args: readonly string[], flags: FlagValues): Span {
+  if (args.length === 0 || args.length > 2)
+    throw badArguments('del command needs one argument as key and an optional argument as range_end');
+  return keyRange(args, flags.get('prefix') === 'true', flags.get('from-key') === 'true');
+}
 
 /** Builds the request for `del`, either as a command or inside `txn`. */
 export async function deleteRequest(
@@ -42,10 +66,8 @@ export async function deleteRequest(
   output: Output,
 ): Promise<Init<DeleteRangeRequest>> {
   const isOn = (name: string) => flags.get(name) === 'true';
-  const [key, end] = args;
-  if (key === undefined || args.length > 2)
-    throw badArguments('del command needs one argument as key and an optional argument as range_end');
-  const range = keyRange(args, isOn('prefix'), isOn('from-key'));
+  const range = rangeOf(args, flags);
+  const [key = '', end] = args;
   // Users easily mistake the range end for a second key to delete.
   if (end !== undefined && !isOn('range')) {
     output.err(

@@ -17,5 +17,5 @@ export function pairText(pair: KeyValue, { isHex, valueOnly = false, decode }: P
 }
 
 /** Formats bytes as escapes such as `\x66\x6f`. */
-const hexText = (bytes: Uint8Array): string =>
+export const hexText = (bytes: Uint8Array): string =>
   Array.from(bytes, (byte) => `\\x${byte.toString(16).padStart(2, '0')}`).join('');

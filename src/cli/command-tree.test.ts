@@ -55,7 +55,7 @@ test('flags stand anywhere, and several letters may share a dash', async () => {
 test("an abbreviation never means a command that etcd's tool does not have", async () => {
   equal(((await run('p')).ran as string[])[0], 'put');
   equal(((await run('purge')).ran as string[])[0], 'purge');
-  match((await run('list', 'a')).out, /^lists\n\nUsage:\n {2}tool list \[command\]/);
+  match((await run('list', 'a')).err, /^Error: unknown command .* for "tool list"/);
 });
 
 test('errors say what is wrong', async () => {

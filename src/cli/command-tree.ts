@@ -108,7 +108,11 @@ function commandHints(path: readonly Command[], word: string): string[] {
 async function execute(path: readonly Command[], flags: ParsedFlags, argv: readonly string[], output: Output) {
   const command = path.at(-1) as Command;
   const { args, values, given } = flags;
-  if (values.get('help') === 'true' || command.run === undefined) {
+  const wantsHelp = values.get('help') === 'true';
+  // cobra prints the help and succeeds here, so a script would go on as if the mistyped step had worked.
+  if (!wantsHelp && command.run === undefined && args[0] !== undefined)
+    return reportUsageError(path, `unknown command ${quote(args[0])} for ${quote(path.map(nameOf).join(' '))}`, output);
+  if (wantsHelp || command.run === undefined) {
     output.out(helpText(path));
     return 0;
   }

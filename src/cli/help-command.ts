@@ -11,9 +11,12 @@ export const helpCommand = (program: string, group?: string): Command => ({
   async run(args, _flags, output, { path }) {
     const root = path[0] as Command;
     const found = findCommand(root, args);
-    if (found.path.length > 1 || found.firstArg === undefined) output.out(helpText(found.path));
-    else output.err(`Unknown help topic [${args.map((arg) => `\`${arg}\``).join(' ')}]\n${usageWithoutHelp(root)}`);
-    return 0;
+    if (found.path.length > 1 || found.firstArg === undefined) {
+      output.out(helpText(found.path));
+      return 0;
+    }
+    output.err(`Unknown help topic [${args.map((arg) => `\`${arg}\``).join(' ')}]\n${usageWithoutHelp(root)}`);
+    return 1;
   },
 });
 

@@ -140,7 +140,8 @@ test('a command reads the last holder at ETCD_LOCK_REV, and keeps its lock after
     writeFileSync(done, '');
     await holder.exited;
   }
-  match(holder.stderr, /may have passed on/);
+  // The key outlived the outage, so the lock was held throughout.
+  equal(holder.stderr, '');
 });
 
 test("a command that has waited for its lock gets the fencing token of the client's locks", async (t) => {

@@ -61,7 +61,7 @@ test("a mistake gets a hint after etcdctl's own text, and keeps its exit code", 
   };
   for (const [line, hint] of Object.entries(hints)) {
     const { code, err } = await run(...line.split(' '));
-    deepEqual([code, err.trimEnd().split('\n').at(-1)], [line === 'member lst' ? 0 : 1, `Hint: ${hint}`]);
+    deepEqual([code, err.trimEnd().split('\n').at(-1)], [1, `Hint: ${hint}`]);
   }
   const { code, err } = await run('export', 'nothing', '-w', 'table');
   deepEqual([code, err], [0, 'Warning: --write-out is ignored, because this command has only one output format.\n']);
@@ -119,7 +119,8 @@ test('a transaction comes from standard input', async () => {
   const done = await type('value("txn") = ""\n\n\nput txn "two words"\nget txn\n\n', 'txn');
   deepEqual(done, { code: 0, out: 'FAILURE\n\nOK\n\ntxn\ntwo words\n' });
   const cut = await type('\nput txn "half', 'txn');
-  deepEqual(cut, { code: 3, out: 'Error: EOF\n' });
+  const hint = 'Hint: the input ends in line 2, but an empty line must end the success requests.';
+  deepEqual(cut, { code: 3, out: `Error: EOF\n${hint}\n` });
   deepEqual(await type('piped', 'put', 'from-input'), { code: 0, out: 'OK\n' });
 });
 

@@ -15,7 +15,13 @@ const program = fileURLToPath(new URL('../../../bin/quoratectl.js', import.meta.
 
 async function ctl(endpoints: readonly string[], ...args: string[]): Promise<string> {
   const flags = [`--endpoints=${endpoints.join()}`, '--command-timeout=30s', '--dial-timeout=30s'];
-  return (await promisify(execFile)(process.execPath, [program, ...flags, ...args])).stdout;
+  const running = promisify(execFile)(process.execPath, [program, ...flags, ...args]);
+  const { stdout } = await running.catch((cause: { code: number; stdout: string }) => {
+    // The scripted servers end `lease keep-alive` by reporting that the lease has expired.
+    if (cause.code === 1 && cause.stdout.endsWith('expired or revoked.\n')) return cause;
+    throw cause;
+  });
+  return stdout;
 }
 
 const expired = encode(LeaseKeepAliveResponse, { ID: 1n, TTL: 0 });

@@ -1,14 +1,17 @@
 /** `quorateutl snapshot`: describes a snapshot file, or creates a data directory from one. */
 
 import { statSync } from 'node:fs';
+import { basename, dirname, resolve } from 'node:path';
 import { errorText } from '../../base/error-text.js';
 import { printBytes } from '../../base/text/go-text.js';
 import { rejectDatabasePlaceholder } from '../../disk/data-dir/go-data-dir.js';
 import { type DatabaseStatus, databaseStatus } from '../../disk/offline/database-status.js';
 import { restoreDirectory } from '../../disk/offline/restore-directory.js';
+import { checkDigest, digestOf } from '../../disk/snapshot/snapshot-digest.js';
 import { bumpStep } from '../../mvcc/revision-bump.js';
 import { BoltError } from '../../wire/bolt/format.js';
 import type { Command, FlagValues, Output } from '../command-tree.js';
+import { bool } from '../flags.js';
 import { isFormat } from '../formats.js';
 import { table } from '../table.js';
 import { exitCode, fail } from './failure.js';
@@ -18,7 +21,7 @@ import { saveCommand } from './save-command.js';
 const statusCommand: Command = {
   use: 'status <filename>',
   short: 'Gets backend snapshot status of a given file',
-  flags: [],
+  flags: [bool('skip-hash-check', 'Describe the file even if its checksum is missing or wrong')],
   async run(args, flags, output) {
     const [file] = args;
     if (file === undefined || args.length > 1) {
@@ -35,6 +38,7 @@ const statusCommand: Command = {
     if (!isFormat(format)) return fail(output, exitCode.badFeature, 'unsupported output format');
     try {
       status = databaseStatus(file);
+      if (flags.get('skip-hash-check') !== 'true') requireDigest(file);
     } catch (cause) {
       return fail(output, exitCode.failed, damageText(cause));
     }
@@ -43,6 +47,17 @@ const statusCommand: Command = {
     return 0;
   },
 };
+
+/** Throws if a restore would reject the file's checksum. A member's own `snap/db` is no snapshot, and never has one. */
+function requireDigest(file: string): void {
+  const digest = digestOf(file);
+  const isMemberDatabase = basename(file) === 'db' && basename(dirname(resolve(file))) === 'snap';
+  if (digest.recorded === undefined && isMemberDatabase) return;
+  const problem = checkDigest(digest);
+  if (problem === undefined) return;
+  const cause = digest.recorded === undefined ? "is truncated, or is a copy of a member's database" : 'is damaged';
+  throw new Error(`${problem}\n${file} ${cause}. --skip-hash-check describes it anyway.`);
+}
 
 const restoreCommand: Command = {
   use: 'restore <filename> --data-dir {output dir} [options]',

@@ -29,8 +29,9 @@ const dumpCommand: Command = {
     const directory = logFolderOf({ dataDir, walDir: flags.get('wal-dir') ?? '' });
     const to = Number(flags.get('to')) || Number.POSITIVE_INFINITY;
     try {
-      readLogRecords(directory, new Printer(output, Number(flags.get('from')), to));
-      return 0;
+      const printer = new Printer(output, Number(flags.get('from')), to);
+      readLogRecords(directory, printer);
+      return printer.hasMetDamage ? fail(output, exitCode.failed, 'the log is damaged, so the dump is incomplete') : 0;
     } catch (cause) {
       return fail(output, exitCode.failed, errorText(cause));
     }
@@ -50,6 +51,7 @@ class Printer {
   readonly #from: number;
   readonly #to: number;
   #isInRange: boolean;
+  hasMetDamage = false;
 
   constructor(output: Output, from: number, to: number) {
     this.#output = output;
@@ -76,6 +78,7 @@ class Printer {
   }
 
   end(end: SegmentEnd): void {
+    this.hasMetDamage ||= end.kind === 'damaged';
     if (end.kind === 'torn')
       this.#output.out(`  byte ${end.offset}: an incomplete write that was never acknowledged\n`);
     if (end.kind === 'damaged') this.#output.out(`  byte ${end.offset}: DAMAGED: ${end.reason}\n`);

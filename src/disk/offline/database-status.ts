@@ -1,5 +1,6 @@
 /** Computes what `snapshot status` prints. It reads and checks every page and entry of the file. */
 import { equalBytes, text } from '../../base/bytes.js';
+import { DatabaseImport } from '../../member/snapshot/database-import.js';
 import { buckets, storageVersionKey } from '../../mvcc/buckets.js';
 import { PagedKeyIndex } from '../../mvcc/index/paged-key-index.js';
 import { KeyState } from '../../mvcc/key-index.js';
@@ -26,7 +27,11 @@ export interface DatabaseStatus {
 export function databaseStatus(path: string): DatabaseStatus {
   const source = new DatabaseFile(path);
   try {
-    return statusOf(new BoltFile(source));
+    const status = statusOf(new BoltFile(source));
+    // Read the file as a restore does, so that whatever a restore rejects is rejected here too.
+    const trial = new DatabaseImport(new BoltFile(source), { append() {}, setRecord() {} });
+    while (!trial.step(Number.POSITIVE_INFINITY));
+    return status;
   } finally {
     source.close();
   }

@@ -18,7 +18,7 @@ const etcdutl = goProgram('etcdutl');
 
 /** Commands that only quorateutl has. */
 const ownCommands = /^ {2}(adopt|backup|export|revert|save|verify|wal) .*\n/gm;
-const ownFlag = /^ +--without-auth .*\n/gm;
+const ownFlag = /^ +(--without-auth|--skip-hash-check +Describe) .*\n/gm;
 
 /** What a person reads, without the program's name. */
 const plain = (text) =>
@@ -28,6 +28,7 @@ const plain = (text) =>
     .replace(/(--initial-memory-map-size uint).*/g, '$1')
     .replace(/(--bump-revision uint|--mark-compacted) .*/g, '$1')
     .replace(/^The revision is raised by .*\n/m, '')
+    .replace(/--help +help for status/, '--help help for status')
     .replace(ownCommands, '')
     .replace(ownFlag, '');
 

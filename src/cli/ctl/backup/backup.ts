@@ -82,6 +82,11 @@ async function restorePrefix(session: Session): Promise<void> {
   } finally {
     session.print(restore.summary);
   }
+  if (restore.hasConflicts)
+    throw new Failure(
+      'some keys were not restored: stop the clients that write to them, and run this again',
+      exitCode.error,
+    );
   if (restore.summary === '') session.print('Neither the backup nor the cluster has a key with this prefix.\n');
   if (selection.target.kind === 'latest' && !restore.hasDifferences)
     session.print(

@@ -81,6 +81,11 @@ export class PrefixRestore {
     return [...this.#counts.keys()].some((action) => !['same', 'keepNewer', 'delete'].includes(action));
   }
 
+  /** Whether concurrent writes kept keys from being restored. */
+  get hasConflicts(): boolean {
+    return this.#counts.has('conflict');
+  }
+
   async #decide(old: StoredPair | undefined, live: KeyValue | undefined): Promise<Action | Write> {
     const session = this.#session;
     const modRevision = live?.modRevision ?? 0;

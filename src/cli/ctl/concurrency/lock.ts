@@ -51,7 +51,7 @@ async function runWithLock(
   program: readonly string[],
   signal: AbortSignal,
 ): Promise<void> {
-  const { key, lease, revision: fencingToken } = acquired.entry;
+  const { key, revision: fencingToken } = acquired.entry;
   try {
     const variables = {
       ETCD_LOCK_KEY: key,
@@ -62,8 +62,10 @@ async function runWithLock(
     for (const each of ['SIGINT', 'SIGTERM']) process.on(each, () => {});
     session.output.becomeLog?.();
     const failure = await runChild(program, variables);
-    if (!lease.isAlive)
-      session.warn('the lock may have passed on while the command ran', { error: goErrorText(lease.signal.reason) });
+    const wasHeld = await isStillHeld(session, acquired);
+    const loss = 'the lock may have passed on while the command ran';
+    if (failure === undefined && !wasHeld) throw new Failure(loss, exitCode.error);
+    if (!wasHeld) session.output.err(`Warning: ${loss}\n`);
     if (failure !== undefined) throw new Failure(failure.text, failure.exitCode);
   } finally {
     // Keep the command's exit code even if the release fails, because its work is done.
@@ -71,6 +73,17 @@ async function runWithLock(
       session.warn('the lock stays until its lease ends', { error: goErrorText(cause) }),
     );
   }
+}
+
+/** Whether the lock has been held all along. If the cluster does not respond, the lease's last renewal decides. */
+async function isStillHeld(session: Session, { entry }: Acquired): Promise<boolean> {
+  const wasAlive = entry.lease.isAlive;
+  const etcd = await session.etcd();
+  const check = etcd.txn().if(entry.exists).then(etcd.at(entry.key).get());
+  return check.commit({ timeoutMs: session.durationMs('command-timeout') }).then(
+    ({ succeeded }) => succeeded,
+    () => wasAlive,
+  );
 }
 
 /** A revision at which the lock was held, so that a read at it sees the writes of all earlier holders. */

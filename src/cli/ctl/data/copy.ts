@@ -89,11 +89,14 @@ async function relocate(session: Session, job: Relocation): Promise<void> {
     );
   await warnOfQuotas(session, { under: job.to, writes: () => writesOf(session, job, plan) });
   const mayOverwrite = session.isOn('overwrite') || job.keepsNewer === true;
-  if (session.isOn('dry-run')) return session.print(previewOf(plan, verb, mayOverwrite));
+  if (session.isOn('dry-run')) session.print(previewOf(plan, verb, mayOverwrite));
   if (plan.replaced.length > 0 && !mayOverwrite)
     throw failure(
       `this would overwrite ${countText(plan.replaced.length, 'key')}:\n${keyLines(plan.replaced.map(replacedText))}Nothing was changed. To replace them, add --overwrite.${plan.replaced.some(({ isNewer }) => isNewer) ? ' To keep the newer values, add --overwrite-older instead.' : ''}`,
     );
+  if (!plan.fitsOneTxn && (session.isOn('atomic') || !job.isPrefix))
+    throw failure(`${rejectionTexts.tooLarge}. Nothing was changed.`);
+  if (session.isOn('dry-run')) return;
   const run = new RelocationRun(job, plan);
   const signal = interruptSignal();
   const outcome = await runSteps(run.steps(session.isOn('atomic')), async (txn) => {

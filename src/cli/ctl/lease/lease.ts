@@ -43,6 +43,7 @@ async function keepAlive(session: Session, id: bigint): Promise<void> {
     response = await renewals.next(response.TTL);
   }
   if (session.format === 'simple') session.print(`lease ${hex16(id)} expired or revoked.\n`);
+  throw new Failure(session.format === 'simple' ? '' : `lease ${hex16(id)} expired or revoked`, exitCode.error);
 }
 
 function formatRenewal(response: LeaseKeepAliveResponse, isHex: boolean): Printable {

@@ -24,7 +24,8 @@ etcdctl lease keep-alive $lease --once -w json
 etcdctl lease keep-alive $lease --once -w fields
 etcdctl lease keep-alive $lease --once -w table
 etcdctl lease keep-alive 123 --once
-etcdctl lease keep-alive 123
+[differs: a lost lease is a failure] etcdctl lease keep-alive 123
+etcdctl lease keep-alive 123 || true
 [1 line] etcdctl lease keep-alive $lease
 etcdctl lease list -w simple
 etcdctl lease list -w json

@@ -5,7 +5,7 @@ etcdctl GET a
 etcdctl memb list
 etcdctl m list
 etcdctl member li
-etcdctl member foo
+[differs: an unknown subcommand fails] etcdctl member foo
 etcdctl --foo get a
 etcdctl --foo get
 etcdctl get --foo
@@ -28,7 +28,7 @@ etcdctl version
 etcdctl version -w json
 [differs: etcdctl ignores arguments] etcdctl version x y
 etcdctl options
-etcdctl help foo
+[differs: an unknown topic fails] etcdctl help foo
 etcdctl help get | sed -n '/^Usage/,$p'
 etcdctl help
 for c in get put del txn compaction lease 'lease grant' 'lease keep-alive' 'lease timetolive' watch; do etcdctl $c --help | sed -n '/^Usage/,$p'; done

@@ -1,0 +1,149 @@
+// Proves: commands exit with 0 only if their job is done, and change nothing that was not named.
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { buffer, text } from 'node:stream/consumers';
+import { after, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { connect } from '../../client/connect.js';
+import { startMember } from '../../host/embed.js';
+import { runCommand } from '../command-tree.js';
+import { outcomeOf } from '../fixtures/outcome.js';
+import { quorateutl } from '../utl/quorateutl.js';
+
+const binary = fileURLToPath(new URL('../../../bin/quoratectl.js', import.meta.url));
+const home = mkdtempSync(join(tmpdir(), 'quorate-outcomes-'));
+const member = await startMember();
+const etcd = connect(member.clientUrl);
+after(async () => {
+  await etcd.close();
+  await member.close();
+  rmSync(home, { recursive: true });
+});
+const posix = { skip: process.platform === 'win32' };
+
+function start(...argv: string[]) {
+  const flags = argv[0] === 'context' ? [] : [`--endpoints=${member.clientUrl}`, '--command-timeout=1m'];
+  const child = spawn(process.execPath, [binary, ...flags, ...argv], { env: { XDG_CONFIG_HOME: home } });
+  const ended = Promise.all([once(child, 'exit'), buffer(child.stdout), text(child.stderr)]);
+  return { child, ended: ended.then(([[code], bytes, err]) => ({ code, bytes, out: `${bytes}`, err })) };
+}
+const ctl = (...argv: string[]) => start(...argv).ended;
+const utl = (...argv: string[]) => outcomeOf((output) => runCommand(quorateutl, argv, output));
+
+async function untilKeys(prefix: string): Promise<void> {
+  while ((await etcd.count({ prefix })) === 0) await sleep(20);
+}
+
+test('del --dry-run lists what del then deletes', async () => {
+  for (const range of [['d/a'], ['d/', '--prefix'], ['d/a', 'd/c', '--range'], ['d/b', '--from-key'], ['none']]) {
+    const names = ['d/a', 'd/b', 'd/c'];
+    for (const key of names) await etcd.put(key, '1');
+    const [count, ...listed] = (await ctl('del', '--dry-run', ...range)).out.trimEnd().split('\n');
+    equal(await etcd.count({ prefix: 'd/' }), 3);
+    equal((await ctl('del', ...range)).out, `${count}\n`);
+    const left = (await etcd.list({ prefix: 'd/' })).pairs.map(({ key }) => key);
+    deepEqual([...listed, ...left].sort(), names);
+  }
+});
+
+test('a dry run of cp or mv fails if the command would', async () => {
+  for (let i = 0; i < 130; i++) await etcd.put(`big/${i}`, '1');
+  await etcd.put('big2', '2');
+  for (const verb of ['cp', 'mv'])
+    for (const line of [
+      ['big/1', 'big2'],
+      ['big/', 'big3/', '--prefix', '--atomic'],
+    ])
+      deepEqual([(await ctl(verb, ...line, '--dry-run')).code, (await ctl(verb, ...line)).code], [1, 1]);
+  equal((await ctl('mv', 'big/1', 'big2', '--overwrite', '--dry-run')).code, 0);
+  equal(await etcd.count({ prefix: 'big' }), 131);
+});
+
+test('wal dump fails at damage', async () => {
+  const [file, dataDir] = [join(home, 'wal.db'), join(home, 'wal.etcd')];
+  await ctl('snapshot', 'save', file);
+  await utl('snapshot', 'restore', file, '--data-dir', dataDir);
+  equal((await utl('wal', 'dump', '--data-dir', dataDir)).code, 0);
+  const segment = join(dataDir, 'member', 'wal', '0000000000000000-0000000000000000.wal');
+  const bytes = readFileSync(segment);
+  writeFileSync(segment, bytes.fill('X', bytes.indexOf('localhost'), bytes.indexOf('localhost') + 1));
+  const { code, out } = await utl('wal', 'dump', '--data-dir', dataDir);
+  deepEqual([code, out.includes('DAMAGED')], [1, true]);
+});
+
+test('a transaction rejects del --dry-run', async () => {
+  await etcd.put('kept', '1');
+  const { child, ended } = start('txn');
+  child.stdin.end('\ndel kept --dry-run\n\n\n');
+  match((await ended).err, /--dry-run does not work/);
+  ok(await etcd.get('kept'));
+});
+
+test('snapshot status passes exactly the files that a restore accepts', posix, async () => {
+  await etcd.put('balance', 'amount-1000');
+  symlinkSync('/dev/fd/1', join(home, 'stdout'));
+  const { bytes: good, err } = await ctl('snapshot', 'save', join(home, 'stdout'));
+  match(err, /^Snapshot saved/);
+  const flipped = (at: number) => Buffer.from(good).fill(good.readUInt8(at) ^ 1, at, at + 1);
+  const damaged = [
+    ...[0, 100, good.indexOf('amount-1000'), good.length - 33, good.length - 1].map(flipped),
+    ...[1, 32, 512, 4096 + 32].map((bytes) => good.subarray(0, -bytes)),
+    Buffer.concat([good, Buffer.from('Snapshot saved\n')]),
+  ];
+  for (const [i, content] of [good, ...damaged].entries()) {
+    const file = join(home, `${i}.db`);
+    writeFileSync(file, content);
+    const restore = await utl('snapshot', 'restore', file, '--data-dir', join(home, `${i}.etcd`));
+    deepEqual([(await utl('snapshot', 'status', file)).code, restore.code], i === 0 ? [0, 0] : [1, 1], file);
+  }
+  equal((await utl('snapshot', 'status', join(home, '3.db'), '--skip-hash-check')).code, 0);
+});
+
+test('lease keep-alive fails when the lease is gone', async () => {
+  for (const format of ['simple', 'json']) equal((await ctl('lease', 'keep-alive', '123', '-w', format)).code, 1);
+});
+
+test('lock fails if the lock was lost while its command ran', async () => {
+  const waits = [
+    '--',
+    process.execPath,
+    '-e',
+    'require("fs").writeFileSync(process.argv[1], "x"); process.stdin.resume()',
+  ];
+  for (const isLost of [false, true]) {
+    const marker = join(home, `running-${isLost}`);
+    writeFileSync(marker, '');
+    const { child, ended } = start('lock', 'job', ...waits, marker);
+    while (readFileSync(marker).length === 0) await sleep(20);
+    if (isLost) await etcd.delete({ prefix: 'job/' });
+    child.stdin.end();
+    equal((await ended).code, isLost ? 1 : 0);
+  }
+});
+
+test('an interrupted check deletes its keys, and fails', posix, async () => {
+  for (const [kind, signal] of [
+    ['perf', 'SIGINT'],
+    ['datascale', 'SIGTERM'],
+    ['perf', 'SIGHUP'],
+  ] as const) {
+    const { child, ended } = start('check', kind, '--load=m', '--prefix=check/');
+    await untilKeys('check/');
+    child.kill(signal);
+    deepEqual([(await ended).code, await etcd.count({ prefix: 'check/' })], [1, 0]);
+  }
+  equal((await ctl('check', 'perf', '--prefix=')).code, 128);
+});
+
+test('contexts that are added at once are all saved', async () => {
+  const names = ['c1', 'c2', 'c3', 'c4', 'c5', 'c6'];
+  const outcomes = await Promise.all(names.map((name) => ctl('context', 'add', name, '--endpoints=127.0.0.1:1')));
+  for (const { code, err } of outcomes) equal(code, 0, err);
+  const { out } = await ctl('context', 'list');
+  for (const name of names) ok(out.includes(name), name);
+});

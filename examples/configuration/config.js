@@ -15,10 +15,9 @@ const stored = etcd.collection('configuration/service/');
 try {
   if (words[0] === 'undo') await undo(words[1]);
   else await change(words.map(settingIn));
-  for (const [name, { fallback }] of Object.entries(schema)) {
-    const pair = await stored.get(name);
-    console.log(`${name} = ${JSON.stringify(pair?.value ?? fallback)}${pair === undefined ? ' (default)' : ''}`);
-  }
+  const { pairs } = await stored.getMany(Object.keys(schema));
+  for (const [at, [name, { fallback }]] of Object.entries(schema).entries())
+    console.log(`${name} = ${JSON.stringify(pairs[at]?.value ?? fallback)}${pairs[at] ? '' : ' (default)'}`);
 } catch (cause) {
   console.log(cause.message);
   process.exitCode = 1;
@@ -59,5 +58,5 @@ async function undo(name) {
   if (now === undefined) throw new Error(`${name} was never changed`);
   const before = await stored.get(name, { revision: now.modRevision - 1 });
   if (before === undefined) await stored.delete(name);
-  else await stored.put(name, before.value);
+  else if (!(await stored.replace(now, before.value))) throw new Error(`${name} has just been changed again`);
 }

@@ -43,7 +43,7 @@ export class Settings extends EventEmitter {
 
   /** Resolves when all settings are up to date for the first time. */
   async #follow() {
-    const mirror = this.#etcd.mirror({ prefix: '' });
+    const mirror = this.#etcd.mirror();
     mirror.on('change', ({ key, pair }) => this.#change(key, pair));
     mirror.on('error', (cause) => this.#followLater(cause));
     await mirror.ready;

@@ -15,7 +15,7 @@ const retryMs = 500;
 const answerMsMax = 10_000;
 
 const etcd = connect(process.env.ETCD ?? 'http://127.0.0.1:2379');
-const tasks = etcd.collection(`log-agent/${host}/`).mirror({ prefix: '' });
+const tasks = etcd.collection(`log-agent/${host}/`).mirror();
 /** How to stop each task that runs. */
 const running = new Map();
 

@@ -21,8 +21,11 @@ export { type SubscribeOptions, type Topic, type TopicOptions, topic } from './m
 export { type LeaderCallback, type LeadingOptions, whileLeading } from './presence/leading.js';
 export type { Presence, PresenceEvents, PresenceOptions } from './presence/presence.js';
 export type { Roster, RosterEvents, RosterOptions } from './presence/roster.js';
+export type { FailedItem } from './queue/failed-item.js';
 export type { Item, ReleaseOptions } from './queue/item.js';
+export type { QueueCounts } from './queue/monitor.js';
 export { type AddOptions, type JsonQueueOptions, type Queue, type QueueOptions, queue } from './queue/queue.js';
+export type { ItemHandler, QueueWorker, QueueWorkerEvents, QueueWorkOptions } from './queue/queue-worker.js';
 export type { StartCondition } from './queue/start-gate.js';
 export { type ReadWriteLock, readWriteLock } from './read-write-lock.js';
 export {

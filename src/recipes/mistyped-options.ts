@@ -5,13 +5,6 @@ const noOrder = { 'use a queue for delays and priorities': ['delayMs', 'priority
 const ownLease = { 'it grants its own lease, so pass ttlSeconds': ['lease'] };
 const noSchema = { 'it does not validate values': ['schema'] };
 
-export const checkAddOptions = checkerFor('add', ['delayMs', 'priority'], {
-  'an item stays until it is done': leaseOptions,
-  ...noToken,
-});
-
-export const checkReleaseOptions = checkerFor('release', ['delayMs'], { 'an item keeps its priority': ['priority'] });
-
 export const checkGoAddOptions = checkerFor('add', [], {
   'an item stays until it is taken': leaseOptions,
   'use queue instead': ['delayMs', 'priority', 'id'],

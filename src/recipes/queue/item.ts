@@ -14,9 +14,10 @@ import {
   type WaitQueueEntry,
 } from '../../client/index.js';
 import { markTimeoutAmbiguous } from '../error-context.js';
-import { checkReleaseOptions } from '../mistyped-options.js';
 import { timeoutSignalOf } from '../time-limit.js';
 import { dueAfter } from './delay.js';
+import { idOf } from './item-id.js';
+import { checkReleaseOptions } from './options.js';
 
 export interface Claim {
   readonly entry: WaitQueueEntry;
@@ -24,8 +25,15 @@ export interface Claim {
   readonly attempt: number;
 }
 
-/** Either complete the item, with extra operations (`also`), or requeue it, immediately or at `dueMs`. */
-export type ItemOutcome = { readonly also: readonly Operation<unknown>[] } | { readonly dueMs?: number | undefined };
+export type ItemOutcome =
+  /** Complete the item, and apply these operations with it. */
+  | { readonly also: readonly Operation<unknown>[] }
+  /** Requeue it, immediately or at `dueMs`. */
+  | { readonly dueMs?: number | undefined }
+  /** Requeue it without counting an attempt, because no caller has seen it. */
+  | { readonly isUndelivered: true }
+  /** Keep it as failed, with this description. */
+  | { readonly failure: string };
 
 /** Options for returning an item to its queue. */
 export interface ReleaseOptions extends CallOptions {
@@ -69,6 +77,8 @@ class Settlement {
  * `release`.
  */
 export class Item<Value = Uint8Array> extends LockHandle {
+  /** The ID that the item was added with, if any. */
+  readonly id: string | undefined;
   /** The raw value. */
   readonly valueBytes: Uint8Array;
   /** The delivery attempt, starting at 1. It is higher if an earlier worker took the item and did not finish it. */
@@ -85,6 +95,7 @@ export class Item<Value = Uint8Array> extends LockHandle {
   ) {
     const settlement = new Settlement(keys, entry, settle);
     super({ entry, leave: (limits) => settlement.wait(limits) });
+    this.id = idOf(pair.key);
     this.valueBytes = pair.valueBytes;
     this.attempt = attempt;
     this.#codec = codec;
@@ -150,7 +161,12 @@ export class Item<Value = Uint8Array> extends LockHandle {
   override async release({ delayMs, ...options }: ReleaseOptions = {}): Promise<void> {
     checkReleaseOptions(options);
     const dueMs = delayMs === undefined ? undefined : dueAfter(delayMs);
-    if (!this.signal.aborted) this.#settlement.outcome = { dueMs };
+    await this.settle({ dueMs }, options);
+  }
+
+  /** Settles the item, unless that has begun or the item is lost. Then it only waits for the result. @internal */
+  async settle(outcome: ItemOutcome, options?: CallOptions): Promise<void> {
+    if (!this.signal.aborted) this.#settlement.outcome = outcome;
     await super.release(options).catch((cause: unknown) => {
       if (!this.#settlement.isLost) throw cause;
     });

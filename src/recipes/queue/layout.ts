@@ -2,15 +2,17 @@
  * The key layout of a queue, and how an item moves between its sections:
  *
  *     later/DUE/ITEM ──► ready/ITEM ◄──► taken/ITEM ──► done
- *                                        worker/ITEM
+ *                            ▲           worker/ITEM
+ *                            └─ failed/ITEM ◄──┘
  *
  * A released item may also return to `later`. `attempts/ITEM` is put each time that the item returns, so its version
- * counts the attempts. It is deleted when the item is done.
+ * counts the attempts. For a failed item, its value describes the failure. It is deleted when the item is done.
  *
  * `worker/ITEM` is attached to the worker's lease. It is created and deleted together with `taken/ITEM`, unless the
  * lease ends. A taken item without a worker key is therefore an orphan, and returns to `ready`.
  *
  * `ITEM` sorts by priority, and then by the store's revision when it was added, so the first key is the next item.
+ * It ends with the item's ID, if there is one. `ids.ts` describes the section `ids`.
  */
 import { randomUUID } from 'node:crypto';
 import { check } from '../../base/check.js';
@@ -20,14 +22,14 @@ import {
   EtcdError,
   type Lease,
   type Namespace,
+  type Operation,
   type Pair,
   retry,
   WaitQueueEntry,
 } from '../../client/index.js';
-import { markTimeoutAmbiguous } from '../error-context.js';
 import { numericRange } from '../names.js';
 import { retryOverQuota } from '../retry-over-quota.js';
-import { dueAfter, redeliveryDelayMs } from './delay.js';
+import { encodedId, idOf } from './item-id.js';
 import { type Claim, type ItemOutcome, itemLostError } from './item.js';
 
 export const priorityMin = -50_000;
@@ -47,20 +49,12 @@ export function batchSizeOf(values: readonly (string | Uint8Array)[]): number {
   return tooMany < 0 ? values.length : tooMany;
 }
 
-/** The most bytes that a transaction adds to an item, apart from keys: an error message, a claim and a user's name. */
-const moveOverheadBytes = 1_536;
-/** The most keys that a transaction names when it moves one item. */
-const moveKeysMax = 8;
-/** An item of up to this size is assumed to fit any cluster's request limit, so adding it costs no padding. */
-const unpaddedBytesMax = 8_192;
-
-/** Whether the cluster has rejected a request for its bytes or its number of operations. */
-const exceedsLimits = (cause: unknown): cause is EtcdError =>
-  cause instanceof EtcdError && (cause.is('requestTooLarge', 'tooManyOps') || cause.text.includes('larger than max'));
+const isTooLarge = (cause: unknown): boolean =>
+  cause instanceof EtcdError && (cause.is('requestTooLarge') || cause.text.includes('larger than max'));
 
 const itemPattern = String.raw`\d{5}/\d{16}/\d{3}-[^/]+`;
 /** Matches an item's key after the queue name. Other keys belong to nested queues, such as `jobs/ready`. */
-const keyPattern = new RegExp(String.raw`^(?:ready|taken|worker|later/\d{15})/${itemPattern}$`);
+const keyPattern = new RegExp(String.raw`^(?:ready|taken|worker|failed|later/\d{15})/${itemPattern}$`);
 
 const digits = (value: number, length: number) => String(value).padStart(length, '0');
 
@@ -97,22 +91,31 @@ export class QueueLayout {
     return `${this.#name}/later/${dueMs === undefined ? '' : `${digits(dueMs, 15)}/`}${item}`;
   }
 
+  failed(item = ''): string {
+    return `${this.#name}/failed/${item}`;
+  }
+
+  /** The tilde keeps these keys apart from those of a queue or lock that is named `NAME/ids`. */
+  id(id = ''): string {
+    return `${this.#name}/ids/~${encodedId(id)}`;
+  }
+
   /** Whether a key under the queue's name is one of its items. */
   readonly isOwn = (key: string): boolean => keyPattern.test(key.slice(this.#name.length + 1));
 
   /** Returns the key of an unclaimed item. */
-  #unclaimedKey(item: string, dueMs: number | undefined): string {
+  unclaimed(item: string, dueMs: number | undefined): string {
     return dueMs === undefined ? this.ready(item) : this.later(dueMs, item);
   }
 
-  #attempts(item: string) {
+  attempts(item: string) {
     return this.#keys.at(`${this.#name}/attempts/${item}`);
   }
 
   /** Names a new item. `index` orders the items that are added together. */
-  newItemName(priority: number, revision: number, index: number): string {
+  newItemName(priority: number, revision: number, index: number, id?: string): string {
     const order = `${digits(priority - priorityMin, 5)}/${digits(revision, 16)}`;
-    return `${order}/${digits(index, 3)}-${randomUUID()}`;
+    return `${order}/${digits(index, 3)}-${randomUUID()}${id === undefined ? '' : `.${encodedId(id)}`}`;
   }
 
   /** Extracts the item's name from a key in any section. */
@@ -120,31 +123,20 @@ export class QueueLayout {
     return key.split('/').slice(-3).join('/');
   }
 
-  /** Adds items atomically. With `dueMs`, they are not delivered before that time. */
-  async add(items: ReadonlyMap<string, string | Uint8Array>, dueMs: number | undefined, signal?: AbortSignal) {
-    const keys = this.#keys;
-    const keyOf = (item: string) => this.#unclaimedKey(item, dueMs);
-    const [first = ''] = items.keys();
-    // A retry after a lost response must not add the items again, even if a worker has already taken them.
-    const isNew = [keyOf(first), this.ready(first), this.taken(first)].map((key) => keys.at(key).version.equals(0));
-    isNew.push(this.#attempts(first).version.equals(0), ...this.#padding(first, [...items.values()]));
-    const puts = [...items].map(([item, value]) => keys.at(keyOf(item)).put(value));
-    const txn = keys
-      .txn()
-      .if(...isNew)
-      .then(...puts);
-    await markTimeoutAmbiguous(retry(() => txn.commit({ signal }), signal));
+  /**
+   * Returns conditions that all hold only if the item that was added under `key` is gone, or was never added. An item
+   * reaches another key in `later` only by a release, which leaves its `attempts` key.
+   */
+  isAbsent(key: string): Comparison[] {
+    const item = this.itemNameOf(key);
+    const keys = new Set([key, this.ready(item), this.taken(item), this.failed(item)]);
+    return [...[...keys].map((each) => this.#keys.at(each)), this.attempts(item)].map((ref) => ref.version.equals(0));
   }
 
-  /**
-   * Returns a condition that always holds, and makes an addition at least as large as any later move of its items. The
-   * cluster then rejects an item that no worker could take.
-   */
-  #padding(item: string, values: readonly (string | Uint8Array)[]): Comparison[] {
-    const key = this.later(0, item);
-    const paddingBytes = moveOverheadBytes + moveKeysMax * this.#keys.at(key).id.length;
-    if (values.every((value) => Buffer.byteLength(value) + paddingBytes <= unpaddedBytesMax)) return [];
-    return [this.#keys.at(key + '.'.repeat(paddingBytes)).version.equals(0)];
+  /** Deletes the keys that describe an item, for a transaction that removes the item itself. */
+  deleteRecords(item: string): Operation<unknown>[] {
+    const id = idOf(item);
+    return [this.attempts(item).delete(), ...(id === undefined ? [] : [this.#keys.at(this.id(id)).delete()])];
   }
 
   /** Claims an item. Resolves to undefined if another worker took it first. */
@@ -152,14 +144,18 @@ export class QueueLayout {
     const { signal } = lease;
     const item = this.itemNameOf(pair.key);
     const worker = this.#keys.at(this.worker(item));
-    const attempts = this.#attempts(item).get();
+    const attempts = this.attempts(item).get();
     const id = randomUUID();
     const txn = this.#keys
       .txn()
       .if(this.#keys.at(pair.key).modRevision.equals(pair.modRevision))
       .then(attempts, worker.put(id, { lease }), ...this.#move(pair, this.taken(item)))
       .else(attempts, worker.get());
-    const done = await retryOverQuota(() => txn.commit({ signal }), signal);
+    const done = await retryOverQuota(() => txn.commit({ signal }), signal).catch((cause: unknown) => {
+      if (!isTooLarge(cause)) throw cause;
+      return this.#failOversized(pair, signal);
+    });
+    if (done === undefined) return undefined;
     // An earlier attempt may have succeeded, and its response been lost.
     const found = done.succeeded ? undefined : done.results[1];
     if (!done.succeeded && found?.text() !== id) return undefined;
@@ -167,25 +163,37 @@ export class QueueLayout {
     return { entry, pair, attempt: 1 + (done.results[0]?.version ?? 0) };
   }
 
+  /** Sets aside an item that is too large to claim, because it would block those behind it. */
+  async #failOversized(pair: Pair, signal: AbortSignal): Promise<undefined> {
+    const txn = this.#keys
+      .txn()
+      .if(this.#keys.at(pair.key).modRevision.equals(pair.modRevision))
+      .then(...this.#move(pair, this.failed(this.itemNameOf(pair.key))));
+    await retryOverQuota(() => txn.commit({ signal }), signal);
+    return undefined;
+  }
+
   async settle(claim: Claim, outcome: ItemOutcome): Promise<void> {
-    try {
-      await this.#settle(claim, outcome);
-    } catch (cause) {
-      // Release the item if the cluster rejected the caller's operations, for example because they are too large.
-      if ('also' in outcome && cause instanceof EtcdError)
-        await this.#settle(claim, { dueMs: dueAfter(redeliveryDelayMs(claim.attempt)) }).catch(() => {});
-      throw cause;
-    }
+    await this.#settle(claim, outcome).catch((cause: unknown) => {
+      if (!('failure' in outcome && isTooLarge(cause))) throw cause;
+      return this.#settle(claim, { failure: '' });
+    });
+  }
+
+  /** Returns the operations that carry out `outcome`, once the item has left `taken`. */
+  #operationsFor(outcome: ItemOutcome, { key, valueBytes }: Pair): Operation<unknown>[] {
+    const item = this.itemNameOf(key);
+    const putAt = (to: string) => this.#keys.at(to).put(valueBytes);
+    if ('also' in outcome) return [...this.deleteRecords(item), ...outcome.also];
+    if ('failure' in outcome) return [this.attempts(item).put(outcome.failure), putAt(this.failed(item))];
+    if ('isUndelivered' in outcome) return [putAt(this.ready(item))];
+    return [this.attempts(item).put(''), putAt(this.unclaimed(item, outcome.dueMs))];
   }
 
   async #settle({ entry, pair }: Claim, outcome: ItemOutcome): Promise<void> {
     const { lease, exists, key } = entry;
     const item = this.itemNameOf(key);
-    const attempts = this.#attempts(item);
-    const next =
-      'also' in outcome
-        ? [attempts.delete(), ...outcome.also]
-        : [attempts.put(''), this.#keys.at(this.#unclaimedKey(item, outcome.dueMs)).put(pair.valueBytes)];
+    const next = this.#operationsFor(outcome, pair);
     const txn = this.#keys
       .txn()
       .if(exists)
@@ -219,7 +227,8 @@ export class QueueLayout {
       .then(...due.flatMap((pair) => this.#move(pair, this.ready(this.itemNameOf(pair.key)))));
     await retryOverQuota(() => txn.commit({ signal }), signal).catch((cause: unknown) => {
       // The cluster's limits may be lower than the defaults.
-      if (due.length === 1 || !exceedsLimits(cause)) throw cause;
+      const exceedsLimits = isTooLarge(cause) || (cause instanceof EtcdError && cause.is('tooManyOps'));
+      if (due.length === 1 || !exceedsLimits) throw cause;
       return this.moveDue(due.slice(0, due.length >> 1), signal);
     });
   }
@@ -244,7 +253,7 @@ export class QueueLayout {
     const txn = this.#keys
       .txn()
       .if(this.#keys.at(key).modRevision.equals(pair.modRevision), this.#keys.at(this.worker(item)).version.equals(0))
-      .then(this.#attempts(item).put(''), ...this.#move(pair, this.ready(item)));
+      .then(this.attempts(item).put(''), ...this.#move(pair, this.ready(item)));
     await retryOverQuota(() => txn.commit({ signal }), signal);
   }
 

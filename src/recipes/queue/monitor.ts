@@ -18,6 +18,18 @@ import { batchSizeMax, type QueueLayout } from './layout.js';
 /** The polling interval while a quota rejects the watch. Waiting for quota would delay the items. */
 const pollMs = 500;
 
+/** The number of a queue's items in each state. */
+export interface QueueCounts {
+  /** Items that a worker can take now, including those that are due or whose worker has died. */
+  readonly ready: number;
+  /** Items that wait for their `delayMs` or their backoff. */
+  readonly delayed: number;
+  /** Items that a worker holds. */
+  readonly running: number;
+  /** Items that have used their attempts. */
+  readonly failed: number;
+}
+
 /** The key range that holds the next items. */
 export type Window = Range;
 
@@ -92,11 +104,35 @@ export class QueueMonitor {
     const ready = numericRange(this.#layout.ready());
     const signal = signalOf(options);
     const sample = await this.#keys.list(ready, { ...options, limit: sampleKeys, keysOnly: true });
+    return this.#countOwn(ready, sample, { ...options, signal });
+  }
+
+  /** Counts the items in each state, at one revision. */
+  async counts(options: CallOptions): Promise<QueueCounts> {
+    const [keys, layout] = [this.#keys, this.#layout];
+    const signal = signalOf(options);
+    const [later, firstNotDue] = [numericRange(layout.later()), layout.later(Date.now() + 1)];
+    const sections = [layout.ready(), layout.taken(), layout.worker(), layout.failed()].map(numericRange);
+    const ranges = [...sections, { ...later, to: firstNotDue }, { ...later, from: firstNotDue }];
+    const samples = ranges.map((range) => keys.at(range).list({ limit: sampleKeys, keysOnly: true }));
+    const { results } = await keys
+      .txn()
+      .then(...samples)
+      .commit(options);
+    const [ready = 0, taken = 0, running = 0, failed = 0, due = 0, delayed = 0] = await Promise.all(
+      results.map((sample, at) => this.#countOwn(ranges[at] as Range, sample, { ...options, signal })),
+    );
+    // Due items and orphans move to `ready` only when a worker looks for its next item.
+    return { ready: ready + due + taken - running, delayed, running, failed };
+  }
+
+  /** Counts this queue's keys in a range, at the revision of its sample. */
+  async #countOwn(range: Range, sample: Listing<Uint8Array>, options: CallOptions): Promise<number> {
     if (this.#areOwn(sample)) return sample.count;
-    let size = 0;
-    for await (const { key } of this.#keys.range(ready, { ...options, signal, keysOnly: true }))
-      if (this.#layout.isOwn(key)) size++;
-    return size;
+    let count = 0;
+    for await (const { key } of this.#keys.range(range, { ...options, revision: sample.revision, keysOnly: true }))
+      if (this.#layout.isOwn(key)) count++;
+    return count;
   }
 
   #areOwn({ pairs }: Listing<Uint8Array>): boolean {

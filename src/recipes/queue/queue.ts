@@ -10,18 +10,32 @@ import {
   type Limits,
   type LockOptions,
   type Namespace,
-  retry,
+  type Operation,
   type StandardSchema,
   signalOf,
 } from '../../client/index.js';
 import { awaitCleanup } from '../cleanup.js';
 import { markTimeoutAmbiguous, withErrorContext } from '../error-context.js';
-import { checkAddOptions } from '../mistyped-options.js';
 import { checkedName } from '../names.js';
 import { dueAfter, redeliveryDelayMs } from './delay.js';
+import { type FailedItem, failedItems } from './failed-item.js';
+import { IdRecords } from './ids.js';
 import type { Item } from './item.js';
-import { batchSizeOf, priorityMax, priorityMin, QueueLayout } from './layout.js';
-import { QueueMonitor } from './monitor.js';
+import { checkedId } from './item-id.js';
+import { batchSizeMax, batchSizeOf, priorityMax, priorityMin, QueueLayout } from './layout.js';
+import { type QueueCounts, QueueMonitor } from './monitor.js';
+import {
+  checkAddAllOptions,
+  checkAddingOptions,
+  checkAddOptions,
+  checkCountsOptions,
+  checkFailedOptions,
+  checkQueueOptions,
+  checkTakeOptions,
+  checkWorkOptions,
+} from './options.js';
+import { Producer } from './producer.js';
+import { type ItemHandler, QueueWorker, type QueueWorkOptions } from './queue-worker.js';
 import { type StartCondition, StartGate } from './start-gate.js';
 import { Worker, type WorkerContext } from './worker.js';
 
@@ -32,12 +46,17 @@ export interface AddOptions extends Limits {
   /**
    * Items with a lower priority number come first. Items with equal priority keep their insertion order. Default: 0.
    */
-  readonly priority?: number;
+  readonly priority?: number | undefined;
   /**
    * Delays delivery of the item. The producer computes the due time from its own clock, and each worker compares that
    * time with its own clock, so clock skew changes the delay.
    */
-  readonly delayMs?: number;
+  readonly delayMs?: number | undefined;
+  /**
+   * Prevents duplicates: nothing is added while the queue has an item with this ID, whether it is waiting, running or
+   * failed. The ID is free again once that item is done or removed. It can have up to 256 bytes. `addAll` takes no ID.
+   */
+  readonly id?: string | undefined;
 }
 
 /** Options for `queue`. */
@@ -60,20 +79,46 @@ export type JsonQueueOptions<Written, Read = Written> = QueueOptions &
 export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
   readonly #context: WorkerContext<Read>;
   readonly #codec: Codec<Written, Read>;
+  readonly #producer: Producer;
 
   constructor(keys: Namespace, name: string, codec: Codec<Written, Read>, { startsWhen }: QueueOptions) {
     const layout = new QueueLayout(keys, name);
     const monitor = new QueueMonitor(keys, layout);
-    this.#context = { keys, name, codec, layout, monitor, start: new StartGate(keys, name, layout, startsWhen) };
+    const ids = new IdRecords(keys, name, layout);
+    const start = new StartGate(keys, name, layout, startsWhen);
+    const afterFailure = (attempt: number) => ({ dueMs: dueAfter(redeliveryDelayMs(attempt)) });
+    this.#context = { keys, name, codec, layout, monitor, ids, start, afterFailure };
     this.#codec = codec;
+    this.#producer = new Producer(keys, layout, ids);
   }
 
   /**
-   * Adds an item. If the connection fails during the call, the call tries again, which may add the item twice. Once the
-   * call has resolved, the item has been added at least once.
+   * Adds an item. With `id`, resolves to false if the queue already has an item with that ID, and otherwise to true.
+   *
+   * If the connection fails during the call, the call tries again. That adds the item twice only if a worker has
+   * finished the first copy meanwhile. After an `outcomeUnknown`, only an `id` makes it as safe to repeat the call.
    */
-  add(value: Written, options: AddOptions = {}): Promise<void> {
-    return this.addAll([value], options);
+  add(value: Written, options: AddOptions & { readonly id: string }): Promise<boolean>;
+  add(value: Written, options?: AddOptions): Promise<void>;
+  async add(value: Written, options: AddOptions = {}): Promise<unknown> {
+    checkAddOptions(options);
+    const addition = { ...this.#placementOf(options), values: [this.#codec.encode(value)] };
+    const isAdded = await this.#withErrorContext(this.#producer.add(addition, this.#signalOf(options)));
+    return addition.id === undefined ? undefined : isAdded;
+  }
+
+  /**
+   * Returns an operation that adds an item if, and only if, its branch of a transaction runs:
+   *
+   *     await etcd.txn().if(order.version.equals(0)).then(order.put('paid'), mails.adding('receipt')).commit();
+   *
+   * Its result is false if the `id` is in use. The other operations are applied even then. It can also be passed to
+   * `item.done`. The commit reads from the queue before it sends the transaction, and its timeout covers both.
+   */
+  adding(value: Written, options: Omit<AddOptions, keyof Limits> = {}): Operation<boolean> {
+    checkAddingOptions(options);
+    const addition = { ...this.#placementOf(options), values: [this.#codec.encode(value)] };
+    return this.#producer.operation(addition, options.delayMs);
   }
 
   /**
@@ -81,35 +126,51 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
    * the items at the start of the list may already be in the queue. If the failure is an `EtcdError`, its message says
    * how many items had been added, if any.
    */
-  async addAll(values: Iterable<Written>, options: AddOptions = {}): Promise<void> {
-    checkAddOptions(options);
+  async addAll(values: Iterable<Written>, options: Omit<AddOptions, 'id'> = {}): Promise<void> {
+    checkAddAllOptions(options);
     if (typeof values === 'string')
       throw new TypeError('addAll takes a list of items, not a string: use add for a single item');
-    const { priority = 0, delayMs } = options;
-    const limit = signalOf(options);
-    const { keys, name, layout } = this.#context;
-    if (!Number.isInteger(priority) || priority < priorityMin || priority > priorityMax)
-      throw new RangeError(
-        `queue '${name}': the priority must be a whole number from ${priorityMin} to ${priorityMax}, not ${priority}`,
-      );
-    const dueMs = delayMs === undefined ? undefined : dueAfter(delayMs);
+    const placement = this.#placementOf(options);
+    // The default timeout applies to each batch, so that it does not limit the length of the list.
+    const deadline = options.timeoutMs === undefined ? undefined : signalOf(options);
     // Encode all values first, so that nothing is added if one is invalid.
     const all = Array.from(values, (value) => this.#codec.encode(value));
-    const addBatch = async (rest: typeof all) => {
-      // The default timeout applies to each batch, so that it does not limit the length of the list.
-      const timeoutMs = options.timeoutMs === undefined ? keys.requestTimeoutMs : 0;
-      const signal = signalOf({ signal: limit, timeoutMs });
-      // Order items by the current revision, which every earlier addition has raised. This needs no clock or counter.
-      const { revision } = await retry(() => keys.list(`${name}/`, { keysOnly: true, signal }), signal);
-      const count = batchSizeOf(rest);
-      const items = rest.slice(0, count).map((value, i) => [layout.newItemName(priority, revision, i), value] as const);
-      await layout.add(new Map(items), dueMs, signal);
-      return count;
-    };
     for (let added = 0; added < all.length; ) {
       const progress = added === 0 ? '' : `, after the first ${added} of ${all.length} items were added`;
-      added += await withErrorContext(`queue '${name}'${progress}`, addBatch(all.slice(added)));
+      const batch = all.slice(added, added + batchSizeOf(all.slice(added, added + batchSizeMax)));
+      const adding = this.#producer.add({ ...placement, values: batch }, deadline ?? this.#signalOf(options));
+      await withErrorContext(`queue '${this.#context.name}'${progress}`, adding);
+      added += batch.length;
     }
+  }
+
+  #placementOf({ priority = 0, delayMs, id }: AddOptions) {
+    if (!Number.isInteger(priority) || priority < priorityMin || priority > priorityMax)
+      throw new RangeError(
+        `queue '${this.#context.name}': the priority must be a whole number from ${priorityMin} to ${priorityMax}, not ${priority}`,
+      );
+    const dueMs = delayMs === undefined ? undefined : dueAfter(delayMs);
+    return { priority, dueMs, id: id === undefined ? undefined : checkedId(id) };
+  }
+
+  #signalOf({ signal, timeoutMs = this.#context.keys.requestTimeoutMs }: Limits): AbortSignal | undefined {
+    return signalOf({ signal, timeoutMs });
+  }
+
+  /**
+   * Starts a worker that calls `handler` for each item, until it is closed. It outlives outages and lost leases.
+   *
+   *     await using worker = mails.work((mail) => send(mail.value), { concurrency: 8, attempts: 5 });
+   *
+   * If the handler returns, the item is done. If it throws, the item is retried after a delay, and after its last
+   * attempt it is kept for `failed`. To store a result atomically with the item's removal, call `item.done` with
+   * operations in the handler. What the handler does after that no longer affects the item.
+   *
+   * Each item is processed at least once. `item.signal` aborts if the worker loses the item, as described for `take`.
+   */
+  work(handler: ItemHandler<Read>, options: QueueWorkOptions = {}): QueueWorker {
+    checkWorkOptions(options);
+    return new QueueWorker(this.#context, handler as ItemHandler<unknown>, options);
   }
 
   /**
@@ -125,6 +186,7 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
    * `item.held` and `item.fencingToken`, as you would with a lock.
    */
   async take(options: LockOptions = {}): Promise<Item<Read>> {
+    checkTakeOptions(options);
     const signal = signalOf(options);
     for (;;) {
       const worker = await this.#withErrorContext(Worker.create(this.#context, { ...options, signal }));
@@ -154,6 +216,7 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
    * passed since you called `items`.
    */
   items(options: LockOptions = {}): AsyncGenerator<Item<Read>, void, undefined> {
+    checkTakeOptions(options);
     const abort = new AbortController();
     return new AbortableIterator(
       abort,
@@ -200,6 +263,23 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
     return this.#withErrorContext(this.#context.monitor.size(options));
   }
 
+  /** Counts the items that are ready, delayed, running and failed, at one revision. */
+  async counts(options: CallOptions = {}): Promise<QueueCounts> {
+    checkCountsOptions(options);
+    return this.#withErrorContext(this.#context.monitor.counts(options));
+  }
+
+  /**
+   * Iterates over the items that have used their attempts in `work`, in the order of the queue. It visits an item at
+   * most once, even if that is retried and fails again meanwhile.
+   *
+   *     for await (const item of jobs.failed()) await item.retry();
+   */
+  failed(options: CallOptions = {}): AsyncGenerator<FailedItem<Read>, void, undefined> {
+    checkFailedOptions(options);
+    return failedItems(this.#context, options);
+  }
+
   #withErrorContext<Result>(call: Promise<Result>): Promise<Result> {
     return withErrorContext(`queue '${this.#context.name}'`, call);
   }
@@ -239,6 +319,7 @@ export function queue(
   name: string,
   options: QueueOptions & { readonly schema?: StandardSchema; readonly json?: boolean } = {},
 ): Queue<never, unknown> {
+  checkQueueOptions(options);
   const { schema, json } = options;
   if (schema !== undefined && typeof schema?.['~standard']?.validate !== 'function')
     throw new TypeError('schema must be a Standard Schema, such as a Zod, Valibot or ArkType schema');

@@ -1,4 +1,4 @@
-/** Takes items from a queue one at a time, using one lease. */
+/** Takes items from a queue, using one lease. */
 import { randomInt } from 'node:crypto';
 import { anySignal } from '../../base/timers/any-signal.js';
 import {
@@ -10,8 +10,10 @@ import {
   type Namespace,
   type Pair,
 } from '../../client/index.js';
+import { awaitCleanup } from '../cleanup.js';
 import { IdleTurn } from './idle-turn.js';
-import { type Claim, Item } from './item.js';
+import type { IdRecords } from './ids.js';
+import { type Claim, Item, type ItemOutcome } from './item.js';
 import type { QueueLayout } from './layout.js';
 import type { QueueMonitor, Window } from './monitor.js';
 import type { StartGate } from './start-gate.js';
@@ -25,10 +27,17 @@ export interface WorkerContext<Value> {
   readonly layout: QueueLayout;
   readonly monitor: QueueMonitor;
   readonly start: StartGate;
+  readonly ids: IdRecords;
+  /** Decides what becomes of an item after the cluster has rejected its completion. */
+  afterFailure(attempt: number, cause: unknown): ItemOutcome;
+  /** Called if the cluster has rejected an item's release. The item then stays taken for as long as its lease lives. */
+  onStuck?(cause: unknown): void;
 }
 
 /** Under contention, a worker picks from up to this many items. */
 const candidatesMax = 32;
+/** The most items that a worker claims at once. */
+const claimsMax = 32;
 /** The interval between full scans. Until the next one, a busy worker may miss returned or higher-priority items. */
 const fullScanIntervalMs = 1_000;
 /** The largest fraction of time to spend on full scans. */
@@ -46,6 +55,8 @@ export class Worker<Value> {
   #nextFullScanMs = 0;
   /** The number of items to pick from. It is 1 without contention, and grows as this worker loses races. */
   #candidateCount = 1;
+  /** The claims in flight, including the release of those that nobody waits for any more. */
+  readonly #claims = new Set<Promise<unknown>>();
 
   private constructor(context: WorkerContext<Value>, workerLease: WorkerLease, signal: AbortSignal | undefined) {
     this.#context = context;
@@ -65,59 +76,72 @@ export class Worker<Value> {
   }
 
   /** Stops the worker. Its lease is kept until its last item is settled. */
-  leave(): Promise<void> {
+  async leave(): Promise<void> {
+    // Revoking the lease under a claim would cost the item an attempt.
+    if (this.#claims.size > 0) await awaitCleanup(Promise.all(this.#claims), AbortSignal.abort());
     return this.#workerLease.release();
   }
 
   /** Takes the next item, waiting if the queue is empty. */
   async take(): Promise<Item<Value>> {
+    return (await this.takeUpTo(1))[0] as Item<Value>;
+  }
+
+  /** Takes at least one item, waiting if the queue is empty. */
+  async takeUpTo(countMax: number): Promise<Item<Value>[]> {
+    const count = Math.min(countMax, claimsMax);
     const { start } = this.#context;
     const signal = this.#signal;
     signal.throwIfAborted();
     this.#hasStarted ||= await start.isOpen(signal);
-    const found = this.#hasStarted ? await this.#takeFirst(signal) : undefined;
-    return found instanceof Item ? found : this.#waitAndTake(signal);
+    const found = this.#hasStarted ? await this.#takeFirst(count, signal) : undefined;
+    return Array.isArray(found) ? found : this.#waitAndTake(count, signal);
   }
 
   /** Waits for an item, and lets the workers that have been idle for longer go first. */
-  async #waitAndTake(signal: AbortSignal): Promise<Item<Value>> {
+  async #waitAndTake(count: number, signal: AbortSignal): Promise<Item<Value>[]> {
     const { keys, name, monitor, start } = this.#context;
     using turn = new IdleTurn(keys, name, this.#workerLease.lease);
     for (;;) {
       await turn.wait(signal);
       if (!this.#hasStarted) await start.waitUntilOpen(signal);
       this.#hasStarted = true;
-      const found = await this.#takeFirst(signal);
-      if (found instanceof Item) return found;
+      const found = await this.#takeFirst(count, signal);
+      if (Array.isArray(found)) return found;
       await monitor.untilAvailable(found, signal);
     }
   }
 
-  /** Takes an item without waiting. If the queue is empty, resolves to the revision of that read. */
-  async #takeFirst(signal: AbortSignal): Promise<Item<Value> | number> {
+  /** Takes up to `count` items without waiting. If the queue is empty, resolves to the revision of that read. */
+  async #takeFirst(count: number, signal: AbortSignal): Promise<Item<Value>[] | number> {
     for (;;) {
-      const { ready, revision } = (await this.#scanWindow(signal)) ?? (await this.#scanAll(signal));
+      const limit = count + this.#candidateCount - 1;
+      const { ready, revision } = (await this.#scanWindow(limit, signal)) ?? (await this.#scanAll(limit, signal));
       if (ready.length === 0) return revision;
-      const item = await this.#claim(ready[randomInt(ready.length)] as Pair, signal);
-      if (item !== undefined) return item;
+      const picked = [...ready];
+      while (picked.length > count) picked.splice(randomInt(picked.length), 1);
+      const results = await Promise.allSettled(picked.map((pair) => this.#claim(pair, signal)));
+      const items = results.flatMap((result) => (result.status === 'fulfilled' ? (result.value ?? []) : []));
+      if (items.length > 0) return items;
+      for (const result of results) if (result.status === 'rejected') throw result.reason;
     }
   }
 
   /** Scans only the current window. Resolves to undefined if a full scan is needed. */
-  async #scanWindow(signal: AbortSignal) {
+  async #scanWindow(limit: number, signal: AbortSignal) {
     if (this.#window === undefined || performance.now() > this.#nextFullScanMs) return undefined;
-    const scan = await this.#context.monitor.scanWindow(this.#window, this.#candidateCount, signal);
+    const scan = await this.#context.monitor.scanWindow(this.#window, limit, signal);
     if (scan.ready.length > 0) return scan;
     this.#window = undefined;
     return undefined;
   }
 
-  async #scanAll(signal: AbortSignal) {
+  async #scanAll(limit: number, signal: AbortSignal) {
     const { layout, monitor } = this.#context;
     for (;;) {
       const startedMs = performance.now();
       const end = this.#window?.to;
-      const scan = await monitor.scanAll(this.#candidateCount, Date.now(), signal, end);
+      const scan = await monitor.scanAll(limit, Date.now(), signal, end);
       const tookMs = performance.now() - startedMs;
       this.#nextFullScanMs = startedMs + Math.max(fullScanIntervalMs, tookMs / fullScanShare);
       this.#window = scan.window;
@@ -130,13 +154,34 @@ export class Worker<Value> {
   async #claim(pair: Pair, signal: AbortSignal): Promise<Item<Value> | undefined> {
     const { layout } = this.#context;
     const workerLease = this.#workerLease;
+    signal.throwIfAborted();
+    const claiming = layout.take(pair, workerLease.lease);
+    const delivered = abortable(claiming, signal);
     // Release an item that was claimed after the caller aborted, because the lease may be long-lived.
-    const release = (claim: Claim | undefined) => claim && layout.settle(claim, {});
-    const taken = await abortable(layout.take(pair, workerLease.lease), signal, release);
+    const release = (claim: Claim | undefined) => claim && layout.settle(claim, { isUndelivered: true });
+    const finished: Promise<unknown> = delivered
+      .catch(() => claiming.then(release))
+      .catch(() => {})
+      .then(() => this.#claims.delete(finished));
+    this.#claims.add(finished);
+    const taken = await delivered;
     this.#candidateCount =
       taken === undefined ? Math.min(this.#candidateCount * 2, candidatesMax) : Math.max(this.#candidateCount - 1, 1);
     if (taken === undefined) return undefined;
     const leave = workerLease.retain();
-    return new Item(taken, this.#context, (outcome) => layout.settle(taken, outcome).finally(leave));
+    return new Item(taken, this.#context, (outcome) => this.#settle(taken, outcome).finally(leave));
+  }
+
+  async #settle(claim: Claim, outcome: ItemOutcome): Promise<void> {
+    const context = this.#context;
+    try {
+      await context.layout.settle(claim, outcome);
+    } catch (cause) {
+      if (!(cause instanceof EtcdError)) throw cause;
+      // Give up the item if the cluster rejected the caller's operations, for example because they are too large.
+      if ('also' in outcome) await this.#settle(claim, context.afterFailure(claim.attempt, cause)).catch(() => {});
+      else context.onStuck?.(cause);
+      throw cause;
+    }
   }
 }

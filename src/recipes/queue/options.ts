@@ -1,0 +1,46 @@
+/** What each call of a queue takes and rejects, under the rule in `base/call-options.ts`. */
+import { checkerFor, leaseOptions, noToken } from '../../base/call-options.js';
+
+const forWork = { "pass 'attempts' and 'backoff' to work": ['maxAttempts', 'backoff'] };
+const notForAdditions = { 'an item stays until it is done': leaseOptions, ...forWork, ...noToken };
+
+export const checkQueueOptions = checkerFor('queue', ['startsWhen', 'schema', 'json'], {
+  'pass it to add': ['delayMs', 'priority'],
+  'pass it to work': ['concurrency'],
+  'an item stays until it is done or removed': ['retentionSeconds'],
+  ...forWork,
+});
+
+export const checkAddOptions = checkerFor('add', ['delayMs', 'priority', 'id'], notForAdditions);
+
+export const checkAddingOptions = checkerFor('adding', ['delayMs', 'priority', 'id'], notForAdditions);
+
+export const checkAddAllOptions = checkerFor('addAll', ['delayMs', 'priority'], {
+  'an ID names one item, so use add': ['id'],
+  ...notForAdditions,
+});
+
+export const checkTakeOptions = checkerFor('take or items', ['ttlSeconds', 'lease'], {
+  'use work for concurrency and limited retries': ['concurrency', 'maxAttempts', 'backoff'],
+  ...noToken,
+});
+
+export const checkWorkOptions = checkerFor('work', ['concurrency', 'attempts', 'backoff', 'ttlSeconds'], {
+  "did you mean 'attempts'?": ['maxAttempts'],
+  'it grants its own lease, so pass ttlSeconds': ['lease'],
+  ...noToken,
+});
+
+export const checkCountsOptions = checkerFor('counts', [], { 'it shows the current state': ['revision'] });
+
+export const checkFailedOptions = checkerFor('failed', [], {
+  'it shows the current state': ['revision'],
+  'it lists all items in the order of the queue': ['limit', 'sortBy', 'order'],
+});
+
+export const checkReleaseOptions = checkerFor('release', ['delayMs'], { 'an item keeps its priority': ['priority'] });
+
+export const checkRetryOptions = checkerFor('retry', [], {
+  'the item returns at once, with its priority': ['delayMs', 'priority'],
+  ...forWork,
+});

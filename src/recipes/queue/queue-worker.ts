@@ -1,0 +1,202 @@
+/** Runs a handler for the items of a queue, with retries, until it is closed. */
+import { EventEmitter } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { inspect } from 'node:util';
+import { anySignal } from '../../base/timers/any-signal.js';
+import { abortable, HistoryResetError, isClientClosed, type Limits, signalOf } from '../../client/index.js';
+import { awaitCleanup } from '../cleanup.js';
+import { withErrorContext } from '../error-context.js';
+import { dueAfter, redeliveryDelayMs } from './delay.js';
+import { encodeFailure } from './failed-item.js';
+import type { Item, ItemOutcome } from './item.js';
+import { Worker, type WorkerContext } from './worker.js';
+
+/** The function that `Queue.work` calls for each item. The item is done if it returns, and retried if it throws. */
+export type ItemHandler<Value> = (item: Item<Value>) => unknown;
+
+/** Options for `Queue.work`. */
+export interface QueueWorkOptions {
+  /** The number of items that this worker handles concurrently. Default: 1. */
+  readonly concurrency?: number | undefined;
+  /**
+   * How many attempts an item gets before it is kept as failed. An attempt also counts if its worker dies or loses its
+   * lease, so an item that crashes its workers fails too. `Infinity` retries without limit. Default: 5.
+   */
+  readonly attempts?: number | undefined;
+  /**
+   * Returns the milliseconds to wait after an attempt has thrown `error`. The first attempt is 1. Default: one second,
+   * doubling with each attempt, up to a minute.
+   */
+  readonly backoff?: ((attempt: number, error: unknown) => number) | undefined;
+  /** How long the items of a worker that has died or is disconnected stay with it. Default: 15 seconds. */
+  readonly ttlSeconds?: number | undefined;
+  /** Closes the worker when it aborts. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The events that a `QueueWorker` emits. */
+export interface QueueWorkerEvents {
+  /**
+   * The cluster has rejected the worker, for example because its user lacks a permission, or `backoff` has failed. The
+   * worker keeps trying. Outages and the errors of the handler are not reported here.
+   */
+  error: [cause: unknown];
+}
+
+const defaultAttempts = 5;
+/** The pause after an error that an immediate retry cannot fix. */
+const errorPauseMs = 1_000;
+const staleIdsIntervalMs = 60_000;
+
+function checkCount(name: string, value: number): void {
+  if (!(value >= 1 && (Number.isInteger(value) || value === Number.POSITIVE_INFINITY)))
+    throw new RangeError(
+      `${name} must be a whole number from 1, not ${typeof value === 'string' ? `'${value}'` : value}`,
+    );
+}
+
+/** A handler can throw anything, including an object that cannot be converted to a string. */
+const messageOf = (cause: unknown): string =>
+  cause instanceof Error ? String(cause.message || cause.name) : typeof cause === 'string' ? cause : inspect(cause);
+
+/** A worker that handles the items of a queue in this process, as returned by `Queue.work`. */
+export class QueueWorker extends EventEmitter<QueueWorkerEvents> implements AsyncDisposable {
+  readonly #context: WorkerContext<unknown>;
+  readonly #handler: ItemHandler<unknown>;
+  readonly #concurrency: number;
+  readonly #attempts: number;
+  readonly #backoff: NonNullable<QueueWorkOptions['backoff']>;
+  readonly #ttlSeconds: number | undefined;
+  readonly #running = new Set<Promise<void>>();
+  readonly #closing = new AbortController();
+  /** Aborts when the worker must take no more items. */
+  readonly #signal: AbortSignal;
+  readonly #closed: Promise<void>;
+  #onSlotFree = () => {};
+
+  /** @internal */
+  constructor(context: WorkerContext<unknown>, handler: ItemHandler<unknown>, options: QueueWorkOptions) {
+    super();
+    const { concurrency = 1, attempts = defaultAttempts, backoff = redeliveryDelayMs, ttlSeconds, signal } = options;
+    if (typeof handler !== 'function') throw new TypeError('work takes a function, which it calls for each item');
+    if (typeof backoff !== 'function')
+      throw new TypeError('backoff must be a function that returns milliseconds, such as (attempt) => attempt * 1000');
+    checkCount('concurrency', concurrency);
+    checkCount('attempts', attempts);
+    if (ttlSeconds !== undefined && !(Number.isFinite(ttlSeconds) && ttlSeconds > 0))
+      throw new RangeError(`ttlSeconds must be a positive number, not ${ttlSeconds}`);
+    this.#context = context;
+    this.#handler = handler;
+    this.#concurrency = concurrency;
+    this.#attempts = attempts;
+    this.#backoff = backoff;
+    this.#ttlSeconds = ttlSeconds;
+    this.#signal = anySignal(this.#closing.signal, signal);
+    this.#closed = this.#run();
+  }
+
+  /**
+   * Stops taking items, and resolves when the running ones have finished. An abort or a timeout only stops the wait. Do
+   * not await this in the handler, which would then wait for itself.
+   */
+  close(limits: Limits = {}): Promise<void> {
+    this.#closing.abort();
+    return abortable(this.#closed, signalOf(limits));
+  }
+
+  /** Closes the worker. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #run(): Promise<void> {
+    const signal = this.#signal;
+    void this.#deleteStaleIds();
+    while (!signal.aborted) {
+      try {
+        await withErrorContext(`queue '${this.#context.name}'`, this.#workWithOneLease());
+      } catch (cause) {
+        if (signal.aborted || isClientClosed(cause)) break;
+        this.#report(cause);
+        await sleep(errorPauseMs, undefined, { signal }).catch(() => {});
+      }
+    }
+    this.#closing.abort();
+    await Promise.all(this.#running);
+  }
+
+  /** Takes and starts items. Resolves if the lease is lost. */
+  async #workWithOneLease(): Promise<void> {
+    // An item that cannot be settled returns to the queue only when its lease ends, so stop using that lease.
+    const stuck = new AbortController();
+    const signal = anySignal(this.#signal, stuck.signal);
+    const context: WorkerContext<unknown> = {
+      ...this.#context,
+      afterFailure: (attempt, cause) => this.#afterFailure(attempt, cause),
+      onStuck: (cause) => stuck.abort(cause),
+    };
+    const worker = await Worker.create(context, { ttlSeconds: this.#ttlSeconds, signal });
+    try {
+      for (;;) {
+        // Handlers that outlive their lease still occupy their slots.
+        if (this.#running.size >= this.#concurrency)
+          await abortable(new Promise<void>((resolve) => (this.#onSlotFree = resolve)), signal);
+        for (const item of await worker.takeUpTo(this.#concurrency - this.#running.size)) this.#start(item);
+      }
+    } catch (cause) {
+      if (!worker.hasLostLease(cause) && !(cause instanceof HistoryResetError)) throw cause;
+    } finally {
+      await awaitCleanup(worker.leave(), this.#signal);
+    }
+  }
+
+  #start(item: Item<unknown>): void {
+    const running: Promise<void> = this.#outcomeOf(item)
+      .then((outcome) => item.settle(outcome))
+      // The item is lost, or `onStuck` has the error. Either way, it returns to the queue.
+      .catch(() => {})
+      .then(() => {
+        this.#running.delete(running);
+        this.#onSlotFree();
+      });
+    this.#running.add(running);
+  }
+
+  async #outcomeOf(item: Item<unknown>): Promise<ItemOutcome> {
+    if (!item.isHeld) return {};
+    if (item.attempt > this.#attempts) {
+      const error = 'the last attempt did not finish: its worker died, lost its lease or released the item';
+      return { failure: encodeFailure(error, item.attempt - 1) };
+    }
+    try {
+      await this.#handler(item);
+      return { also: [] };
+    } catch (cause) {
+      return item.isHeld ? this.#afterFailure(item.attempt, cause) : {};
+    }
+  }
+
+  #afterFailure(attempt: number, cause: unknown): ItemOutcome {
+    if (attempt >= this.#attempts) return { failure: encodeFailure(messageOf(cause), attempt) };
+    try {
+      return { dueMs: dueAfter(this.#backoff(attempt, cause)) };
+    } catch (error) {
+      this.#report(new Error(`queue '${this.#context.name}': backoff failed: ${messageOf(error)}`, { cause: error }));
+      return { dueMs: dueAfter(redeliveryDelayMs(attempt)) };
+    }
+  }
+
+  async #deleteStaleIds(): Promise<void> {
+    const [{ ids, monitor }, signal] = [this.#context, this.#signal];
+    while (!signal.aborted) {
+      // A stale record only takes space, so a failure can wait for the next round.
+      await ids.deleteStale(monitor, signal).catch(() => {});
+      await sleep(staleIdsIntervalMs, undefined, { signal, ref: false }).catch(() => {});
+    }
+  }
+
+  /** Emits outside the caller, so that a listener which throws cannot end the worker's loop. */
+  #report(cause: unknown): void {
+    queueMicrotask(() => this.emit('error', cause));
+  }
+}

@@ -1,0 +1,190 @@
+// Proves: a worker retries, keeps what has failed, bounds its concurrency, and finishes its items when it is closed.
+import { deepEqual, equal, match, ok, rejects, throws } from 'node:assert/strict';
+import { once } from 'node:events';
+import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { ReorderingChannel } from '../../client/fixtures/reordering-channel.js';
+import { connect, Etcd, EtcdError, type Interceptor } from '../../client/index.js';
+import { startTestedClient } from '../../host/fixtures/member.js';
+import { untilThere } from '../fixtures/until-there.js';
+import { type FailedItem, type Queue, queue } from '../index.js';
+
+const { member, etcd, access } = await startTestedClient({ heartbeatMs: 20 });
+const none = { ready: 0, delayed: 0, running: 0, failed: 0 };
+
+async function failedOf(jobs: Queue): Promise<FailedItem[]> {
+  const failed: FailedItem[] = [];
+  for await (const item of jobs.failed()) failed.push(item);
+  return failed;
+}
+
+function gate() {
+  let open = () => {};
+  const opened = new Promise<void>((resolve) => (open = resolve));
+  return { opened, open };
+}
+
+test('an item is retried after its backoff, kept with its last error, and can start again', async () => {
+  const jobs = queue(etcd, 'retried');
+  const [seen, delays]: [string[], unknown[]] = [[], []];
+  await jobs.add('a', { id: 'one' });
+  await using _ = jobs.work(
+    ({ id, attempt }) => {
+      if (seen.push(`${id} ${attempt}`) <= 3) throw new Error(`error ${attempt}`);
+    },
+    { attempts: 3, backoff: (attempt, error) => delays.push([attempt, (error as Error).message]) },
+  );
+  await untilThere(etcd, 'retried/failed/', 1);
+  deepEqual(delays, [
+    [1, 'error 1'],
+    [2, 'error 2'],
+  ]);
+  deepEqual(await jobs.counts(), { ...none, failed: 1 });
+  equal(await jobs.add('again', { id: 'one' }), false);
+  const [failed] = await failedOf(jobs);
+  deepEqual([failed?.id, failed?.text(), failed?.error, failed?.attempts], ['one', 'a', 'error 3', 3]);
+  deepEqual([await failed?.retry(), await failed?.retry(), await failed?.remove()], [true, false, false]);
+  await untilThere(etcd, 'retried/ids/', 0);
+  deepEqual(seen, ['one 1', 'one 2', 'one 3', 'one 1']);
+});
+
+test('whatever a handler throws is kept, and removing failed items leaves nothing', async () => {
+  const jobs = queue(etcd, 'thrown');
+  const thrown = [undefined, 'text', Object.create(null), new Error('é\0'.repeat(1e6))];
+  for (let i = 0; i < 140; i++) await jobs.add(`${i}`, { id: `${i}` });
+  const worker = jobs.work((item) => Promise.reject(thrown[Number(item.text())]), { attempts: 1, concurrency: 50 });
+  await untilThere(etcd, 'thrown/failed/', 140);
+  await worker.close();
+  const failed = await failedOf(jobs);
+  deepEqual(
+    failed.slice(0, 4).map(({ error }) => error.slice(0, 9)),
+    ['undefined', 'text', '[Object: ', 'é\0é\0é\0é\0é'],
+  );
+  await Promise.all(failed.map((item) => item.remove()));
+  equal(await etcd.count({ prefix: 'thrown/' }), 0);
+});
+
+test('an item whose workers keep dying fails without another attempt', async () => {
+  const jobs = queue(etcd, 'poison');
+  await jobs.add('a');
+  for (let i = 0; i < 2; i++) {
+    await using lease = await etcd.lease(60);
+    await jobs.take({ lease });
+  }
+  let calls = 0;
+  await using _ = jobs.work(() => calls++, { attempts: 2 });
+  await untilThere(etcd, 'poison/failed/', 1);
+  const [failed] = await failedOf(jobs);
+  deepEqual([calls, failed?.attempts], [0, 2]);
+  match(`${failed?.error}`, /its worker died/);
+});
+
+test('a result that the cluster rejects is the error of its attempt', async () => {
+  const jobs = queue(etcd, 'rejected');
+  await jobs.add('a');
+  await using _ = jobs.work((item) => item.done(etcd.at('result').put(new Uint8Array(4 << 20))), { attempts: 1 });
+  await untilThere(etcd, 'rejected/failed/', 1);
+  match(`${(await failedOf(jobs))[0]?.error}`, /larger than max/);
+});
+
+test('a worker runs as many items as it may, and closing lets exactly those finish', async () => {
+  const jobs = queue(etcd, 'closed');
+  await jobs.addAll([...'abcde']);
+  await jobs.add('f', { delayMs: 3_600_000 });
+  const [{ opened, open }, started] = [gate(), gate()];
+  const signals: AbortSignal[] = [];
+  const worker = jobs.work(
+    ({ signal }) => {
+      if (signals.push(signal) === 3) started.open();
+      return opened;
+    },
+    { concurrency: 3 },
+  );
+  await started.opened;
+  await rejects(worker.close({ timeoutMs: 100 }), /deadline/);
+  ok(signals.every(({ aborted }) => !aborted));
+  deepEqual(await jobs.counts(), { ready: 2, delayed: 1, running: 3, failed: 0 });
+  open();
+  await worker.close();
+  deepEqual(await jobs.counts(), { ready: 2, delayed: 1, running: 0, failed: 0 });
+});
+
+test('an item that is claimed while its worker closes loses no attempt', async () => {
+  const channel = new ReorderingChannel({ ...access, ...access.auth, endpoints: member.clientUrl });
+  await using client = new Etcd(channel);
+  await queue(etcd, 'unstarted').add('a');
+  const held = channel.holdNextWrite();
+  const worker = queue(client, 'unstarted').work(() => {});
+  const pass = await held;
+  await Promise.all([worker.close(), pass()]);
+  await using item = await queue(etcd, 'unstarted').take();
+  equal(item.attempt, 1);
+});
+
+test('a worker that loses its lease aborts its items, and goes on', async () => {
+  const jobs = queue(etcd, 'lost');
+  await jobs.add('a');
+  await using _ = jobs.work(
+    async (item) => {
+      if (item.attempt > 1) return item.done(etcd.at('lost-result').put(''));
+      const aborted = once(item.signal, 'abort');
+      await etcd.leases.revoke((await etcd.get(item.key))?.lease ?? 0n);
+      await aborted;
+    },
+    { ttlSeconds: 3 },
+  );
+  await untilThere(etcd, 'lost-result', 1);
+});
+
+test('a worker reports that the cluster rejects it, and recovers the item that it could not settle', async () => {
+  let isDenied = false;
+  const deny: Interceptor = (next) => (request) =>
+    isDenied && request.method === 'Txn' ? Promise.reject(EtcdError.of('permissionDenied')) : next(request);
+  await using client = connect(member.clientUrl, { ...access, interceptors: [deny] });
+  await queue(etcd, 'denied').add('a', { id: 'a' });
+  await using worker = queue(client, 'denied').work(({ attempt }) => (isDenied = attempt === 1));
+  match(String(await once(worker, 'error')), /queue 'denied'.*permission denied/);
+  isDenied = false;
+  await untilThere(etcd, 'denied/ids/', 0);
+});
+
+test('a worker ends with its signal or its client, and reports a broken backoff', async () => {
+  const client = connect(member.clientUrl, access);
+  const [stop, jobs] = [new AbortController(), queue(client, 'ended')];
+  const worker = jobs.work(() => Promise.reject(), { signal: stop.signal, backoff: () => Number.NaN });
+  const [error] = await Promise.all([once(worker, 'error'), jobs.add('a')]);
+  match(String(error), /backoff failed.*NaN/);
+  stop.abort();
+  await untilThere(etcd, 'ended/idle/', 0);
+  const other = queue(client, 'other').work(() => {});
+  await untilThere(etcd, 'other/idle/', 1);
+  await client.close();
+  await sleep(50);
+  await Promise.all([worker.close(), other.close()]);
+});
+
+test('due items and orphans count as ready, and the items of a nested queue do not count', async () => {
+  const jobs = queue(etcd, 'counted');
+  await jobs.add('a');
+  const lease = await etcd.lease(60);
+  await jobs.take({ lease });
+  await lease.revoke();
+  await jobs.add('b', { delayMs: 0 });
+  await queue(etcd, 'counted/failed/1').add('c');
+  deepEqual(await jobs.counts(), { ...none, ready: 2 });
+  deepEqual(await failedOf(jobs), []);
+});
+
+test('options that would not take effect are rejected', async () => {
+  const jobs = queue(etcd, 'options');
+  const wrong = [{ concurrency: 0 }, { attempts: 1.5 }, { attempts: '3' }, { backoff: 100 }, { ttlSeconds: -1 }];
+  for (const options of [...wrong, { maxAttempts: 1 }, { lease: 1n }, { concurency: 2 }])
+    throws(() => jobs.work(() => {}, options as never), new RegExp(Object.keys(options).join()));
+  for (const options of [{ attempts: 3 }, { ttlSeconds: 5 }, { jobId: 'a' }, { id: '' }, { id: null }]) {
+    await rejects(jobs.add('a', options as never), /has no option|the ID of an item/);
+    throws(() => jobs.adding('a', options as never), /has no option|the ID of an item/);
+  }
+  await rejects(jobs.addAll(['a'], { id: 'a' } as never), /use add/);
+  await rejects(jobs.take({ attempts: 1 } as never), /use work/);
+  equal(await etcd.count({ prefix: 'options/' }), 0);
+});

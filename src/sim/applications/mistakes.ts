@@ -7,10 +7,16 @@ import { Renewals, type RenewalWaiter } from '../../client/lease/renewals.js';
 import { Position } from '../../client/watch/position.js';
 import { Feed } from '../../proxy/grpc/watch/feed.js';
 import { ResumingStream } from '../../proxy/grpc/watch/resuming-stream.js';
+import { IdRecords } from '../../recipes/queue/ids.js';
 import { QueueLayout } from '../../recipes/queue/layout.js';
+import { QueueMonitor } from '../../recipes/queue/monitor.js';
+import { Producer } from '../../recipes/queue/producer.js';
+import { Worker } from '../../recipes/queue/worker.js';
+import { WorkerLease } from '../../recipes/queue/worker-lease.js';
 import { firstDetectingSeed } from '../faults/detection.js';
 import type { Property } from './properties.js';
 import { type RunOptions, simulateApplications } from './random-run.js';
+import { sleep } from './runtime.js';
 
 interface Mistake extends Required<Pick<RunOptions, 'workload' | 'plant'>> {
   readonly breaks: Property;
@@ -21,6 +27,10 @@ const { renew } = Renewals.prototype;
 const { take } = Position.prototype;
 const { request } = Feed.prototype;
 const { commit } = Txn.prototype;
+const { isAbsent, settle } = QueueLayout.prototype;
+const { counts } = QueueMonitor.prototype;
+const { isFree } = IdRecords.prototype;
+const { operation } = Producer.prototype;
 
 export const mistakes: Readonly<Record<string, Mistake>> = {
   'a lease is trusted for two TTLs': {
@@ -113,6 +123,74 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
     breaks: 'queue',
     workload: 'queues',
     plant: (runtime) => runtime.replace(QueueLayout.prototype, { moveOrphans: async () => false }),
+  },
+  'adding sends its item ahead of the transaction': {
+    breaks: 'jobAdding',
+    workload: 'jobs',
+    plant: (runtime) =>
+      runtime.replace(Producer.prototype, {
+        operation(...[addition, delayMs]: Parameters<typeof operation>) {
+          this.add({ ...addition, dueMs: undefined }, undefined).catch(() => {});
+          return operation.call(this, addition, delayMs);
+        },
+      }),
+  },
+  'an ID counts as free while its first attempt runs': {
+    breaks: 'jobIds',
+    workload: 'jobs',
+    plant: (runtime) =>
+      runtime.replace(QueueLayout.prototype, {
+        isAbsent(key: string) {
+          return isAbsent
+            .call(this, key)
+            .filter(({ compare }) => !`${Buffer.from(compare.key ?? [])}`.includes('/taken/'));
+        },
+      }),
+  },
+  'an ID stays in use after a worker of 0.8.0 has finished its item': {
+    breaks: 'jobIds',
+    workload: 'jobs',
+    plant: (runtime) =>
+      runtime.replace(IdRecords.prototype, {
+        isFree(id: string) {
+          return isFree.call(this, id, undefined);
+        },
+      }),
+  },
+  'an item is dropped after its last attempt': {
+    breaks: 'jobAttempts',
+    workload: 'jobs',
+    plant: (runtime) =>
+      runtime.replace(QueueLayout.prototype, {
+        settle(...[claim, outcome]: Parameters<typeof settle>) {
+          return settle.call(this, claim, 'failure' in outcome ? { also: [] } : outcome);
+        },
+      }),
+  },
+  'a worker that closes revokes the lease of its running items': {
+    breaks: 'jobWorker',
+    workload: 'jobs',
+    plant: (runtime) => runtime.replace(WorkerLease.prototype, { retain: () => async () => {} }),
+  },
+  'a worker does not expect to lose its lease': {
+    breaks: 'jobWorker',
+    workload: 'jobs',
+    plant: (runtime) =>
+      runtime.replace(Worker.prototype, {
+        hasLostLease: (cause: unknown) => cause instanceof Error && cause.name === 'EtcdError',
+      }),
+  },
+  'a queue counts its running items in a second read': {
+    breaks: 'jobCounts',
+    workload: 'jobs',
+    plant: (runtime) =>
+      runtime.replace(QueueMonitor.prototype, {
+        async counts() {
+          const first = await counts.call(this, {});
+          await sleep(200);
+          return { ...first, running: (await counts.call(this, {})).running };
+        },
+      }),
   },
 };
 

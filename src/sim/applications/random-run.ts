@@ -10,11 +10,12 @@ import { type FaultName, faults, memberFaults, partialFaults } from './faults.js
 import type { MemberPort } from './member-port.js';
 import { Program, type Runtime, sleep } from './runtime.js';
 import * as client from './workloads/client.js';
+import * as jobs from './workloads/jobs.js';
 import * as locks from './workloads/locks.js';
 import * as proxy from './workloads/proxy.js';
 import * as services from './workloads/services.js';
 
-const workloads = { ...client, ...locks, ...services, ...proxy };
+const workloads = { ...client, ...locks, ...services, ...jobs, ...proxy };
 export type WorkloadName = keyof typeof workloads;
 
 export interface RunOptions {
@@ -36,7 +37,10 @@ export async function simulateApplications(seed: number, options: RunOptions = {
     tokenLifetimeMs: random.oneIn(4) ? (kind === 'slow' ? 300_000 : 6000) : undefined,
     hasQuotas: kind === 'mixed' && random.oneIn(3),
   };
-  const drawn = [random.pick(namesOf({ ...client, ...proxy })), random.pick(namesOf({ ...locks, ...services }))];
+  const drawn = [
+    random.pick(namesOf({ ...client, ...proxy })),
+    random.pick(namesOf({ ...locks, ...services, ...jobs })),
+  ];
   const names = options.workload === undefined ? drawn : [options.workload];
   options.trace?.(`${kind} faults, ${names.join(' and ')}, ${JSON.stringify(settings)}`);
   const totals = { steps: 0, faults: 0, requests: 0, simulatedSeconds: 0 };

@@ -29,8 +29,8 @@ import {
 } from '../../client/index.js';
 import { numericRange } from '../names.js';
 import { retryOverQuota } from '../retry-over-quota.js';
-import { encodedId, idOf } from './item-id.js';
 import { type Claim, type ItemOutcome, itemLostError } from './item.js';
+import { encodedId, idOf } from './item-id.js';
 
 export const priorityMin = -50_000;
 export const priorityMax = 49_999;

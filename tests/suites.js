@@ -482,6 +482,12 @@ export const suites = [
     proves: 'every recipe goes on after a restore, an expired token and a changed password, on Go etcd and Quorate',
   },
   {
+    name: 'recipes-released',
+    args: nodeTest('tests/e2e/recipes/released-queue.test.js'),
+    needs: ['go', 'npm'],
+    proves: 'producers and workers of the last release share a queue with ours, on Go etcd and Quorate',
+  },
+  {
     name: 'ecosystem',
     args: nodeTest('tests/e2e/packages/ecosystem.test.js'),
     needs: ['npm'],

@@ -1,0 +1,117 @@
+// Proves: producers and workers of the last release share a queue with ours, on Quorate and on etcd.
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
+import { connect } from '../../../dist/client/index.js';
+import { queue } from '../../../dist/recipes/index.js';
+import { startMember } from '../../harness/member.js';
+import { releaseFolder } from '../../harness/programs.js';
+import { lastRelease } from '../../harness/releases.js';
+import { defer } from '../../harness/scope.js';
+
+const released = (name) => import(pathToFileURL(join(releaseFolder(lastRelease.commit), 'dist', name, 'index.js')));
+const [releasedClient, releasedRecipes] = [await released('client'), await released('recipes')];
+const soon = { timeoutMs: 60_000 };
+
+async function until(condition) {
+  while (!(await condition())) await sleep(20);
+}
+
+for (const program of ['quorate', 'etcd'])
+  test(`a queue is shared with ${lastRelease.version} on ${program}`, { timeout: 300_000 }, async (t) => {
+    const { url } = await startMember(t, { program });
+    const [etcd, old] = [connect(url), releasedClient.connect(url)];
+    defer(t, () => Promise.all([etcd.close(), old.close()]));
+    const both = (name) => ({ ours: queue(etcd, name), theirs: releasedRecipes.queue(old, name) });
+
+    await t.test('items keep their order, values and attempts', async () => {
+      const { ours, theirs } = both('order');
+      await theirs.add('a');
+      await ours.add('b', { id: 'z/1' });
+      await etcd
+        .txn()
+        .then(ours.adding('c', { id: 'a' }), ours.adding('d'))
+        .commit();
+      await theirs.add('e');
+      await ours.add('urgent', { id: 'u', priority: -1 });
+      const seen = [];
+      for await (const item of theirs.items(soon)) {
+        await item.done();
+        if (seen.push(`${item.text()}${item.attempt}`) === 6) break;
+      }
+      deepEqual(seen, ['urgent1', 'a1', 'b1', 'c1', 'd1', 'e1']);
+      const worker = ours.work(() => {});
+      await until(async () => (await etcd.count({ prefix: 'order/ids/' })) === 0);
+      await worker.close();
+    });
+
+    await t.test('an ID is in use while their worker has its item, and free when that has finished it', async () => {
+      const { ours, theirs } = both('ids');
+      const adders = [
+        () => ours.add('a', { id: 'a' }),
+        async () =>
+          (
+            await etcd
+              .txn()
+              .then(ours.adding('a', { id: 'a' }))
+              .commit()
+          ).results[0],
+      ];
+      for (const add of [...adders, ...adders]) {
+        equal(await add(), true);
+        const first = await theirs.take(soon);
+        equal(await add(), false);
+        await first.release({ delayMs: 1 });
+        equal(await add(), false);
+        await (await theirs.take(soon)).done();
+      }
+    });
+
+    await t.test('their worker leaves failed items alone, until those are retried', async () => {
+      const { ours, theirs } = both('failed');
+      await theirs.add('bad');
+      const worker = ours.work(() => Promise.reject(new Error('no')), { attempts: 1 });
+      await until(async () => (await ours.counts()).failed === 1);
+      await worker.close();
+      await theirs.add('good');
+      equal((await theirs.take(soon)).text(), 'good');
+      for await (const item of ours.failed()) await item.retry();
+      const again = await theirs.take(soon);
+      deepEqual([again.text(), again.attempt], ['bad', 1]);
+    });
+
+    await t.test('an item of theirs that is too large to take does not block the queue', async () => {
+      const { ours, theirs } = both('large');
+      const isAdded = (size) =>
+        theirs.add(new Uint8Array(size)).then(
+          () => true,
+          () => false,
+        );
+      for (let size = 1_572_864; !(await isAdded(size)); ) size -= 50;
+      await theirs.add('small');
+      equal((await ours.take(soon)).text(), 'small');
+      match((await ours.failed().next()).value.error, /request limit/);
+    });
+
+    await t.test('workers of both handle each item once', async () => {
+      const { ours, theirs } = both('mixed');
+      const [byUs, byThem, stop] = [[], [], new AbortController()];
+      const worker = ours.work((item) => sleep(20).then(() => byUs.push(item.text())), { concurrency: 2 });
+      const loop = (async () => {
+        for await (const item of theirs.items({ signal: stop.signal })) {
+          await sleep(20);
+          await item.done();
+          byThem.push(item.text());
+        }
+      })().catch((cause) => ok(stop.signal.aborted, cause));
+      const texts = Array.from({ length: 200 }, (_, i) => `${i}`);
+      await Promise.all(texts.map((text, i) => (i % 2 ? ours.add(text, { id: text }) : theirs.add(text))));
+      await until(() => byUs.length + byThem.length >= texts.length);
+      stop.abort();
+      await Promise.all([loop, worker.close()]);
+      deepEqual([...byUs, ...byThem].sort(), texts.sort());
+      ok(byUs.length > 0 && byThem.length > 0);
+    });
+  });

@@ -65,3 +65,5 @@ export function tracingChannel() {
   const unheard = { hasSubscribers: false };
   return { start: unheard, end: unheard, asyncStart: unheard, asyncEnd: unheard, error: unheard };
 }
+/** Shim for `node:crypto`. Only indexed collections hash, and the console has none. */
+export const createHash = readFileSync;

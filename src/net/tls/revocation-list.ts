@@ -18,10 +18,10 @@ interface Element {
 /** Maps each revoked serial, in upper-case hex, to its CRL issuers. An issuer is a `Name.id` without the DER header. */
 export type RevokedSerials = ReadonlyMap<string, readonly string[]>;
 
-/** Parses a CRL file in DER or, unlike etcd, in PEM. */
+/** Parses a file of one or more CRLs in DER or, unlike etcd, in PEM. */
 export function revokedSerials(file: Bytes): RevokedSerials {
   const serials = new Map<string, string[]>();
-  for (const { issuer, entries } of crlsIn(file).map(parseCrl)) {
+  for (const { issuer, entries } of crlsIn(file).flatMap(elementsOf).map(parseCrl)) {
     for (const { content } of entries) {
       const [serial] = elementsOf(content);
       if (serial?.tag !== tag.integer) throw new Error(malformed);
@@ -44,10 +44,9 @@ function crlsIn(file: Bytes): readonly Bytes[] {
 }
 
 /** Extracts the issuer, which follows the algorithm, and the optional entry list, which follows the dates. */
-function parseCrl(list: Bytes): { issuer: string; entries: readonly Element[] } {
-  const [outer] = elementsOf(list);
-  const [toBeSigned] = elementsOf(outer?.content ?? list);
-  const parts = elementsOf(toBeSigned?.content ?? list);
+function parseCrl({ content }: Element): { issuer: string; entries: readonly Element[] } {
+  const [toBeSigned] = elementsOf(content);
+  const parts = elementsOf(toBeSigned?.content ?? content);
   const lastDate = parts.findLastIndex((part) => part.tag === tag.utcTime || part.tag === tag.generalizedTime);
   if (lastDate < 0) throw new Error(malformed);
   const revoked = parts[lastDate + 1];

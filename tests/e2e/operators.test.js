@@ -64,7 +64,7 @@ test('contexts switch between clusters, and keep their credentials to themselves
   writeFileSync(file, `\ufeff${readFileSync(file, 'utf8').replaceAll('\n', '\r\n')}`, 'utf16le');
   match((await ctl('context', 'remove', 'prod')).stdout, /No context is in use now/);
   writeFileSync(file, '{"contexts":');
-  match((await ctl('context', 'add', 'x', '--endpoints=a:1')).stderr, /contexts\.json: it is not valid JSON/);
+  match((await ctl('context', 'add', 'x', '--endpoints=a:1')).stderr, /contexts\.json: line \d+: it is not valid JSON/);
   equal(readFileSync(file, 'utf8'), '{"contexts":');
 });
 

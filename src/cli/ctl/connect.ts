@@ -83,6 +83,8 @@ export async function identityOf(session: Session): Promise<Identity> {
   const isPassed = (flag: string) => session.line.given.has(flag) && session.text(flag) !== '';
   if (isPassed('auth-jwt-token') && isPassed('user')) throw badArguments('pass either --auth-jwt-token or --user');
   if (isPassed('password') && user === '') throw badArguments('--password needs --user');
+  if (isPassed('password') && isPassed('password-file'))
+    throw badArguments('pass either --password or --password-file');
   if (authToken !== '') return { authToken };
   if (user === '') return {};
   const passwordFile = session.text('password-file');

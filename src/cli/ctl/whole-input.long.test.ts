@@ -1,7 +1,7 @@
 // Proves: transactions, passwords and the users file are used whole, or rejected with a cause before anything is written.
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { spawn } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -61,13 +61,26 @@ test('a users file with a repeated field or a wildcard changes nothing', async (
   for (const [fields, error] of [
     ['"prefix": "/a/",\n"prefix": "/b/"', /line 2: the field "prefix" is repeated/],
     ['"prefix": "/a/*"', /takes no wildcard/],
-    ['"key": "/a/*"', /takes no wildcard/],
+    ['"key": "/a/*"', /role 1: permission 1: .*takes no wildcard/],
     ['"prefix": "\\ud800"', /valid Unicode/],
   ] as const) {
     writeFileSync(file, `{"roles": [{"name": "app", "permissions": [{"access": "read", ${fields}}]}]}`);
     match(await ctl('', ['reconcile', 'users', file, `--root-password-file=${root}`]), error);
   }
   deepEqual(await etcd.auth.users(), []);
+});
+
+test('a dump and the contexts name a repeated field', async () => {
+  match(
+    await ctl('\n{"key":"a","value":"1","key":"b"}', ['import']),
+    /line 2 .*"key" is repeated.*\nNothing was imported/,
+  );
+  mkdirSync(join(dir, 'quorate'));
+  writeFileSync(join(dir, 'quorate', 'contexts.json'), '{"current": "",\n"current": ""}');
+  match(
+    await ctl('', ['context', 'list'], { env: { XDG_CONFIG_HOME: dir } }),
+    /line 2: the field "current" is repeated/,
+  );
 });
 
 test('a new password is the whole line, and is never empty', async () => {

@@ -7,6 +7,7 @@ import { type DeleteRangeResponse, kvService, maintenanceService } from '../../.
 import { outlivesHangup, raise } from '../../../host/process/signals.js';
 import type { Command, CommandFlag } from '../../command-tree.js';
 import { bool, text } from '../../flags.js';
+import { limitArguments } from '../argument-limit.js';
 import { interruptSignal } from '../concurrency/interruption.js';
 import { endpointsOf } from '../connect.js';
 import { connectionFlagsOf } from '../context/connection-flags.js';
@@ -126,6 +127,7 @@ const perfCommand: Command = {
     '. Different workload models use different configurations in terms of number of clients and expected throughput.',
   ),
   run: inSession(async (session) => {
+    limitArguments('check perf', session.args, 0);
     const rate = perfLoads[sizeOf(session)];
     await requireEmpty(session, "'");
     const options = { ...rate, prefix: session.text('prefix'), keyBytes: 256, valueBytes: 1024 };
@@ -163,6 +165,7 @@ const datascaleCommand: Command = {
   long: 'Measures how much memory the member of the first endpoint needs for keys and values.',
   flags: checkFlags('datascale', ''),
   run: inSession(async (session) => {
+    limitArguments('check datascale', session.args, 0);
     const { clients, pairs } = datascaleLoads[sizeOf(session)];
     await requireEmpty(session, '');
     const before = await memoryOf(session, 'before');

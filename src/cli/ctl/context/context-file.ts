@@ -1,10 +1,12 @@
 /** The file of contexts. Each says how to reach one cluster. It names a password file, and never holds a password. */
+
 import { closeSync, mkdirSync, openSync, readFileSync, realpathSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { errorText } from '../../../base/error-text.js';
 import { closestName } from '../../../base/text/closest-name.js';
+import { readJson } from '../../../base/text/json-file.js';
 import { decodeTextFile } from '../../../base/text/text-file.js';
 import { visibleText } from '../../../base/text/visible-text.js';
 import { writeOutput } from '../../../disk/offline/output-file.js';
@@ -51,15 +53,13 @@ export function readContexts(): Contexts {
   try {
     const text = decodeTextFile(readFileSync(path));
     if (!text.ok) throw new Error(text.why);
-    return contextsIn(JSON.parse(text.value.trim() || '{}'));
+    return contextsIn(text.value.trim() === '' ? {} : readJson(text.value));
   } catch (cause) {
     const { code, path: denied } = cause as NodeJS.ErrnoException;
     // Treat an inaccessible folder as no contexts: after `sudo -u`, HOME may belong to another user.
     if (code === 'ENOENT' || code === 'ENOTDIR' || (code === 'EACCES' && !isResolvable(denied ?? path)))
       return { current: '', contexts: new Map() };
-    // Hide the JSON error text, because it quotes the file, which might contain a password.
-    const reason = cause instanceof SyntaxError ? 'it is not valid JSON' : errorText(cause);
-    throw new Failure(visibleText(`cannot read the contexts in ${path}: ${reason}`), exitCode.error);
+    throw new Failure(visibleText(`cannot read the contexts in ${path}: ${errorText(cause)}`), exitCode.error);
   }
 }
 

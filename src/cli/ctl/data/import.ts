@@ -82,7 +82,8 @@ async function* pairsIn(input: Readable): AsyncIterable<ParsedPair> {
     reader.end();
   } catch (cause) {
     if (!(cause instanceof InvalidRecord)) throw cause;
-    throw invalidInput(`line ${cause.line} is not {"key":"...","value":"..."}: ${visibleText(cause.excerpt)}`);
+    const reason = cause.reason && ` (${visibleText(cause.reason)})`;
+    throw invalidInput(`line ${cause.line} is not {"key":"...","value":"..."}: ${visibleText(cause.excerpt)}${reason}`);
   }
 }
 

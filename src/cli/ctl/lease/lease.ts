@@ -5,6 +5,7 @@ import { EtcdError } from '../../../client/errors.js';
 import { LeaseKeepAliveResponse, leaseService, ResponseHeader } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { bool } from '../../flags.js';
+import { limitArguments } from '../argument-limit.js';
 import { formatConfirmation } from '../confirmation.js';
 import { exitCode, Failure, goErrorText } from '../failure.js';
 import { field, headerFields, hex16, leaseField, textField } from '../fields.js';
@@ -142,6 +143,7 @@ const listCommand: Command = {
   short: 'List all active leases',
   flags: [],
   run: inSession(async (session) => {
+    limitArguments('lease list', session.args, 0);
     const response = await session.call(leaseService.leaseLeases, {});
     const { header, leases } = response;
     session.show({

@@ -18,8 +18,8 @@ export function readUsersFile(session: HasOutput, path: string): DesiredState {
     const text = decodeTextFile(readFileSync(path));
     if (!text.ok) throw new Error(text.why);
     const file = fieldsOf(readJson(text.value), 'the file', ['roles', 'users']);
-    const roles = listOf(file.roles, 'roles').map(roleOf);
-    const users = listOf(file.users, 'users').map((user) => userOf(session, user, dirname(path)));
+    const roles = eachOf(listOf(file.roles, 'roles'), 'role', roleOf);
+    const users = eachOf(listOf(file.users, 'users'), 'user', (user) => userOf(session, user, dirname(path)));
     for (const list of [roles, users]) checkNames(list.map(({ name }) => name));
     const known = ['root', ...roles.map(({ name }) => name)];
     const unknown = users.flatMap((user) => user.roles).find((role) => !known.includes(role));
@@ -50,7 +50,7 @@ function checkNames(names: readonly string[]): void {
 
 function roleOf(value: unknown): DesiredRole {
   const { name, permissions } = fieldsOf(value, 'a role', ['name', 'permissions']);
-  const listed = listOf(permissions, 'permissions').map(grantOf);
+  const listed = eachOf(listOf(permissions, 'permissions'), 'permission', grantOf);
   // A role has one permission for each range, so `read` and `write` on the same keys add up.
   const grants = listed
     .filter((grant, at) => listed.findIndex((each) => isSameRange(each, grant)) === at)
@@ -90,6 +90,17 @@ function userOf(session: HasOutput, value: unknown, folder: string): DesiredUser
         ? undefined
         : readNewPassword(session, resolve(folder, requireText(passwordFile, 'passwordFile'))),
   };
+}
+
+/** Maps the items, and says in an error which one is wrong. */
+function eachOf<T>(items: readonly unknown[], noun: string, read: (item: unknown) => T): T[] {
+  return items.map((item, at) => {
+    try {
+      return read(item);
+    } catch (cause) {
+      throw new Error(`${noun} ${at + 1}: ${errorText(cause)}`);
+    }
+  });
 }
 
 function fieldsOf(value: unknown, what: string, names: readonly string[]): Partial<Record<string, unknown>> {

@@ -21,7 +21,7 @@ etcdctl member update 1234 http://127.0.0.1:1
 etcdctl member update xyz http://127.0.0.1:1
 etcdctl member update 1234 foo
 etcdctl cluster-health
-etcdctl cluster-health x
+[differs: etcdctl ignores arguments] etcdctl cluster-health x
 [5 lines] etcdctl cluster-health --forever
 [5 lines] etcdctl cluster-health -f
 etcdctl --debug cluster-health

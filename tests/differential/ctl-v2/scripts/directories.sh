@@ -25,7 +25,7 @@ etcdctl ls -rp
 etcdctl ls --sort -q
 etcdctl ls --sort --quorum=false
 etcdctl ls -r --recursive
-etcdctl ls x --sort -r ignored
+etcdctl ls x --sort -r
 etcdctl ls x/file
 etcdctl ls x/file -p
 etcdctl ls missing
@@ -49,7 +49,7 @@ etcdctl updatedir d --ttl 5000
 etcdctl -o * updatedir d --ttl 5000
 etcdctl -o json updatedir d
 etcdctl updatedir x/file --ttl 5000
-etcdctl updatedir d ignored
+etcdctl updatedir d
 etcdctl get d
 etcdctl rmdir
 etcdctl rmdir missing
@@ -65,3 +65,5 @@ etcdctl rm x
 etcdctl -o * rm -r x
 etcdctl rm -r missing
 etcdctl ls --sort
+[differs: etcdctl ignores arguments] etcdctl ls new ignored
+[differs: etcdctl ignores arguments] etcdctl updatedir new ignored

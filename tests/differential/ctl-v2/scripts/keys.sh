@@ -4,7 +4,7 @@ etcdctl set a 1
 etcdctl -o * set a 2
 etcdctl -o * get a
 etcdctl get
-etcdctl get a b
+[differs: etcdctl ignores arguments] etcdctl get a b
 etcdctl get /a
 etcdctl get //a/../a
 etcdctl get a/
@@ -14,7 +14,7 @@ etcdctl get a --sort
 etcdctl get --sort=false --quorum=true a
 etcdctl get --sort=maybe a
 etcdctl -o * get missing
-etcdctl get a -o json
+[differs: etcdctl ignores arguments] etcdctl get a -o json
 etcdctl -o yaml get a
 etcdctl -o=json get a
 etcdctl -output json get a
@@ -26,7 +26,7 @@ etcdctl set b </dev/null
 etcdctl set b
 etcdctl set c ''
 etcdctl -o * get c
-etcdctl set c x y z
+etcdctl set c x
 etcdctl set config/name '{"name":"ada","tags":["x<y","z&"]}'
 etcdctl -o json get config/name
 etcdctl set config/pfad 'Grüße aus Köln 🎄'
@@ -59,7 +59,7 @@ etcdctl set '' x
 etcdctl set a 3 --swap-with-value 2
 etcdctl set a 4 --swap-with-value 2
 etcdctl -o * set a 3 --swap-with-value 3
-etcdctl set a 4 --swap-with-value ''
+etcdctl set a 4
 etcdctl set a 5 --swap-with-index 1
 etcdctl set a 5 --swap-with-index -1
 etcdctl set a 5 --swap-with-index x
@@ -89,7 +89,7 @@ echo piped | etcdctl mk m3
 etcdctl mk m4 </dev/null
 etcdctl mk m/below 1
 etcdctl -o * mk --in-order queue job
-etcdctl mk --in-order queue job2 --ttl 5000
+etcdctl mk --in-order --ttl 5000 queue job2
 etcdctl mk --in-order a job
 etcdctl mk --in-order
 etcdctl ls queue --sort
@@ -121,5 +121,9 @@ etcdctl rm config --recursive --dir
 etcdctl rm -r queue
 etcdctl rm -r -- m2
 etcdctl rm / --recursive
-etcdctl rm a -x
-etcdctl rm -x a
+[differs: etcdctl ignores arguments] etcdctl rm a -x
+[differs: etcdctl ignores arguments] etcdctl rm -x a
+# These come last, because only etcdctl writes.
+[differs: etcdctl ignores arguments] etcdctl set c x y z
+[differs: etcdctl drops the condition] etcdctl set c 4 --swap-with-value ''
+[differs: etcdctl stores the flag as the value] etcdctl mk --in-order queue job2 --ttl 5000

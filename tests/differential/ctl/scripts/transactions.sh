@@ -26,3 +26,8 @@ lines '' 'put a 1 --lease zz' | etcdctl txn
 lines '' 'get a --order UP' | etcdctl txn
 lines '' 'put a 1' 'put a 2' '' '' | etcdctl txn
 lines '' 'put a 1' '' | etcdctl txn
+lines '' 'put q {"a":"b"}' "put r it's" 'get q' 'get r' '' '' '' ' ' | etcdctl txn
+[differs: etcdctl stores a part of the value] lines '' 'put a "{"b": 1}"' '' '' | etcdctl txn
+[differs: etcdctl drops an open quote] lines '' 'put a "b' '' '' | etcdctl txn
+[differs: etcdctl ignores the second condition] lines 'ver("z") = "0" && ver("z") = "1"' '' '' '' | etcdctl txn
+[differs: etcdctl ignores the rest] lines '' '' '' 'put a 1' '' | etcdctl txn

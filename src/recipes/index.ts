@@ -16,6 +16,7 @@ export type { FleetView, Machine } from './fleet/fleet-view.js';
 export type { Heartbeat, HeartbeatEvents } from './fleet/heartbeat.js';
 export { type GoPriorityQueue, goPriorityQueue } from './go-priority-queue.js';
 export { type GoQueue, goQueue } from './go-queue.js';
+export type { SchemaOption } from './json.js';
 export type { Message } from './messages/messages.js';
 export { type SubscribeOptions, type Topic, type TopicOptions, topic } from './messages/topic.js';
 export { type LeaderCallback, type LeadingOptions, whileLeading } from './presence/leading.js';

@@ -4,6 +4,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { root } from '../run.js';
 import { writeDocuments } from './documents.js';
 import { client, quorate } from './packages.js';
 
@@ -20,6 +21,11 @@ test("the client's README uses the package's own name, and does not ask the read
   match(readme, /^import \{ connect \} from 'quorate-client';$/m);
   match(readme, /in your project:\n\n```sh\nnpm install /);
   doesNotMatch(readme, /replace `quorate|not on npm/);
+});
+
+test('the guides that go with the client import from its package', () => {
+  for (const page of [client.readme, ...client.pages.filter((each) => each.includes('/how-to/'))])
+    doesNotMatch(readFileSync(join(root, page), 'utf8'), /from 'quorate['/]/, page);
 });
 
 test("the server's README does not say that it is not on npm", (t) => {

@@ -54,7 +54,7 @@ export const client = {
   readme: 'docs/how-to/client.md',
   readmeEdits: [
     [/^# .*/, '# quorate-client'],
-    [/\*\*In the examples, replace .* That takes/, 'The full package takes'],
+    [/^\[The full package\].*\n\n/m, ''],
   ],
   unpublishedEdits: [['It is not on npm yet, so run', 'Run']],
   pages: [

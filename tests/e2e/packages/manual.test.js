@@ -1,16 +1,19 @@
 // Proves: in a new project with the packages installed, each TypeScript example of the manual compiles under `strict`, runs on
 // Node 20, and prints what its comments say. The first ones that a reader meets need only the settings of `tsc --init`.
+// The client's guides run in a project that has only the package that their own commands install.
 // The examples of the last release's manual still work too.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { server, testCa } from '../../../dist/net/fixtures/tls-files.js';
 import { blocksOf, pages } from '../../../tools/docs/code-blocks.js';
+import { client } from '../../../tools/pack/packages.js';
 import { freePort, startMember } from '../../harness/member.js';
 import { outputOf, run } from '../../harness/processes.js';
 import { root } from '../../harness/programs.js';
 import { lastRelease } from '../../harness/releases.js';
+import { tempDir } from '../../harness/scope.js';
 import { env, newProject, npmInstall, pack } from './project.js';
 import { runtimes } from './tools.js';
 
@@ -22,13 +25,25 @@ const libraries = [`@types/node@${devDependencies['@types/node']}`, '@grpc/grpc-
 const tsc = [process.execPath, join(root, 'node_modules', 'typescript', 'bin', 'tsc')];
 const clientPage = 'docs/how-to/client.md';
 /** The guides say that their examples assume this client. */
-const preamble = `import { connect } from 'quorate/client';\nawait using etcd = connect('http://127.0.0.1:2379');\n`;
+const preamble = (name) => `import { connect } from '${name}';\nawait using etcd = connect('http://127.0.0.1:2379');\n`;
 
 const file = { after };
-const cwd = newProject(file, await pack(file));
+const archives = await pack(file);
+const fullProject = { cwd: newProject(file, archives), entry: 'quorate/client' };
+const clientProject = { cwd: tempDir(file), entry: 'quorate-client' };
+const projectOf = (page) => ([client.readme, ...client.pages].includes(page) ? clientProject : fullProject);
+
 before(async () => {
+  const { code } = blocksOf(clientPage).find(({ language }) => language === 'sh');
+  const commands = code.replace('PATH_OF_CLONE/dist', dirname(archives['quorate-client']));
+  writeFileSync(join(clientProject.cwd, 'package.json'), JSON.stringify({ name: 'user' }));
+  await outputOf(['sh', '-ec', commands], { cwd: clientProject.cwd, env: { ...env, npm_config_audit: 'false' } });
+  await outputOf(['npm', 'pkg', 'set', 'type=module'], { cwd: fullProject.cwd, env });
+  for (const { cwd } of [fullProject, clientProject]) await addTools(cwd);
+});
+
+async function addTools(cwd) {
   await outputOf([...npmInstall, ...libraries], { cwd, env });
-  await outputOf(['npm', 'pkg', 'set', 'type=module'], { cwd, env });
   await outputOf([...tsc, '--init'], { cwd, env });
   for (const [name, pem] of Object.entries({
     'ca.crt': testCa.cert,
@@ -36,22 +51,28 @@ before(async () => {
     'server.key': server.key,
   }))
     writeFileSync(join(cwd, name), pem);
-});
+}
 
 /** @type {(page: string) => Example[]} */
 const examplesOf = (page) => blocksOf(page).filter(({ language }) => language === 'ts');
 /** @type {(example: Example) => string} */
 const nameOf = ({ place }) => place.replace(/\W/g, '-');
 
-test('the first examples work with the settings of tsc --init', (t) =>
-  checkExamples(t, [examplesOf('README.md')[0], examplesOf(clientPage)[0]], {}));
+test('the first examples work with the settings of tsc --init', async (t) => {
+  for (const page of ['README.md', clientPage]) await checkExamples(t, [examplesOf(page)[0]], {}, projectOf(page));
+});
 
 // The generated references show declarations, and abridged excerpts from doc comments.
 for (const page of pages.filter((each) => !each.endsWith('-reference.md') && examplesOf(each).length > 0)) {
   test(`${page}, with the settings that the client's page gives`, (t) => {
     const settings = blocksOf(clientPage).find(({ language }) => language === 'json');
     ok(settings);
-    return checkExamples(t, examplesOf(page), { ...JSON.parse(settings.code).compilerOptions, strict: true });
+    return checkExamples(
+      t,
+      examplesOf(page),
+      { ...JSON.parse(settings.code).compilerOptions, strict: true },
+      projectOf(page),
+    );
   });
 }
 
@@ -84,12 +105,12 @@ test("the last release's examples that have since been changed or removed", asyn
  * @param {Example[]} examples
  * @param {object} compilerOptions Added to those of `tsc --init`.
  */
-async function checkExamples(t, examples, compilerOptions) {
+async function checkExamples(t, examples, compilerOptions, { cwd, entry } = fullProject) {
   const member = await startMember(t);
   const ports = new Map([['2379', new URL(member.url).port]]);
   for (const port of ['2380', '2382', '2384']) ports.set(port, String(await freePort()));
   const files = examples.map((example) => {
-    const whole = example.code.includes('import { connect }') ? example.code : preamble + example.code;
+    const whole = example.code.includes('import { connect }') ? example.code : preamble(entry) + example.code;
     const name = `${nameOf(example)}.ts`;
     writeFileSync(
       join(cwd, name),

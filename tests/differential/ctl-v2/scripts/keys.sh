@@ -122,7 +122,7 @@ etcdctl rm -r queue
 etcdctl rm -r -- m2
 etcdctl rm / --recursive
 [differs: etcdctl ignores arguments] etcdctl rm a -x
-[differs: etcdctl ignores arguments] etcdctl rm -x a
+etcdctl rm -x a
 # These come last, because only etcdctl writes.
 [differs: etcdctl ignores arguments] etcdctl set c x y z
 [differs: etcdctl drops the condition] etcdctl set c 4 --swap-with-value ''

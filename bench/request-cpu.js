@@ -1,7 +1,7 @@
 // @ts-check
 /**
- * `node bench/request-cpu.js [--before DIR|COMMIT] [--rounds 12] [--members 1,3]`: the CPU time of a plain put and get,
- * compared with another build. By default, that is the last release.
+ * `node bench/request-cpu.js [--before DIR|COMMIT] [--rounds 12] [--members 1,3]`: the CPU time of a plain put, a get,
+ * a list of 10,000 keys and an event for one of 1,000 watchers, compared with another build. By default, that is the last release.
  *
  * 100 callers send values of 256 bytes to the leader. The builds alternate, and each run has new members. The CPU time is
  * that of all members and all their threads.
@@ -14,9 +14,10 @@ import { withScope } from '../tests/harness/scope.js';
 import { buildOf } from './cost/measure.js';
 import { generate, median } from './load.js';
 
-/** @typedef {{ get: number, put: number }} Micros */
+/** @typedef {Record<(typeof works)[number], number>} Micros */
 
 const keys = 10_000;
+const works = /** @type {const} */ (['put', 'get', 'list', 'fan-out']);
 
 const { values: options } = parseArgs({
   options: {
@@ -34,7 +35,7 @@ for (const members of options.members.split(',').map(Number)) {
   for (let round = 0; round < Number(options.rounds); round++)
     for (const { program, runs } of round % 2 === 0 ? builds : builds.toReversed())
       runs.push(await measure(program, members));
-  for (const work of /** @type {const} */ (['put', 'get'])) {
+  for (const work of works) {
     const [old = [], own = []] = builds.map(({ runs }) => runs.map((micros) => micros[work]));
     const percent = (100 * (median(own) / median(old) - 1)).toFixed(1).replace(/^\d/, '+$&');
     console.log(
@@ -49,10 +50,17 @@ function measure(program, members) {
     const cluster = await startCluster(scope, { programs: Array(members).fill(program) });
     const load = { endpoint: (await cluster.leader()).endpoint, keys, clients: 100, warmup: 1, seconds: 2 };
     await generate(cluster.members, { ...load, work: 'fill', total: keys });
-    // Gets come first, because puts leave background work behind.
+    // Reads come first, because puts leave background work behind.
     const get = await generate(cluster.members, { ...load, work: 'get' });
+    const list = await generate(cluster.members, { ...load, work: 'range', rangeKeys: keys, clients: 2 });
+    const fanOut = await generate(cluster.members, { ...load, work: 'watch', clients: 1000 });
     const put = await generate(cluster.members, { ...load, work: 'put' });
-    return { get: get.serverCpuMicrosPerOperation, put: put.serverCpuMicrosPerOperation };
+    return {
+      get: get.serverCpuMicrosPerOperation,
+      list: list.serverCpuMicrosPerOperation,
+      'fan-out': fanOut.serverCpuMicrosPerOperation,
+      put: put.serverCpuMicrosPerOperation,
+    };
   });
 }
 

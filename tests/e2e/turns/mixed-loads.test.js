@@ -3,6 +3,9 @@ import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { drawLoad, inFlightBytesMax } from './draw.js';
 import { measure } from './measure.js';
+import { overloadOf } from './overload-draw.js';
+import { measureOverload } from './overload-measure.js';
+import { incidentsOf } from './overload-summary.js';
 import { compare, summarize } from './summary.js';
 
 const loads = Array.from({ length: 5000 }, (_, seed) => drawLoad(seed));
@@ -102,3 +105,40 @@ for (const program of ['quorate', 'etcd'])
         ok(done > 0 && done <= offered && errors === 0, `${name}: ${JSON.stringify(meters[name])}`);
       }
     });
+
+test('an overload exceeds its memory limit, and the seeds draw every kind of client', () => {
+  const overloads = Array.from({ length: 2000 }, (_, seed) => overloadOf(String(seed)));
+  for (const { name, crowds, memoryMiB } of overloads) {
+    const { callers: watchers = 1 } = crowds.find(({ kind }) => kind === 'watchers') ?? {};
+    const bytesOf = ({ kind, callers, valueBytes = 0, width = 1 }) =>
+      callers * valueBytes * (kind === 'puts' ? watchers : width);
+    ok(crowds.reduce((sum, crowd) => sum + bytesOf(crowd), 0) > memoryMiB * 2 ** 20, name);
+    ok(
+      crowds.every(({ valueBytes = 10 }) => valueBytes >= 10 && valueBytes <= 1e6),
+      name,
+    );
+  }
+  const crowds = overloads.flatMap((load) => load.crowds);
+  const variety = (all, name) => new Set(all.map((each) => each[name] || undefined)).size;
+  deepEqual([variety(crowds, 'kind'), variety(crowds, 'stall'), variety(crowds, 'isJson')], [5, 5, 2]);
+  deepEqual([variety(overloads, 'proxy'), variety(overloads, 'isTls')], [3, 2]);
+});
+
+const asRoot = { skip: process.getuid?.() !== 0 };
+const few = { callers: 2, connections: 2, valueBytes: 100_000, width: 3 };
+
+for (const program of ['quorate', 'etcd'])
+  test(`${program} serves a few clients of every crowd, stalled or not`, asRoot, async () => {
+    const readers = ['gets', 'transactions', 'watchers', 'replays'].flatMap((kind) =>
+      [undefined, 'socket', 'streams', 'slow'].map((stall) => ({ kind, stall })),
+    );
+    const kinds = [...readers, { kind: 'puts' }, { kind: 'puts', stall: 'sending' }];
+    const json = kinds.filter(({ kind, stall }) => kind !== 'transactions' && stall !== 'streams');
+    const crowds = [...kinds, ...json.map((each) => ({ ...each, isJson: true }))].map((each) => ({ ...each, ...few }));
+    const load = { name: 'few', memoryMiB: 512, members: 1, identities: 16, isTls: true, crowds };
+    const result = { load, ...(await measureOverload(load, program)) };
+    deepEqual(incidentsOf(result), {});
+    for (const [i, { done, errors }] of result.crowds.entries())
+      deepEqual([done, errors], [2, 0], JSON.stringify(crowds[i]));
+    deepEqual(Object.keys(incidentsOf({ ...result, load: { ...load, memoryMiB: 10 } })), ['over the limit']);
+  });

@@ -41,19 +41,13 @@ export const measureOverload = (load, program) =>
     const peak = trackPeak(scope, groups);
     const changesBefore = await leaderChanges(cluster);
     const killed = Promise.race([...servers.values()].map(({ exited }) => exited));
-    const { crowds, probes, failure } = await generate(scope, JSON.stringify({ ...load, ...target }), killed).catch(
-      (/** @type {Error} */ error) => ({ crowds: undefined, probes: undefined, failure: error.message }),
-    );
+    const outcome = await generate(scope, JSON.stringify({ ...load, ...target }), killed);
     const changes = (await leaderChanges(cluster)).map((count, i) => count - (changesBefore[i] ?? 0));
     const ended = [...servers].filter(([, server]) => !server.isRunning);
     return {
-      ...(failure !== undefined && { failure }),
+      ...outcome,
       kills: await Promise.all(ended.map(async ([name, { exited }]) => `${name}: ${await exited}`)),
-      elections: Math.max(probes?.elections ?? 0, ...changes),
-      isLeaseLost: probes?.isLeaseLost ?? false,
-      violations: [...(crowds?.violations ?? []), ...(probes?.violations ?? [])],
-      crowds: crowds?.crowds ?? [],
-      probes: probes?.meters ?? {},
+      elections: Math.max(outcome.elections, ...changes),
       peak,
     };
   });
@@ -115,8 +109,20 @@ function trackPeak(scope, groups) {
   return peak;
 }
 
-/** @type {(scope: Scope, plan: string, killed: Promise<unknown>) => Promise<{ crowds: Report, probes: Report, failure?: undefined }>} */
-async function generate(scope, plan, killed) {
+/** @type {(scope: Scope, plan: string, killed: Promise<unknown>) => Promise<Omit<Survival, 'kills' | 'peak'>>} */
+export async function generate(scope, plan, killed) {
+  try {
+    const { crowds, probes } = await runGenerators(scope, plan, killed);
+    const { elections, isLeaseLost, meters } = probes;
+    const violations = [...crowds.violations, ...probes.violations];
+    return { elections, isLeaseLost, violations, crowds: crowds.crowds ?? [], probes: meters };
+  } catch (error) {
+    return { failure: String(error), elections: 0, isLeaseLost: false, violations: [], crowds: [], probes: {} };
+  }
+}
+
+/** @type {(scope: Scope, plan: string, killed: Promise<unknown>) => Promise<{ crowds: Report, probes: Report }>} */
+async function runGenerators(scope, plan, killed) {
   // The probes come first, as a client that was there before the overload.
   const probes = await ready(startProcess(scope, commandOf('turns', '-probes', plan)), prepareTimeoutMs);
   const crowds = startProcess(scope, commandOf('turns', plan));

@@ -19,6 +19,7 @@ const needs = {
   chart: { go: ['pause', 'etcd'], folders: [kubernetesPrograms, helmFolder] },
   takeover: { go: ['pause', 'etcd', 'etcd-3.5'], folders: [kubernetesPrograms, helmFolder] },
   power: { go: [] },
+  overloads: { go: ['turns'] },
 };
 const [name = '', pattern = '.'] = process.argv.slice(2);
 const needed = needs[name];

@@ -26,6 +26,8 @@ type plan struct {
 	// An overload has crowds instead of activities, and no fixed duration. `tests/e2e/turns/overload-draw.js` describes it.
 	Crowds []*crowd
 	Groups int
+	// ProbeIntervalMs replaces the usual interval, for a server that the probes alone would overload.
+	ProbeIntervalMs int
 	// Endpoints begins with the leader.
 	Endpoints []string
 	// Certificates is a directory with `authority.crt`, and `client0.crt` and so on. It is empty without TLS.

@@ -82,6 +82,7 @@ func (p *prober) runUntilStopped() report {
 }
 
 func (p *prober) probe(from time.Duration, isOver func() bool) {
+	interval := cmp.Or(time.Duration(load.ProbeIntervalMs)*time.Millisecond, probeInterval)
 	for n := 0; !isOver(); n++ {
 		for _, m := range []*meter{p.get, p.put, p.renewal, p.progress} {
 			m.offer(1)
@@ -96,7 +97,7 @@ func (p *prober) probe(from time.Duration, isOver func() bool) {
 			p.get.end(n, p.client.unary(pb.KV_Range_FullMethodName, &pb.RangeRequest{Key: keyOf(probePrefix, 0)}, p.readHeader))
 		}()
 		go func() { p.put.end(n, p.write()) }()
-		sleepUntil(from + time.Duration(n+1)*probeInterval)
+		sleepUntil(from + time.Duration(n+1)*interval)
 	}
 }
 

@@ -613,6 +613,13 @@ export const suites = [
     proves: 'under a real limit of 256 MiB, members convert, start again, and serve or refuse each request',
   },
   {
+    name: 'vm-overloads',
+    args: ['tests/e2e/vm/run.js', 'overloads'],
+    needs: vmTools,
+    alone: 'files',
+    proves: 'under a real cgroup v2, more bytes in flight than the memory limit get no member killed',
+  },
+  {
     name: 'overload',
     args: nodeTest('tests/e2e/limits/overload.test.js'),
     needs: ['go', 'mkfs.ext4', 'mount'],

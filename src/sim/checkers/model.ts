@@ -188,17 +188,27 @@ export class Model {
   }
 
   #put(request: PutRequest): string {
-    if (!this.#isValidLease(request.lease)) return errorLine('leaseNotFound');
+    const error = this.#putError(request);
+    if (error !== undefined) return errorLine(error);
     const line = this.#putOp(request);
     this.store.end();
     return `${line} @${this.store.revision}`;
   }
 
-  #putOp({ key, value, lease, prevKv, ignoreValue }: PutRequest): string {
-    const kept = ignoreValue ? this.store.at(keyText(key), this.store.inner)?.value : undefined;
-    const previous = prevKv ? this.store.at(keyText(key), this.store.inner) : undefined;
-    this.store.put(keyText(key), kept ?? text(value), lease);
-    return previous === undefined ? 'put' : `put over ${factLine(previous)}`;
+  #putError({ key, lease, ignoreValue, ignoreLease }: PutRequest): ErrorName | undefined {
+    if (!this.#isValidLease(lease)) return 'leaseNotFound';
+    const needsKey = ignoreValue || ignoreLease;
+    return needsKey && this.store.at(keyText(key), this.store.revision) === undefined ? 'keyNotFound' : undefined;
+  }
+
+  #putOp({ key, value, lease, prevKv, ignoreValue, ignoreLease }: PutRequest): string {
+    const old = this.store.at(keyText(key), this.store.inner);
+    this.store.put(
+      keyText(key),
+      (ignoreValue ? old?.value : undefined) ?? text(value),
+      (ignoreLease ? old?.lease : undefined) ?? lease,
+    );
+    return prevKv && old !== undefined ? `put over ${factLine(old)}` : 'put';
   }
 
   #delete(request: DeleteRangeRequest): string {
@@ -236,7 +246,7 @@ export class Model {
 
   /** Returns the error with which an operation fails its entire transaction, if any. */
   #errorOf({ request }: RequestOp): ErrorName | undefined {
-    if (request.case === 'requestPut') return this.#isValidLease(request.value.lease) ? undefined : 'leaseNotFound';
+    if (request.case === 'requestPut') return this.#putError(request.value);
     const revision = request.case === 'requestRange' ? Number(request.value.revision) : 0;
     if (revision > this.store.revision) return 'futureRevision';
     return revision !== 0 && revision < this.store.compacted ? 'compacted' : undefined;
@@ -250,9 +260,13 @@ export class Model {
     return rangeLine(this.store.keysOf(keyText(key), endOf(rangeEnd), Number(revision) || this.store.inner));
   }
 
-  /** The simulated clients compare only single keys. */
-  #evaluate({ key, result, targetUnion: target }: Compare): boolean {
-    const kv = this.store.at(keyText(key), this.store.revision);
+  /** A comparison must hold for each key of its range. An empty range is like a key that does not exist. */
+  #evaluate(compare: Compare): boolean {
+    const kvs = this.store.keysOf(keyText(compare.key), endOf(compare.rangeEnd), this.store.revision);
+    return (kvs.length === 0 ? [undefined] : kvs).every((kv) => this.#holdsFor(kv, compare));
+  }
+
+  #holdsFor(kv: Fact | undefined, { result, targetUnion: target }: Compare): boolean {
     if (target.case === undefined) return false;
     if (target.case === 'value') return kv?.value !== undefined && compares(kv.value, result, text(target.value));
     const found = { version: kv?.version, createRevision: kv?.create, modRevision: kv?.main, lease: kv?.lease };

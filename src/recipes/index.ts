@@ -10,6 +10,9 @@
  */
 /// <reference lib="esnext.disposable" preserve="true" />
 export { type Barrier, barrier } from './barrier.js';
+export type { RateLimiterOptions, RateLimitResult } from './counters/bucket.js';
+export { type Counter, counter } from './counters/counter.js';
+export { type RateLimiter, rateLimiter } from './counters/rate-limiter.js';
 export { type BarrierEntry, BarrierFullError, type DoubleBarrier, doubleBarrier } from './double-barrier.js';
 export { type Fleet, fleet, type JoinOptions } from './fleet/fleet.js';
 export type { FleetView, Machine } from './fleet/fleet-view.js';

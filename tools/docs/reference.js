@@ -34,6 +34,7 @@ const recipes = {
   ],
   chapters: {
     'recipes/queue': 'Queues',
+    'recipes/counters': 'Counters and rate limiters',
     'recipes/tasks': 'Tasks',
     'recipes/messages': 'Messages',
     'recipes/services': 'Services',

@@ -14,11 +14,12 @@ import { Producer } from '../../recipes/queue/producer.js';
 import { Worker } from '../../recipes/queue/worker.js';
 import { WorkerLease } from '../../recipes/queue/worker-lease.js';
 import { firstDetectingSeed } from '../faults/detection.js';
+import { collectionMistakes } from './collection-mistakes.js';
 import type { Property } from './properties.js';
 import { type RunOptions, simulateApplications } from './random-run.js';
 import { sleep } from './runtime.js';
 
-interface Mistake extends Required<Pick<RunOptions, 'workload' | 'plant'>> {
+export interface Mistake extends Required<Pick<RunOptions, 'workload' | 'plant'>> {
   readonly breaks: Property;
 }
 
@@ -192,6 +193,7 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
         },
       }),
   },
+  ...collectionMistakes,
 };
 
 /** Resolves to the first seed that detects the planted bug as a violation of `mistake.breaks`. */

@@ -37,6 +37,11 @@ export const properties = {
   tasks: 'a submitted task gets its own result, and its progress never goes back',
   schedule: 'a job that skips missed runs never runs twice for one time, and its stored time never goes back',
   presence: 'a service or a fleet ends up listing exactly those that have not left',
+  counter: 'an addition counts once if it succeeds, at most once after `outcomeUnknown`, and otherwise never',
+  rateLimiter: 'in any span of time, a rate limiter allows no more than its limit and the refill of that span',
+  indexEntries: "at every revision, a built index has exactly its records' entries, with their leases",
+  uniqueIndex: 'no two records ever share a value of a unique index',
+  indexLookup: 'a look-up returns exactly the records that had its value at one revision during the call',
   progress: 'every wait ends within 60 s of the last fault',
 } as const;
 

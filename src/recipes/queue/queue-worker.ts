@@ -1,4 +1,5 @@
 /** Runs a handler for the items of a queue, with retries, until it is closed. */
+import { checkLimits } from '../../base/call-options.js';
 import { EventEmitter } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
@@ -100,6 +101,7 @@ export class QueueWorker extends EventEmitter<QueueWorkerEvents> implements Asyn
    * not await this in the handler, which would then wait for itself.
    */
   close(limits: Limits = {}): Promise<void> {
+    checkLimits(limits);
     this.#closing.abort();
     return abortable(this.#closed, signalOf(limits));
   }

@@ -1,5 +1,6 @@
 /** Work queues that redeliver an item if its worker dies. */
 
+import { checkLimits } from '../../base/call-options.js';
 import { plainBytes, utf8 } from '../../base/bytes.js';
 import { anySignal } from '../../base/timers/any-signal.js';
 import {
@@ -255,6 +256,7 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
 
   /** Lets workers begin to take items from a queue that is being held back by the option `startsWhen`. */
   start(limits: Limits = {}): Promise<void> {
+    checkLimits(limits);
     return this.#withErrorContext(markTimeoutAmbiguous(this.#context.start.open(signalOf(limits))));
   }
 

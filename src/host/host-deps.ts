@@ -58,7 +58,6 @@ export class HostDeps {
       files: () => this.storage?.openFiles ?? 0,
       memoryLimitBytes: options.memoryLimitBytes ?? (() => member.memoryLimitBytes),
       memoryBytes: () => this.#connectionBytes(),
-      processMemory: options.processMemory,
       isSecure: [...urls.listenClientUrls, ...urls.listenClientHttpUrls].some((url) => /^(https|unixs):/.test(url)),
       counters: counters.client,
       log,

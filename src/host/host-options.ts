@@ -3,7 +3,6 @@ import type { Tokens } from '../auth/tokens.js';
 import type { DiskStorageOptions } from '../disk/disk-storage.js';
 import type { MemberOptions } from '../member/config/options.js';
 import type { StreamTimeouts } from '../net/peers/peer-deps.js';
-import type { ProcessMemory } from '../net/tls/buffer-policy.js';
 import type { ServerOptions } from '../server/server.js';
 import type { HostBackup } from './backups.js';
 import type { BootstrapOptions } from './bootstrap/bootstrap.js';
@@ -17,8 +16,6 @@ export interface HostOptions extends Omit<ServerOptions, 'member' | 'hasHttpPort
   readonly tls: MemberTls;
   /** Returns the current memory limit. If unset, the limit is fixed at `member.memoryLimitBytes`. */
   readonly memoryLimitBytes?: (() => number) | undefined;
-  /** Measures the process's memory. Unset for an embedded member, which shares its process. */
-  readonly processMemory?: ProcessMemory | undefined;
   /** The bcrypt cost, from 4 to 31. Each increment doubles the time of a password check. */
   readonly bcryptCost: number;
   /** Default: simple tokens. */

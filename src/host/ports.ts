@@ -16,6 +16,7 @@ import { hasCertificate, type TlsSettings } from '../net/tls/tls-settings.js';
 import { tlsWarnings } from '../net/tls/tls-warnings.js';
 import type { Turn } from '../net/turn.js';
 import type { Server } from '../server/server.js';
+import type { TransitBudget } from '../wire/transit/budget.js';
 import { asListenerError } from './listener-error.js';
 import type { MemberUrls } from './logging/lifecycle-log.js';
 
@@ -124,10 +125,10 @@ export class Ports {
     if (isFirst) this.#metrics.serve({ http1: this.#http1((exchange) => (this.#serveMetrics as Serve)(exchange)) });
   }
 
-  serveClients({ grpc, http }: Server): void {
+  serveClients({ grpc, http, services: { transit } }: Server): void {
     const hasHttpPort = this.clientHttpAddresses.length > 0;
-    this.#client.serve({ grpc, ...(!hasHttpPort && { http1: this.#http1(http.client) }) });
-    this.#clientHttp.serve({ http1: this.#http1(http.client), isForClients: true });
+    this.#client.serve({ grpc, ...(!hasHttpPort && { http1: this.#http1(http.client, transit) }) });
+    this.#clientHttp.serve({ http1: this.#http1(http.client, transit), isForClients: true });
   }
 
   /** Serves only HTTP on the client ports until `serveClients`, so that gRPC clients choose another member. */
@@ -149,8 +150,8 @@ export class Ports {
     await Promise.all([this.closeClientPorts(0), this.#peer.close(0), this.#metrics.close(0)]);
   }
 
-  #http1(serve: Serve): Http1Server {
-    return new Http1Server(serve, this.#limits, this.#turn);
+  #http1(serve: Serve, transit?: TransitBudget): Http1Server {
+    return new Http1Server(serve, this.#limits, this.#turn, transit);
   }
 }
 

@@ -10,6 +10,9 @@
 import { thisMember } from '../auth/caller.js';
 import { type Bytes, concatBytes, noBytes, utf8 } from '../base/bytes.js';
 import type { RequestContext } from '../member/ports/member-api.js';
+import { errors } from '../wire/errors.js';
+import { transitSizes } from '../wire/transit/budget.js';
+import { type CallMemory, unlimitedMemory } from '../wire/transit/call-memory.js';
 import { errorResponse, type Handler, type HttpHead, type HttpResponse } from './message.js';
 
 /** Callbacks for what the client does during an exchange. */
@@ -59,6 +62,13 @@ function mergeHeaders(common: ResponseHeaders, headers: ResponseHeaders): Respon
   return lastMerge.result;
 }
 
+/** The same for every endpoint. Its body is an error of the JSON gateway. */
+export const transitFullResponse: HttpResponse = {
+  status: 503,
+  headers: { 'Content-Type': 'application/json', 'Retry-After': '1' },
+  body: JSON.stringify({ code: errors.transitFull.code, message: errors.transitFull.text }),
+};
+
 export abstract class Exchange implements RequestContext {
   /** Headers that are added to the response of any endpoint. */
   protected commonHeaders: ResponseHeaders = noHeaders;
@@ -95,6 +105,42 @@ export abstract class Exchange implements RequestContext {
   /** The request's `Content-Length`, or 0 if it has none. */
   get contentLength(): number {
     return 0;
+  }
+
+  /** See `Call.roomBytes`. */
+  get roomBytes(): number {
+    return transitSizes.partBytes;
+  }
+
+  /** The exchange's part of the budget for bytes in transit. The peer port has none. */
+  get memory(): CallMemory {
+    return unlimitedMemory;
+  }
+
+  /**
+   * An endpoint calls this whenever the size of its incomplete request changes, and with 0 once it holds none. A large
+   * request gets no more input until it is its turn. Returns false if the exchange was refused and canceled instead.
+   */
+  buffering(bytes: number): boolean {
+    const { contentLength, bodyBytesMax } = this;
+    const { smallBytes, mediumBytes } = transitSizes;
+    const guessedBytes = bytes <= mediumBytes ? mediumBytes : bodyBytesMax;
+    const expectedBytes = contentLength > 0 ? Math.min(contentLength, bodyBytesMax) : guessedBytes;
+    return this.expectBody(bytes, bytes <= smallBytes ? 0 : expectedBytes);
+  }
+
+  /** `expectedBytes` is what must be reserved, or 0 if nothing. */
+  protected expectBody(_bufferedBytes: number, _expectedBytes: number): boolean {
+    return true;
+  }
+
+  /** Whether a response that has been built in full may wait for its client. If not, the exchange ends with an error. */
+  mayQueue(bytes: number): boolean {
+    if (bytes <= this.roomBytes || this.memory.mayQueue(bytes)) return true;
+    // Any other request may have taken effect, so its client must not be told to repeat it.
+    if (this.head.method === 'GET') this.respond(transitFullResponse);
+    else this.abort();
+    return false;
   }
 
   /** True once the response is complete or the client has left. Writing then does nothing. */
@@ -206,6 +252,7 @@ export abstract class BufferedBody implements Receiver {
     this.#length += end - start;
     if (Math.max(this.#length, exchange.contentLength) <= this.bytesMax) {
       if (this.#keepsBody) this.#pieces.push(bytes.slice(start, end));
+      if (this.#keepsBody && !exchange.buffering(this.#length)) this.#pieces = [];
       return;
     }
     this.#pieces = [];
@@ -223,6 +270,7 @@ export abstract class BufferedBody implements Receiver {
     const body = this.#pieces.length === 0 ? noBytes : concatBytes(this.#pieces);
     this.#pieces = [];
     this.exchange.bufferedBytes = body.length;
+    if (body.length > transitSizes.smallBytes) this.exchange.memory.received(body.length);
     this.handle(body);
   }
 }
@@ -237,7 +285,9 @@ class BufferedRequest extends BufferedBody {
 
   protected handle(body: Bytes): void {
     const { exchange } = this;
-    this.#handler({ ...exchange.head, body: body.slice() }, (response) => exchange.respond(response));
+    this.#handler({ ...exchange.head, body: body.slice() }, (response) => {
+      if (exchange.mayQueue(response.body.length)) exchange.respond(response);
+    });
   }
 }
 

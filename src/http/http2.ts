@@ -1,6 +1,7 @@
 /** Adapts non-gRPC HTTP/2 requests to `Exchange`. */
 import type { Bytes } from '../base/bytes.js';
 import type { NonGrpcExchange, NonGrpcHandler } from '../wire/grpc/non-grpc.js';
+import type { CallMemory } from '../wire/transit/call-memory.js';
 import { Exchange, pendingReceiver, type Receiver, type ResponseHeaders, type Serve } from './exchange.js';
 import { badRequest, type HttpHead, parseTarget } from './message.js';
 
@@ -51,6 +52,18 @@ class Http2Exchange extends Exchange {
 
   get writable(): boolean {
     return this.#stream.writable;
+  }
+
+  override get roomBytes(): number {
+    return this.#stream.roomBytes;
+  }
+
+  override get memory(): CallMemory {
+    return this.#stream.memory;
+  }
+
+  protected override expectBody(bufferedBytes: number, expectedBytes: number): boolean {
+    return this.#stream.buffering(bufferedBytes, expectedBytes);
   }
 
   protected writeHead(status: number, headers: ResponseHeaders, common: ResponseHeaders): void {

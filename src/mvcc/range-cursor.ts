@@ -127,6 +127,12 @@ export class RangeCursor implements PinnedReader {
   /** About how much memory the selection, or the window of a detached cursor, will take. */
   heldBytes = 0;
 
+  /** About how much memory the window takes, or may take before the plan is complete. */
+  get windowBytes(): number {
+    if (this.isPlanned) return entryBytes * this.#window.count + this.#staged.bytes.length;
+    return entryBytes * workSizes.windowKeys + (this.#query.valueSource === valueSource.fromIndex ? windowBytesMax : 0);
+  }
+
   invalidate(): void {
     this.isInvalid = true;
     this.#isPinned = false;

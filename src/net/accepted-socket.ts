@@ -57,22 +57,27 @@ export function readChunks(socket: Duplex, onChunk: OnChunk): void {
 }
 
 /** Sends chunks, which may point into `memory`, in one write. A single chunk skips the stream if none is queued. */
-export function writeChunks(socket: Duplex, chunks: readonly Uint8Array[], memory: TurnMemory): void {
+export function writeChunks(
+  socket: Duplex,
+  chunks: readonly Uint8Array[],
+  memory: TurnMemory,
+  onWritten?: () => void,
+): void {
   const first = chunks[0];
   if (first !== undefined && chunks.length === 1) {
     const written = writeNow(socket, first);
-    if (written < first.length) socket.write(memory.retain(first.subarray(written)));
+    if (written < first.length) socket.write(memory.retain(first.subarray(written)), onWritten);
     return;
   }
   socket.cork();
-  for (const chunk of chunks) socket.write(memory.retain(chunk));
+  for (const chunk of chunks) socket.write(memory.retain(chunk), onWritten);
   socket.uncork();
 }
 
-/** Like `socket.write`, but bypasses the stream if nothing is queued. */
-export function writeChunk(socket: Duplex, chunk: Uint8Array): void {
+/** Like `socket.write`, but bypasses the stream if nothing is queued. Then `onWritten` is not called. */
+export function writeChunk(socket: Duplex, chunk: Uint8Array, onWritten?: () => void): void {
   const written = writeNow(socket, chunk);
-  if (written < chunk.length) socket.write(written === 0 ? chunk : chunk.subarray(written));
+  if (written < chunk.length) socket.write(written === 0 ? chunk : chunk.subarray(written), onWritten);
 }
 
 /** Writes directly to the descriptor, if possible. Returns the number of bytes written. */

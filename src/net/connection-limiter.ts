@@ -17,8 +17,6 @@
 import type { Logger } from '../base/logger.js';
 import type { ClientCounters } from '../base/metrics/counters.js';
 import { SocketBuffers } from './socket-buffers.js';
-import type { ProcessMemory } from './tls/buffer-policy.js';
-import { secureConnectionBytes, TlsBuffers } from './tls/tls-buffers.js';
 
 const filesReserved = 100;
 const othersReserved = 34;
@@ -27,9 +25,7 @@ const reserved = filesReserved + othersReserved + probeSlots;
 /** The part of the unreserved descriptors that is for peers and metrics. */
 const othersFraction = 1 / 8;
 /** The memory that an idle connection takes after messages of a few kilobytes, as measured on Linux. */
-const connectionBytes = { plain: 16 * 1024, secure: secureConnectionBytes };
-/** The minimum share of the memory budget for large-message buffers. They also get whatever connections leave. */
-const buffersFractionMin = 1 / 4;
+const connectionBytes = { plain: 16 * 1024, secure: 96 * 1024 };
 /** Minimum interval between two log lines about closed connections. */
 const logEveryMs = 60_000;
 
@@ -54,12 +50,7 @@ export class ConnectionLimiter {
   /** Connections that had not sent anything when last checked, oldest first. */
   readonly #unused = new Set<TrackedSocket>();
 
-  constructor(
-    max: () => number,
-    probeSlots: number,
-    onEvict: () => void,
-    readonly buffers?: TlsBuffers,
-  ) {
+  constructor(max: () => number, probeSlots: number, onEvict: () => void) {
     this.#max = max;
     this.#probeSlots = probeSlots;
     this.#onEvict = onEvict;
@@ -152,8 +143,6 @@ export interface ConnectionBudget {
   readonly memoryLimitBytes?: (() => number) | undefined;
   /** Returns the current memory budget for connections. Default: unlimited. */
   readonly memoryBytes?: (() => number) | undefined;
-  /** Lets TLS connections keep their buffers until memory is really short. Only for a process that runs nothing else. */
-  readonly processMemory?: ProcessMemory | undefined;
   /** Whether clients may use TLS. */
   readonly isSecure?: boolean;
   readonly counters: ClientCounters;
@@ -173,7 +162,7 @@ function socketBuffersOf({ memoryLimitBytes, counters, log, nowMs }: ConnectionB
 }
 
 export function createLimiters(budget: ConnectionBudget) {
-  const { limit, files, memoryBytes, processMemory, isSecure, counters, log, nowMs } = budget;
+  const { limit, files, memoryBytes, isSecure, counters, log, nowMs } = budget;
   if (limit > 0 && limit <= reserved) {
     log.error('file descriptor limit of etcd process is too low; please set higher', {
       limit,
@@ -189,11 +178,11 @@ export function createLimiters(budget: ConnectionBudget) {
   const clientsMax = () => Math.ceil(slots() * (1 - othersFraction));
   let loggedMs = Number.NEGATIVE_INFINITY;
   let unloggedCount = 0;
-  const onEvict = (isForMemory = maxByMemory() < descriptors()) => {
+  const onEvict = () => {
     counters.connectionsRejected++;
     unloggedCount++;
     if (nowMs() - loggedMs < logEveryMs) return;
-    if (isForMemory)
+    if (maxByMemory() < descriptors())
       log.warn('closed connections because the memory limit leaves no room for more', {
         closed: unloggedCount,
         'client-connections-max': clientsMax(),
@@ -207,10 +196,7 @@ export function createLimiters(budget: ConnectionBudget) {
     loggedMs = nowMs();
     unloggedCount = 0;
   };
-  const bufferBudget = (): number =>
-    Math.max(budgetBytes() - clients.count * bytesPerConnection, budgetBytes() * buffersFractionMin);
-  const buffers = new TlsBuffers(bufferBudget, () => onEvict(true), processMemory, nowMs);
-  const clients = new ConnectionLimiter(clientsMax, probeSlots, onEvict, buffers);
+  const clients = new ConnectionLimiter(clientsMax, probeSlots, onEvict);
   const others = new ConnectionLimiter(() => othersReserved + Math.floor(slots() * othersFraction), 0, onEvict);
   clients.socketBuffers = socketBuffersOf(budget);
   let lastMaxByMemory = maxByMemory();
@@ -219,7 +205,6 @@ export function createLimiters(budget: ConnectionBudget) {
     const before = lastMaxByMemory;
     lastMaxByMemory = maxByMemory();
     if (lastMaxByMemory < before) for (const port of [clients, others]) port.shed(before - lastMaxByMemory);
-    buffers.checkBudget();
   };
   return { clients, others, enforceMemoryLimit };
 }

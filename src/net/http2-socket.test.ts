@@ -6,6 +6,7 @@ import { Duplex } from 'node:stream';
 import { test } from 'node:test';
 import { noBytes } from '../base/bytes.js';
 import type { Connection } from '../wire/http2/connection.js';
+import { defaultSendLimits } from '../wire/http2/limits.js';
 import type { Stream } from '../wire/http2/stream.js';
 import { type Http2Machine, Http2Socket } from './http2-socket.js';
 import { Turn } from './turn.js';
@@ -23,7 +24,7 @@ class UnreadSocket extends Duplex {
 /** A machine with 2 MB of output. */
 function machineOf(isServer: boolean): Http2Machine<Stream> {
   const output = { pendingBytes: 0, written() {} };
-  const sender = { blocked: false, queuedBytes: 0, output, pump() {} };
+  const sender = { blocked: false, queuedBytes: 0, output, limits: defaultSendLimits, pump() {} };
   const http2 = { isServer, sender, finished: false } as unknown as Connection<Stream>;
   let chunks = [new Uint8Array(2_000_000)];
   const takeOutput = () => {
@@ -69,7 +70,11 @@ test('a connection that is finished sends all of its last response', () => {
       output.pendingBytes++;
       http2.finished = --http2.sender.queuedBytes === 0;
     };
-    const http2 = { sender: { queuedBytes: parts, output, pump }, finished: false, failure: '' };
+    const http2 = {
+      sender: { queuedBytes: parts, output, limits: defaultSendLimits, pump },
+      finished: false,
+      failure: '',
+    };
     const takeOutput = () => {
       const bytes = new Uint8Array(output.pendingBytes);
       output.pendingBytes = 0;

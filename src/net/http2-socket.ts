@@ -13,8 +13,7 @@ import { readChunks, writeChunk } from './accepted-socket.js';
 import { isEncrypted } from './socket-info.js';
 import type { Flushable, Turn } from './turn.js';
 
-/** Output is blocked while the socket's write queue exceeds this. Beyond `unreadBytesMax`, reading stops too. */
-const socketQueueBytesMax = 131_072;
+/** Reading stops while the socket's write queue exceeds this. */
 const unreadBytesMax = 1_048_576;
 /** If processing a chunk takes longer than this, reading pauses until the next turn, for fairness. */
 const chunkMsMax = 2;
@@ -30,8 +29,10 @@ export interface Http2Machine<S extends Stream> {
   readonly needsFrequentTicks?: boolean;
   receive(chunk: Bytes, nowMs: number): void;
   takeOutput(): Bytes[];
-  /** Starts the calls that were delayed by backpressure. Returns true if there were any. */
-  resumeDelayed?(): boolean;
+  /** Reports how much output the socket still holds. */
+  flushed?(socketBytes: number): void;
+  /** True if the connection holds more than its part of the server's memory. */
+  readonly isOverdrawn?: boolean;
   tick(nowMs: number): void;
   /** Called when the socket has closed. `byPeer` is false if this side closed it. */
   lost(byPeer: boolean): void;
@@ -76,7 +77,6 @@ export class Http2Socket<S extends Stream> implements Flushable {
     const { socket } = this;
     socket.setNoDelay(true);
     readChunks(socket, (chunk) => this.receive(plainBytes(chunk)));
-    socket.on('drain', () => this.#onDrain(machine));
     socket.on('end', () => socket.end());
     socket.on('error', () => socket.destroy());
     socket.on('close', () => {
@@ -101,13 +101,16 @@ export class Http2Socket<S extends Stream> implements Flushable {
 
   /**
    * Whether to stop reading from a client that keeps sending frames without reading the replies. Queued response data
-   * does not count, because it already delays new calls, and keep-alives must still get through.
+   * does not count, because new calls are refused if there is too much of it, and keep-alives must still get through.
    *
    * Our own client always reads, because its queue holds requests. If both sides waited for the other one to read,
    * neither ever would.
    */
-  #shouldPauseReads({ http2: { isServer, sender } }: Http2Machine<S>): boolean {
-    return isServer && sender.blocked && this.socket.writableLength > unreadBytesMax;
+  #shouldPauseReads(machine: Http2Machine<S>): boolean {
+    const { isServer, sender } = machine.http2;
+    if (!isServer || !sender.blocked) return false;
+    const bytesMax = machine.isOverdrawn === true ? 4 * sender.limits.outputBytesMax : unreadBytesMax;
+    return this.socket.writableLength > bytesMax;
   }
 
   /** Pauses this socket for one turn, so that it cannot starve other sockets with megabytes of input. */
@@ -133,23 +136,28 @@ export class Http2Socket<S extends Stream> implements Flushable {
       // Usually the kernel takes everything immediately, and the next connection can reuse the same memory. TLS copies
       // the bytes while encrypting them.
       if (wasIdle || this.socket.writableLength === 0) sender.output.written();
-      if (this.socket.writableLength > socketQueueBytesMax) this.#block(machine);
+      if (this.socket.writableLength > sender.limits.outputBytesMax / 2) this.#block(machine);
       else if (sender.queuedBytes > 0) sender.pump();
     } while (!sender.blocked && sender.output.pendingBytes > 0);
     if (machine.http2.finished && sender.output.pendingBytes === 0) this.#finish();
-    else if (machine.resumeDelayed?.()) this.turn.begin();
+    machine.flushed?.(this.socket.writableLength);
   }
 
   #write(chunks: readonly Bytes[]): void {
     if (chunks.length === 0 || this.#ended) return;
     if (chunks.length === 1) {
-      writeChunk(this.socket, chunks[0] as Bytes);
+      writeChunk(this.socket, chunks[0] as Bytes, this.#onWritten);
       return;
     }
     this.socket.cork();
-    for (const chunk of chunks) this.socket.write(chunk);
+    for (const chunk of chunks) this.socket.write(chunk, this.#onWritten);
     this.socket.uncork();
   }
+
+  /** Node emits `drain` only above its own threshold, and the budget may set a lower one. */
+  readonly #onWritten = (): void => {
+    if (this.#machine !== undefined && this.socket.writableLength === 0) this.#onDrain(this.#machine);
+  };
 
   #block(machine: Http2Machine<S>): void {
     const { sender } = machine.http2;
@@ -161,7 +169,7 @@ export class Http2Socket<S extends Stream> implements Flushable {
   #onDrain(machine: Http2Machine<S>): void {
     const { sender } = machine.http2;
     sender.output.written();
-    if (!sender.blocked) return;
+    if (!sender.blocked) return machine.flushed?.(0);
     sender.blocked = false;
     this.socket.resume();
     sender.pump();

@@ -15,6 +15,7 @@ import { CallHead, type ClientEvents } from '../wire/grpc/client-call.js';
 import { createGrpcServer } from '../wire/grpc/server.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { frameType, preface } from '../wire/http2/protocol.js';
+import { TransitBudget } from '../wire/transit/budget.js';
 import { Http1Server, http1Limits } from './http1/server.js';
 import { Listener, type ListenerOptions, type Servers } from './listener.js';
 import { Turn } from './turn.js';
@@ -235,9 +236,10 @@ test('a client that does not read stops its stream', async () => {
   await listener.close(0);
 });
 
-test('a client that sends requests without reading the replies is not read', async () => {
+test('a client that sends requests without reading the replies gets errors once they fill the budget', async () => {
   const large: Method = { kind: 'unary', message: (call) => call.reply(new Uint8Array(200_000)) };
-  const server = createGrpcServer(new Map([['/test.Echo/Unary', large]]));
+  const transit = new TransitBudget(() => 256 << 20);
+  const server = createGrpcServer(new Map([['/test.Echo/Unary', large]]), { transit });
   const listener = serving({ grpc: server });
   const { port } = await listener.listen({ url: 'http://127.0.0.1:0' });
   const dialer = new Dialer();
@@ -254,9 +256,10 @@ test('a client that sends requests without reading the replies is not read', asy
   }
   await new Promise((resolve) => setTimeout(resolve, 50));
   const waits = listener.queuedBytes;
-  ok(waits < 20_000_000, `${waits} of 50,000,000 bytes wait`);
+  ok(waits < transit.poolBytesMax, `${waits} of 50,000,000 bytes wait`);
   release();
-  for (const { response } of calls) equal((await response).code, 0);
+  const codes = await Promise.all(calls.map(async ({ response }) => (await response).code));
+  deepEqual([...new Set(codes)], [0, 8]);
   equal(listener.queuedBytes, 0);
   dialer.close();
   await listener.close(0);

@@ -126,8 +126,8 @@ export class Listener {
     if (!isHolding) this.#held.close();
   }
 
-  #drain(sockets: Iterable<Http2Socket<ServerCall>> = this.#sockets): void {
-    for (const { machine } of sockets) {
+  #drain(): void {
+    for (const { machine } of this.#sockets) {
       // An idle connection's clock is stale, and its grace period must start now.
       machine?.http2.resumeClock(this.nowMs());
       machine?.drain();
@@ -247,16 +247,7 @@ export class Listener {
   #serveHttp1(socket: Socket, http1: Http1Server): void {
     this.#http1Sockets.add(socket);
     socket.on('close', () => this.#http1Sockets.delete(socket));
-    const connection = http1.connect(socket);
-    this.#trackTlsBuffers(
-      socket,
-      () => connection.closeWhenIdle(),
-      () => connection.isServing,
-    );
-  }
-
-  #trackTlsBuffers(socket: Socket, close: () => void, isWaiting: () => boolean): void {
-    if (isEncrypted(socket)) this.#options.connections?.buffers?.observe(socket, rawSocketOf(socket), close, isWaiting);
+    http1.connect(socket);
   }
 
   /** `acceptedMs` is when the connection was accepted. The timeout for the client's preface runs from then. */
@@ -274,11 +265,6 @@ export class Listener {
     http2Socket.onUrgent = () => this.#ticker.wake();
     this.#sockets.add(http2Socket);
     http2Socket.attach(machine);
-    this.#trackTlsBuffers(
-      socket,
-      () => this.#drain([http2Socket]),
-      () => machine.hasLongLivedCall,
-    );
   }
 
   /** Checks the timeouts of a batch of connections. Returns true if the next tick is needed soon. */

@@ -70,7 +70,7 @@ export class DeferredRanges implements PinnedReader {
   }
 
   /** Returns the next part of `range`, which is empty while the range is planned. Undefined after the last part. */
-  next(range: DeferredRange): Bytes | undefined {
+  next(range: DeferredRange, bytesMax = partBytes): Bytes | undefined {
     const cursor = this.#cursorOf(range);
     if (range !== this.#current) {
       this.#current = range;
@@ -82,7 +82,7 @@ export class DeferredRanges implements PinnedReader {
     }
     if (!cursor.plan(workSizes.readCost / 2)) return noBytes;
     check(cursor.bodyBytes === range.length, 'a range has the same length whenever it is read at one revision');
-    const part = new Uint8Array(Math.min(partBytes, this.#remainingBytes));
+    const part = new Uint8Array(Math.min(bytesMax, this.#remainingBytes));
     const length = cursor.fill(part, 0, part.length);
     this.#remainingBytes -= length;
     return length === part.length ? part : part.slice(0, length);

@@ -12,20 +12,28 @@ import type { ErrorName } from '../wire/errors.js';
 import type { Call } from '../wire/grpc/service.js';
 import { DeferredRanges } from './deferred-ranges.js';
 import { LargeResponse, type ResponseSlices, untilWritable } from './large-response.js';
-import { rejectTooLarge } from './responder.js';
+import { reject, rejectTooLarge } from './responder.js';
 
 const piecesPerSlice = 2;
+/** The memory of a range that has not been read yet. */
+const deferredBytes = 512;
 
 interface LargeBodyDeps {
   readonly store: Store;
   readonly taskQueue: TaskQueue;
 }
 
+/** The memory that a body holds until it has been sent. */
+export const heldBytesOf = (pieces: readonly Piece[]): number =>
+  pieces.reduce((bytes, piece) => bytes + (isDeferred(piece) ? deferredBytes : piece.length), 0);
+
 /** Streams the body. Omit `permission` for a write, so that the client learns the result even after a revocation. */
 export function sendLargeBody(call: Call, pieces: Piece[], deps: LargeBodyDeps, permission?: CallPermission): void {
   let length = 0;
   for (const piece of pieces) length += piece.length;
   if (length > responseBytesMax) return rejectTooLarge(call, length);
+  if (!call.memory.hold(heldBytesOf(pieces)))
+    return reject(call, permission === undefined ? 'responseExceedsMemory' : 'transitFull');
   // Never return `compacted` for a write, because the client would assume that it was not applied.
   const lostError = permission === undefined ? 'responseExceedsMemory' : 'compacted';
   LargeResponse.start(call, sendPieces(call, pieces, deps.store, lostError), { taskQueue: deps.taskQueue, permission });
@@ -42,7 +50,7 @@ function* sendPieces(call: Call, pieces: Piece[], store: Store, lostError: Error
       const piece = pieces[next];
       if (piece === undefined) return void call.end();
       if (ranges !== undefined) ranges.progress++;
-      const part = isDeferred(piece) ? ranges?.next(piece) : piece;
+      const part = isDeferred(piece) ? ranges?.next(piece, call.roomBytes) : piece;
       if (part === undefined || part === piece) delete pieces[next++];
       if (part !== undefined && part.length > 0) call.sendPart(part);
     }

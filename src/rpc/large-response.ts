@@ -60,6 +60,15 @@ export function* untilWritable(call: Call): Slices {
   while (!call.writable);
 }
 
+/** Continues once the call has `bytes` of the budget for bytes in transit. */
+export function* untilReserved(call: Call, bytes: number): Slices {
+  let isGranted = call.memory.reserve(bytes, () => {
+    isGranted = true;
+    LargeResponse.of(call)?.task.wake();
+  });
+  while (!isGranted) yield untilWoken;
+}
+
 function* drive(call: Call, slices: ResponseSlices, { taskQueue, permission }: ResponseOptions): Slices {
   const { pauses } = taskQueue;
   // A status cannot be sent in the middle of a message. After a reset, the client retries a read and gets the error.

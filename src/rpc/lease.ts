@@ -118,6 +118,7 @@ function timeToLiveMethod(deps: LeaseDeps): Method {
             const isLarge = result.keys.length > partBytes;
             writeLeaseTimeToLive(writer, id, isLarge ? { ...result, keys: noBytes } : result);
             if (!isLarge) return reply.call.reply(writer.bytes, 0, writer.at);
+            if (!reply.call.memory.hold(result.keys.length)) return reply.reject('transitFull');
             // The keys are the last fields, and are sent without another copy.
             reply.call.beginMessage(writer.at + result.keys.length);
             reply.call.sendPart(writer.copy());

@@ -22,7 +22,13 @@ import { decodeFailure, streamDecodeError } from '../wire/proto/failure.js';
 import { Reader } from '../wire/proto/reader.js';
 import { Writer } from '../wire/proto/writer.js';
 import { PendingRead } from './call-context.js';
-import { LargeResponse, LargeResponseMethod, type ResponseSlices, untilWritable } from './large-response.js';
+import {
+  LargeResponse,
+  LargeResponseMethod,
+  type ResponseSlices,
+  untilReserved,
+  untilWritable,
+} from './large-response.js';
 import { type Responder, reject } from './responder.js';
 import { validateRangeStream } from './validate.js';
 
@@ -30,6 +36,8 @@ import { validateRangeStream } from './validate.js';
 const unlimitedChunkKeys = 10_000;
 /** Maximum length of a chunk that has more than one key. */
 const chunkBytesMax = 8 << 20;
+/** Everything in a chunk that is not a key-value. */
+const chunkOverheadBytes = 128;
 const kvsTag = 0x12;
 
 export interface RangeStreamDeps {
@@ -72,8 +80,6 @@ class RangeStream {
   readonly #request: RangeRequest;
   readonly #deps: RangeStreamDeps;
   readonly #cursor: RangeCursor;
-  readonly #chunk = new Writer(4096);
-  readonly #message = new Writer(4096);
   readonly #limit: number;
   #chunkKeys: number;
   #nextKey: Bytes;
@@ -112,12 +118,15 @@ class RangeStream {
       const error = permission.error ?? (yield* this.#read());
       if (error !== undefined) return error;
       const cursor = this.#cursor;
+      // The chunk is in memory twice while it is framed.
+      cursor.pin();
+      yield* untilReserved(this.#call, chunkOverheadBytes + 2 * cursor.bodyBytes);
+      if (cursor.isInvalid) return 'compacted';
       const { more, count } = cursor;
       this.#sentKeys += cursor.returnedCount;
-      const chunk = this.#chunk;
+      const chunk = new Writer(chunkOverheadBytes + cursor.bodyBytes);
       last = !more || this.#sentKeys === this.#limit;
-      chunk.reset();
-      if (last) this.#writeHeader();
+      if (last) this.#writeHeader(chunk);
       const from = chunk.at;
       chunk.reserve(cursor.bodyBytes);
       for (const end = from + cursor.bodyBytes; !cursor.done; ) {
@@ -131,10 +140,13 @@ class RangeStream {
         if (typeof left === 'string') return left;
         writeRangeTrailer(chunk, more, this.#request.countOnly ? count : this.#sentKeys + left);
       }
-      this.#sendChunk();
+      this.#sendChunk(chunk);
       this.#nextKey = next;
       this.#chunkKeys = this.#nextChunkKeys(chunk.at);
-      if (!last) yield* untilWritable(this.#call);
+      if (last) break;
+      yield* untilWritable(this.#call);
+      // Let other calls have a turn before the next chunk.
+      this.#call.memory.hold(0);
     }
     return void this.#call.end();
   }
@@ -197,18 +209,17 @@ class RangeStream {
     return Math.min(keys, this.#limit - this.#sentKeys);
   }
 
-  #writeHeader(): void {
+  #writeHeader(chunk: Writer): void {
     const { responder } = this.#deps;
     responder.header.revision = this.#headerRevision;
     responder.header.term = responder.member.term;
-    responder.header.write(this.#chunk);
+    responder.header.write(chunk);
   }
 
-  #sendChunk(): void {
-    const message = this.#message;
-    message.reset();
-    message.bytesField(0x0a, this.#chunk.bytes, 0, this.#chunk.at);
-    this.#call.send(message.bytes, 0, message.at);
+  #sendChunk(chunk: Writer): void {
+    const message = new Writer(chunkOverheadBytes + chunk.at);
+    message.bytesField(0x0a, chunk.bytes, 0, chunk.at);
+    this.#call.send(message.bytes, 0, message.at, true);
   }
 }
 

@@ -21,12 +21,22 @@ import { writeRangeKv, writeRangeTrailer } from '../wire/messages/kv-responses.j
 import { decodeFailure } from '../wire/proto/failure.js';
 import { PendingRead } from './call-context.js';
 import type { FairShares } from './clients/fair-shares.js';
-import { LargeResponse, LargeResponseMethod, type ResponseSlices, untilWritable } from './large-response.js';
+import {
+  LargeResponse,
+  LargeResponseMethod,
+  type ResponseSlices,
+  untilReserved,
+  untilWritable,
+} from './large-response.js';
 import { type Responder, reject, rejectMalformed, rejectTooLarge } from './responder.js';
 import { validateRange } from './validate.js';
 
 /** The number of 64 KiB parts sent per slice. Copying them from the value store takes about 0.5 ms. */
 const partsPerSlice = 2;
+/** The memory of a streamed range without its keys: its cursor and its task. */
+const streamedBytes = 3072;
+/** Everything in a response that is not a key-value. */
+const headerBytesMax = 64;
 
 export interface RangeDeps {
   readonly responder: Responder;
@@ -105,17 +115,19 @@ export class RangeMethod extends LargeResponseMethod implements Method {
 
   /** Sends the response, or returns the error to reject the call with. */
   #respond(call: Call, request: RangeRequest): ErrorName | undefined {
-    if (isSingleKeyGet(request)) {
-      this.#get(call, request);
-      return undefined;
-    }
+    if (isSingleKeyGet(request) && this.#get(call, request)) return undefined;
     const cursor = this.#cursor;
     const error = cursor.open(request);
     if (error !== undefined) return error;
     const revision = this.#store.revision;
-    if (!cursor.plan(workSizes.inlineRangeKeys) || cursor.bodyBytes > workSizes.inlineRangeBytes) {
+    if (!cursor.plan(workSizes.inlineRangeKeys) || !isSentAtOnce(call, cursor.bodyBytes)) {
       // The range is too large for one turn, so the call takes the cursor over, and the next request gets a new one.
       this.#cursor = new RangeCursor(this.#store);
+      const heldBytes = streamedBytes + cursor.windowBytes + 3 * (request.end - request.start);
+      if (!call.memory.hold(heldBytes)) {
+        cursor.close();
+        return void this.#respondLater(call, request.bytes.slice(request.start, request.end), heldBytes);
+      }
       const [key, rangeEnd] = [request.key.slice(), request.rangeEnd.slice()];
       const { guard } = this.#responder;
       const permission = this.#responder.authorizeCall(call, (caller) => guard.checkRead(caller, key, rangeEnd));
@@ -139,9 +151,25 @@ export class RangeMethod extends LargeResponseMethod implements Method {
     return undefined;
   }
 
-  /** The most common read: the current value of one key. */
-  #get(call: Call, request: RangeRequest): void {
+  /** Reads the range from the start once the call has its memory. The newer state is as valid a response. */
+  #respondLater(call: Call, bytes: Bytes, heldBytes: number): void {
+    const respond = () => {
+      this.#request.decode(bytes, 0, bytes.length);
+      const error = this.#responder.checkRead(call, this.#request.key, this.#request.rangeEnd);
+      return error ?? this.#respond(call, this.#request);
+    };
+    function* slices(): ResponseSlices {
+      yield;
+      yield* untilReserved(call, heldBytes);
+      return respond();
+    }
+    LargeResponse.start(call, slices(), { taskQueue: this.#deps.taskQueue });
+  }
+
+  /** The most common read: the current value of one key. Returns false if the value must be streamed. */
+  #get(call: Call, request: RangeRequest): boolean {
     const stored = this.#store.get(request.key);
+    if (stored !== undefined && !isSentAtOnce(call, stored.length)) return false;
     const writer = this.#responder.startResponse(this.#store.revision);
     this.#responder.header.write(writer);
     if (stored !== undefined) {
@@ -149,7 +177,14 @@ export class RangeMethod extends LargeResponseMethod implements Method {
       writeRangeTrailer(writer, false, 1);
     }
     call.reply(writer.bytes, 0, writer.at);
+    return true;
   }
+}
+
+/** Whether a response may be built whole. Otherwise its values stay in the store until its client can take them. */
+function isSentAtOnce(call: Call, bodyBytes: number): boolean {
+  const bytes = bodyBytes + headerBytesMax;
+  return bodyBytes <= workSizes.inlineRangeBytes && (bytes <= call.roomBytes || call.memory.fitsPool(bytes));
 }
 
 function isSingleKeyGet(request: RangeRequest): boolean {

@@ -14,7 +14,7 @@ import { atOneRevision } from '../mvcc/one-revision.js';
 import type { Store } from '../mvcc/store.js';
 import type { Call } from '../wire/grpc/service.js';
 import { TxnRequest } from '../wire/messages/txn-request.js';
-import { LargeResponse, type ResponseSlices } from './large-response.js';
+import { LargeResponse, type ResponseSlices, untilReserved } from './large-response.js';
 import type { Responder } from './responder.js';
 
 export interface ReadTxnDeps {
@@ -24,13 +24,10 @@ export interface ReadTxnDeps {
   readonly responder: Responder;
 }
 
-/**
- * Decoding multiplies a transaction's bytes by 30, so the running ones are limited. A transaction waits while its own
- * client has `clientBytesMax` running. Only a wide one also waits for other clients, whose transactions may take minutes.
- */
-const clientBytesMax = 512 << 10;
-const wideTxnBytes = 64 << 10;
-const totalBytesMax = 1 << 20;
+/** Decoding multiplies a transaction's bytes by 30. Its results take about as much again. */
+const heldPerRequestByte = 60;
+/** The values that it buffers before it defers the rest, under the smallest memory limit. */
+const bufferedBytes = 64 << 10;
 
 type Done = (request: TxnRequest, outcome: Outcome) => void;
 
@@ -46,8 +43,6 @@ export class ReadTxns {
   /** The unused part of this turn's slice. */
   #budgetLeft = 0;
   #budgetTurn = -1;
-  readonly #runningBytes = new Map<Call['usage'], number>();
-  #totalBytes = 0;
 
   constructor(deps: ReadTxnDeps) {
     this.#deps = deps;
@@ -83,33 +78,16 @@ export class ReadTxns {
   *#readInSlices(call: Call, bytes: Bytes, done: Done): ResponseSlices {
     let request: TxnRequest;
     let outcome: Outcome;
-    let countedBytes = 0;
-    const client = call.usage;
     try {
-      do yield;
-      while (this.#mustWait(client, bytes.length));
-      countedBytes = bytes.length;
-      this.#count(client, countedBytes);
+      yield;
+      yield* untilReserved(call, bufferedBytes + heldPerRequestByte * bytes.length);
       request = decodeValidTxn(bytes);
       outcome = yield* atOneRevision(this.#deps.store, () => this.#read(request), oldestRevisionOf(request));
     } finally {
-      this.#count(client, -countedBytes);
       // The log of slow calls needs the request's bytes.
       call.state = bytes;
     }
     return void done(request, outcome);
-  }
-
-  #mustWait(client: Call['usage'], bytes: number): boolean {
-    if ((this.#runningBytes.get(client) ?? 0) >= clientBytesMax) return true;
-    return bytes > wideTxnBytes && this.#totalBytes >= totalBytesMax;
-  }
-
-  #count(client: Call['usage'], bytes: number): void {
-    this.#totalBytes += bytes;
-    const total = (this.#runningBytes.get(client) ?? 0) + bytes;
-    if (total === 0) this.#runningBytes.delete(client);
-    else this.#runningBytes.set(client, total);
   }
 
   *#read(request: TxnRequest): Work<Outcome> {

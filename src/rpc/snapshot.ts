@@ -18,7 +18,13 @@ import type { DatabaseDump } from '../member/ports/database-dump.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { ResponseHeader } from '../wire/messages/response-header.js';
 import { Writer } from '../wire/proto/writer.js';
-import { LargeResponse, LargeResponseMethod, type ResponseSlices, untilWritable } from './large-response.js';
+import {
+  LargeResponse,
+  LargeResponseMethod,
+  type ResponseSlices,
+  untilReserved,
+  untilWritable,
+} from './large-response.js';
 import { type Responder, reject } from './responder.js';
 
 /** Source: etcd's `snapshotSendBufferSize`. */
@@ -81,7 +87,7 @@ class SnapshotMethod extends LargeResponseMethod implements Method {
 function* sendSnapshot(call: Call, deps: SnapshotDeps): ResponseSlices {
   const { log, nowMs } = deps;
   const version = deps.storageVersion();
-  const message = new Writer(blobBytes + fieldsBytesMax);
+  const message = new Writer(fieldsBytesMax);
   const checksum = sha256();
   let totalBytes = 0;
   let remaining = 0;
@@ -118,6 +124,7 @@ function* sendSnapshot(call: Call, deps: SnapshotDeps): ResponseSlices {
   };
 
   yield* untilWritable(call);
+  yield* untilReserved(call, 2 * pieceBytes);
   let startedMs: number;
   try {
     deps.betweenEntries.run(startDump);

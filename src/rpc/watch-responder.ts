@@ -11,11 +11,11 @@ import type { MemberApi } from '../member/ports/member-api.js';
 import type { EventBatch } from '../mvcc/watch/event-batch.js';
 import { headroomBytes } from '../mvcc/watch/event-batch.js';
 import type { Watcher } from '../mvcc/watch/watcher.js';
-import type { Call } from '../wire/grpc/service.js';
 import { ResponseHeader } from '../wire/messages/response-header.js';
 import { type WatchFlags, watchHeadSize, writeWatchControl, writeWatchHead } from '../wire/messages/watch-response.js';
 import type { Int64 } from '../wire/proto/int64.js';
 import { Writer } from '../wire/proto/writer.js';
+import type { WatchOutbox } from './watch-outbox.js';
 
 /** The watch id in responses that concern no watcher, or the entire stream. */
 export const invalidWatchId = -1;
@@ -36,32 +36,30 @@ export class WatchResponder {
   }
 
   /** Sends a response without events: created, canceled or progress. */
-  control(call: Call, revision: number, watchId: Int64, flags: WatchFlags): void {
+  control(outbox: WatchOutbox, revision: number, watchId: Int64, flags: WatchFlags): void {
     const startedMs = this.#member.nowMs();
     const head = this.#startResponse(revision);
     writeWatchControl(head, this.#header, watchId, flags);
-    call.send(head.bytes, 0, head.at);
+    outbox.send(head.bytes, head.at);
     const { watchControlSeconds, watchProgressSeconds } = this.#counters;
     const seconds = flags.created || flags.canceled ? watchControlSeconds : watchProgressSeconds;
     seconds.observe((this.#member.nowMs() - startedMs) / 1000);
   }
 
-  events(call: Call, watcher: Watcher, batch: EventBatch): void {
+  events(outbox: WatchOutbox, watcher: Watcher, batch: EventBatch): void {
     const head = this.#startResponse(batch.revision);
     if (watcher.fragment && batch.encodedCount > 1) {
       const size = watchHeadSize(this.#header, watcher.id, false) + batch.end - batch.start;
       if (size >= this.#fragmentBytes) {
-        this.#sendFragments(call, watcher, batch);
+        this.#sendFragments(outbox, watcher, batch);
         return;
       }
     }
     writeWatchHead(head, this.#header, watcher.id, false);
-    if (batch.isRetainable) {
-      call.beginMessage(head.at + batch.end - batch.start);
-      call.sendPart(head.copy());
-      call.sendPart(batch.bytes.subarray(batch.start, batch.end));
-      return;
-    }
+    const { call } = outbox;
+    // A watcher that gets only the later events of a batch has no free space before them.
+    if (!outbox.isEmpty || batch.start !== headroomBytes || head.at + batch.end - batch.start > call.roomBytes)
+      return outbox.sendEvents(head.copy(), watcher, batch, [batch.start, batch.end]);
     check(head.at <= headroomBytes, 'the head fits into the space before the events');
     const start = batch.start - head.at;
     const { bytes } = batch;
@@ -73,7 +71,7 @@ export class WatchResponder {
    * Splits the events greedily: each fragment has as many as stay below the limit, but at least one. All but the last
    * are marked as fragments.
    */
-  #sendFragments(call: Call, watcher: Watcher, batch: EventBatch): void {
+  #sendFragments(outbox: WatchOutbox, watcher: Watcher, batch: EventBatch): void {
     const eventBytesMax = this.#fragmentBytes - watchHeadSize(this.#header, watcher.id, true);
     let start = batch.start;
     for (let event = 0; event < batch.encodedCount; ) {
@@ -81,9 +79,7 @@ export class WatchResponder {
       while (event < batch.encodedCount && batch.endOf(event) - start < eventBytesMax) end = batch.endOf(event++);
       const head = this.#startResponse(batch.revision);
       writeWatchHead(head, this.#header, watcher.id, event < batch.encodedCount);
-      call.beginMessage(head.at + end - start);
-      call.sendPart(head.copy());
-      call.sendPart(batch.isRetainable ? batch.bytes.subarray(start, end) : batch.bytes.slice(start, end));
+      outbox.sendEvents(head.copy(), watcher, batch, [start, end]);
       start = end;
     }
   }

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { create, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import { utf8 } from '../base/bytes.js';
 import type { ClusterId, MemberId } from '../base/ids.js';
+import { TaskQueue } from '../base/tasks/task-queue.js';
 import {
   WatchCreateRequest_FilterType as Filter,
   type WatchCreateRequestSchema,
@@ -17,12 +18,15 @@ import { PlainHistory } from '../server/fixtures/plain-history.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
 import { RecordingGuard } from '../server/fixtures/recording-guard.js';
 import { grpcCode } from '../wire/grpc/service.js';
+import { TransitBudget } from '../wire/transit/budget.js';
 import { Responder } from './responder.js';
 import { WatchMethod } from './watch.js';
 
 class Server {
   readonly history = new PlainHistory();
   readonly hub = new WatchHub(this.history);
+  readonly taskQueue = new TaskQueue();
+  readonly transit = new TransitBudget();
   nowMs = 0;
   readonly guard = new RecordingGuard();
   readonly method: WatchMethod;
@@ -39,7 +43,12 @@ class Server {
         return history.revision;
       },
     };
-    const deps = { hub: this.hub, random: (below: number) => below - 1 };
+    const deps = {
+      hub: this.hub,
+      taskQueue: this.taskQueue,
+      transit: this.transit,
+      random: (below: number) => below - 1,
+    };
     const options = { maxRequestBytes, progressNotifyMs: 1000 };
     this.method = new WatchMethod({ ...deps, answers: new Responder(member as MemberApi, this.guard) }, options);
   }

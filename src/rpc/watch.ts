@@ -13,6 +13,7 @@ import { compareBytes, text } from '../base/bytes.js';
 import { endOfKey } from '../base/keys/range-ends.js';
 import type { ServerCounters } from '../base/metrics/counters.js';
 import type { Usage } from '../base/metrics/usage.js';
+import type { TaskQueue } from '../base/tasks/task-queue.js';
 import type { MemberApi } from '../member/ports/member-api.js';
 import type { EventBatch } from '../mvcc/watch/event-batch.js';
 import type { WatchHub } from '../mvcc/watch/hub.js';
@@ -24,8 +25,10 @@ import { type WatchCreateRequest, WatchRequest } from '../wire/messages/watch-re
 import { decodeFailure, streamDecodeError } from '../wire/proto/failure.js';
 import type { Int64 } from '../wire/proto/int64.js';
 import type { Attributes, Span } from '../wire/traces/span.js';
+import type { TransitBudget } from '../wire/transit/budget.js';
 import { type UserLimits, WatchCount } from './clients/user-limits.js';
 import { type Responder, reject } from './responder.js';
+import { type OutboxDeps, WatchOutbox } from './watch-outbox.js';
 import { invalidWatchId, WatchResponder } from './watch-responder.js';
 
 /** etcd adds this to `max-request-bytes` wherever it limits a message. */
@@ -38,6 +41,8 @@ const smallestKey = Uint8Array.of(0);
 export interface WatchDeps {
   readonly answers: Responder;
   readonly hub: WatchHub;
+  readonly taskQueue: TaskQueue;
+  readonly transit: TransitBudget;
   readonly counters?: ServerCounters;
   readonly userLimits?: UserLimits | undefined;
   /** Returns an integer in [0, below). */
@@ -53,6 +58,7 @@ export interface WatchOptions {
 
 /** One client's stream. */
 class ClientWatch implements WatchSink {
+  readonly call: Call;
   readonly stream: WatchStream;
   readonly usage: Usage | undefined;
   count: WatchCount | undefined = undefined;
@@ -67,31 +73,32 @@ class ClientWatch implements WatchSink {
   readonly #forbidden = new Map<Watcher, ErrorName>();
 
   constructor(
-    readonly call: Call,
+    readonly outbox: WatchOutbox,
     readonly responder: WatchResponder,
     readonly hub: WatchHub,
     readonly guard: Guard,
     /** When the next progress notifications are due. */
     public progressDueMs: number,
   ) {
-    this.usage = call.usage;
+    this.call = outbox.call;
+    this.usage = this.call.usage;
     this.stream = hub.open(this);
   }
 
   get writable(): boolean {
-    return this.call.writable;
+    return this.outbox.isEmpty && this.call.writable;
   }
 
   get queuedBytes(): number {
-    return this.call.queuedBytes;
+    return this.outbox.queuedBytes + this.call.queuedBytes;
   }
 
   events(watcher: Watcher, batch: EventBatch): void {
     const error = this.guard.allowsAll ? undefined : this.#checkPermission(watcher);
-    if (error === undefined) return this.responder.events(this.call, watcher, batch);
+    if (error === undefined) return this.responder.events(this.outbox, watcher, batch);
     // Fail the stream if a new login would help. Clients resume a failed stream, but never a canceled watcher.
     if (needsLogin(error)) this.call.fail(grpcCode.unavailable, 'authentication has changed; open the watch again');
-    else this.responder.control(this.call, 0, watcher.id, { canceled: true, cancelReason: reasonOf(error) });
+    else this.responder.control(this.outbox, 0, watcher.id, { canceled: true, cancelReason: reasonOf(error) });
     this.#forbidden.delete(watcher);
     this.hub.cancel(this.stream, watcher.id);
   }
@@ -116,7 +123,7 @@ class ClientWatch implements WatchSink {
   }
 
   compacted(watcher: Watcher, compactRevision: number, cancelReason?: string): void {
-    this.responder.control(this.call, 0, watcher.id, {
+    this.responder.control(this.outbox, 0, watcher.id, {
       canceled: true,
       compactRevision,
       ...(cancelReason && { cancelReason }),
@@ -130,6 +137,7 @@ export class WatchMethod implements Method {
   readonly #member: MemberApi;
   readonly #hub: WatchHub;
   readonly #deps: WatchDeps;
+  readonly #outboxDeps: OutboxDeps;
   readonly #watcherBytesMax: () => number;
   readonly #progressNotifyMs: number;
   readonly #responder: WatchResponder;
@@ -142,6 +150,8 @@ export class WatchMethod implements Method {
     this.#member = deps.answers.member;
     this.#hub = deps.hub;
     this.#deps = deps;
+    this.#outboxDeps = { history: deps.hub.history, taskQueue: deps.taskQueue, lane: deps.transit.events };
+    deps.hub.unreadMemory = deps.transit.events;
     this.#watcherBytesMax = options.watcherBytesMax ?? (() => Number.POSITIVE_INFINITY);
     this.#progressNotifyMs = Math.max(options.progressNotifyMs, progressNotifyMinMs);
     this.#responder = new WatchResponder(this.#member, options.maxRequestBytes + overheadBytes, deps.counters);
@@ -153,8 +163,12 @@ export class WatchMethod implements Method {
 
   open(call: Call): void {
     if (this.#isOutOfMemoryFor(call)) return reject(call, 'tooManyWatchers');
+    const outbox = new WatchOutbox(call, this.#outboxDeps, {
+      emptied: () => this.drained(call),
+      lost: () => this.#endAsLost(call),
+    });
     const client = new ClientWatch(
-      call,
+      outbox,
       this.#responder,
       this.#hub,
       this.#deps.answers.guard,
@@ -198,7 +212,7 @@ export class WatchMethod implements Method {
         if (this.#hub.cancel(client.stream, union.watchId)) {
           client.spans.get(union.watchId)?.end();
           client.spans.delete(union.watchId);
-          this.#responder.control(call, this.#member.revision, union.watchId, { canceled: true });
+          this.#responder.control(client.outbox, this.#member.revision, union.watchId, { canceled: true });
         }
         break;
       case 'progress':
@@ -210,18 +224,18 @@ export class WatchMethod implements Method {
     }
     // Apply backpressure by pausing requests, because control responses are always sent. Cancels are exempt: the
     // watcher count bounds them, and etcd's client does not read while it sends them.
-    if (!call.writable && union.kind !== 'cancel' && ++client.unreadResponses > unreadResponsesMax) call.pause();
+    if (!client.writable && union.kind !== 'cancel' && ++client.unreadResponses > unreadResponsesMax) call.pause();
   }
 
   /** Responds to deferred progress requests. Called after watchers have caught up. */
   caughtUp(): void {
-    for (const client of this.#awaitingProgress) if (client.call.writable) this.#sendProgress(client);
+    for (const client of this.#awaitingProgress) if (client.writable) this.#sendProgress(client);
   }
 
   #sendProgress(client: ClientWatch): boolean {
     if (!this.#hub.areAllCurrent(client.stream)) return false;
     this.#awaitingProgress.delete(client);
-    this.#responder.control(client.call, this.#member.revision, invalidWatchId, {});
+    this.#responder.control(client.outbox, this.#member.revision, invalidWatchId, {});
     return true;
   }
 
@@ -237,9 +251,18 @@ export class WatchMethod implements Method {
 
   drained(call: Call): void {
     if (!(call.state instanceof ClientWatch)) return;
-    call.state.unreadResponses = 0;
+    const client = call.state;
+    client.outbox.flush();
+    if (!client.outbox.isEmpty) return;
+    client.unreadResponses = 0;
     call.resume();
     if (call.state instanceof ClientWatch) this.#hub.drained(call.state.stream);
+  }
+
+  /** A compaction has removed events that had to give way. The client finds out whether it can still resume. */
+  #endAsLost(call: Call): void {
+    this.canceled(call);
+    reject(call, 'transitFull');
   }
 
   /** Notifies idle watchers that asked for progress. Must be called several times per progress interval. */
@@ -252,8 +275,8 @@ export class WatchMethod implements Method {
       client.progressDueMs = this.#nextProgressMs(nowMs);
       for (const watcher of client.stream.watchers.values()) {
         if (!watcher.progressNotify) continue;
-        const isDue = watcher.isIdle && this.#hub.isCurrent(watcher) && client.call.writable;
-        if (isDue) this.#responder.control(client.call, this.#member.revision, watcher.id, {});
+        const isDue = watcher.isIdle && this.#hub.isCurrent(watcher) && client.writable;
+        if (isDue) this.#responder.control(client.outbox, this.#member.revision, watcher.id, {});
         watcher.isIdle = true;
       }
     }
@@ -269,6 +292,7 @@ export class WatchMethod implements Method {
     client.call.state = undefined;
     this.#clients.delete(client);
     this.#awaitingProgress.delete(client);
+    client.outbox.close();
     client.count?.moveTo(undefined);
     this.#hub.close(client.stream);
   }
@@ -297,7 +321,7 @@ export class WatchMethod implements Method {
       const { id } = result.watcher;
       const { span } = client.call;
       if (span !== undefined) client.spans.set(id, span.child('watch', watchAttributes(key, request)));
-      this.#responder.control(client.call, this.#member.revision, id, { created: true });
+      this.#responder.control(client.outbox, this.#member.revision, id, { created: true });
     } else {
       this.#rejectCreate(client, errors[result.error].text);
     }
@@ -320,7 +344,7 @@ export class WatchMethod implements Method {
 
   #rejectCreate(client: ClientWatch, cancelReason: string): void {
     const flags = { created: true, canceled: true, cancelReason };
-    this.#responder.control(client.call, this.#member.revision, invalidWatchId, flags);
+    this.#responder.control(client.outbox, this.#member.revision, invalidWatchId, flags);
   }
 }
 

@@ -101,7 +101,6 @@ export class Server {
     this.gateway = new Gateway(methods, {
       ...callOptions,
       guard: assembled.guard,
-      incompleteBytesMax: assembled.budget.incompleteJsonBytes,
       taskQueue,
     });
     const gateway = options.endpoints.gateway ? this.gateway.serve : undefined;
@@ -254,7 +253,7 @@ export class Server {
       ...grpc,
       counters: createMethodCounters(counters, methods),
       traffic: counters.client,
-      decisions: this.services.admission.decisions,
+      transit: this.services.transit,
       messageBytesMax: member.maxRequestBytes + overheadBytes,
       slow: {
         longerThanMs: log.debugEnabled ? -1 : Math.min(warningUnaryMs, warningApplyMs, traceThresholdMs),

@@ -44,6 +44,7 @@ import { isOnlyOnOthers } from '../v2/marker-leases.js';
 import { V2RootAccess } from '../v2/root-access.js';
 import type { Services } from '../wire/grpc/service.js';
 import { RequestFilter, singleRequestMethods, txnElementsMax } from '../wire/messages/request-filter.js';
+import { TransitBudget } from '../wire/transit/budget.js';
 
 export interface ServiceOptions {
   readonly maxTxnOps: number;
@@ -83,10 +84,11 @@ export function memberServices(
   assembled.restorer.addListener(v2Root);
   const responder = new Responder(member, guard, internalLeases(assembled), { localLogins, v2Root });
   const decisions = new AdmissionDecisions(counters.server, log);
+  const transit = new TransitBudget(() => assembled.budget.limitBytes, decisions);
   const quotas = options.quotas && quotasOf(assembled, taskQueue, options.quotas);
   const userLimits = quotas && new UserLimits({ quotas, guard, leases, decisions });
   const watch = new WatchMethod(
-    { answers: responder, hub, counters: counters.server, random, userLimits },
+    { answers: responder, hub, taskQueue, transit, counters: counters.server, random, userLimits },
     { maxRequestBytes, progressNotifyMs, watcherBytesMax: () => resources.watcherBytesMax },
   );
   const admission = new Admission({ store, kv, alarms, resources }, decisions);
@@ -205,6 +207,7 @@ export function memberServices(
     renewers,
     shares,
     admission,
+    transit,
     /** These three are undefined without `--quotas-file`. */
     quotas,
     userLimits,

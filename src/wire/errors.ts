@@ -120,6 +120,7 @@ export const errors = {
   noLeader: { code: unavailable, text: 'etcdserver: no leader' },
   notLeader: { code: failedPrecondition, text: 'etcdserver: not leader' },
   readInterrupted: { code: unavailable, text: 'etcdserver: the read was interrupted by a snapshot from the leader' },
+  transitFull: { code: unavailable, text: 'etcdserver: too many bytes in transit for the memory limit; try again' },
   leaderChanged: { code: unavailable, text: 'etcdserver: leader changed' },
   notCapable: { code: failedPrecondition, text: 'etcdserver: not capable' },
   stopped: { code: unavailable, text: 'etcdserver: server stopped' },

@@ -17,7 +17,6 @@ import { exitOnUncaughtError } from '../../host/process/crash.js';
 import { limitGarbage } from '../../host/process/garbage-limit.js';
 import { trackConnectionBytes, trackMemoryLimit } from '../../host/process/memory-limit.js';
 import { notifyReady } from '../../host/process/notify-init.js';
-import { processMemory } from '../../host/process/process-memory.js';
 import { fdLimit, ProcessWatch } from '../../host/process/process-stats.js';
 import { stopOnSignals } from '../../host/process/signals.js';
 import { type DebugDeps, debugRoutes } from '../../http/debug/debug-pages.js';
@@ -64,7 +63,6 @@ async function run(settings: GrpcProxySettings, log: Logger): Promise<void> {
     files: () => 0,
     memoryLimitBytes,
     memoryBytes: trackConnectionBytes(),
-    processMemory: processMemory(memoryLimitBytes),
     isSecure: listenTls !== undefined,
     counters: new ClientCounters(),
     log,

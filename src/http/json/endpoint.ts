@@ -15,9 +15,6 @@ export interface GatewayOptions {
   readonly counters: ReadonlyMap<string, MethodCounters>;
   readonly traffic: ClientCounters;
   readonly messageBytesMax: number;
-  /** Limits the memory of all partly received requests. At the limit, only small requests are accepted. */
-  readonly incompleteBytesMax?: number;
-  readonly decisions?: { record(reason: 'connectionMemory'): void };
   readonly slow: SlowCallOptions;
   /** If set, the duration of every call is measured. */
   readonly clock?: () => number;
@@ -31,8 +28,8 @@ export class GatewayState {
   readonly slow: SlowCalls;
   /** Calls that the server may have to end: those with a deadline, and those that last until their client leaves. */
   readonly abortable = new Set<GatewayCall>();
-  /** Memory of all requests that have not arrived completely. */
-  incompleteBytes = 0;
+  /** Streams that failed while their method was sending. It is told at the next tick. */
+  readonly uncanceled: GatewayCall[] = [];
   isDraining = false;
 
   constructor(

@@ -65,7 +65,8 @@ export class Gateway {
 
   /** Ends calls whose deadline has passed. Must be called a few times a second. */
   tick(nowMs: number): void {
-    const { abortable } = this.#state;
+    const { abortable, uncanceled } = this.#state;
+    for (const call of uncanceled.splice(0)) call.method.canceled?.(call, true);
     for (const call of abortable) if (call.deadlineMs <= nowMs) call.abandon(errors.contextDeadlineExceeded);
   }
 

@@ -14,16 +14,18 @@ import type { GatewayHead } from './head.js';
 import { JsonScanner, skipSpaces } from './json-scanner.js';
 import { RequestJson } from './request-json.js';
 
+const keptBytesMax = 2048;
 const json = new RequestJson();
 
 export class RequestStream implements Receiver {
   readonly isLongLived = true;
   readonly #endpoint: Endpoint;
+  readonly #exchange: Exchange;
   readonly #call: GatewayCall;
   readonly #bytesMax: number;
   readonly #scanner = new JsonScanner();
   /** What the client has sent. The next request begins at `#start`, and the scanner has read up to `#scanned`. */
-  readonly #input = new Writer(256);
+  #input = new Writer(256);
   #start = 0;
   #scanned = 0;
   /** True once the client has half-closed the stream or sent an invalid request. */
@@ -34,6 +36,7 @@ export class RequestStream implements Receiver {
   constructor(exchange: Exchange, head: GatewayHead) {
     const { endpoint } = head;
     this.#endpoint = endpoint;
+    this.#exchange = exchange;
     this.#bytesMax = exchange.bodyBytesMax;
     this.#call = new GatewayCall(exchange, head, endpoint.method);
     this.#call.onResume = () => this.#deliver();
@@ -73,6 +76,7 @@ export class RequestStream implements Receiver {
     while (!call.paused && !call.ended && this.#deliverNext());
     this.#isDelivering = false;
     this.#discardDelivered();
+    if (!call.ended) this.#exchange.buffering(this.#input.at);
     if (!this.#isInputEnded || this.#isClosed || call.paused || call.ended) return;
     this.#isClosed = true;
     call.method.halfClosed?.(call);
@@ -110,5 +114,9 @@ export class RequestStream implements Receiver {
     input.at -= this.#start;
     this.#scanned -= this.#start;
     this.#start = 0;
+    // A stream may last for days, so it must not keep the buffer of its largest request.
+    if (input.bytes.length <= 2 * Math.max(input.at, keptBytesMax)) return;
+    this.#input = new Writer(256);
+    this.#input.raw(input.bytes, 0, input.at);
   }
 }

@@ -5,7 +5,6 @@
  */
 
 import { type Bytes, concatBytes } from '../../base/bytes.js';
-import { unlimitedPlan } from '../../member/config/memory-plan.js';
 import type { ApiError } from '../../wire/errors.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import type { Exchange, Receiver } from '../exchange.js';
@@ -50,10 +49,16 @@ export class UnaryRequest implements Receiver {
     this.#receivedBytes += end - start;
     if (!this.#isTruncated) {
       this.#pieces.push(bytes.slice(start, end));
-      this.#addBufferedBytes(end - start);
+      this.#bufferedBytes += end - start;
       this.#isTruncated = this.#exceedsLimit;
+      if (this.#isIncomplete && !this.#exchange.buffering(this.#bufferedBytes)) return;
     }
     if (this.#bodyBytes > this.#exchange.bodyBytesMax + discardedBytesMax) this.received();
+  }
+
+  /** A body that has arrived at once needs no turn, and one that is too long needs no more memory. */
+  get #isIncomplete(): boolean {
+    return this.#receivedBytes !== this.#exchange.contentLength && !this.#isTruncated;
   }
 
   get #bodyBytes(): number {
@@ -63,11 +68,7 @@ export class UnaryRequest implements Receiver {
   get #exceedsLimit(): boolean {
     const { bodyBytesMax } = this.#exchange;
     if (this.#bufferedBytes <= smallBodyBytesMax) return this.#bufferedBytes > bodyBytesMax;
-    const { incompleteBytes, options } = this.#endpoint.state;
-    if (this.#bodyBytes > bodyBytesMax) return true;
-    const isFull = incompleteBytes > (options.incompleteBytesMax ?? unlimitedPlan.incompleteJsonBytes);
-    if (isFull) options.decisions?.record('connectionMemory');
-    return isFull;
+    return this.#bodyBytes > bodyBytesMax;
   }
 
   fullBody(bytes: Bytes, start: number, end: number): void {
@@ -104,6 +105,7 @@ export class UnaryRequest implements Receiver {
   }
 
   canceled(byServer?: boolean): void {
+    this.#isHandled = true;
     this.#release();
     this.#call?.cancel(byServer);
   }
@@ -130,13 +132,7 @@ export class UnaryRequest implements Receiver {
     if (!call.ended) call.deliver(json.out.bytes, json.out.at);
   }
 
-  #addBufferedBytes(bytes: number): void {
-    this.#bufferedBytes += bytes;
-    this.#endpoint.state.incompleteBytes += bytes;
-  }
-
   #release(): void {
-    this.#addBufferedBytes(-this.#bufferedBytes);
     this.#pieces = [];
   }
 }

@@ -85,6 +85,7 @@ export class KeysEndpoint {
 
   /** Sends a response that is not an error. */
   reply(exchange: Exchange, status: number, body: Bytes): void {
+    if (!exchange.mayQueue(body.length)) return;
     exchange.reply({ status, headers: this.#raftHeaders(), countHeader: indexHeader }, body, this.deps.v2.index);
   }
 

@@ -68,14 +68,6 @@ export function memoryPlanOf({ memoryLimitBytes: limitBytes = Number.POSITIVE_IN
     waitingRequestBytes: buffer(64 * mib),
     /** Requests that wait for a quota. */
     quotaWaitBytes: Math.max(buffer(16 * mib), 4 * mib),
-    /** JSON requests that have not arrived completely. */
-    incompleteJsonBytes: buffer(256 * mib),
-    /** The limits of `wire/grpc/backlog.ts` for incomplete requests and unread responses. */
-    grpc: {
-      loanBytesMax: buffer(64 * mib),
-      heldBytesMax: buffer(256 * mib),
-      heldTotalBytesMax: buffer(512 * mib),
-    },
     /** Each thread uses about 10 MB. */
     passwordThreads: 16 * bufferScale,
   };

@@ -31,10 +31,10 @@ export const reasons = {
   // Before the request reaches its handler. These apply to reads too.
   /** The member checks or repairs its data. Open calls get this error, and `http/repair.ts` breaks connections. */
   repair: 'stopped',
-  /** The client has not read the earlier responses on its connection (`wire/grpc/backlog.ts`). */
-  connectionBacklog: 'wait',
-  /** Incomplete requests or unread responses fill the connections' memory. gRPC refuses the stream, and JSON the body. */
-  connectionMemory: 'requestTooLarge',
+  /** A large request or response waits for its turn in the budget for bytes in transit (`wire/transit/budget.ts`). */
+  transitWait: 'wait',
+  /** That budget has no room even to wait, or the client has stalled while others wait. gRPC may reset the stream instead. */
+  transitFull: 'transitFull',
 
   // On arrival. These concern reads too. The queues are in `rpc/served-method.ts` and `rpc/clients/fair-shares.ts`.
   /** A snapshot from the leader is replacing the store. */
@@ -47,8 +47,6 @@ export const reasons = {
   queueFull: 'tooManyRequests',
   /** The write has waited for its client's share for a full request timeout. */
   queueTimeout: 'tooManyRequests',
-  /** The request may begin, but its client does not read its responses. */
-  unreadResponses: 'tooManyRequests',
 
   // By the rules of `--quotas-file`, in `rpc/clients/quota-gate.ts`.
   /** A prefix would exceed its live bytes or its number of keys. */

@@ -130,7 +130,7 @@ export class CatchUpRounds {
   /** True if the batch exceeds the memory limit. Small batches always pass, so a stalled client cannot block them. */
   #isTooLarge({ heldBytes }: EventBatch): boolean {
     const { responseBytesMax } = this.#limits;
-    return heldBytes > responseBytesMax / 4 && heldBytes + this.#sender.unread.bytes / 2 > responseBytesMax;
+    return heldBytes > responseBytesMax / 4 && heldBytes + this.#sender.unread.usedBytes / 2 > responseBytesMax;
   }
 
   /**
@@ -156,7 +156,7 @@ export class CatchUpRounds {
       (this.#roundSlices >= collectingSlicesMax && this.#behind.size > 0) ||
       (this.#roundSlices >= slicesMax && this.#isLiveWaiting());
     // The events are in memory twice: as they were collected, and encoded.
-    const resumeBytesMax = Math.min(collectedBytesMax, this.#sender.freeBytes / 2);
+    const resumeBytesMax = Math.min(collectedBytesMax, this.#sender.unread.freeBytes / 2);
     // Only resuming watchers get large responses. Synced etcd clients get one revision at a time and may reject them.
     const eventBytesMax = this.#round[0]?.isResuming === true ? Math.max(bytesMax, resumeBytesMax) : bytesMax;
     return { eventBytesMax: keepsOthersWaiting ? 0 : eventBytesMax, wantsPrevKvs: this.#round.some(wantsPrevKvs) };

@@ -58,6 +58,7 @@ export class EventBatch {
   #from = 0;
   #variant = 0;
   #next = 0;
+  #isRetained = false;
   readonly #history: History;
   readonly #reusedBytesMax: number;
   /** The `KeyValue` of each event, in order, and the previous ones in the order of their lookups. */
@@ -126,14 +127,30 @@ export class EventBatch {
 
   /** True when the bytes from `start` on are never written to again, so that sinks may keep them. */
   get isRetainable(): boolean {
-    return this.#writer.bytes.length > this.#reusedBytesMax;
+    return this.#isRetained || this.#writer.bytes.length > this.#reusedBytesMax;
+  }
+
+  /** Makes the encoded events retainable, whatever their size. */
+  retain(): void {
+    this.#isRetained = true;
+  }
+
+  /** The revisions of the first and the last encoded event, including those that the current watcher does not get. */
+  get encodedRevisions(): [first: number, last: number] {
+    const mainAt = (n: number) => this.mainOf(this.#encodedIndexes[n] as number);
+    return [mainAt(0), mainAt(this.#encodedCount - 1)];
+  }
+
+  #renewWriter(): void {
+    if (this.isRetainable) this.#writer = new Writer(4096);
+    this.#isRetained = false;
   }
 
   clear(): void {
     this.#kvs.clear();
     this.#indexes = noIndexes;
     this.#count = this.#encodedCount = this.#skippedCount = 0;
-    if (this.isRetainable) this.#writer = new Writer(4096);
+    this.#renewWriter();
     if (this.#mains.length > reusedEventsMax) this.#resize(16);
   }
 
@@ -221,7 +238,7 @@ export class EventBatch {
   }
 
   #begin(indexes: readonly number[], from: number, variant: number): void {
-    if (this.isRetainable) this.#writer = new Writer(4096);
+    this.#renewWriter();
     this.#writer.at = headroomBytes;
     this.#encodedCount = this.#skippedCount = 0;
     this.#indexes = indexes;

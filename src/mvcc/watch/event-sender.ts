@@ -10,7 +10,6 @@ import type { ThreadTime } from '../../base/tasks/thread-time.js';
 import type { EventBatch } from './event-batch.js';
 import type { EventCollector } from './event-collector.js';
 import type { HubLimits } from './hub-limits.js';
-import { UnreadResponses } from './unread-responses.js';
 import { variantBit, type Watcher, type WatcherGroup, type WatcherList, type WatchStream } from './watcher.js';
 
 const sendOverheadBytes = 512;
@@ -18,8 +17,14 @@ const sendOverheadBytes = 512;
 /** Removes the watcher from `list`. `liveRev` is the revision of the transaction that it misses, or 0 for history. */
 type Postpone = (watcher: Watcher, list: WatcherList, liveRev: number) => void;
 
+/** The memory in which sinks keep the events that their streams cannot take yet. */
+export interface UnreadMemory {
+  readonly usedBytes: number;
+  readonly freeBytes: number;
+}
+
 export class EventSender {
-  readonly unread = new UnreadResponses();
+  unread: UnreadMemory = { usedBytes: 0, freeBytes: Number.POSITIVE_INFINITY };
   isSending = false;
   eventsSent = 0;
   /** The time that sending to synced watchers has taken in this turn. */
@@ -43,11 +48,6 @@ export class EventSender {
     this.#limits = limits;
     this.#thread = thread;
     this.#postpone = postpone;
-  }
-
-  /** The memory that is left for collected events and unread responses. */
-  get freeBytes(): number {
-    return Math.min(this.#limits.unreadBytesMax, this.#limits.responseBytesMax / 4) - this.unread.bytes;
   }
 
   /** Sends the events of transaction `main` to synced watchers. */
@@ -160,7 +160,6 @@ export class EventSender {
       watcher.isIdle = false;
       if (liveRev === 0) watcher.next = batch.revision + 1;
       watcher.stream.sink.events(watcher, batch);
-      if (liveRev === 0 || batch.isRetainable) this.unread.track(watcher.stream, batch);
       if (++this.#sends % this.#limits.sendsPerClockRead === 0)
         this.#isPastDeadline = this.#thread.busyMs() > this.#deadlineMs;
     }
@@ -172,7 +171,7 @@ export class EventSender {
    * history would be read again for each of its watchers.
    */
   #admitHistory(stream: WatchStream): boolean {
-    if (!stream.sink.writable) return stream.batch === this.#batchNumber && this.freeBytes > 0;
+    if (!stream.sink.writable) return stream.batch === this.#batchNumber && this.unread.freeBytes > 0;
     stream.batch = this.#batchNumber;
     return true;
   }

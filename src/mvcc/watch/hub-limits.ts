@@ -12,8 +12,6 @@ export type HubLimits = ScanLimits & {
   readonly collectingSlicesMax: number;
   /** Maximum event bytes per round of resuming watchers. Unread responses reduce it, but not below `bytesMax`. */
   readonly collectedBytesMax: number;
-  /** The memory for collected events and unread responses. It is at most a quarter of `responseBytesMax`. */
-  readonly unreadBytesMax: number;
   /** Number of events that a slice encodes. A larger response takes several slices. */
   readonly encodedMax: number;
   /** A transaction with more events than this is not sent at once. Its watchers catch up instead. */
@@ -35,7 +33,6 @@ export const defaultHubLimits: HubLimits = {
   slicesMax: 10,
   collectingSlicesMax: 100,
   collectedBytesMax: 32 << 20,
-  unreadBytesMax: 128 << 20,
   revisionsMax: 1000,
   valuesMax: 2000,
   encodedMax: 1000,

@@ -320,8 +320,9 @@ test('missed events come in one response, however far apart they are, unless the
     history.write([[utf8('k'), new Uint8Array(700_000)]]);
     for (let j = 0; j < 400; j++) history.write([[utf8('other'), noBytes]]);
   }
-  const catchUp = (limits: object, ...starts: number[]) => {
-    const hub = new WatchHub(history, { valuesMax: 10, ...limits });
+  const catchUp = ({ freeBytes = Number.POSITIVE_INFINITY }, ...starts: number[]) => {
+    const hub = new WatchHub(history, { valuesMax: 10 });
+    hub.unreadMemory = { usedBytes: 0, freeBytes };
     const { sink, responses } = responsesOf(hub, ...starts);
     sink.capacity = starts.length > 1 ? 1 : Number.POSITIVE_INFINITY;
     while (hub.catchUp());
@@ -333,8 +334,8 @@ test('missed events come in one response, however far apart they are, unless the
     [2, 1204],
     [3, 1204],
   ]);
-  equal(catchUp({ unreadBytesMax: 0 }, 2, 3, 500).length, 1, 'without memory, a full stream gets nothing more');
-  deepEqual(catchUp({ responseBytesMax: 8 << 20 }, 2), [
+  equal(catchUp({ freeBytes: 0 }, 2, 3, 500).length, 1, 'without memory, a full stream gets nothing more');
+  deepEqual(catchUp({ freeBytes: 2 << 20 }, 2), [
     [2, 403],
     [1, 1204],
   ]);

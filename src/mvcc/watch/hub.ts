@@ -27,7 +27,7 @@ import type { Int64 } from '../../wire/proto/int64.js';
 import type { ChangeListener, History } from '../changes.js';
 import { CatchUpRounds } from './catch-up-rounds.js';
 import { EventCollector } from './event-collector.js';
-import { EventSender } from './event-sender.js';
+import { EventSender, type UnreadMemory } from './event-sender.js';
 import { defaultHubLimits, type HubLimits } from './hub-limits.js';
 import { Ranges } from './ranges.js';
 import { skipToNextChange } from './round-picker.js';
@@ -63,7 +63,7 @@ export class WatchHub implements ChangeListener {
   streams = 0;
   watchers = 0;
   readonly rounds: CatchUpRounds;
-  readonly #history: History;
+  readonly history: History;
   readonly #sender: EventSender;
   readonly #ranges = new Ranges();
   /** Events of the current transaction. */
@@ -79,7 +79,7 @@ export class WatchHub implements ChangeListener {
 
   constructor(history: History, overrides: Partial<HubLimits> = {}, thread = new ThreadTime()) {
     const limits = { ...defaultHubLimits, ...overrides };
-    this.#history = history;
+    this.history = history;
     this.#sender = new EventSender(limits, thread, (watcher, list, liveRev) =>
       this.rounds.postpone(watcher, list, liveRev),
     );
@@ -93,6 +93,11 @@ export class WatchHub implements ChangeListener {
       compacted: (watcher, revision, reason) => this.#cancelCompacted(watcher, revision, reason),
     });
     this.#sentRevision = history.revision;
+  }
+
+  /** Responses of history shrink as this memory fills. */
+  set unreadMemory(memory: UnreadMemory) {
+    this.#sender.unread = memory;
   }
 
   /** Number of watchers that are not synced: etcd's `slow_watcher_total`. */
@@ -122,7 +127,6 @@ export class WatchHub implements ChangeListener {
   close(stream: WatchStream): void {
     for (const watcher of stream.watchers.values()) this.#end(watcher);
     stream.watchers.clear();
-    this.#sender.unread.release(stream);
     this.streams--;
     if (stream.sink.usage !== undefined) stream.sink.usage.watchBytes -= heapBytes.stream;
   }
@@ -138,17 +142,17 @@ export class WatchHub implements ChangeListener {
     const { startRevision, variant, progressNotify, fragment } = spec;
     const group = this.#ranges.getOrCreateGroup(spec.key, spec.end);
     const watcher = new Watcher(stream, id, group, startRevision, variant, progressNotify, fragment);
-    watcher.floorRev = this.#history.compactedRevision;
+    watcher.floorRev = this.history.compactedRevision;
     stream.watchers.set(id, watcher);
     if (group.watchers++ === 0) this.#groupBytes += groupBytesOf(group);
     this.#updateCounts(watcher, 1);
-    const revision = this.#history.revision;
+    const revision = this.history.revision;
     if (startRevision === 0 || startRevision > revision) {
       watcher.next = Math.max(startRevision, revision + 1);
       this.#markSynced(watcher);
     } else {
       watcher.isResuming = true;
-      skipToNextChange(watcher, this.#history);
+      skipToNextChange(watcher, this.history);
       this.rounds.add(watcher);
     }
     return { ok: true, watcher };
@@ -166,7 +170,6 @@ export class WatchHub implements ChangeListener {
   /** Called when the stream accepts data again. The watchers that waited for it catch up. */
   drained(stream: WatchStream): void {
     stream.drainCount++;
-    this.#sender.unread.release(stream);
     for (let watcher = stream.parked.first; watcher !== undefined; watcher = stream.parked.first) {
       stream.parked.remove(watcher);
       this.rounds.add(watcher);
@@ -176,7 +179,7 @@ export class WatchHub implements ChangeListener {
 
   /** True when the watcher has been sent everything up to the current revision, so it may be notified of progress. */
   isCurrent(watcher: Watcher): boolean {
-    return watcher.state === 'synced' && this.#history.revision >= watcher.startRevision;
+    return watcher.state === 'synced' && this.history.revision >= watcher.startRevision;
   }
 
   /**
@@ -198,7 +201,7 @@ export class WatchHub implements ChangeListener {
     const active = [...watchers.values()].filter(({ state }) => state !== 'compacted');
     return (
       active.some(({ state }) => state !== 'synced') &&
-      active.every(({ isResuming, startRevision }) => !isResuming && startRevision <= this.#history.revision)
+      active.every(({ isResuming, startRevision }) => !isResuming && startRevision <= this.history.revision)
     );
   }
 
@@ -267,7 +270,7 @@ export class WatchHub implements ChangeListener {
         this.rounds.add(watcher);
       }
     }
-    this.#sentRevision = this.#history.revision;
+    this.#sentRevision = this.history.revision;
   }
 
   endTurn(): void {

@@ -14,12 +14,16 @@ import { errorResponse, type HttpHead, parseTarget } from '../../http/message.js
 import type { ConnectionInfo } from '../../wire/connection-info.js';
 import { headTooLarge, parseRequestHead, type RequestHead, withRequestLine } from '../../wire/http1/request-head.js';
 import { findTargetEnd, matchMethod, requestLineEnd } from '../../wire/http1/request-line.js';
+import { defaultSendLimits } from '../../wire/http2/limits.js';
 import type { Writer } from '../../wire/proto/writer.js';
-import { readChunks, writeChunks } from '../accepted-socket.js';
+import { Account, callBytes } from '../../wire/transit/budget.js';
+import type { CallMemory } from '../../wire/transit/call-memory.js';
+import { readChunks } from '../accepted-socket.js';
 import { hasPeerClosed } from '../http2-socket.js';
 import type { Flushable } from '../turn.js';
 import { CachedHead } from './cached-head.js';
 import { type ExchangeConnection, Http1Exchange } from './exchange.js';
+import { Http1Output } from './output.js';
 import type { ResponseHeadCache } from './response-head.js';
 import type { Http1Deps } from './server.js';
 
@@ -28,8 +32,8 @@ const headBytesMax = 64 * 1024;
 const cachedHeadBytesMax = 1024;
 /** The limit on input that is buffered while a response is in progress. */
 const bufferedBytesMax = 64 * 1024;
-/** Endpoints are paused while more output than this is queued. */
-const unsentBytesMax = 128 * 1024;
+/** What a paused socket holds of a request that waits: in the kernel, and in the buffers of Node's TLS. */
+const pausedSocketBytes = 128 * 1024;
 /** Body chunks larger than this are sent without copying. */
 const copiedBytesMax = 8 * 1024;
 /** The delay between `end` and `destroy`. Destroying a socket while the client still sends would lose the response. */
@@ -50,7 +54,9 @@ type Phase = 'request' | 'head' | 'body' | 'response' | 'end';
 export class Http1Connection implements Flushable, ExchangeConnection {
   isClosing = false;
   readonly responseHeads: ResponseHeadCache;
+  readonly account: Account | undefined;
   readonly #deps: Http1Deps;
+  readonly #output: Http1Output;
   readonly #info: ConnectionInfo;
   #exchange: Http1Exchange | undefined;
   #phase: Phase = 'request';
@@ -60,11 +66,14 @@ export class Http1Connection implements Flushable, ExchangeConnection {
   /** Buffered input that cannot be processed yet. */
   #input = emptyBuffer;
   #isReading = false;
-  /** True if the next request is deferred to the end of this turn. */
+  /** True if reading is deferred to the end of this turn. */
   #hasDeferredRequest = false;
   #lastHead: CachedHead | undefined;
-  #unsent: Uint8Array[] = [];
-  #unsentBytes = 0;
+  #isDirty = false;
+  /** Whether an endpoint or a request may be waiting for the output to drain. */
+  #wasFull = false;
+  /** The memory of the last response, until the client has taken that. */
+  #unreadMemory: CallMemory | undefined;
 
   constructor(
     deps: Http1Deps,
@@ -75,6 +84,9 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     this.responseHeads = deps.responseHeads;
     this.#info = info;
     this.#sinceMs = deps.nowMs;
+    this.account = deps.transit && new Account(deps.transit, info.secure);
+    const limits = this.account?.sendLimits ?? { outputBytesMax: Number.POSITIVE_INFINITY };
+    this.#output = new Http1Output(socket, deps.turn.memory, limits, () => this.#onWritten());
     // A client may half-close after its request and still read the response.
     socket.allowHalfOpen = true;
     readChunks(socket, (chunk) => this.#onData(chunk));
@@ -82,18 +94,26 @@ export class Http1Connection implements Flushable, ExchangeConnection {
       this.#onInputEnd();
       this.#cancelIfAbandoned();
     });
-    socket.on('drain', () => this.#onDrain());
     socket.on('error', () => socket.destroy());
     socket.on('close', () => {
       this.#exchange?.cancel(!hasPeerClosed(socket));
+      this.#exchange?.usedMemory?.close();
+      this.#unreadMemory?.close();
+      this.account?.close();
       deps.turn.begin();
       deps.closed(this);
     });
   }
 
-  /** Whether a request is being served, such as a watch or a long poll. */
-  get isServing(): boolean {
-    return this.#exchange !== undefined;
+  updateAccount(): void {
+    const exchange = this.#exchange;
+    const pausedBytes = exchange?.isHeld === true ? pausedSocketBytes : 0;
+    const requestBytes = exchange === undefined ? 0 : callBytes + exchange.requestBytes + pausedBytes;
+    this.account?.update(requestBytes + this.#input.length + this.#output.queuedBytes);
+  }
+
+  get readProgress(): number | undefined {
+    return this.#output.queuedBytes > 0 ? this.#output.sentBytes - this.socket.writableLength : undefined;
   }
 
   /** Ends the connection as soon as no request is being served. */
@@ -107,7 +127,7 @@ export class Http1Connection implements Flushable, ExchangeConnection {
 
   tick(nowMs: number): void {
     // The linger timeout starts only once the last response has been flushed.
-    if (this.#phase === 'end' && this.#unsentBytes + this.socket.writableLength > 0) this.#sinceMs = nowMs;
+    if (this.#phase === 'end' && this.#output.queuedBytes > 0) this.#sinceMs = nowMs;
     const { idleMs, headersTimeoutMs, requestTimeoutMs } = this.#deps.limits;
     const bodyTimeoutMs = this.isClosing ? closeGraceMs : requestTimeoutMs;
     const awaitsBody = this.#phase === 'body' && this.#exchange?.isReceived === false;
@@ -122,6 +142,10 @@ export class Http1Connection implements Flushable, ExchangeConnection {
   #timeOutRequest(): void {
     const exchange = this.#exchange;
     if (exchange?.ended !== false) return this.#finish();
+    if (exchange.isHeld) {
+      exchange.giveWay();
+      return this.#setPhase('body');
+    }
     exchange.respond(timeoutResponse);
     // Cancel the endpoint, so that it releases what it has received, such as a partial snapshot.
     exchange.receiver.canceled?.(true);
@@ -141,6 +165,7 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     this.#read();
     // Copy the leftover bytes, because the chunk's buffer will be reused.
     if (this.#input.length > 0 && this.#input.buffer === chunk.buffer) this.#input = Buffer.from(this.#input);
+    this.updateAccount();
     this.#deps.turn.begin();
   }
 
@@ -165,6 +190,8 @@ export class Http1Connection implements Flushable, ExchangeConnection {
   /** Begins the request at `at`. Returns the offset after its head, or `at` if it cannot begin yet. */
   #startRequest(input: Buffer, at: number): number {
     if (!this.hasCapacity) return at;
+    this.#unreadMemory?.close();
+    this.#unreadMemory = undefined;
     const cached = this.#lastHead;
     const after = cached?.match(input, at) ?? -1;
     if (cached !== undefined && after > 0) {
@@ -226,8 +253,18 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     exchange.completeIfReceived();
   }
 
+  #onWritten(): void {
+    if (this.socket.writableLength > 0) return;
+    this.flush();
+    this.#deps.turn.begin();
+  }
+
   #onDrain(): void {
-    if (this.#exchange !== undefined) return this.#exchange.drained();
+    const exchange = this.#exchange;
+    if (exchange !== undefined) {
+      if (this.#hasDeferredRequest) this.#read();
+      return this.hasCapacity ? exchange.drained() : undefined;
+    }
     this.#read();
     if (this.socket.readableEnded) this.#onInputEnd();
     this.#deps.turn.begin();
@@ -260,22 +297,40 @@ export class Http1Connection implements Flushable, ExchangeConnection {
   #finish(): void {
     if (this.#phase === 'end') return;
     this.#setPhase('end');
-    if (this.#unsentBytes === 0) this.socket.end();
+    if (this.#output.unsentBytes === 0) this.socket.end();
     this.#updatePause();
   }
 
   responded(): void {
     const exchange = this.#exchange;
     if (exchange === undefined) return;
+    exchange.requestBytes = 0;
+    exchange.usedMemory?.requestDone();
+    this.#unreadMemory = exchange.usedMemory;
     if (exchange.isLast || this.isClosing) return this.#finish();
-    if (!exchange.isReceived) return;
+    if (!exchange.isReceived) return this.#updatePause();
     this.#exchange = undefined;
     this.#setPhase('request');
-    if (exchange.isPaused) this.#updatePause();
+    if (exchange.isPaused || exchange.usedMemory !== undefined) this.#updatePause();
     if (this.#input.length === 0 || this.#isReading) return;
     // Defer the next request, because the endpoint is still on the stack and may reuse its buffers.
+    this.#readLater();
+  }
+
+  #readLater(): void {
     this.#hasDeferredRequest = true;
-    if (this.#unsentBytes === 0) this.#deps.turn.markDirty(this);
+    this.#markDirty();
+  }
+
+  resumeLater(): void {
+    // The wait was not the client's fault.
+    if (this.#phase === 'body') this.#setPhase('body');
+    this.#readLater();
+  }
+
+  #markDirty(): void {
+    if (!this.#isDirty) this.#deps.turn.markDirty(this);
+    this.#isDirty = true;
   }
 
   pause(): void {
@@ -288,8 +343,10 @@ export class Http1Connection implements Flushable, ExchangeConnection {
 
   /** Pauses the socket while its input cannot be processed, and resumes it afterwards. */
   #updatePause(): void {
-    const shouldPause =
-      this.#phase !== 'end' && (this.#exchange?.isPaused === true || this.#input.length > bufferedBytesMax);
+    const isWaiting = this.#exchange !== undefined && (this.#exchange.isPaused || this.#exchange.isHeld);
+    const bytesMax = this.account?.budget.isTight === true ? 0 : bufferedBytesMax;
+    const hasPipelined = this.#phase !== 'head' && this.#input.length > bytesMax;
+    const shouldPause = this.#phase !== 'end' && (isWaiting || hasPipelined);
     if (shouldPause === this.socket.isPaused()) return;
     if (shouldPause) this.socket.pause();
     else this.socket.resume();
@@ -300,7 +357,10 @@ export class Http1Connection implements Flushable, ExchangeConnection {
   }
 
   get hasCapacity(): boolean {
-    return this.#unsentBytes + this.socket.writableLength < unsentBytesMax;
+    const { outputBytesMax } = this.account?.sendLimits ?? defaultSendLimits;
+    const hasCapacity = this.#output.queuedBytes < outputBytesMax / 2;
+    this.#wasFull ||= !hasCapacity;
+    return hasCapacity;
   }
 
   date(): string {
@@ -308,17 +368,16 @@ export class Http1Connection implements Flushable, ExchangeConnection {
   }
 
   send(before: string, bytes: Bytes, after: string): void {
-    if (this.#unsentBytes === 0) this.#deps.turn.markDirty(this);
-    this.#unsentBytes += before.length + bytes.length + after.length;
+    this.#markDirty();
     if (bytes.length > copiedBytesMax) {
-      this.#unsent.push(Buffer.from(before, 'latin1'), bytes, Buffer.from(after, 'latin1'));
-      return;
+      for (const chunk of [Buffer.from(before, 'latin1'), bytes, Buffer.from(after, 'latin1')]) this.#output.add(chunk);
+      return this.updateAccount();
     }
     const all = Buffer.allocUnsafe(before.length + bytes.length + after.length);
     all.write(before, 'latin1');
     all.set(bytes, before.length);
     if (after !== '') all.write(after, before.length + bytes.length, 'latin1');
-    this.#unsent.push(all);
+    this.#output.add(all);
   }
 
   sendResponse(head: Uint8Array, { bytes: rest, at: restBytes }: Writer, body: Bytes): void {
@@ -326,21 +385,25 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     all.set(head);
     for (let i = 0; i < restBytes; i++) all[head.length + i] = rest[i] as number;
     all.set(body, head.length + restBytes);
-    if (this.#unsentBytes === 0) this.#deps.turn.markDirty(this);
-    this.#unsentBytes += all.length;
-    this.#unsent.push(all);
+    this.#markDirty();
+    this.#output.add(all);
+    if (all.length > copiedBytesMax) this.updateAccount();
   }
 
   flush(): void {
-    const wasFull = !this.hasCapacity;
-    const unsent = this.#unsent;
-    this.#unsent = [];
-    this.#unsentBytes = 0;
+    const output = this.#output;
+    this.#isDirty = false;
+    output.flush();
     if (this.socket.destroyed) return;
-    writeChunks(this.socket, unsent, this.#deps.turn.memory);
-    if (this.#phase === 'end') this.socket.end();
-    // If the kernel takes everything at once, there is no `drain` event.
-    else if (this.#hasDeferredRequest || (wasFull && this.hasCapacity)) this.#onDrain();
+    if (output.queuedBytes === 0) {
+      this.#unreadMemory?.close();
+      this.#exchange?.usedMemory?.sent();
+    }
+    this.updateAccount();
+    if (this.#phase === 'end') return output.unsentBytes === 0 ? void this.socket.end() : undefined;
+    const hasDrained = this.#wasFull && this.hasCapacity;
+    if (hasDrained) this.#wasFull = false;
+    if (hasDrained || this.#hasDeferredRequest) this.#onDrain();
   }
 }
 

@@ -8,12 +8,15 @@ import {
   type ReplyKind,
   type ResponseHeaders,
   type Serve,
+  transitFullResponse,
 } from '../../http/exchange.js';
 import type { HttpHead } from '../../http/message.js';
 import { writeAscii, writeInteger } from '../../wire/ascii.js';
 import { ChunkedBody } from '../../wire/http1/chunked-body.js';
 import type { RequestHead } from '../../wire/http1/request-head.js';
 import { Writer } from '../../wire/proto/writer.js';
+import { type Account, transitSizes } from '../../wire/transit/budget.js';
+import { CallMemory, type CallTransport, unlimitedMemory } from '../../wire/transit/call-memory.js';
 import type { CachedHead } from './cached-head.js';
 import type { ResponseHeadCache } from './response-head.js';
 
@@ -21,6 +24,12 @@ import type { ResponseHeadCache } from './response-head.js';
 export interface ExchangeConnection {
   readonly socket: Duplex;
   readonly hasCapacity: boolean;
+  /** Undefined on a port without a budget. */
+  readonly account: Account | undefined;
+  readonly readProgress: number | undefined;
+  updateAccount(): void;
+  /** Reads on at the end of this turn. */
+  resumeLater(): void;
   /** No further request will be served on the connection. */
   readonly isClosing: boolean;
   readonly responseHeads: ResponseHeadCache;
@@ -48,12 +57,17 @@ const switchingProtocols = 101;
 /** Up to this much of a rejected request's body is read and discarded, so that the connection can be reused. */
 const discardBytesMax = 256 * 1024;
 
-export class Http1Exchange extends Exchange {
+export class Http1Exchange extends Exchange implements CallTransport {
   receiver: Receiver = pendingReceiver;
   ended = false;
   isPaused = false;
+  /** Undefined until the exchange needs the budget. */
+  usedMemory: CallMemory | undefined = undefined;
+  /** What the endpoint holds of the request. */
+  requestBytes = 0;
   /** The entire request has arrived. */
   isReceived = false;
+  discardsBody = false;
   /** The endpoint has switched to another protocol. It gets everything that the client sends from now on. */
   isUpgraded = false;
   /** Whether the connection can serve another request afterwards. */
@@ -92,6 +106,59 @@ export class Http1Exchange extends Exchange {
 
   get writable(): boolean {
     return !this.ended && this.#connection.hasCapacity;
+  }
+
+  override get roomBytes(): number {
+    return Math.min(transitSizes.partBytes, this.#connection.account?.sendLimits.outputBytesMax ?? Infinity);
+  }
+
+  override get memory(): CallMemory {
+    const { account } = this.#connection;
+    if (account === undefined || (this.ended && this.usedMemory === undefined)) return unlimitedMemory;
+    this.usedMemory ??= new CallMemory(account, this);
+    return this.usedMemory;
+  }
+
+  /** Whether the request waits for its turn. */
+  get isHeld(): boolean {
+    return this.usedMemory?.awaitsInvitation === true;
+  }
+
+  protected override expectBody(bufferedBytes: number, expectedBytes: number): boolean {
+    const connection = this.#connection;
+    const { account } = connection;
+    if (account === undefined) return true;
+    if (this.usedMemory !== undefined) account.uploadedBytes += Math.max(0, bufferedBytes - this.requestBytes);
+    this.requestBytes = bufferedBytes;
+    if (expectedBytes === 0) this.usedMemory?.requestDone();
+    if (expectedBytes === 0 || this.memory.expect(expectedBytes)) return true;
+    connection.updateAccount();
+    if (account.admitsLarge()) return true;
+    account.budget.decisions?.record('transitFull');
+    this.giveWay();
+    return false;
+  }
+
+  invite(): void {
+    this.#connection.resumeLater();
+  }
+
+  get readProgress(): number | undefined {
+    return this.#connection.readProgress;
+  }
+
+  giveWay(): void {
+    this.usedMemory?.close();
+    this.requestBytes = 0;
+    if (this.hasResponseStarted || this.isReceived) this.abort();
+    else {
+      // The rest of the body is discarded as it arrives, because many clients read nothing before they have sent it.
+      this.discardsBody = true;
+      this.respond(transitFullResponse);
+      this.receiver.canceled?.(true);
+      this.receiver = pendingReceiver;
+      this.#connection.resumeLater();
+    }
   }
 
   /** Whether the response has begun. */
@@ -161,6 +228,7 @@ export class Http1Exchange extends Exchange {
   /** Whether the connection must close after this exchange. */
   get isLast(): boolean {
     if (!this.keepAlive || this.isUpgraded) return true;
+    if (this.discardsBody) return false;
     return !this.isReceived && (this.isPaused || this.#chunks !== undefined || this.#bytesLeft > discardBytesMax);
   }
 

@@ -8,6 +8,7 @@
 import { performance } from 'node:perf_hooks';
 import type { Duplex } from 'node:stream';
 import type { Receiver } from '../../http/exchange.js';
+import type { TransitBudget } from '../../wire/transit/budget.js';
 import { connectionInfoOf } from '../socket-info.js';
 import { Turn } from '../turn.js';
 import { Ticker } from '../wake-ups.js';
@@ -51,6 +52,7 @@ export interface Http1Deps {
   readonly serve: Http1Serve;
   readonly limits: Http1Limits;
   readonly turn: Turn;
+  readonly transit: TransitBudget | undefined;
   /** The time of the last tick. */
   readonly nowMs: number;
   /** The time of the last tick, formatted for the `Date` header. */
@@ -71,15 +73,16 @@ export class Http1Server implements Http1Deps {
     readonly serve: Http1Serve,
     readonly limits: Http1Limits,
     readonly turn = new Turn(),
+    /** Only ports for clients have a budget, because peers and probes must never wait. */
+    readonly transit: TransitBudget | undefined = undefined,
   ) {}
 
-  connect(socket: Duplex): Pick<Http1Connection, 'closeWhenIdle' | 'isServing'> {
+  connect(socket: Duplex): void {
     this.#timer ??= new Ticker(Math.min(tickMs, this.limits.requestTimeoutMs), () => this.#tick()).unref();
     if (this.#connections.size === 0) this.#tick();
     const connection = new Http1Connection(this, socket, connectionInfoOf(socket));
     this.#connections.add(connection);
     if (this.#isClosing) connection.closeWhenIdle();
-    return connection;
   }
 
   closed(connection: Http1Connection): void {

@@ -10,6 +10,7 @@ import { traitsOf } from '../../client/channel/method-traits.js';
 import { kvService } from '../../gen/api.js';
 import { errors } from '../../wire/errors.js';
 import { grpcCode } from '../../wire/grpc/service.js';
+import { unlimitedMemory } from '../../wire/transit/call-memory.js';
 import { ForwardedCall } from './forwarded-call.js';
 
 const nothing = () => {};
@@ -40,6 +41,7 @@ function hedgedRead(
   const send = (bytes: Bytes) => sent.push(...bytes);
   const client = {
     writable: true,
+    memory: unlimitedMemory,
     send,
     sendPart: send,
     reply: send,

@@ -20,7 +20,7 @@ import { retryableMethods } from '../../wire/grpc/retryable-methods.js';
 import { type Call as ClientSide, type GrpcCode, grpcCode, type Method } from '../../wire/grpc/service.js';
 import type { RawResponse } from './cache/range-cache.js';
 import type { MessageRewriter } from './message-rewriter.js';
-import { extraWindowBytes } from './upstream.js';
+import { extraWindowBytes, upstreamLimits } from './upstream.js';
 
 /** Holds responses until their status arrives, which is usually immediately. */
 const responseSlab = new Slab();
@@ -36,6 +36,8 @@ export interface Route {
   /** Rewrites requests and responses. */
   readonly mapping: MessageRewriter | undefined;
   readonly receivedBytesMax: number;
+  /** Forwards a read again, after it has waited for the memory of its response. */
+  readonly repeat: (client: ClientSide, request: Bytes) => void;
   /**
    * Called when a unary call ends, before the client gets the result. The response is undefined if the call failed or
    * the response was large.
@@ -56,6 +58,8 @@ export class ForwardedCall extends RequestCall {
   #hasResponded = false;
   /** More parts of a large message will follow. */
   #isInMessage = false;
+  /** What the call holds in the budget for bytes in transit. */
+  #heldBytes = 0;
 
   constructor(dispatcher: Dispatcher, settings: CallSettings, client: ClientSide, route: Route, request: Bytes) {
     super(dispatcher, settings, request);
@@ -114,6 +118,7 @@ export class ForwardedCall extends RequestCall {
     }
     this.#hasResponded = true;
     this.#client.send(response);
+    if (!this.#client.writable && !this.#hold(upstreamLimits.streamWindowBytes)) return;
     this.#pauseIfBlocked();
   }
 
@@ -123,8 +128,7 @@ export class ForwardedCall extends RequestCall {
     this.#selectWinner(call);
     if (!this.#isInMessage) {
       const lengthBytes = call.partBytesLeft + end - start;
-      if (this.#failIfTooLarge(lengthBytes)) return;
-      if (!this.#hasResponded) call.connection.http2.grantOwed(call, extraWindowBytes);
+      if (this.#failIfTooLarge(lengthBytes) || !this.#holdWindow(call, lengthBytes)) return;
       this.#client.beginMessage(lengthBytes);
       this.#hasResponded = true;
     }
@@ -138,7 +142,8 @@ export class ForwardedCall extends RequestCall {
     let response = partialResponses.get(call);
     if (response === undefined) {
       const lengthBytes = part.length + call.partBytesLeft;
-      if (this.#failIfTooLarge(lengthBytes)) return;
+      // The response exists as it arrived, rewritten, and queued.
+      if (this.#failIfTooLarge(lengthBytes) || !this.#hold(3 * lengthBytes)) return;
       response = new Uint8Array(lengthBytes);
       partialResponses.set(call, response);
       if (!this.#hasResponded) call.connection.http2.grantOwed(call, extraWindowBytes);
@@ -147,6 +152,36 @@ export class ForwardedCall extends RequestCall {
     if (call.partBytesLeft > 0) return;
     partialResponses.delete(call);
     this.message(call, response, 0, response.length);
+  }
+
+  /** Gets memory for what the member may send ahead of a slow client. The window is widened if there is plenty. */
+  #holdWindow(call: ClientCall, lengthBytes: number): boolean {
+    const { streamWindowBytes } = upstreamLimits;
+    // A JSON stream collects each message, because it must know the length of its line.
+    const isCollected = this.isStream && this.#client.refuseStream === undefined;
+    if (isCollected) return this.#hold(streamWindowBytes + 2 * lengthBytes);
+    if (!this.isStream && lengthBytes <= streamWindowBytes) return this.#hold(lengthBytes);
+    const wideBytes = streamWindowBytes + extraWindowBytes;
+    if (this.#hasResponded || !this.#client.memory.fitsPool(wideBytes)) return this.#hold(streamWindowBytes);
+    call.connection.http2.grantOwed(call, extraWindowBytes);
+    return this.#hold(wideBytes);
+  }
+
+  /** Returns false if there is no room. A read is then repeated when it is its turn, and any other call fails. */
+  #hold(bytes: number): boolean {
+    const client = this.#client;
+    if (bytes <= this.#heldBytes) return true;
+    const isRepeatable = !this.#hasResponded && canHedge(this.settings.traits.path, this.request);
+    const repeat = () => queueMicrotask(() => client.ended || this.#route.repeat(client, this.request));
+    this.#heldBytes = bytes;
+    if (isRepeatable ? client.memory.reserve(bytes, repeat) : client.memory.hold(bytes)) return true;
+    this.finish();
+    this.cancelAttempts();
+    if (isRepeatable) return false;
+    this.#settle();
+    const { code, text } = this.isStream ? errors.transitFull : errors.responseExceedsMemory;
+    client.fail(code, text);
+    return false;
   }
 
   #failIfTooLarge(length: number): boolean {

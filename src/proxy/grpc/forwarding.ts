@@ -29,7 +29,8 @@ export class Forwarding implements Method {
     this.isLongLived = isLongLived;
     this.#path = path;
     this.#upstream = upstream;
-    this.#route = { kind, isLongLived, mapping, settled, receivedBytesMax: upstream.receivedBytesMax };
+    const repeat = (call: Call, request: Bytes) => this.#begin(call, request);
+    this.#route = { kind, isLongLived, mapping, settled, receivedBytesMax: upstream.receivedBytesMax, repeat };
   }
 
   message(call: Call, bytes: Bytes, start: number, end: number): void {

@@ -14,7 +14,6 @@ import type { Logger } from '../../base/logger.js';
 import { Counters } from '../../base/metrics/counters.js';
 import { Etcd } from '../../client/etcd.js';
 import { withAccess, withPageCheck } from '../../http/access.js';
-import type { Serve } from '../../http/exchange.js';
 import { nonGrpcHandler } from '../../http/http2.js';
 import { Gateway } from '../../http/json/gateway.js';
 import { createMethodCounters, grpcFamilies } from '../../http/metrics/grpc-metrics.js';
@@ -32,6 +31,7 @@ import { tlsWarnings } from '../../net/tls/tls-warnings.js';
 import { Turn } from '../../net/turn.js';
 import { createGrpcServer, type GrpcServerOptions, grpcDefaults } from '../../wire/grpc/server.js';
 import type { SlowCall } from '../../wire/grpc/slow-calls.js';
+import { TransitBudget } from '../../wire/transit/budget.js';
 import type { RangeCache } from './cache/range-cache.js';
 import { httpRoutes } from './pages.js';
 import { Registration, type RegistrationOptions } from './registration.js';
@@ -69,6 +69,7 @@ export class GrpcProxy {
   readonly #registration: Registration | undefined;
   readonly #services: ProxyServices;
   readonly #gateway: Gateway;
+  readonly #transit: TransitBudget;
   readonly #clientListener: Listener;
   readonly #metricsListener: Listener;
   readonly #timer: NodeJS.Timeout;
@@ -78,6 +79,8 @@ export class GrpcProxy {
     this.#options = options;
     this.#cluster = new Etcd(channel);
     const turn = new Turn();
+    const transit = new TransitBudget(options.memoryLimitBytes);
+    this.#transit = transit;
     if (resolver !== undefined) {
       const namespaced = namespace === '' ? this.#cluster : this.#cluster.namespace(namespace);
       this.#registration = new Registration(namespaced, { ...resolver, address: advertised, log });
@@ -107,7 +110,6 @@ export class GrpcProxy {
       ],
     });
     const httpLimits = http1Limits(calls.messageBytesMax);
-    const http1 = (serve: Serve) => new Http1Server(serve, httpLimits, turn);
     const rules = { cors: options.cors ?? [], hostWhitelist: [] };
     // A proxy cannot tell whether the cluster has users.
     const state = { hasUsers: () => false, clientUrls: () => [advertised] };
@@ -117,11 +119,13 @@ export class GrpcProxy {
     const warnings = tlsWarnings(log, 'client');
     this.#clientListener = new Listener({ turn, warnings, ...(connections && { connections }) });
     this.#clientListener.serve({
-      grpc: createGrpcServer(methods, { ...calls, plain, inflate: inflaters, ...limits }),
-      http1: http1(serveClients),
+      grpc: createGrpcServer(methods, { ...calls, plain, transit, inflate: inflaters, ...limits }),
+      http1: new Http1Server(serveClients, httpLimits, turn, transit),
     });
     this.#metricsListener = new Listener({ turn, warnings });
-    this.#metricsListener.serve({ http1: http1(withPageCheck(rules, state, log, router(pages))) });
+    this.#metricsListener.serve({
+      http1: new Http1Server(withPageCheck(rules, state, log, router(pages)), httpLimits, turn),
+    });
     this.#timer = setInterval(() => this.#tick(performance.now()), tickMs).unref();
   }
 
@@ -141,6 +145,7 @@ export class GrpcProxy {
   }
 
   #tick(nowMs: number): void {
+    this.#transit.tick(nowMs);
     this.#gateway.tick(nowMs);
     this.#services.watch.tick(nowMs);
     this.#services.keepAlive.tick(nowMs);

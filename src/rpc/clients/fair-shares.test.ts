@@ -23,8 +23,6 @@ function member() {
   const send = (usage: Usage, count: number, lane: Lane = 'read', bytes = 10, connection = {}) =>
     Array.from({ length: count }, () => {
       const call = Object.assign(new RecordingCall({ kind: 'unary', message() {} }), { usage, connection });
-      for (const name of ['waitsForReader', 'isBackedUp'])
-        Object.defineProperty(call, name, { get: () => 'isFull' in connection && connection.isFull });
       const begin = () => {
         nowMs += 0.3;
         started.push(call);
@@ -61,38 +59,6 @@ test("a read passes those that wait on its client's other connections", () => {
   started.length = 0;
   shares.step();
   deepEqual([started.length, (started as unknown[]).indexOf(get)], [4, 1]);
-});
-
-test('beside another client, a stalled connection loses its reads before other connections of its client do', () => {
-  const { shares, send, loud, quiet } = member();
-  send(quiet, 1);
-  send(loud, 20_000, 'read', 10, { isFull: true });
-  while (shares.hasWork) shares.step();
-  const others = send(loud, 10);
-  while (shares.hasWork) shares.step();
-  deepEqual(statusesOf(others), ['']);
-});
-
-test('beside another client, a connection that is full for a moment loses no read', () => {
-  const { shares, send, loud, quiet } = member();
-  send(quiet, 1);
-  const connection = { isFull: true };
-  const reads = send(loud, 500, 'read', 10, connection);
-  while (shares.hasWork) shares.step();
-  connection.isFull = false;
-  while (shares.hasWork) shares.step();
-  deepEqual(statusesOf(reads), ['']);
-});
-
-test("a lone client's reads wait while their connection has unread responses, and do not hold up other connections", () => {
-  const { shares, send, loud } = member();
-  const connection = { isFull: true };
-  const [held, others] = [send(loud, 10, 'read', 10, connection), send(loud, 10)];
-  while (shares.hasWork) shares.step();
-  deepEqual([statusesOf(held), statusesOf(others)], [['', 'waits'], ['']]);
-  connection.isFull = false;
-  while (shares.hasWork) shares.step();
-  deepEqual(statusesOf(held), ['']);
 });
 
 test('a flood waits and keeps its order, and another client passes it', () => {

@@ -7,10 +7,8 @@
  *
  * A lone client's writes wait only at the limit of writes in flight, and its reads are never rejected.
  *
- * A read also waits while its connection has unread responses. Such reads are rejected first when the queue is full.
- *
  * A request is rejected if the queues are at their memory limit and its client exceeds its fair share. A write is also
- * rejected after a full request timeout, or if its client does not read its responses. Streams, such as keep-alives and
+ * rejected after a full request timeout. Streams, such as keep-alives and
  * watches, never wait.
  */
 
@@ -144,7 +142,7 @@ export class FairShares {
     if (usage === undefined) return start();
     if (this.#isQueueFull(this.#byClient[lane].get(usage))) {
       if (lane === 'read' && !this.#isContended) return start();
-      if (!this.#rejectBlocked(this.#byClient[lane].get(usage))) return this.#reject(call, 'queueFull');
+      return this.#reject(call, 'queueFull');
     }
     let queue = this.#byClient[lane].get(usage);
     if (queue === undefined) {
@@ -162,16 +160,6 @@ export class FairShares {
     return this.#bytes >= (isAboveShare ? bytesMax : 2 * bytesMax);
   }
 
-  /** Frees queue space by rejecting reads on connections with unread responses. Returns true if enough was freed. */
-  #rejectBlocked(queue: RequestQueue | undefined): boolean {
-    for (let first = queue?.first; first !== undefined && queue?.isBlocked(first); first = queue.first) {
-      this.#remove(queue, first);
-      this.#reject(first.call, 'unreadResponses');
-      if (!this.#isQueueFull(queue)) return true;
-    }
-    return false;
-  }
-
   /** Whether `step` would start a request. */
   get hasWork(): boolean {
     if (this.#roundRobin.size === 0) return false;
@@ -180,7 +168,7 @@ export class FairShares {
   }
 
   #nextOf(queue: RequestQueue): QueuedRequest | undefined {
-    return this.#hasWindow(queue.usage, queue.lane) ? queue.next : undefined;
+    return this.#hasWindow(queue.usage, queue.lane) ? queue.first : undefined;
   }
 
   endTurn(): void {
@@ -199,7 +187,6 @@ export class FairShares {
       queue.rotate(next.call);
       if (this.#roundRobin.delete(queue)) this.#roundRobin.add(queue);
       const { call, bytes, start } = next;
-      if (queue.lane === 'write' && call.isBackedUp === true) this.#reject(call, 'unreadResponses');
       if (call.ended) continue;
       const startedMs = this.busyMs();
       start();

@@ -33,19 +33,9 @@ export class RequestQueue {
     readonly lane: Lane,
   ) {}
 
-  /** The next request to start. A read waits while its connection has unread responses. */
-  get next(): QueuedRequest | undefined {
-    for (const { first } of this.#lists.values()) if (!this.isBlocked(first)) return first;
-    return undefined;
-  }
-
   /** The oldest request. For reads, the oldest one of the connection that has waited longest. */
   get first(): QueuedRequest | undefined {
     return this.#lists.values().next().value?.first;
-  }
-
-  isBlocked({ call }: QueuedRequest): boolean {
-    return this.lane === 'read' && !call.ended && call.waitsForReader === true;
   }
 
   add(call: Call, bytes: number, start: () => void): void {
@@ -57,7 +47,7 @@ export class RequestQueue {
     this.bytes += bytes + callOverheadBytes;
   }
 
-  /** `request` must be `first` or `next`. */
+  /** `request` must be `first`. */
   remove(request: QueuedRequest): void {
     const key = this.#keyOf(request.call);
     const list = this.#lists.get(key);

@@ -78,10 +78,7 @@ export class MemberPort {
     this.schedule.after(tickMs, () => this.#tick());
     if (this.machine.asleep || this.#connections.size === 0) return;
     this.machine.enter((host) => {
-      for (const connection of this.#connections.values()) {
-        connection.tick(host.clockMs);
-        connection.resumeDelayed();
-      }
+      for (const connection of this.#connections.values()) connection.tick(host.clockMs);
     });
   }
 

@@ -2,6 +2,7 @@
 import type { Bytes } from '../../base/bytes.js';
 import type { HeaderBlock } from '../http2/hpack-decoder.js';
 import type { Header } from '../http2/hpack-encoder.js';
+import type { Claim } from '../transit/lane.js';
 import type { ClientConnection } from './client.js';
 import { MessageStream } from './message-receiver.js';
 import { grpcContentType } from './request-head.js';
@@ -67,6 +68,8 @@ export class ClientCall extends MessageStream {
   /** Messages that were sent before the stream could be opened. */
   pendingMessages: Bytes[] = [];
   pendingHalfClose = false;
+  /** The memory for the incomplete message, if that is larger than the window. */
+  claim: Claim | undefined = undefined;
 
   constructor(
     readonly connection: ClientConnection,

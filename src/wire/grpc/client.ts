@@ -17,6 +17,7 @@ import { type ConnectionLimits, connectionDefaults } from '../http2/limits.js';
 import type { ChunkPool } from '../http2/output.js';
 import { errorCode } from '../http2/protocol.js';
 import type { StreamEvents } from '../http2/stream-events.js';
+import { Lane } from '../transit/lane.js';
 import { CallDeadlines } from './call-deadlines.js';
 import { CallHead, ClientCall, type ClientEvents } from './client-call.js';
 import { InboxPool } from './inbox.js';
@@ -26,7 +27,10 @@ import { ResponseHead, statusOfReset } from './response-head.js';
 import { type GrpcCode, grpcCode } from './service.js';
 import { encodeTimeout } from './status.js';
 
-export interface ClientLimits extends ConnectionLimits, ReceiverLimits {}
+export interface ClientLimits extends ConnectionLimits, ReceiverLimits {
+  /** The total size of the messages, each larger than its window, that may be arriving at once. */
+  readonly loanBytesMax: number;
+}
 
 export const clientDefaults: ClientLimits = {
   ...connectionDefaults,
@@ -60,12 +64,14 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
   /** Calls that wait until the server allows another stream. */
   #waiting: ClientCall[] = [];
   readonly #deadlines = new CallDeadlines();
+  readonly #largeMessages: Lane;
 
   constructor(host: ClientHost, options: Partial<ClientLimits> = {}) {
     this.#host = host;
     this.#limits = { ...clientDefaults, ...options };
     this.http2 = new Connection('client', this.#limits, this, host);
     this.#receiver = new MessageReceiver(this.http2, this.#limits, this, inboxes);
+    this.#largeMessages = new Lane(this.#limits.loanBytesMax);
   }
 
   receive(chunk: Bytes, nowMs: number): void {
@@ -199,7 +205,23 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
     if (ended) this.#finishInput(call);
   }
 
+  mayComplete(call: ClientCall, length: number): boolean {
+    call.claim ??= this.#largeMessages.reserve(call, length, {
+      granted: () => this.#receiver.lend(call),
+      progress: () => undefined,
+      giveWay() {},
+    });
+    return call.claim.isGranted;
+  }
+
+  #releaseClaim(call: ClientCall): void {
+    const { claim } = call;
+    call.claim = undefined;
+    claim?.release();
+  }
+
   message(call: ClientCall, format: number, bytes: Bytes, start: number, end: number): void {
+    if (call.claim !== undefined) this.#releaseClaim(call);
     if (format === 0) call.events.message(call, bytes, start, end);
     else this.#abort(call, grpcCode.internal, `grpc: received unexpected payload format ${format}`);
   }
@@ -230,6 +252,7 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
     if (call.ended) return;
     call.ended = true;
     this.#receiver.drop(call);
+    this.#releaseClaim(call);
     // The response is complete, so the server does not need the rest of the request.
     if (call.id !== 0 && !call.localClosed && call.remoteClosed) this.http2.reset(call, errorCode.cancel);
     call.events.ended(call, code, reason);

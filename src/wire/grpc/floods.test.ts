@@ -5,6 +5,7 @@ import { type Bytes, concatBytes } from '../../base/bytes.js';
 import { nothingRetained, RawClient } from '../../server/fixtures/raw-client.js';
 import { rawFrame, settingBytes, uint32Bytes } from '../fixtures/raw-frames.js';
 import { errorCode, flag, frameType, preface, settingId } from '../http2/protocol.js';
+import { TransitBudget } from '../transit/budget.js';
 import { createGrpcServer, type GrpcServerOptions } from './server.js';
 import type { Call, Method, Services } from './service.js';
 
@@ -270,9 +271,9 @@ test('a false length prefix costs no memory', () => {
     client.send(client.openCall(i * 2 + 1, path), rawFrame(frameType.data, 0, i * 2 + 1, promise(2_097_152)));
   }
   equal(client.connection.heldBytes, 5_000);
-  // Window is lent for 32 such messages at a time, not for a thousand.
-  const lent = client.frames.filter(({ type }) => type === frameType.windowUpdate).length;
-  equal(lent, 33);
+  // Three quarters of the lane for large requests hold 30 such messages, not a thousand.
+  const lent = new Set(client.frames.filter(({ type }) => type === frameType.windowUpdate).map(({ id }) => id));
+  equal(lent.size, 30);
 
   client.send(client.openCall(2_001, path), rawFrame(frameType.data, 0, 2_001, promise(2_097_153)));
   const headers = client.headersOf(2_001);
@@ -345,13 +346,16 @@ test('many gzip bombs are a flood, but messages that compress like text are not'
   equal(inflated(10_000, 200_000).taken, 200);
 });
 
-test('unread responses are limited across all connections, and well-behaved clients are still served', () => {
-  const response = new Uint8Array(100_000);
-  const method: Method = { kind: 'unary', message: (call) => call.reply(response) };
-  const limits = { heldTotalBytesMax: 3_000_000, heldShareBytes: 500_000 };
+function smallBudget() {
   const reasons = new Set<string>();
-  const decisions = { record: (reason: string) => void reasons.add(reason) };
-  const server = createGrpcServer(new Map([[path, method]]) as Services, { ...limits, decisions });
+  return { reasons, transit: new TransitBudget(() => 256 << 20, { record: (reason) => void reasons.add(reason) }) };
+}
+
+test('unread responses are limited across all connections, and give way to a client that reads', () => {
+  const response = new Uint8Array(1_000_000);
+  const method: Method = { kind: 'unary', message: (call) => call.reply(response) };
+  const { transit, reasons } = smallBudget();
+  const server = createGrpcServer(new Map([[path, method]]) as Services, { transit });
   const noWindow = rawFrame(frameType.settings, 0, 0, settingBytes(settingId.initialWindowSize, 0));
   const greedy = [1, 2, 3].map(() => new RawClient(server).greet());
   for (const client of greedy) client.send(noWindow);
@@ -359,18 +363,19 @@ test('unread responses are limited across all connections, and well-behaved clie
     client.send(client.openCall(i * 2 + 1, path), client.message(i * 2 + 1, 1));
   for (let i = 0; i < 20; i++) for (const client of greedy) send(client, i);
   const heldBytes = greedy.reduce((sum, { connection }) => sum + connection.http2.sender.queuedBytes, 0);
-  ok(heldBytes > 2_900_000 && heldBytes < 3_300_000, `holds ${heldBytes}`);
-  const [first, second] = greedy as [RawClient, RawClient];
-  deepEqual([second.resets(39), second.headersOf(39)], [[], {}]);
-  deepEqual([...reasons], ['connectionBacklog']);
+  equal(Math.round(heldBytes / 1e6), 8);
+  equal(greedy[1]?.headersOf(39)['grpc-status'], '8');
+  deepEqual([...reasons], ['transitFull']);
 
   const modest = new RawClient(server).greet();
-  send(modest, 0);
-  equal(modest.headersOf(1)[':status'], '200');
-
-  first.connection.lost();
-  send(second, 20);
-  deepEqual([second.resets(41), second.headersOf(41)[':status']], [[], '200']);
+  const statuses = Array.from({ length: 54 }, (_, i) => {
+    transit.tick(100 * i);
+    send(modest, i);
+    return modest.headersOf(2 * i + 1)['grpc-status'] ?? 'responding';
+  });
+  deepEqual([statuses[0], statuses.at(-1)], ['8', 'responding']);
+  for (const client of greedy) client.collect();
+  deepEqual(greedy[0]?.resets(1), [errorCode.cancel]);
 });
 
 test('calls above the limit of concurrent streams are refused', () => {
@@ -403,15 +408,15 @@ test('large requests may time out before they are sent', () => {
 });
 
 test('calls that are opened first cannot fill the memory afterwards', () => {
-  const reasons = new Set<string>();
-  const decisions = { record: (reason: string) => void reasons.add(reason) };
-  const options = { heldTotalBytesMax: 4_000_000, heldShareBytes: 100_000, decisions };
-  const client = rawClient(options, { kind: 'unary', message() {} });
-  const ids = Array.from({ length: 1000 }, (_, i) => 2 * i + 1);
+  const { transit, reasons } = smallBudget();
+  const client = rawClient({ transit }, { kind: 'unary', message() {} });
+  const ids = Array.from({ length: 4000 }, (_, i) => 2 * i + 1);
   const beginning = concatBytes([Uint8Array.of(0), uint32Bytes(50_000), new Uint8Array(16_000)]);
   client.send(...ids.map((id) => client.openCall(id, path)));
   for (const id of ids) client.send(rawFrame(frameType.data, 0, id, beginning));
-  ok(client.connection.heldBytes < 1_000_000);
-  deepEqual([client.resets(1), client.resets(1999), client.goAway()], [[], [errorCode.refusedStream], undefined]);
-  deepEqual([...reasons], ['connectionMemory']);
+  ok(client.connection.heldBytes < transit.poolBytesMax);
+  deepEqual([client.resets(1), client.goAway()], [[], undefined]);
+  const resets = client.frames.filter(({ type }) => type === frameType.rstStream);
+  deepEqual([resets.length > 2000, client.resets(resets[0]?.id ?? 0)], [true, [errorCode.refusedStream]]);
+  deepEqual([...reasons], ['transitWait', 'transitFull']);
 });

@@ -2,15 +2,16 @@
  * Receives gRPC messages, on a client or a server. It splits a stream's data into messages, buffers incomplete ones,
  * holds data while the reader is paused, and reopens the flow-control window as messages are consumed.
  *
- * A message larger than the stream's window can be completed only if the stream is lent additional window. A connection
- * lends at most `loanBytesMax` at a time. Streams that have to wait for a loan get it in order.
+ * A message larger than the stream's window can be completed only if the stream is lent additional window. The sink
+ * decides when there is memory for that.
  *
- * Invariant: `heldBytes` is the sum over all inboxes; `#loanedBytes` is the sum of all granted loans.
+ * Invariant: `heldBytes` is the sum over all inboxes.
  */
 
 import type { Bytes } from '../../base/bytes.js';
 import { readUint32 } from '../../base/bytes.js';
 import type { Connection } from '../http2/connection.js';
+import { frameBytesMax } from '../http2/protocol.js';
 import { Stream } from '../http2/stream.js';
 import { Inbox, type InboxPool } from './inbox.js';
 import { messagePrefixBytes } from './messages.js';
@@ -25,8 +26,6 @@ export class MessageStream extends Stream {
   reading = false;
   /** Window granted in addition to the usual one, so that a large message can be completed. */
   loanBytes = 0;
-  /** False while the stream is still queued for its `loanBytes`. */
-  isLoanGranted = false;
   /** Whether large messages are delivered in parts instead of buffered. See `MessageSink.part`. */
   acceptsParts = false;
   /** Bytes still to come of a message that is delivered in parts. */
@@ -35,24 +34,25 @@ export class MessageStream extends Stream {
 
 /** With `acceptsParts`, a message is delivered in parts if more than this many bytes of it have yet to arrive. */
 const missingBytesMax = 65_536;
+/** Once the inboxes hold this much, so is every message of over a frame. Thousands may be incomplete at once. */
+const heldBytesMax = 4 << 20;
 
 export interface ReceiverLimits {
   readonly messageBytesMax: number;
-  readonly loanBytesMax: number;
 }
 
 export interface MessageSink<S extends MessageStream> {
   message(stream: S, format: number, bytes: Bytes, start: number, end: number): void;
   /** Delivers part of a large message to a stream that `acceptsParts`. `stream.partBytesLeft` bytes remain. */
   part?(stream: S, bytes: Bytes, start: number, end: number): void;
+  /** Whether a message of `length` bytes may be completed now. After false, the sink calls `lend` once it may. */
+  mayComplete(stream: S, length: number): boolean;
   /** A length prefix exceeds the limit. The sink must end the stream. */
   tooLarge(stream: S, length: number): void;
 }
 
 export class MessageReceiver<S extends MessageStream> {
   heldBytes = 0;
-  #loanedBytes = 0;
-  #borrowers: S[] = [];
 
   constructor(
     readonly http2: Connection<S>,
@@ -71,7 +71,7 @@ export class MessageReceiver<S extends MessageStream> {
     const used = this.#read(stream, bytes, start, end);
     if (used === end) return;
     this.#buffer(stream, bytes, used, end);
-    if (!stream.paused) this.#requestLoan(stream);
+    this.lend(stream);
   }
 
   /** Delivers the messages that were buffered while the stream was paused. */
@@ -79,12 +79,10 @@ export class MessageReceiver<S extends MessageStream> {
     if (!stream.reading) this.#readInbox(stream);
   }
 
-  /** Releases the inbox and the window loan of a stream that has ended. */
+  /** Releases the inbox of a stream that has ended. It is not pooled, because a message in it may still be in use. */
   drop(stream: S): void {
     if (stream.inbox !== undefined) this.heldBytes -= stream.inbox.length;
-    stream.inbox?.abandon();
     stream.inbox = undefined;
-    this.#releaseLoan(stream);
   }
 
   /** Delivers all complete messages. Returns the offset of the first incomplete one. */
@@ -105,7 +103,7 @@ export class MessageReceiver<S extends MessageStream> {
       const from = at + messagePrefixBytes;
       const format = bytes[at] as number;
       if (length > end - from) {
-        if (!stream.acceptsParts || format !== 0 || length - (end - from) <= missingBytesMax) break;
+        if (!stream.acceptsParts || format !== 0 || !this.#isTooLargeToBuffer(length, end - from)) break;
         stream.partBytesLeft = length;
         this.#consume(stream, messagePrefixBytes);
         at = from;
@@ -117,6 +115,10 @@ export class MessageReceiver<S extends MessageStream> {
     }
     stream.reading = false;
     return stream.ended ? end : at;
+  }
+
+  #isTooLargeToBuffer(length: number, arrivedBytes: number): boolean {
+    return length - arrivedBytes > missingBytesMax || (this.heldBytes > heldBytesMax && length > frameBytesMax);
   }
 
   #readPart(stream: S, bytes: Bytes, at: number, end: number): number {
@@ -135,13 +137,13 @@ export class MessageReceiver<S extends MessageStream> {
     this.heldBytes -= used;
     inbox.drop(used);
     if (inbox.length === 0) stream.inbox = undefined;
-    else if (!stream.paused) this.#requestLoan(stream);
+    else this.lend(stream);
   }
 
   #buffer(stream: S, bytes: Bytes, start: number, end: number): void {
     if (start === end) return;
     stream.inbox ??= new Inbox(this.pool);
-    stream.inbox.add(bytes, start, end);
+    stream.inbox.add(bytes, start, end, stream.loanBytes > 0 ? Infinity : this.http2.isServer ? 2 : 8);
     this.heldBytes += end - start;
   }
 
@@ -149,38 +151,21 @@ export class MessageReceiver<S extends MessageStream> {
   #consume(stream: S, length: number): void {
     if (stream.remoteClosed) return;
     const lent = Math.min(stream.loanBytes, length);
-    this.#releaseLoan(stream);
+    stream.loanBytes = 0;
     this.http2.consumed(stream, length - lent);
   }
 
-  #requestLoan(stream: S): void {
+  /** Lends the window that the stream's incomplete message lacks, if the sink has memory for it. */
+  lend(stream: S): void {
     const { inbox } = stream;
-    if (inbox === undefined || stream.loanBytes > 0 || stream.remoteClosed) return;
-    const missing = inbox.messageLength() - inbox.length - stream.receiveWindow;
-    if (missing <= 0) return;
-    stream.loanBytes = missing;
-    this.#borrowers.push(stream);
-    this.#grantLoans();
-  }
-
-  #grantLoans(): void {
-    while (this.#borrowers.length > 0) {
-      const stream = this.#borrowers[0] as S;
-      const fits = this.#loanedBytes === 0 || this.#loanedBytes + stream.loanBytes <= this.limits.loanBytesMax;
-      if (!fits) return;
-      this.#borrowers.shift();
-      stream.isLoanGranted = true;
-      this.#loanedBytes += stream.loanBytes;
-      this.http2.grantOwed(stream, stream.loanBytes);
+    if (inbox === undefined || stream.paused || stream.remoteClosed) return;
+    const length = inbox.messageLength();
+    const missing = length - inbox.length - stream.receiveWindow - stream.owedBytes;
+    if (missing <= 0) {
+      if (length - inbox.length > stream.receiveWindow) this.http2.grantOwed(stream, 0);
+    } else if (this.sink.mayComplete(stream, length)) {
+      stream.loanBytes += missing;
+      this.http2.grantOwed(stream, missing);
     }
-  }
-
-  #releaseLoan(stream: S): void {
-    if (stream.loanBytes === 0) return;
-    if (stream.isLoanGranted) this.#loanedBytes -= stream.loanBytes;
-    else this.#borrowers.splice(this.#borrowers.indexOf(stream), 1);
-    stream.isLoanGranted = false;
-    stream.loanBytes = 0;
-    this.#grantLoans();
   }
 }

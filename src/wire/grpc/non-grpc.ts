@@ -8,7 +8,8 @@ import type { Bytes } from '../../base/bytes.js';
 import type { ConnectionInfo } from '../connection-info.js';
 import { nameKind } from '../http2/header-field.js';
 import { type Header, RepeatedBlock } from '../http2/hpack-encoder.js';
-import { errorCode } from '../http2/protocol.js';
+import { errorCode, windowBytesDefault } from '../http2/protocol.js';
+import type { CallMemory } from '../transit/call-memory.js';
 import type { ServerCall } from './server-call.js';
 import type { ServerConnection } from './server-connection.js';
 import { grpcCode } from './service.js';
@@ -70,6 +71,37 @@ export class NonGrpcExchange {
     return this.#call.writable;
   }
 
+  get hasResponded(): boolean {
+    return this.#headersSent;
+  }
+
+  get roomBytes(): number {
+    return this.#call.roomBytes;
+  }
+
+  get memory(): CallMemory {
+    return this.#call.memory;
+  }
+
+  /** See `Exchange.buffering`. */
+  buffering(bytes: number, expectedBytes: number): boolean {
+    const call = this.#call;
+    this.#connection.countRequest(call, bytes);
+    if (expectedBytes === 0) call.usedMemory?.requestDone();
+    else if (!call.memory.expect(expectedBytes)) return this.#connection.mayWait(call);
+    this.invite();
+    return true;
+  }
+
+  /** Reopens the window. A claimed body gets a full one, or it would arrive a few kilobytes per round trip. */
+  invite(): void {
+    const call = this.#call;
+    this.consumed(0);
+    const lackingBytes = windowBytesDefault / 2 - call.receiveWindow - call.owedBytes - this.#ungrantedBytes;
+    const isClaimed = (call.usedMemory?.invitedBytes ?? 0) > 0;
+    if (isClaimed && lackingBytes > 0) this.#connection.http2.grantOwed(call, lackingBytes + windowBytesDefault / 2);
+  }
+
   begin(status: number, headers: readonly (readonly [string, string])[]): void {
     if (this.ended || this.#headersSent) return;
     this.#headersSent = true;
@@ -84,6 +116,7 @@ export class NonGrpcExchange {
     if (this.ended) return;
     this.#connection.http2.sender.enqueue(this.#call, bytes);
     this.#connection.http2.sender.pumpStream(this.#call);
+    this.#connection.updateAccount();
   }
 
   end(): void {
@@ -109,10 +142,10 @@ export class NonGrpcExchange {
     this.consumed(0);
   }
 
-  /** Returns flow-control credit for `length` bytes of the body. While paused, the credit accumulates. */
+  /** Returns flow-control credit for `length` bytes of the body. While the body must wait, the credit accumulates. */
   consumed(length: number): void {
     this.#ungrantedBytes += length;
-    if (this.#call.paused || this.#ungrantedBytes === 0) return;
+    if (this.#call.paused || this.#ungrantedBytes === 0 || this.#call.usedMemory?.awaitsInvitation) return;
     this.#connection.http2.consumed(this.#call, this.#ungrantedBytes);
     this.#ungrantedBytes = 0;
   }

@@ -6,22 +6,26 @@
 
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import type { Usage } from '../../base/metrics/usage.js';
+import { errors } from '../errors.js';
 import { type Header, RepeatedBlock } from '../http2/hpack-encoder.js';
 import { chunkBytes } from '../http2/output.js';
 import { errorCode, flag, frameHeaderBytes, frameType, writeFrameHeader } from '../http2/protocol.js';
 import { copyBytes } from '../http2/sender.js';
 import type { Span } from '../traces/span.js';
+import { transitSizes } from '../transit/budget.js';
+import { CallMemory, type CallTransport } from '../transit/call-memory.js';
 import { MessageStream } from './message-receiver.js';
 import { messagePrefixBytes, sendMessage, writePrefix } from './messages.js';
 import type { NonGrpcExchange } from './non-grpc.js';
 import { dummyCounters, grpcContentType, type RequestHead } from './request-head.js';
+import { retryableMethods } from './retryable-methods.js';
 import type { ServerConnection } from './server-connection.js';
 import { type Call, type CallObserver, type GrpcCode, grpcCode, type Method } from './service.js';
 import { encodeStatusText } from './status.js';
 
 export const statusOk: Header = { name: ':status', value: '200' };
 
-export class ServerCall extends MessageStream implements Call {
+export class ServerCall extends MessageStream implements Call, CallTransport {
   path = '';
   deadlineMs = Number.POSITIVE_INFINITY;
   startedMs = 0;
@@ -46,6 +50,12 @@ export class ServerCall extends MessageStream implements Call {
   inputFinished = false;
   /** The request message of a method that takes exactly one, kept until the client half-closes. */
   singleRequest: Bytes = noBytes;
+  /** Undefined until the call needs the budget. */
+  usedMemory: CallMemory | undefined = undefined;
+  /** What the connection counts for the call itself and its request, until the stream closes. */
+  countedBytes = 0;
+  /** Bytes still to come of the message that `beginMessage` began. */
+  unsentPartBytes = 0;
 
   constructor(
     id: number,
@@ -74,12 +84,22 @@ export class ServerCall extends MessageStream implements Call {
     return this.connection.http2.nowMs;
   }
 
-  get waitsForReader(): boolean {
-    return this.connection.backlog.waitsForReader;
+  get roomBytes(): number {
+    const { partBytes, tightPartBytes } = transitSizes;
+    if (!this.connection.deps.transit.isTight) return partBytes;
+    // The surplus stays queued, and so `drained` is called once the client reads on.
+    return Math.min(partBytes, this.connection.http2.sender.readyBytes(this) + tightPartBytes);
   }
 
-  get isBackedUp(): boolean {
-    return this.connection.backlog.isBackedUp;
+  get memory(): CallMemory {
+    if (this.usedMemory !== undefined) return this.usedMemory;
+    this.usedMemory = new CallMemory(this.connection.account, this);
+    if (this.closed) this.usedMemory.close();
+    return this.usedMemory;
+  }
+
+  get readProgress(): number | undefined {
+    return this.queuedBytes > 0 ? this.waitingSinceMs : undefined;
   }
 
   get writable(): boolean {
@@ -99,13 +119,13 @@ export class ServerCall extends MessageStream implements Call {
 
   /** Sends a complete unary response, in one piece if the flow-control windows allow it. */
   reply(message: Bytes, start = 0, end = message.length): void {
-    if (this.ended) return;
+    if (this.ended || !this.mayQueue(end - start)) return;
     this.connection.deps.slow?.reportEnd(this, message, start, end);
     this.observer?.replied(message, start, end);
     const { sender } = this.connection.http2;
     const length = end - start + messagePrefixBytes;
     if (this.headersSent || !sender.canSend(this, length) || this.head?.contentType !== grpcContentType) {
-      this.send(message, start, end, false);
+      this.write(message, start, end, false);
       return this.end();
     }
     this.connection.ended(this, grpcCode.ok);
@@ -126,16 +146,14 @@ export class ServerCall extends MessageStream implements Call {
   }
 
   send(message: Bytes, start = 0, end = message.length, owned = false): void {
-    if (this.ended) return;
-    this.sendHeaders();
-    this.countSent(end - start);
-    sendMessage(this.connection.http2.sender, this, message, start, end, owned, false);
+    if (!this.ended && this.mayQueue(end - start)) this.write(message, start, end, owned);
   }
 
   beginMessage(length: number): void {
     if (this.ended) return;
     if (this.method?.kind === 'unary') this.connection.deps.slow?.reportStage('started', this, length);
     this.responseBytes = length;
+    this.unsentPartBytes = messagePrefixBytes + length;
     this.sendHeaders();
     this.countSent(length);
     const prefix = new Uint8Array(messagePrefixBytes);
@@ -145,7 +163,8 @@ export class ServerCall extends MessageStream implements Call {
   }
 
   allocatePart(): Bytes {
-    return this.connection.http2.sender.output.pool.allocate();
+    const { roomBytes } = this;
+    return roomBytes === chunkBytes ? this.connection.http2.sender.output.pool.allocate() : new Uint8Array(roomBytes);
   }
 
   sendPart(part: Bytes): void {
@@ -153,7 +172,15 @@ export class ServerCall extends MessageStream implements Call {
     const { sender } = this.connection.http2;
     if (part.length === chunkBytes && part.buffer.byteLength === chunkBytes) sender.enqueuePooled(this, part);
     else sender.enqueue(this, part);
+    this.unsentPartBytes -= part.length;
     sender.pumpStream(this);
+    // A short last part would otherwise keep a whole chunk for as long as its client does not read.
+    if (this.queuedBytes > 0 && this.unsentPartBytes === 0 && part.buffer.byteLength === chunkBytes) this.copyQueued();
+    this.connection.updateAccount();
+  }
+
+  copyQueued(): void {
+    this.connection.http2.sender.copyQueued(this);
   }
 
   end(): void {
@@ -166,6 +193,8 @@ export class ServerCall extends MessageStream implements Call {
 
   fail(code: GrpcCode, text: string): void {
     if (this.ended) return;
+    // Clients would report a status in the middle of a watch response as "unexpected EOF". After a reset they resume.
+    if (this.unsentPartBytes > 0 && this.method?.kind === 'bidi') return this.refuseStream();
     const { sender } = this.connection.http2;
     const headers: Header[] = [];
     if (!this.headersSent) {
@@ -186,6 +215,20 @@ export class ServerCall extends MessageStream implements Call {
     this.connection.http2.reset(this, errorCode.refusedStream);
   }
 
+  invite(): void {
+    this.connection.invite(this);
+  }
+
+  giveWay(): void {
+    this.connection.evict(this);
+  }
+
+  /** Whether the client may repeat the call, because it has changed nothing. */
+  get isRepeatable(): boolean {
+    if (this.nonGrpc !== undefined) return !this.inputFinished && !this.nonGrpc.hasResponded;
+    return this.messages === 0 || this.method?.kind !== 'unary' || retryableMethods.has(this.path);
+  }
+
   pause(): void {
     this.paused = true;
   }
@@ -198,11 +241,30 @@ export class ServerCall extends MessageStream implements Call {
 
   // These use `private`, because #private methods would add a hidden field to every call object.
 
+  /** Fails the call if a message that was built without asking `memory` would have to wait where there is no room. */
+  private mayQueue(bytes: number): boolean {
+    if (bytes <= transitSizes.tightPartBytes || bytes <= this.roomBytes || this.memory.mayQueue(bytes)) return true;
+    const { code, text } = this.isRepeatable ? errors.transitFull : errors.responseExceedsMemory;
+    this.fail(code, text);
+    if (this.method?.kind !== 'unary') this.connection.cancelLater(this);
+    return false;
+  }
+
+  private write(message: Bytes, start: number, end: number, owned: boolean): void {
+    this.sendHeaders();
+    this.countSent(end - start);
+    sendMessage(this.connection.http2.sender, this, message, start, end, owned, false);
+    if (this.usedMemory !== undefined) {
+      if (this.queuedBytes === 0) this.usedMemory.sent();
+      else this.drainWanted = true;
+    }
+    this.connection.updateAccount();
+  }
+
   private countSent(bytes: number): void {
     const { counters, usage, connection } = this;
     counters.sent++;
     connection.deps.traffic.sentBytes += bytes;
-    connection.backlog.usage = usage;
     if (usage !== undefined) usage.sentBytes += bytes;
   }
 

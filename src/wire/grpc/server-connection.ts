@@ -2,7 +2,8 @@
  * One connection of a gRPC server.
  *
  * A call starts with its headers: `#startCall` finds the method, or rejects the call. Messages follow, and are read in
- * place if they lie within one chunk. `ServerCall` writes the response, and `Backlog` limits the memory.
+ * place if they lie within one chunk. `ServerCall` writes the response, and the connection's `Account`
+ * says whether there is memory for more.
  */
 
 import { type Bytes, noBytes } from '../../base/bytes.js';
@@ -12,10 +13,10 @@ import { errors } from '../errors.js';
 import { Connection, pingTimeoutReason } from '../http2/connection.js';
 import type { HeaderBlock } from '../http2/hpack-decoder.js';
 import { type Header, RepeatedBlock } from '../http2/hpack-encoder.js';
-import { errorCode } from '../http2/protocol.js';
+import { errorCode, windowBytesDefault } from '../http2/protocol.js';
 import type { StreamEvents } from '../http2/stream-events.js';
 import type { Tracer } from '../traces/tracer.js';
-import { Backlog, type ConnectionDecisions } from './backlog.js';
+import { Account, callBytes, type TransitBudget, transitSizes } from '../transit/budget.js';
 import { CallDeadlines } from './call-deadlines.js';
 import { endCallSpan, startCallSpan } from './call-span.js';
 import { decompress, type Inflate } from './decompression.js';
@@ -39,9 +40,7 @@ export interface GrpcServerDeps {
   readonly clock: (() => number) | undefined;
   readonly slow: SlowCalls | undefined;
   readonly tracer: Tracer | undefined;
-  readonly decisions: ConnectionDecisions | undefined;
-  /** Memory held by all connections. See `Backlog`. */
-  readonly held: { bytes: number };
+  readonly transit: TransitBudget;
   readonly inboxes: InboxPool;
 }
 
@@ -53,6 +52,14 @@ const bogusPrefixPenalty = 21;
 const oversizePenalty = 3;
 
 const streamIdMax = 0x7fff_ffff;
+/** Node keeps two buffers of a TLS connection's largest read until it closes. This window keeps those reads small. */
+const crowdedTlsWindowBytes = 16 << 10;
+
+/** What a client may have on its way before a change of its streams' windows reaches it. */
+function connectionWindowOf(transit: TransitBudget, limits: GrpcLimits, isSecure: boolean): number {
+  if (isSecure && transit.isCrowded) return crowdedTlsWindowBytes;
+  return Math.min(limits.connectionWindowBytes, Math.max(windowBytesDefault, Math.floor(transit.poolBytesMax / 8)));
+}
 
 export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<ServerCall> {
   readonly http2: Connection<ServerCall>;
@@ -60,12 +67,18 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   /** The services' data about this client. See `Call`. */
   client: unknown = undefined;
   readonly deps: GrpcServerDeps;
-  readonly backlog: Backlog;
+  readonly account: Account;
   readonly okHeaders: RepeatedBlock;
   readonly okTrailers: RepeatedBlock;
   readonly #limits: GrpcLimits;
   readonly #receiver: MessageReceiver<ServerCall>;
   readonly #deadlines = new CallDeadlines();
+  /** The sum of the calls' `countedBytes`. */
+  #callBytes = 0;
+  /** Output that the socket has not handed to the kernel yet. */
+  #socketBytes = 0;
+  /** Streams that failed while their method was sending. It is told at the next tick. */
+  #uncanceled: ServerCall[] = [];
   #draining = false;
   #hasPeerClosed = false;
 
@@ -73,39 +86,121 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     this.deps = deps;
     this.#limits = limits;
     this.info = host.facts;
-    this.http2 = new Connection('server', limits, this, host);
+    this.account = new Account(deps.transit, host.facts.secure);
+    const connectionWindowBytes = connectionWindowOf(deps.transit, limits, host.facts.secure);
+    this.http2 = new Connection('server', { ...limits, connectionWindowBytes }, this, host);
+    this.http2.sender.limits = this.account.sendLimits;
     this.#receiver = new MessageReceiver(this.http2, limits, this, deps.inboxes);
-    this.backlog = new Backlog(limits, this.#receiver, deps.held, deps.decisions);
     const { encoder } = this.http2.sender;
     this.okHeaders = new RepeatedBlock(encoder, [statusOk, { name: 'content-type', value: grpcContentType }]);
     this.okTrailers = new RepeatedBlock(encoder, [{ name: 'grpc-status', value: '0' }]);
+    this.#adjustWindows();
   }
 
   receive(chunk: Bytes, nowMs: number): void {
+    this.#adjustWindows();
     this.http2.receive(chunk, nowMs);
-    this.resumeDelayed();
+    this.updateAccount();
   }
 
   takeOutput(): Bytes[] {
-    return this.http2.sender.output.take();
+    return this.http2.sender.output.take(this.deps.transit.isTight);
+  }
+
+  flushed(socketBytes: number): void {
+    this.#socketBytes = socketBytes;
+    this.updateAccount();
+  }
+
+  get isOverdrawn(): boolean {
+    return !this.account.admitsStream;
   }
 
   /** Checks deadlines and timeouts. Must be called a few times a second, which is also the precision of deadlines. */
   tick(nowMs: number): void {
     this.http2.tick(nowMs);
-    this.resumeDelayed();
-    this.backlog.updateTotal();
+    this.#adjustWindows();
+    this.updateAccount();
+    if (this.#uncanceled.length > 0) this.#cancelFailed();
     if (this.#deadlines.isDue(nowMs)) this.#expireCalls(nowMs);
   }
 
-  /** Whether ticks must be frequent: a deadline or the end of a shutdown is near, or memory must be accounted for. */
+  /** Whether ticks must be frequent: a deadline or the end of a shutdown is near. */
   get needsFrequentTicks(): boolean {
-    return this.backlog.holdsMemory || this.#draining || this.#deadlines.isDue(this.http2.nowMs + 1000);
+    return this.#draining || this.#deadlines.isDue(this.http2.nowMs + 1000);
   }
 
   /** Bytes of incomplete messages, and of data that no method has taken yet. */
   get heldBytes(): number {
     return this.#receiver.heldBytes;
+  }
+
+  // Memory
+
+  updateAccount(): void {
+    const { queuedBytes, output } = this.http2.sender;
+    const outputBytes = queuedBytes + output.pendingBytes + this.#socketBytes;
+    this.account.update(this.#callBytes + this.#receiver.heldBytes + outputBytes);
+  }
+
+  /** Counts `bytes` for the request that the call's method or endpoint holds. */
+  countRequest(call: ServerCall, bytes: number): void {
+    if (call.closed) return;
+    this.#callBytes += callBytes + bytes - call.countedBytes;
+    call.countedBytes = callBytes + bytes;
+  }
+
+  #adjustWindows(): void {
+    const { transit } = this.deps;
+    const streamBytes = transit.isNarrow ? transitSizes.smallBytes : this.#limits.streamWindowBytes;
+    if (!this.http2.setWindows(streamBytes, connectionWindowOf(transit, this.#limits, this.info.secure))) return;
+    for (const call of [...this.http2.all()]) this.invite(call);
+  }
+
+  mayComplete(call: ServerCall, length: number): boolean {
+    if (length <= transitSizes.smallBytes || call.memory.expect(length)) return true;
+    this.mayWait(call);
+    return false;
+  }
+
+  /** Refuses a request that has to wait if the pool has no room for the part that has arrived. */
+  mayWait(call: ServerCall): boolean {
+    this.updateAccount();
+    if (this.account.admitsLarge()) return true;
+    this.deps.transit.decisions?.record('transitFull');
+    this.evict(call);
+    return false;
+  }
+
+  invite(call: ServerCall): void {
+    if (call.nonGrpc === undefined) this.#receiver.lend(call);
+    else call.nonGrpc.invite();
+  }
+
+  /** Ends a call to free its memory. Clients repeat a refused stream, so only a call that has changed nothing gets that. */
+  evict(call: ServerCall): void {
+    const wasEnded = call.ended;
+    if (!wasEnded) this.ended(call, grpcCode.unavailable);
+    if (call.isRepeatable) this.http2.refuseStream(call);
+    else this.http2.reset(call, errorCode.cancel);
+    if (!wasEnded) this.#cancel(call, true);
+    this.updateAccount();
+  }
+
+  cancelLater(call: ServerCall): void {
+    this.#uncanceled.push(call);
+  }
+
+  #cancelFailed(): void {
+    for (const call of this.#uncanceled.splice(0)) this.#cancel(call, true);
+  }
+
+  closed(call: ServerCall): void {
+    this.#callBytes -= call.countedBytes;
+    call.countedBytes = 0;
+    if (call.usedMemory === undefined) return;
+    this.updateAccount();
+    call.usedMemory.close();
   }
 
   // Starting calls
@@ -115,13 +210,12 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
    * retries only once, and etcd's client retries only reads.
    */
   accept(id: number, block: HeaderBlock): ServerCall | undefined {
-    const call = new ServerCall(id, this);
-    const { backlog } = this;
-    return !backlog.isFull || backlog.admit(call, this.deps.registry.headOf(block).method) ? call : undefined;
-  }
-
-  resumeDelayed(): boolean {
-    return this.backlog.resumeDelayed();
+    const { account, deps } = this;
+    this.updateAccount();
+    if (account.admitsCall || (deps.registry.headOf(block).method?.isLongLived === true && account.admitsStream))
+      return new ServerCall(id, this);
+    deps.transit.decisions?.record('transitFull');
+    return undefined;
   }
 
   headers(call: ServerCall, block: HeaderBlock, ended: boolean): void {
@@ -133,6 +227,8 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     const head = this.deps.registry.headOf(block);
     call.head = head;
     call.path = head.path;
+    // The limit on watchers includes their streams.
+    if (head.method?.kind !== 'bidi' || head.path !== watchPath) this.countRequest(call, 0);
     if (head.isNonGrpc && this.deps.nonGrpc !== undefined) {
       call.nonGrpc = new NonGrpcExchange(this, call);
       call.isCancelFree = this.#limits.concurrentStreamsMax > streamIdMax && head.path === '/v3/watch';
@@ -171,13 +267,10 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
 
   data(call: ServerCall, bytes: Bytes, start: number, end: number, ended: boolean): void {
     if (call.ended) return;
+    if (call.usedMemory !== undefined && call.usedMemory.invitedBytes > 0) this.account.uploadedBytes += end - start;
     if (call.nonGrpc !== undefined) {
-      call.nonGrpc.consumed(end - start);
       this.deps.nonGrpc?.data(call.nonGrpc, bytes, start, end);
-    } else if (!ended && this.backlog.lacksCapacityFor(call)) {
-      this.http2.refuseStream(call);
-      this.backlog.countRejection();
-      this.ended(call, grpcCode.unavailable);
+      call.nonGrpc.consumed(end - start);
     } else this.#receiver.data(call, bytes, start, end);
     if (ended) this.#finishInput(call);
   }
@@ -203,6 +296,8 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   #deliver(call: ServerCall, bytes: Bytes, start: number, end: number) {
     const { method } = call;
     if (method === undefined || call.ended) return;
+    if (method.kind === 'bidi' || method.kind === 'clientStream' || call.messages > 0) call.usedMemory?.requestDone();
+    else if (!this.#keepRequest(call, end - start)) return;
     call.messages++;
     // Canceling is free from here on, unless there is a stream limit that it could evade (CVE-2023-44487).
     if (this.#limits.concurrentStreamsMax > streamIdMax) call.isCancelFree = true;
@@ -220,12 +315,25 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
       case 'serverStream':
         if (call.messages > 1) return call.fail(grpcCode.internal, tooManyMessagesText);
         call.singleRequest = bytes.slice(start, end);
-        this.#receiver.heldBytes += call.singleRequest.length;
         return;
       case 'clientStream':
       case 'bidi':
         return method.message(call, bytes, start, end);
     }
+  }
+
+  /** Counts a request until its call ends. Returns false if the call was refused instead. */
+  #keepRequest(call: ServerCall, bytes: number): boolean {
+    this.countRequest(call, bytes);
+    if (bytes <= transitSizes.smallBytes && call.usedMemory === undefined) return true;
+    this.updateAccount();
+    call.usedMemory?.received(bytes);
+    // A lock or an election may wait for days, and a stream waits for its client to half-close.
+    const mayLast = call.method?.isLongLived === true || call.method?.kind === 'serverStream';
+    if (!mayLast || call.memory.leaveLane()) return true;
+    this.deps.transit.decisions?.record('transitFull');
+    this.evict(call);
+    return false;
   }
 
   /** Handles the client's half-close. On a paused call, it does nothing until `resume` calls it again. */
@@ -246,7 +354,6 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
       case 'serverStream': {
         if (call.messages === 0) return call.fail(grpcCode.internal, noMessageText);
         const request = call.singleRequest;
-        this.#receiver.heldBytes -= request.length;
         call.singleRequest = noBytes;
         return method.message(call, request, 0, request.length);
       }
@@ -267,28 +374,31 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   ended(call: ServerCall, code: GrpcCode, text = ''): void {
     call.ended = true;
     call.observer?.ended(code, text);
-    if (call.paused) this.backlog.delayed.delete(call);
     if (call.span !== undefined) endCallSpan(call.span, code, text);
     const { handled } = call.counters;
     handled[code] = (handled[code] as number) + 1;
     if (this.deps.clock !== undefined && call.method !== undefined) {
       call.counters.handlingSeconds.observe((this.deps.clock() - call.startedMs) / 1000);
     }
-    this.#receiver.heldBytes -= call.singleRequest.length;
     call.singleRequest = noBytes;
     this.#receiver.drop(call);
+    call.usedMemory?.requestDone();
   }
 
   aborted(call: ServerCall): void {
     if (call.ended) return;
     this.ended(call, grpcCode.canceled);
     const { failure } = this.http2;
-    const byServer = failure !== '' && failure !== pingTimeoutReason && !this.#hasPeerClosed;
+    this.#cancel(call, failure !== '' && failure !== pingTimeoutReason && !this.#hasPeerClosed);
+  }
+
+  #cancel(call: ServerCall, byServer: boolean): void {
     if (call.nonGrpc !== undefined) this.deps.nonGrpc?.aborted(call.nonGrpc, byServer);
     else call.method?.canceled?.(call, byServer);
   }
 
   drained(call: ServerCall) {
+    call.usedMemory?.sent();
     if (call.ended) return;
     if (call.nonGrpc !== undefined) this.deps.nonGrpc?.drained?.(call.nonGrpc);
     else call.method?.drained?.(call);
@@ -314,7 +424,8 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   lost(byPeer = true): void {
     this.#hasPeerClosed = byPeer;
     this.http2.lost();
-    this.backlog.updateTotal();
+    this.#cancelFailed();
+    this.account.close();
   }
 
   /**
@@ -325,18 +436,6 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     this.#draining = true;
     this.http2.drain('graceful_stop');
     for (const call of [...this.http2.all()]) this.#endIfLongLived(call);
-  }
-
-  /**
-   * Whether `drain` would interrupt a watch or a lock wait. Any open non-gRPC request counts as one. Lease keepalives
-   * and health watches do not count, because they resume on a new connection without loss.
-   */
-  get hasLongLivedCall(): boolean {
-    for (const { ended, nonGrpc, method, path } of this.http2.all()) {
-      if (ended || path === keepAlivePath || path === healthWatchPath) continue;
-      if (nonGrpc !== undefined || method?.isLongLived === true) return true;
-    }
-    return false;
   }
 
   #endIfLongLived(call: ServerCall): void {
@@ -354,6 +453,6 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
 }
 
 const keepAlivePath = '/etcdserverpb.Lease/LeaseKeepAlive';
-const healthWatchPath = '/grpc.health.v1.Health/Watch';
+const watchPath = '/etcdserverpb.Watch/Watch';
 const noMessageText = 'cardinality violation: received no request message from non-client-streaming RPC';
 const tooManyMessagesText = 'cardinality violation: received multiple request messages for non-client-streaming RPC';

@@ -14,7 +14,7 @@ import type { ConnectionInfo } from '../connection-info.js';
 import { type ConnectionLimits, connectionDefaults } from '../http2/limits.js';
 import type { ChunkPool } from '../http2/output.js';
 import type { Tracer } from '../traces/tracer.js';
-import type { ConnectionDecisions, MemoryLimits } from './backlog.js';
+import { TransitBudget } from '../transit/budget.js';
 import type { Inflate } from './decompression.js';
 import { InboxPool } from './inbox.js';
 import type { ReceiverLimits } from './message-receiver.js';
@@ -24,16 +24,12 @@ import { ServerConnection } from './server-connection.js';
 import type { Services } from './service.js';
 import { type SlowCallOptions, SlowCalls } from './slow-calls.js';
 
-export interface GrpcLimits extends ConnectionLimits, ReceiverLimits, MemoryLimits {}
+export interface GrpcLimits extends ConnectionLimits, ReceiverLimits {}
 
 export const grpcDefaults: GrpcLimits = {
   ...connectionDefaults,
   /** etcd's `max-request-bytes` plus 512 KiB. */
   messageBytesMax: 2_097_152,
-  loanBytesMax: 67_108_864,
-  heldBytesMax: 268_435_456,
-  heldTotalBytesMax: 536_870_912,
-  heldShareBytes: 1_048_576,
 };
 
 export interface GrpcServerOptions extends Partial<GrpcLimits> {
@@ -49,7 +45,8 @@ export interface GrpcServerOptions extends Partial<GrpcLimits> {
   readonly clock?: () => number;
   /** If set, slow unary calls are reported. */
   readonly slow?: SlowCallOptions;
-  readonly decisions?: ConnectionDecisions;
+  /** The budget for bytes in transit, whose owner must call `tick`. By default, it is that of a large member. */
+  readonly transit?: TransitBudget;
   /** If set, calls are traced. */
   readonly tracer?: Tracer;
 }
@@ -69,15 +66,21 @@ export interface GrpcServer {
 }
 
 export function createGrpcServer(services: Services, options: GrpcServerOptions = {}): GrpcServer {
-  const { inflate = {}, plain: nonGrpc, clock, decisions, traffic = new ClientCounters(), ...others } = options;
+  const {
+    inflate = {},
+    plain: nonGrpc,
+    clock,
+    transit = new TransitBudget(),
+    traffic = new ClientCounters(),
+    ...others
+  } = options;
   const { counters = new Map<string, MethodCounters>(), slow: slowOptions, tracer, ...overrides } = others;
   const slow = slowOptions === undefined ? undefined : new SlowCalls(slowOptions);
   // As in grpc-go, 0 means no limit.
   const concurrentStreamsMax = overrides.concurrentStreamsMax || grpcDefaults.concurrentStreamsMax;
   const limits: GrpcLimits = { ...grpcDefaults, ...overrides, concurrentStreamsMax };
   const registry = new MethodRegistry(services, (encoding) => Object.hasOwn(inflate, encoding), counters, traffic);
-  const shared = { held: { bytes: 0 }, inboxes: new InboxPool() };
-  const deps = { registry, inflate, nonGrpc, traffic, clock, slow, tracer, decisions, ...shared };
+  const deps = { registry, inflate, nonGrpc, traffic, clock, slow, tracer, transit, inboxes: new InboxPool() };
   // Like etcd, do not limit pings on a TLS port shared with HTTP. There, etcd's gRPC runs in Go's HTTP server.
   const noPingPolicy = { ...limits, keepalive: { ...limits.keepalive, minTimeMs: 0, permitWithoutStream: true } };
   const limitsOf = ({ secure }: ConnectionInfo) => (secure && nonGrpc !== undefined ? noPingPolicy : limits);

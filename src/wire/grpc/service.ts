@@ -8,6 +8,7 @@
 import type { Bytes } from '../../base/bytes.js';
 import type { Usage } from '../../base/metrics/usage.js';
 import type { Span } from '../traces/span.js';
+import type { ResponseMemory } from '../transit/call-memory.js';
 
 /** The numeric codes of gRPC. Source: grpc/grpc `doc/statuscodes.md`. */
 export const grpcCode = {
@@ -63,10 +64,10 @@ export interface Call {
   readonly queuedBytes: number;
   /** The same object for all calls of a connection. */
   readonly connection?: object;
-  /** True while the connection delays new calls until the client reads earlier responses. */
-  readonly waitsForReader?: boolean;
-  /** True while the connection's unread responses exceed their limit. */
-  readonly isBackedUp?: boolean;
+  /** The size of a message or a part that can be sent now without asking `memory`. It is never 0. */
+  readonly roomBytes: number;
+  /** A larger message needs memory from here. If it is sent without, and none is free, the call fails. */
+  readonly memory: ResponseMemory;
   /** For the method's own data about this call. The transport never uses it. */
   state: unknown;
   /** The span of this call, if it is traced. Services add spans below it. */
@@ -92,13 +93,16 @@ export interface Call {
   send(message: Bytes, start?: number, end?: number, owned?: boolean): void;
   /**
    * Starts a message that is too large to hold in memory. Its length comes first, and its bytes follow in parts, over
-   * as many turns as needed. The caller must send all of them or fail the call.
+   * as many turns as needed. The caller must send all of them or fail the call. With a `preview` of the whole message,
+   * a JSON stream can convert the parts one by one. Without it, it has to collect them.
    */
-  beginMessage(lengthBytes: number): void;
-  /** Returns a buffer for one part, to be filled and sent. Its previous content is arbitrary. */
+  beginMessage(lengthBytes: number, preview?: readonly Bytes[]): void;
+  /** Returns a buffer of `roomBytes` for one part, to be filled and sent. Its previous content is arbitrary. */
   allocatePart(): Bytes;
   /** Sends the next part of the current message. It is not copied, so the caller must not modify it. */
   sendPart(part: Bytes): void;
+  /** Copies the parts that are still queued, so that they do not keep the buffer from which they were cut. */
+  copyQueued?(): void;
   /** Ends the call with status OK. */
   end(): void;
   /** Ends the call with a status other than OK. Messages sent before are still delivered. */

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
 import { chat, head, Record, setUp, unary } from '../../server/fixtures/echo-service.js';
+import { TransitBudget } from '../transit/budget.js';
 import type { Call } from './service.js';
 
 test('a paused call receives no messages, and the server holds no more than its window', () => {
@@ -90,9 +91,9 @@ test('a request may wait for window until its deadline', () => {
   deepEqual(record.status, [0, '']);
 });
 
-test('many large messages at once share the window that can be lent', () => {
-  const { pipe } = setUp({ loanBytesMax: 1_000_000 });
-  const records = Array.from({ length: 20 }, () => new Record());
+test('more large messages than the budget holds take turns', () => {
+  const { pipe } = setUp({ transit: new TransitBudget(() => 256 << 20) });
+  const records = Array.from({ length: 40 }, () => new Record());
   for (const record of records) pipe.client.call(head(unary), new Uint8Array(400_000).fill(65), record);
   pipe.settle();
   for (const record of records) deepEqual([record.status, record.messages[0]?.length], [[0, ''], 400_000]);
@@ -100,8 +101,10 @@ test('many large messages at once share the window that can be lent', () => {
 
 test('with any chunks, windows, pauses and messages, every message is delivered whole and in order', () => {
   forSeeds(60, (random) => {
-    const options = { loanBytesMax: 1 + random.below(300_000), stalledReplyMs: 1e9 };
-    const { pipe } = setUp(options, { streamWindowBytes: 65_535 + random.below(100_000) });
+    const transit = new TransitBudget();
+    for (const bytes of [1, 1 << 20]) transit.requests(bytes).bytesMax = 1 + random.below(300_000);
+    const limits = { streamWindowBytes: 65_535 + random.below(100_000), loanBytesMax: 1 + random.below(300_000) };
+    const { pipe } = setUp({ transit, stalledReplyMs: 1e9 }, limits);
     const calls = Array.from({ length: 1 + random.below(6) }, () => {
       const record = new Record();
       return { record, sent: [] as string[], call: pipe.client.open(head(chat), record) };
@@ -129,6 +132,8 @@ test('with any chunks, windows, pauses and messages, every message is delivered 
     }
     equal(pipe.server.heldBytes, 0);
     equal(pipe.server.http2.streams, 0);
+    pipe.pass(1);
+    equal(transit.usedBytes, 0);
     equal(pipe.server.http2.sender.queuedBytes, 0);
   });
 });

@@ -18,7 +18,16 @@ import { Keepalive } from './keepalive.js';
 import type { ConnectionLimits } from './limits.js';
 import type { ChunkPool } from './output.js';
 import { PeerClosedStreams } from './peer-closed-streams.js';
-import { errorCode, flag, frameHeaderBytes, frameType, preface, readUint31, windowBytesDefault } from './protocol.js';
+import {
+  errorCode,
+  flag,
+  frameHeaderBytes,
+  frameType,
+  preface,
+  readUint31,
+  settingId,
+  windowBytesDefault,
+} from './protocol.js';
 import { ReceiveWindow } from './receive-window.js';
 import { Sender } from './sender.js';
 import { ownSettings, PeerSettings } from './settings.js';
@@ -43,6 +52,8 @@ export class Connection<S extends Stream> implements FrameSink {
   readonly #streams = new Streams<S>();
   readonly #peerClosed = new PeerClosedStreams();
   readonly #receiveWindow: ReceiveWindow;
+  /** The most by which `setWindows` has ever narrowed the streams' windows. */
+  #narrowedBytes = 0;
   #lastReceivedMs = 0;
   /** How much of the current chunk was window updates. */
   #windowUpdateBytes = 0;
@@ -74,7 +85,10 @@ export class Connection<S extends Stream> implements FrameSink {
       drained: (stream: S) => events.drained(stream),
     });
     this.peer = new PeerSettings(this.sender, this.#streams);
-    this.#receiveWindow = new ReceiveWindow(this.sender, limits.connectionWindowBytes, limits.streamWindowBytes);
+    const { connectionWindowBytes, streamWindowBytes } = limits;
+    // A peer always starts with the default window.
+    const credit = Math.max(connectionWindowBytes, windowBytesDefault);
+    this.#receiveWindow = new ReceiveWindow(this.sender, connectionWindowBytes, streamWindowBytes, credit);
     this.#drain = new Drain(this.sender);
     this.#reader = new FrameReader(this, this.isServer);
     this.#headerReader = new HeaderReader(limits.headerListBytesMax);
@@ -221,7 +235,9 @@ export class Connection<S extends Stream> implements FrameSink {
     if (stream === undefined || stream.remoteClosed) return this.#onClosedStreamData(stream, id, flags);
     // Inlined from `ReceiveWindow`, because the method call cost 2% of the transport's time.
     stream.receiveWindow -= cost;
-    if (stream.receiveWindow < 0) return this.#streamError(id, errorCode.flowControlError);
+    // A peer may use the full window until it has read the setting that narrows it.
+    if (stream.receiveWindow < 0 && stream.receiveWindow < -this.#narrowedBytes)
+      return this.#streamError(id, errorCode.flowControlError);
     const ended = (flags & flag.endStream) !== 0;
     if (at === end && !ended) this.#chargeFrames(1);
     if (stream.contentLength >= 0) {
@@ -282,7 +298,7 @@ export class Connection<S extends Stream> implements FrameSink {
     stream.contentLength = block.contentLength;
     stream.openedMs = this.nowMs;
     stream.sendWindow = this.sender.initialWindow;
-    stream.receiveWindow = this.limits.streamWindowBytes;
+    stream.receiveWindow = this.#receiveWindow.streamBytes;
     stream.remoteClosed = ends;
     this.#streams.add(stream);
     this.#floodGuard?.callStarted();
@@ -477,6 +493,7 @@ export class Connection<S extends Stream> implements FrameSink {
     stream.closed = true;
     this.sender.drop(stream);
     this.#streams.remove(stream);
+    this.events.closed?.(stream);
   }
 
   /** Called when the user has consumed `length` bytes of a stream. The peer may then send as many again. */
@@ -487,6 +504,23 @@ export class Connection<S extends Stream> implements FrameSink {
   /** Grants the credit that the stream is owed, and `extra` beyond the usual window. */
   grantOwed(stream: S, extra: number): void {
     if (this.#state !== 'failed') this.#receiveWindow.grant(stream, extra);
+  }
+
+  /** Changes how much the peer may send. Returns true if the windows of the open streams have changed. */
+  setWindows(streamBytes: number, connectionBytes: number): boolean {
+    const window = this.#receiveWindow;
+    window.connectionBytes = connectionBytes;
+    const delta = streamBytes - window.streamBytes;
+    if (delta === 0 || this.#state === 'failed') return false;
+    window.streamBytes = streamBytes;
+    this.#narrowedBytes = Math.max(this.#narrowedBytes, this.limits.streamWindowBytes - streamBytes);
+    this.sender.settings([[settingId.initialWindowSize, streamBytes]]);
+    for (const stream of this.#streams.all()) {
+      stream.receiveWindow += delta;
+      // The credit that was not yet worth a frame may be more than the entire new window.
+      window.grant(stream, 0);
+    }
+    return true;
   }
 
   // Opening streams (client)

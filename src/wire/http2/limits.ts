@@ -26,3 +26,13 @@ export const connectionDefaults: ConnectionLimits = {
   stalledReplyMs: 60_000,
   keepalive: keepaliveDefaults,
 };
+
+/** How far ahead of its peer a connection may buffer. A server's budget changes these while the connection runs. */
+export interface SendLimits {
+  /** A stream with this much queued data is not writable. */
+  queueBytesMax: number;
+  /** No stream sends data while this much output waits for the socket. */
+  outputBytesMax: number;
+}
+
+export const defaultSendLimits: Readonly<SendLimits> = { queueBytesMax: 65_536, outputBytesMax: 262_144 };

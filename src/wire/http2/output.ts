@@ -80,10 +80,10 @@ export class Output {
   /**
    * Takes everything written since the last call, in order. The chunks stay in use until `written` is called.
    */
-  take(): Bytes[] {
+  take(copiesShort = false): Bytes[] {
     const chunks = this.#full;
     // Copy short output while a write is in flight, or a client that stops reading would pin one chunk per turn.
-    const shouldCopy = this.#taken.length > 0 && this.length < chunkBytes / 2;
+    const shouldCopy = (copiesShort || this.#taken.length > 0) && this.length < chunkBytes / 2;
     for (const { buffer } of chunks) this.#taken.push(new Uint8Array(buffer));
     if (this.length > 0 && shouldCopy) {
       chunks.push(this.bytes.slice(0, this.length));

@@ -19,25 +19,26 @@ export interface WindowUpdateSender {
 
 export class ReceiveWindow {
   readonly #sender: WindowUpdateSender;
-  readonly #connectionBytes: number;
-  readonly #streamBytes: number;
+  /** The size to which the connection's window is refilled. Credit that the peer has already stays valid. */
+  connectionBytes: number;
+  streamBytes: number;
   /** Remaining credit of the connection. */
   #credit: number;
   #newestSinceMs = 0;
   #newestStream = 0;
 
-  constructor(sender: WindowUpdateSender, connectionBytes: number, streamBytes: number) {
+  constructor(sender: WindowUpdateSender, connectionBytes: number, streamBytes: number, credit = connectionBytes) {
     this.#sender = sender;
-    this.#connectionBytes = connectionBytes;
-    this.#streamBytes = streamBytes;
-    this.#credit = connectionBytes;
+    this.connectionBytes = connectionBytes;
+    this.streamBytes = streamBytes;
+    this.#credit = credit;
   }
 
   /** Charges a frame to the connection window, and refills the window when half is used. False on overflow. */
   spend(length: number): boolean {
     this.#credit -= length;
     if (this.#credit < 0) return false;
-    if (this.#credit * 2 <= this.#connectionBytes) this.#renew();
+    if (this.#credit * 2 <= this.connectionBytes) this.#renew();
     return true;
   }
 
@@ -49,19 +50,19 @@ export class ReceiveWindow {
   tick(newestStream: number, nowMs: number): void {
     if (newestStream !== this.#newestStream) this.#newestSinceMs = nowMs;
     this.#newestStream = newestStream;
-    if (nowMs - this.#newestSinceMs >= slowUploadMs && this.#connectionBytes - this.#credit >= slowUploadBytesMin)
+    if (nowMs - this.#newestSinceMs >= slowUploadMs && this.connectionBytes - this.#credit >= slowUploadBytesMin)
       this.#renew();
   }
 
   #renew(): void {
-    this.#sender.windowUpdate(0, this.#connectionBytes - this.#credit);
-    this.#credit = this.#connectionBytes;
+    this.#sender.windowUpdate(0, this.connectionBytes - this.#credit);
+    this.#credit = this.connectionBytes;
   }
 
   /** Credits the peer for `length` consumed bytes. A window update is sent once half a window is owed. */
   consumed(stream: Stream, length: number): void {
     stream.owedBytes += length;
-    if (stream.owedBytes * 2 >= this.#streamBytes) this.grant(stream, 0);
+    if (stream.owedBytes * 2 >= this.streamBytes) this.grant(stream, 0);
   }
 
   /** Grants the credit that the stream is owed, and `extra` beyond the usual window. */

@@ -7,6 +7,7 @@
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { HpackEncoder, type RepeatedBlock } from './hpack-encoder.js';
+import { defaultSendLimits } from './limits.js';
 import { type ChunkPool, Output } from './output.js';
 import {
   flag,
@@ -20,14 +21,13 @@ import {
 } from './protocol.js';
 import { dropQueue, mutableQueue, type Stream } from './stream.js';
 
-/** A stream with this much queued data is not writable. */
-export const streamQueueBytesMax = 65_536;
-/** No stream sends data while this much output waits for the socket. */
-export const outputBytesMax = 262_144;
+/** A stream that its window blocks may keep buffers of this many times the bytes that it has left to send. */
+const keptPerQueuedMax = 4;
 
 export class Sender<S extends Stream> {
   readonly output: Output;
   readonly encoder = new HpackEncoder();
+  limits = defaultSendLimits;
   /** The connection's flow-control window. */
   window = windowBytesDefault;
   /** Initial flow-control window of new streams. */
@@ -60,7 +60,7 @@ export class Sender<S extends Stream> {
       length <= frameBytesMax &&
       stream.queuedBytes === 0 &&
       !this.blocked &&
-      this.output.pendingBytes < outputBytesMax
+      this.output.pendingBytes < this.limits.outputBytesMax
     );
   }
 
@@ -68,6 +68,12 @@ export class Sender<S extends Stream> {
   sendableBytes(stream: S): number {
     if (stream.queuedBytes > 0 || !this.#canSendData()) return 0;
     return Math.max(0, Math.min(stream.sendWindow, this.window, frameBytesMax));
+  }
+
+  /** How much data can be sent now, in any number of frames. */
+  readyBytes(stream: S): number {
+    if (stream.queuedBytes > 0 || this.blocked) return 0;
+    return Math.max(0, Math.min(stream.sendWindow, this.window, this.limits.outputBytesMax - this.output.pendingBytes));
   }
 
   /** Accounts for a DATA frame that the caller wrote after `canSend`. */
@@ -87,7 +93,7 @@ export class Sender<S extends Stream> {
 
   /** Whether more data may be queued for this stream. If not, `drained` is called once it may. */
   writable(stream: S): boolean {
-    if (stream.queuedBytes < streamQueueBytesMax) return true;
+    if (stream.queuedBytes < this.limits.queueBytesMax) return true;
     stream.drainWanted = true;
     return false;
   }
@@ -111,6 +117,20 @@ export class Sender<S extends Stream> {
   enqueuePooled(stream: S, chunk: Bytes): void {
     this.#pooled.add(chunk);
     this.enqueue(stream, chunk);
+  }
+
+  /** Replaces the stream's queued chunks by copies, so that the buffers that they are cut from can be freed. */
+  copyQueued(stream: S): void {
+    const { queue, queueHead } = stream;
+    for (let i = queueHead; i < queue.length; i++) {
+      const chunk = queue[i] as Bytes;
+      if (chunk.length === 0) continue;
+      const from = i === queueHead ? stream.queueOffset : 0;
+      if (from === 0 && chunk.length === chunk.buffer.byteLength) continue;
+      queue[i] = chunk.slice(from);
+      this.#release(chunk);
+    }
+    stream.queueOffset = 0;
   }
 
   #release(chunk: Bytes): void {
@@ -176,7 +196,7 @@ export class Sender<S extends Stream> {
   }
 
   #canSendData(): boolean {
-    return this.window > 0 && !this.blocked && this.output.pendingBytes < outputBytesMax;
+    return this.window > 0 && !this.blocked && this.output.pendingBytes < this.limits.outputBytesMax;
   }
 
   /** Sends one DATA frame of a waiting stream, and its end if nothing is left. Returns false if no data may be sent. */
@@ -193,7 +213,9 @@ export class Sender<S extends Stream> {
     this.sent(stream, length);
     stream.waitingSinceMs = this.nowMs;
     if (last) this.#onQueueEmpty(stream);
-    if (stream.drainWanted && stream.queuedBytes <= streamQueueBytesMax / 2 && !stream.localClosed) {
+    else if (stream.sendWindow <= 0 && stream.queueOffset > keptPerQueuedMax * stream.queuedBytes)
+      this.copyQueued(stream);
+    if (stream.drainWanted && stream.queuedBytes <= this.limits.queueBytesMax / 2 && !stream.localClosed) {
       stream.drainWanted = false;
       this.events.drained(stream);
     }

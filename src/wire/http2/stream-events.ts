@@ -16,6 +16,8 @@ export interface StreamEvents<S extends Stream> {
   /** The stream was reset by either side, or the connection is lost. Never called once both sides have ended it. */
   aborted(stream: S, code: number): void;
   drained(stream: S): void;
+  /** Both sides have ended the stream, and nothing is queued in it any more. */
+  closed?(stream: S): void;
   /** The peer will not process streams above `lastId` (client only). */
   goAwayReceived(lastId: number, code: number, debug: Bytes): void;
   /** The peer has sent new SETTINGS. A client may now be allowed to open more streams. */

@@ -16,9 +16,8 @@ import type { HostOptions } from '../../../host/host-options.js';
 import { openAuditFile } from '../../../host/logging/audit-file.js';
 import { loadDashboard } from '../../../host/page-files.js';
 import { trackMemoryLimit, trackPageCache } from '../../../host/process/memory-limit.js';
-import { processMemory } from '../../../host/process/process-memory.js';
 import { QuotasFile } from '../../../host/quotas-file.js';
-import { fullBuffersBytes, memoryPlanOf, recommendedBytesMin, sizesFor } from '../../../member/config/memory-plan.js';
+import { fullBuffersBytes, recommendedBytesMin, sizesFor } from '../../../member/config/memory-plan.js';
 import { memberDefaults, requestDefaults } from '../../../member/config/options.js';
 import { keepaliveDefaults } from '../../../wire/http2/keepalive.js';
 import { sourceLine } from '../../bundle-lines.js';
@@ -68,7 +67,6 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
       memoryLimitBytes: config.memoryLimitBytes < 0 ? Number.POSITIVE_INFINITY : limitBytes,
     },
     memoryLimitBytes: config.memoryLimitBytes === 0 ? limit : undefined,
-    processMemory: config.memoryLimitBytes < 0 ? undefined : processMemory(limit),
     tokens: tokensOf(config.authToken, log),
     bcryptCost: bcryptCostOf(config.bcryptCost, log),
     cluster: () => ({
@@ -107,7 +105,6 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
     progressNotifyMs: config.progressNotifyMs || requestDefaults.progressNotifyMs,
     grpc: {
       ...grpcLimits(config),
-      ...memoryPlanOf(sizes).grpc,
       ...(config.metrics === 'extensive' && { clock: () => performance.now() }),
       ...(tracing !== undefined && { tracer: tracing.tracer }),
     },
@@ -144,7 +141,6 @@ function logMemorySizes(limitBytes: number, config: Config, log: Logger): void {
   const limit = { 'memory-limit-bytes': limitBytes };
   log.info('sized buffers and caches from the memory limit', {
     ...limit,
-    'grpc-buffer-bytes': memoryPlanOf(sizes).grpc.heldTotalBytesMax,
     'log-cache-bytes': sizes.logBytesMax,
     'value-cache-bytes': sizes.valueCacheBytes,
   });

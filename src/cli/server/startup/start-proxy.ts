@@ -6,8 +6,8 @@ import { lookUpBothSchemes } from '../../../client/srv-endpoints.js';
 import { initialMembers } from '../../../cluster/initial.js';
 import { clusterAtUrl } from '../../../host/bootstrap/discovery/by-url.js';
 import { asListenerError } from '../../../host/listener-error.js';
+import { limitGarbage } from '../../../host/process/garbage-limit.js';
 import { trackConnectionBytes, trackMemoryLimit } from '../../../host/process/memory-limit.js';
-import { processMemory } from '../../../host/process/process-memory.js';
 import { fdLimit, ProcessWatch } from '../../../host/process/process-stats.js';
 import { processFamilies } from '../../../http/metrics/process-metrics.js';
 import { createLimiters } from '../../../net/connection-limiter.js';
@@ -17,8 +17,10 @@ import { SecureDialing } from '../../../net/tls/secure-dialing.js';
 import { hasCertificate, type TlsSettings } from '../../../net/tls/tls-settings.js';
 import { tlsWarnings } from '../../../net/tls/tls-warnings.js';
 import { Turn } from '../../../net/turn.js';
+import { Ticker } from '../../../net/wake-ups.js';
 import { ClusterFile } from '../../../proxy/http/cluster-file.js';
 import { HttpProxy } from '../../../proxy/http/http-proxy.js';
+import { TransitBudget } from '../../../wire/transit/budget.js';
 import type { RunningMember } from '../launch.js';
 import type { Config } from '../options.js';
 import { urlDiscoveryOf } from '../settings/discovery.js';
@@ -34,13 +36,16 @@ export async function startProxy(config: Config, log: Logger): Promise<RunningMe
   const file = new ClusterFile(config.dataDir);
   const peers = new SecureDialing(tls.peer, log);
   const turn = new Turn();
+  const memoryLimitBytes = trackMemoryLimit();
+  limitGarbage(memoryLimitBytes);
+  const transit = new TransitBudget(memoryLimitBytes);
+  const ticker = new Ticker(200, () => transit.tick(performance.now())).unref();
   const { clients: connections } = createLimiters({
     limit: fdLimit(),
     // Reserve one descriptor per client for its upstream connection.
     files: () => connections.count,
-    memoryLimitBytes: trackMemoryLimit(),
+    memoryLimitBytes,
     memoryBytes: trackConnectionBytes(),
-    processMemory: processMemory(trackMemoryLimit()),
     isSecure: hasCertificate(tls.client),
     counters: new ClientCounters(),
     log,
@@ -67,6 +72,7 @@ export async function startProxy(config: Config, log: Logger): Promise<RunningMe
   const listener = new Listener({ turn, connections, warnings: tlsWarnings(log, 'client') });
   const stop = async () => {
     await listener.close(stopTimeoutMs);
+    ticker.stop();
     proxy.close();
     watch.close();
   };
@@ -79,7 +85,7 @@ export async function startProxy(config: Config, log: Logger): Promise<RunningMe
   await proxy.refresh();
   // Raise the body limit from 2x to 3x the request size, because URL encoding can triple a v2 form.
   const limits = http1Limits(1.5 * config.maxRequestBytes);
-  listener.serve({ http1: new Http1Server(proxy.serve, limits, turn) });
+  listener.serve({ http1: new Http1Server(proxy.serve, limits, turn, transit) });
   for (const host of config.listenClientUrls) log.info('v2 proxy started listening on client requests', { host });
   return { ready: Promise.resolve(true), stopped: new Promise(() => {}), stop };
 }

@@ -10,6 +10,7 @@ const reservedBits = 0x70;
 const maskBit = 0x80;
 const maskBytes = 4;
 const controlBytesMax = 125;
+const keptBytesMax = 4096;
 /** A length field of 126 or 127 means that the real length follows in two or eight bytes. */
 const extendedLengthMin = 126;
 
@@ -24,9 +25,9 @@ export interface FrameSink {
 export class FrameReader {
   readonly #sink: FrameSink;
   readonly #messageBytesMax: number;
-  readonly #input = new Writer(256);
+  #input = new Writer(256);
   /** The frames of the current message, joined. */
-  readonly #message = new Writer(256);
+  #message = new Writer(256);
   #isInMessage = false;
   #isClosed = false;
 
@@ -43,6 +44,14 @@ export class FrameReader {
     for (let length = this.#frame(0); length > 0; length = this.#frame(at)) at += length;
     input.bytes.copyWithin(0, at, input.at);
     input.at -= at;
+    // A socket may last for days, so it must not keep the buffers of its largest message.
+    if (input.at === 0 && input.bytes.length > keptBytesMax) this.#input = new Writer(256);
+    if (this.#message.at === 0 && this.#message.bytes.length > keptBytesMax) this.#message = new Writer(256);
+  }
+
+  /** The size of what has arrived of an incomplete message. */
+  get bufferedBytes(): number {
+    return this.#input.at + this.#message.at;
   }
 
   /** Handles the frame at `at`. Returns its length, or 0 if it is incomplete or the reader is closed. */

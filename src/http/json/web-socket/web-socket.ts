@@ -5,6 +5,7 @@
  * Browsers need this for watches, because they cannot send a request while they receive its response.
  */
 import { type Bytes, noBytes, utf8 } from '../../../base/bytes.js';
+import type { CallMemory } from '../../../wire/transit/call-memory.js';
 import { Exchange, type Receiver, type Serve } from '../../exchange.js';
 import { closeCode, FrameReader, type FrameSink, frameOf, opcode } from './frames.js';
 import { authorizationOf, checkHandshake, handshakeHeaders } from './handshake.js';
@@ -35,6 +36,7 @@ class WebSocketReceiver implements Receiver, FrameSink {
 
   data(bytes: Bytes, start: number, end: number): void {
     this.#frames.add(bytes, start, end);
+    this.#exchange.setFrameBytes(this.#frames.bufferedBytes);
   }
 
   /** Closes the socket if no request has arrived, so it cannot block shutdown. The gateway ends calls in flight. */
@@ -56,7 +58,9 @@ class WebSocketReceiver implements Receiver, FrameSink {
     this.#hasRequest = true;
     this.#inner.data?.(bytes, start, end);
     // A unary request is complete after one message. etcd would wait until the client closes the connection.
-    if (this.#inner.isLongLived !== true) this.#inner.received?.();
+    if (this.#inner.isLongLived === true) return;
+    this.#exchange.buffering(0);
+    this.#inner.received?.();
   }
 
   ping(payload: Bytes): void {
@@ -79,6 +83,8 @@ class MessageExchange extends Exchange {
   #frameBytesLeft = 0;
   /** The pong for the last ping that arrived during that frame, or while the connection was not writable. */
   #pendingPong: Bytes | undefined;
+  /** What the endpoint holds of a request. */
+  #requestBytes = 0;
 
   constructor(outer: Exchange) {
     const { head, bodyBytesMax } = outer;
@@ -94,6 +100,24 @@ class MessageExchange extends Exchange {
 
   get writable(): boolean {
     return !this.ended && this.#outer.writable;
+  }
+
+  override get roomBytes(): number {
+    return this.#outer.roomBytes;
+  }
+
+  override get memory(): CallMemory {
+    return this.#outer.memory;
+  }
+
+  /** The endpoint is called only from within `FrameReader.add`, so `setFrameBytes` follows. */
+  override buffering(bytes: number): boolean {
+    this.#requestBytes = bytes;
+    return true;
+  }
+
+  setFrameBytes(bytes: number): void {
+    if (!this.ended) this.#outer.buffering(this.#requestBytes + bytes);
   }
 
   /** Does nothing, because a WebSocket message has no status or headers. */

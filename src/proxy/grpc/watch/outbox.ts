@@ -43,6 +43,8 @@ interface Message {
   missing: number;
 }
 
+/** The most that the fields before the events take. */
+const headroomBytes = 64;
 const tags = { watchId: 0x10, fragment: 0x38 };
 /** Small messages are assembled here, because an event may be sent to thousands of clients. */
 const writer = new Writer();
@@ -133,7 +135,7 @@ export class Outbox {
     writer.raw(header, 0, header.length);
     writer.int64Field(tags.watchId, watcher.spec.id);
     writer.boolField(tags.fragment, fragment);
-    if (sizeBytes < chunkBytes && this.#messages.length === 0 && this.#call.writable) return this.#send(batches);
+    if (this.#fits(sizeBytes) && this.#messages.length === 0 && this.#call.writable) return this.#send(batches);
     const head = writer.copy();
     for (const batch of batches) this.#budget.hold(batch, this.isGrpc);
     this.#messages.push({ watcher, from, head, count, sizeBytes, sentBytes: 0, batches, offset: 0, missing: 0 });
@@ -168,13 +170,18 @@ export class Outbox {
     for (const bytes of this.#controls.splice(0)) this.#call.send(bytes);
   }
 
+  /** Whether a message with events of this size can be sent whole. */
+  #fits(sizeBytes: number): boolean {
+    return sizeBytes + headroomBytes <= this.#call.roomBytes;
+  }
+
   #sendNext(message: Message): void {
     const { head, batches, sizeBytes } = message;
     const batch = batches[0] as EventBatch;
     const { bytes } = batch;
     const start = message.sentBytes - message.offset;
     message.head = undefined;
-    if (head !== undefined && sizeBytes < chunkBytes) {
+    if (head !== undefined && this.#fits(sizeBytes)) {
       message.sentBytes = sizeBytes;
       writer.reset();
       writer.raw(head, 0, head.length);
@@ -187,7 +194,7 @@ export class Outbox {
       message.offset += bytes.length;
       this.#release(batches.splice(0, 1));
     } else {
-      const part = this.isHeldByCall ? bytes : partOf(batch, start);
+      const part = this.isHeldByCall ? bytes : partOf(batch, start, this.#call.roomBytes);
       message.sentBytes += part.length;
       this.#call.sendPart(part);
     }
@@ -221,7 +228,8 @@ const partBytes = chunkBytes / 2;
 const queuedParts = new WeakMap<EventBatch, Map<number, WeakRef<Bytes>>>();
 
 /** Returns the part at `start` as a copy, shared by all clients. A view would pin the entire response. */
-function partOf(batch: EventBatch, start: number): Bytes {
+function partOf(batch: EventBatch, start: number, roomBytes: number): Bytes {
+  if (roomBytes < partBytes) return new Uint8Array(batch.bytes.subarray(start, start + roomBytes));
   const parts = queuedParts.get(batch) ?? new Map<number, WeakRef<Bytes>>();
   const shared = parts.get(start)?.deref();
   if (shared !== undefined) return shared;

@@ -1,0 +1,246 @@
+/**
+ * A part of the budget in which calls reserve memory before they use it.
+ *
+ * Clients that wait take turns, one claim each. While any claim waits, holders that their clients have left stalled
+ * must give way. A claim that is larger than the lane is granted when the lane is empty.
+ *
+ * Invariant: `usedBytes` is the sum of the granted claims.
+ */
+
+/** Whoever has made a claim. */
+export interface Holder {
+  /** The claim has waited, and is now granted. This is called inside another claim's release, so it must only arrange work. */
+  granted(): void;
+  /** A number that changes whenever the client advances. Undefined while the holder is not waiting for its client. */
+  progress(): number | undefined;
+  /** The claim has been released for the sake of others. The holder must drop the memory. */
+  giveWay(): void;
+}
+
+/** When holders must give way to claims that wait. */
+export interface Patience {
+  /** For a holder whose client has made no progress. */
+  readonly stalledMs: number;
+  /** For a holder whose client advances, but has not finished. */
+  readonly slowMs: number;
+  /** The part of the lane that slow holders may keep, so that the oldest ones finish. */
+  readonly slowFraction: number;
+}
+
+export const endlessPatience: Patience = { stalledMs: Infinity, slowMs: Infinity, slowFraction: 1 };
+
+/** A client gets no more while it holds over this many times what is free. So a lone client leaves a quarter. */
+const heldPerFreeMax = 3;
+
+export class Claim {
+  state: 'waiting' | 'granted' | 'released' = 'waiting';
+  /** How long the holder has waited for its client: in all, and since `lastProgress` changed. */
+  heldMs = 0;
+  idleMs = 0;
+  lastProgress: number | undefined = undefined;
+
+  constructor(
+    readonly lane: Lane,
+    readonly client: object,
+    public bytes: number,
+    readonly holder: Holder,
+  ) {}
+
+  get isGranted(): boolean {
+    return this.state === 'granted';
+  }
+
+  /** Returns the bytes, or leaves the queue. */
+  release(): void {
+    this.lane.release(this);
+  }
+}
+
+export class Lane {
+  usedBytes = 0;
+  #bytesMax: number;
+  readonly #patience: Patience;
+  /** Oldest first. */
+  readonly #granted = new Set<Claim>();
+  readonly #bytesByClient = new Map<object, number>();
+  /** The claims that wait, by client. The first client is next. */
+  readonly #waiting = new Map<object, Set<Claim>>();
+  /** The clients that joined the queue lately, the newest last. Some may have left it since. */
+  #newcomers: object[] = [];
+  #freedPlaces = 0;
+  /** A claim that could not wait was turned down since the last tick. */
+  #hasTurnedDown = false;
+
+  constructor(bytesMax: number, patience = endlessPatience) {
+    this.#bytesMax = bytesMax;
+    this.#patience = patience;
+  }
+
+  get bytesMax(): number {
+    return this.#bytesMax;
+  }
+
+  set bytesMax(bytes: number) {
+    this.#bytesMax = bytes;
+    this.#grantWaiting();
+  }
+
+  get hasWaiting(): boolean {
+    return this.#waiting.size > 0;
+  }
+
+  /** What a new claim could get at once. */
+  get freeBytes(): number {
+    return this.hasWaiting ? 0 : Math.max(0, this.#bytesMax - this.usedBytes);
+  }
+
+  /** Returns a claim that is either granted already, or waits until `holder.granted`. */
+  reserve(client: object, bytes: number, holder: Holder): Claim {
+    const claim = new Claim(this, client, bytes, holder);
+    if (this.#grantAtOnce(claim)) return claim;
+    const queue = this.#waiting.get(client);
+    if (queue !== undefined) queue.add(claim);
+    else {
+      this.#waiting.set(client, new Set([claim]));
+      if (this.#newcomers.push(client) > 2 * this.#waiting.size) this.#newcomers.splice(0, this.#waiting.size);
+    }
+    return claim;
+  }
+
+  /** Like `reserve`, for memory that cannot wait. */
+  tryReserve(client: object, bytes: number, holder: Holder): Claim | undefined {
+    const claim = new Claim(this, client, bytes, holder);
+    if (this.#grantAtOnce(claim)) return claim;
+    this.#hasTurnedDown = true;
+    return undefined;
+  }
+
+  /** Lowers a granted claim to what its holder really needs. */
+  shrink(claim: Claim, bytes: number): void {
+    if (!claim.isGranted || bytes >= claim.bytes) return;
+    this.#count(claim.client, bytes - claim.bytes);
+    claim.bytes = bytes;
+    this.#grantWaiting();
+  }
+
+  release(claim: Claim): void {
+    if (claim.state === 'released') return;
+    this.#remove(claim);
+    this.#grantWaiting();
+  }
+
+  #remove(claim: Claim): void {
+    if (this.#granted.delete(claim)) this.#count(claim.client, -claim.bytes);
+    else this.#dequeue(claim);
+    claim.state = 'released';
+  }
+
+  #dequeue(claim: Claim): void {
+    const queue = this.#waiting.get(claim.client);
+    if (queue?.delete(claim) && queue.size === 0) this.#waiting.delete(claim.client);
+    if (this.#waiting.size === 0 && this.#newcomers.length > 0) this.#newcomers = [];
+  }
+
+  #count(client: object, bytes: number): void {
+    this.usedBytes += bytes;
+    const total = (this.#bytesByClient.get(client) ?? 0) + bytes;
+    if (total === 0) this.#bytesByClient.delete(client);
+    else this.#bytesByClient.set(client, total);
+  }
+
+  #fits({ bytes }: Claim): boolean {
+    return this.usedBytes === 0 || this.usedBytes + bytes <= this.#bytesMax;
+  }
+
+  #hasItsShare(client: object): boolean {
+    return (this.#bytesByClient.get(client) ?? 0) > heldPerFreeMax * Math.max(0, this.#bytesMax - this.usedBytes);
+  }
+
+  /** A new claim may pass those that wait only if their clients have had their share. */
+  #grantAtOnce(claim: Claim): boolean {
+    if (!this.#fits(claim) || this.#hasItsShare(claim.client)) return false;
+    for (const client of this.#waiting.keys()) if (!this.#hasItsShare(client)) return false;
+    this.#grant(claim);
+    return true;
+  }
+
+  #grant(claim: Claim): void {
+    claim.state = 'granted';
+    this.#granted.add(claim);
+    this.#count(claim.client, claim.bytes);
+  }
+
+  /** Stops at the first claim that does not fit, because smaller ones would otherwise keep it waiting for ever. */
+  #grantWaiting(): void {
+    if (this.#waiting.size === 0) return;
+    for (const client of this.#waiting.keys()) if (!this.#hasItsShare(client) && !this.#grantNextOf(client)) return;
+  }
+
+  /** Grants the client's oldest claim if it fits, and moves the client to the end of the queue. */
+  #grantNextOf(client: object): boolean {
+    const queue = this.#waiting.get(client);
+    const [claim] = queue ?? [];
+    if (queue === undefined || claim === undefined || !this.#fits(claim)) return false;
+    this.#dequeue(claim);
+    if (this.#waiting.delete(client)) this.#waiting.set(client, queue);
+    this.#grant(claim);
+    claim.holder.granted();
+    return true;
+  }
+
+  /** Makes holders give way. `elapsedMs` is the time since the last tick. */
+  tick(elapsedMs: number): void {
+    const isWanted = this.hasWaiting || this.#hasTurnedDown;
+    this.#hasTurnedDown = false;
+    if (this.#granted.size === 0) return;
+    for (const claim of this.#granted) measure(claim, elapsedMs);
+    if (!isWanted) return;
+    const leaving = [...this.#stalled(), ...this.#tooSlow()];
+    for (const claim of leaving) this.#remove(claim);
+    for (const { holder } of leaving) holder.giveWay();
+    this.#grantNewcomers(leaving.length);
+    this.#grantWaiting();
+  }
+
+  #stalled(): Claim[] {
+    return [...this.#granted].filter(({ idleMs }) => idleMs >= this.#patience.stalledMs);
+  }
+
+  /** The slow holders beyond their part of the lane. A client's holders do not give way to its own claims. */
+  #tooSlow(): Claim[] {
+    const { stalledMs, slowMs, slowFraction } = this.#patience;
+    let slowBytes = 0;
+    return [...this.#granted].filter(({ client, bytes, heldMs, idleMs, lastProgress }) => {
+      if (lastProgress === undefined || heldMs < slowMs || idleMs >= stalledMs) return false;
+      const isOldest = slowBytes === 0;
+      slowBytes += bytes;
+      const mayStay = slowFraction > 0 && (isOldest || slowBytes <= slowFraction * this.#bytesMax);
+      return !mayStay && this.#waiting.size > (this.#waiting.has(client) ? 1 : 0);
+    });
+  }
+
+  /**
+   * Gives half of the freed places to the newest clients. If a thousand clients froze while they waited, each holds its
+   * claim for `stalledMs` in turn, and a healthy client would wait minutes behind them.
+   */
+  #grantNewcomers(freedPlaces: number): void {
+    const before = this.#freedPlaces;
+    this.#freedPlaces += freedPlaces;
+    for (
+      let left = Math.ceil(this.#freedPlaces / 2) - Math.ceil(before / 2);
+      left > 0 && this.#newcomers.length > 0;
+    ) {
+      const client = this.#newcomers.pop() as object;
+      if (!this.#waiting.has(client)) continue;
+      if (!this.#grantNextOf(client)) return;
+      left--;
+    }
+  }
+}
+
+function measure(claim: Claim, elapsedMs: number): void {
+  const progress = claim.holder.progress();
+  if (progress !== undefined) claim.heldMs += elapsedMs;
+  claim.idleMs = progress !== undefined && progress === claim.lastProgress ? claim.idleMs + elapsedMs : 0;
+  claim.lastProgress = progress;
+}

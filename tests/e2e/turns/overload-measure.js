@@ -29,7 +29,8 @@ import { leaderChanges, ready, reportOf } from './measure.js';
  * @property {Peak} peak
  */
 
-const prepareTimeoutMs = 60_000;
+/** An emulated member needs minutes to accept a crowd. */
+const prepareTimeoutMs = 600_000;
 /** The calls that are left by then count as never ended, even if they make progress. */
 const runTimeoutMs = 90_000;
 const sampleMs = 20;

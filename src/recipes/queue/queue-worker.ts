@@ -4,9 +4,10 @@ import { EventEmitter } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { anySignal } from '../../base/timers/any-signal.js';
-import { abortable, HistoryResetError, isClientClosed, type Limits, signalOf } from '../../client/index.js';
+import { abortable, HistoryResetError, isClientClosed, type Limits } from '../../client/index.js';
 import { awaitCleanup } from '../cleanup.js';
 import { withErrorContext } from '../error-context.js';
+import { timeoutSignalOf } from '../time-limit.js';
 import { dueAfter, redeliveryDelayMs } from './delay.js';
 import { encodeFailure } from './failed-item.js';
 import type { Item, ItemOutcome } from './item.js';
@@ -103,7 +104,7 @@ export class QueueWorker extends EventEmitter<QueueWorkerEvents> implements Asyn
   close(limits: Limits = {}): Promise<void> {
     checkLimits(limits);
     this.#closing.abort();
-    return abortable(this.#closed, signalOf(limits));
+    return abortable(this.#closed, timeoutSignalOf(this.#context.keys, limits));
   }
 
   /** Closes the worker. */

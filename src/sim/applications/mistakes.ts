@@ -1,7 +1,8 @@
 /** Bugs to plant in the client and the recipes, to prove that the check of each property can fail. */
 import { Router } from '../../client/channel/router.js';
 import { UnaryCall } from '../../client/channel/unary-call.js';
-import { Lease, retry } from '../../client/index.js';
+import { Collection, Lease, retry } from '../../client/index.js';
+import { Stm } from '../../client/kv/stm.js';
 import { Txn } from '../../client/kv/txn.js';
 import { Renewals, type RenewalWaiter } from '../../client/lease/renewals.js';
 import { Position } from '../../client/watch/position.js';
@@ -27,6 +28,8 @@ const { renewed } = Lease.prototype;
 const { renew } = Renewals.prototype;
 const { take } = Position.prototype;
 const { request } = Feed.prototype;
+const { getMany } = Collection.prototype;
+const { put: stmPut } = Stm.prototype;
 const { commit } = Txn.prototype;
 const { isAbsent, settle } = QueueLayout.prototype;
 const { counts } = QueueMonitor.prototype;
@@ -80,6 +83,37 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
     breaks: 'writeOutcome',
     workload: 'calls',
     plant: (runtime) => runtime.replace(UnaryCall.prototype, { context: () => ({}) }),
+  },
+  'replace checks only that its key exists': {
+    breaks: 'conditionalWrite',
+    workload: 'conditionalWrites',
+    plant: (runtime) =>
+      runtime.replace(Collection.prototype, {
+        replace({ key }: { key: string }, value: string) {
+          return this.update(key, (old) => old && value);
+        },
+      }),
+  },
+  'a put in an stm drops the lease': {
+    breaks: 'expiringWrite',
+    workload: 'expiringWrites',
+    plant: (runtime) =>
+      runtime.replace(Stm.prototype, {
+        put(...[ref, value]: Parameters<typeof stmPut>) {
+          stmPut.call(this, ref, value, { ignoreLease: false });
+        },
+      }),
+  },
+  'getMany reads each batch at the latest revision': {
+    breaks: 'namedReads',
+    workload: 'namedReads',
+    plant: (runtime) =>
+      runtime.replace(Collection.prototype, {
+        async getMany(keys: string[]) {
+          const { pairs, revision } = await getMany.call(this, keys.slice(0, 128));
+          return { pairs: [...pairs, ...(await getMany.call(this, keys.slice(128))).pairs], revision };
+        },
+      }),
   },
   'a watch resumes one revision late': {
     breaks: 'watchOrder',

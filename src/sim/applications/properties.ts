@@ -13,6 +13,10 @@ export const properties = {
   callsMove: 'a busy client completes the calls that it makes 3 s or more after a member has failed',
   callLoad: 'a write reaches the members once, and a read twice, plus once for each retry',
   writeOutcome: 'a write is applied at most once, and only if it succeeds or reports `outcomeUnknown`',
+  conditionalWrite: '`create` and `replace` write only over the state that they name, and say whether they did',
+  expiringWrite:
+    'a key that a transaction writes with a TTL has a lease until then, also after an `stm` has rewritten it',
+  namedReads: '`getMany` returns the state at one current revision',
   readsCurrent: 'a read sees every write that was committed before it began',
   watchOrder: 'a watch has no gap and no repeat',
   watchesMove: 'a watch delivers each change within 14 s, or 45 s if a compaction has passed an idle watch',

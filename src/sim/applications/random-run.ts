@@ -13,11 +13,12 @@ import * as client from './workloads/client.js';
 import * as counters from './workloads/counters.js';
 import * as indexes from './workloads/indexes.js';
 import * as jobs from './workloads/jobs.js';
+import * as everyday from './workloads/everyday.js';
 import * as locks from './workloads/locks.js';
 import * as proxy from './workloads/proxy.js';
 import * as services from './workloads/services.js';
 
-const workloads = { ...client, ...counters, ...indexes, ...locks, ...services, ...jobs, ...proxy };
+const workloads = { ...client, ...everyday, ...counters, ...indexes, ...locks, ...services, ...jobs, ...proxy };
 export type WorkloadName = keyof typeof workloads;
 
 export interface RunOptions {
@@ -40,7 +41,7 @@ export async function simulateApplications(seed: number, options: RunOptions = {
     hasQuotas: kind === 'mixed' && random.oneIn(3),
   };
   const drawn = [
-    random.pick(namesOf({ ...client, ...counters, ...indexes, ...proxy })),
+    random.pick(namesOf({ ...client, ...everyday, ...counters, ...indexes, ...proxy })),
     random.pick(namesOf({ ...locks, ...services, ...jobs })),
   ];
   const names = options.workload === undefined ? drawn : [options.workload];

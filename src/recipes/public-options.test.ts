@@ -1,0 +1,223 @@
+// Proves: in every call of the client's and the recipes' references, an option takes effect or throws, and one object
+// of options can go to all of them.
+import { deepEqual, ok } from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
+import type { EventEmitter } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import * as client from '../client/index.js';
+import { startTestedClient } from '../host/fixtures/member.js';
+import * as recipes from './index.js';
+
+const { member, access } = await startTestedClient();
+
+interface Signature {
+  readonly owner: string;
+  /** Undefined for a function. */
+  readonly method: string | undefined;
+  readonly parameters: readonly string[];
+}
+
+/** Lists the calls that take options. The references are generated, so they include every new call. */
+function signaturesOf(page: string): Signature[] {
+  const text = readFileSync(new URL(`../../docs/reference/${page}-reference.md`, import.meta.url), 'utf8');
+  return text.split(/^### /m).flatMap((section) => {
+    const owner = section.slice(0, section.indexOf('\n'));
+    return [...section.matchAll(/^(?:- `(\w+)|function \w+)(?:<.*?>)?\((.*)/gm)].flatMap(([, method, rest = '']) => {
+      let flat = rest.replaceAll('=>', '');
+      for (let before = ''; flat !== before; flat = flat.replace(/\([^()]*\)|<[^<>]*>|\{[^{}]*\}/, '_')) before = flat;
+      const parameters = flat
+        .slice(0, flat.indexOf(')'))
+        .split(', ')
+        .map((each) => each.replace(/\??:.*/, ''));
+      return parameters.some((name) => name === 'options' || name === 'limits') ? { owner, method, parameters } : [];
+    });
+  });
+}
+
+const never = () => new Promise<never>(() => {});
+const indexes = { a: { by: (value: string) => value } };
+const rate = { limit: 10, intervalMs: 1000 };
+const acquire = (etcd: client.Etcd) => new client.WaitQueue(etcd, 'w').wait('', {});
+
+/** Makes an instance of each class. */
+const subjects: Record<string, (etcd: client.Etcd) => unknown> = {
+  Etcd: (etcd) => etcd,
+  Namespace: (etcd) => etcd,
+  Collection: (etcd) => etcd.collection('c/'),
+  IndexedCollection: (etcd) => etcd.collection<string>('c/', undefined, { indexes }),
+  Mirror: (etcd) => etcd.mirror('a').on('error', () => {}),
+  KeyRef: (etcd) => etcd.at('a'),
+  RangeRef: (etcd) => etcd.at({ prefix: 'a' }),
+  Stm: (etcd) => etcd.stm((stm) => stm),
+  Txn: (etcd) => ({
+    commit: (options: object) => etcd.txn().then(etcd.at('a').put(''), etcd.at('b').get()).commit(options),
+  }),
+  Watch: (etcd) => etcd.watch('a'),
+  Lease: (etcd) => etcd.lease(60),
+  Leases: (etcd) => etcd.leases,
+  Election: (etcd) => etcd.election('e'),
+  Leadership: (etcd) => etcd.election('e').campaign(''),
+  LockHandle: (etcd) => etcd.lock('l'),
+  WaitQueue: (etcd) => new client.WaitQueue(etcd, 'w'),
+  WaitQueueEntry: async (etcd) => (await acquire(etcd)).entry,
+  Acquired: acquire,
+  Auth: (etcd) => etcd.auth,
+  Cluster: (etcd) => etcd.cluster,
+  Maintenance: (etcd) => etcd.maintenance,
+  Queue: (etcd) => recipes.queue(etcd, 'q'),
+  QueueWorker: (etcd) =>
+    recipes
+      .queue(etcd, 'q')
+      .work(never)
+      .on('error', () => {}),
+  FailedItem: async (etcd) => {
+    const jobs = recipes.queue(etcd, 'q');
+    await jobs.add('');
+    await using _ = jobs.work(() => Promise.reject(new Error('failed')), { attempts: 1 }).on('error', () => {});
+    for (;;) for await (const item of jobs.failed()) return item;
+  },
+  Counter: (etcd) => recipes.counter(etcd, 'c'),
+  RateLimiter: (etcd) => recipes.rateLimiter(etcd, 'r', rate),
+  Task: (etcd) => recipes.tasks(etcd, 't').task('a'),
+  Tasks: (etcd) => recipes.tasks(etcd, 't'),
+  Worker: (etcd) => recipes.tasks(etcd, 't').work(never),
+  AssignedTask: async (etcd) => {
+    await recipes.tasks(etcd, 't').submit('');
+    return new Promise((resolve) => recipes.tasks(etcd, 't').work((task) => never().finally(resolve(task) as never)));
+  },
+  Topic: (etcd) => recipes.topic(etcd, 't'),
+  Instances: (etcd) => recipes.service(etcd, 's').instances(),
+  Roster: (etcd) => recipes.service(etcd, 's').instances(),
+  Service: (etcd) => recipes.service(etcd, 's'),
+  Presence: (etcd) => recipes.service(etcd, 's').register('a'),
+  Schedule: (etcd) => recipes.schedule(etcd, 's', '@daily', never),
+  Fleet: (etcd) => recipes.fleet(etcd, 'f'),
+  Heartbeat: (etcd) => recipes.fleet(etcd, 'f').join('a', () => 1),
+  Barrier: (etcd) => recipes.barrier(etcd, 'b'),
+  BarrierEntry: (etcd) => recipes.doubleBarrier(etcd, 'b', 1).enter(),
+  DoubleBarrier: (etcd) => recipes.doubleBarrier(etcd, 'b', 1),
+  GoPriorityQueue: (etcd) => recipes.goPriorityQueue(etcd, 'q'),
+  GoQueue: (etcd) => recipes.goQueue(etcd, 'q'),
+  ReadWriteLock: (etcd) => recipes.readWriteLock(etcd, 'l'),
+  Semaphore: (etcd) => recipes.semaphore(etcd, 's', 1),
+};
+
+/** The argument for a parameter of this name. */
+function argumentFor(name: string, { owner, method }: Signature, etcd: client.Etcd): unknown {
+  if (name === 'etcd' || (name === 'keys' && method === undefined)) return etcd;
+  if (name === 'values' || name === 'peerUrls' || (name === 'keys' && method === 'getMany')) return ['a'];
+  if (name === 'lease' || name === 'memberId' || (name === 'id' && ['Leases', 'Cluster'].includes(owner))) return 7n;
+  if (['revision', 'amount', 'by', 'cost', 'ttlSeconds', 'priority'].includes(name)) return 5;
+  if (['change', 'handler', 'call', 'work', 'state', 'find', 'lead', 'condition'].includes(name))
+    return async () => 'a';
+  const others: Record<string, unknown> = {
+    ref: etcd.at('a'),
+    old: { key: 'a', modRevision: 1 },
+    seen: { key: 'a', createRevision: 1, revision: 1 },
+    schema: undefined,
+    when: '@daily',
+    access: 'read',
+    action: 'validate',
+    _: { memberId: 7n, kind: 'noSpace' },
+  };
+  return name in others ? others[name] : 'a';
+}
+
+const required: Record<string, object> = { 'Namespace.collection': { indexes }, rateLimiter: rate };
+
+const nameOf = ({ owner, method }: Signature) => (method === undefined ? owner : `${owner}.${method}`);
+
+/** Returns the `TypeError` that the call throws before it sends a request, if any. */
+async function rejectionOf(signature: Signature, options: object): Promise<TypeError | undefined> {
+  const { owner, method, parameters } = signature;
+  let onRequest: (() => void) | undefined;
+  // Hold the call's requests back, so that it cannot change the cluster's users or members.
+  const hold: client.Interceptor = (next) => (call) => {
+    if (onRequest === undefined) return next(call);
+    onRequest();
+    return never();
+  };
+  await using etcd = client.connect(member.clientUrl, {
+    ...access,
+    namespace: `${randomUUID()}/`,
+    interceptors: [hold],
+  });
+  ok(method === undefined || owner in subjects, `this test cannot make a ${owner}`);
+  const subject = method === undefined ? { ...client, ...recipes } : await subjects[owner]?.(etcd);
+  const args = parameters.map((name) =>
+    /^(options|limits)$/.test(name)
+      ? { ...required[nameOf(signature)], ...options }
+      : argumentFor(name, signature, etcd),
+  );
+  const call = async () => {
+    const result = (await Reflect.apply(Reflect.get(subject as object, method ?? owner), subject, args)) as
+      | Partial<EventEmitter & AsyncIterator<unknown>>
+      | undefined;
+    result?.on?.('error', () => {});
+    await result?.next?.();
+  };
+  return new Promise((resolve) => {
+    // Checks come before the first request, and need no timer or I/O.
+    onRequest = () => setImmediate(() => resolve(undefined));
+    call().catch((cause) => resolve(cause instanceof TypeError ? cause : undefined));
+    setImmediate(() => resolve(undefined));
+  });
+}
+
+// `Caller` is what a program implements, and `connect` has a test of its own.
+const signatures = ['client', 'recipes'].flatMap(signaturesOf).filter(({ owner }) => !/^(Caller|connect)$/.test(owner));
+
+/** Returns the calls that do not reject the option `name`. */
+async function ignoring(name: string, value: unknown, calls: readonly Signature[]): Promise<string[]> {
+  const found = [];
+  for (const call of calls)
+    if (!(await rejectionOf(call, { [name]: value }))?.message.includes(`'${name}'`))
+      found.push(`${nameOf(call)}: ${name}`);
+  return found;
+}
+
+test('every call rejects a misnamed timeout', async () => {
+  ok(signatures.length > 100);
+  // A collection is only a view, and has nothing to time out.
+  const calls = signatures.filter((call) => nameOf(call) !== 'Namespace.collection');
+  deepEqual(await ignoring('timeout', 5, calls), []);
+});
+
+test('every call accepts common options and unrelated properties', async () => {
+  const shared = { signal: new AbortController().signal, timeoutMs: 60_000, lease: undefined, label: 'x', user: 'ada' };
+  const rejections = [];
+  for (const call of signatures) {
+    const rejection = await rejectionOf(call, shared);
+    if (rejection !== undefined) rejections.push(`${nameOf(call)}: ${rejection.message}`);
+  }
+  deepEqual(rejections, []);
+});
+
+/** The calls that would seem to obey an option, but cannot. */
+const lacking: readonly (readonly [option: string, value: unknown, calls: RegExp])[] = [
+  [
+    'ttl',
+    5,
+    /\.(put|create|replace|attach|commit|stm|lock|tryLock|campaign|enter|register|join)$|^Collection\.update$/,
+  ],
+  ['ttlSeconds', 5, /\.(attach|commit|publish|submit|hold|addAll)$|Queue\.add$/],
+  ['lease', 7n, /\.(commit|publish|submit|register|join|addAll)$|Queue\.add$|^(Tasks\.work|schedule|whileLeading)$/],
+  ['revision', 5, /\.(put|create|replace|attach|delete|commit|stm|follow|mirror|observe|subscribe|view|instances)$/],
+  ['ifAbsent', true, /\.(put|attach|commit|stm)$|^Collection\.update$/],
+  ['limit', 5, /\.(range|delete|follow|mirror)$/],
+  ['minModRevision', 5, /\.(count|delete|watch|follow|mirror)$/],
+  ['delayMs', 5, /\.(publish|submit)$|^Go.*\.add$/],
+  ['schema', {}, /\.(mirror|follow|register|join|view|instances)$/],
+  ['token', 't', /\.(watch|follow|mirror|lock|tryLock|campaign|observe|enter|take|publish|subscribe|submit)$/],
+];
+
+test('a call rejects an option that it would seem to obey', async () => {
+  const found = [];
+  for (const [name, value, pattern] of lacking) {
+    const calls = signatures.filter((call) => pattern.test(nameOf(call)));
+    ok(calls.length > 1, name);
+    found.push(...(await ignoring(name, value, calls)));
+  }
+  deepEqual(found, []);
+});

@@ -1,8 +1,9 @@
 /** Runs a handler for the items of a queue, with retries, until it is closed. */
-import { checkLimits } from '../../base/call-options.js';
+
 import { EventEmitter } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
+import { checkLimits } from '../../base/call-options.js';
 import { anySignal } from '../../base/timers/any-signal.js';
 import { abortable, HistoryResetError, isClientClosed, type Limits } from '../../client/index.js';
 import { awaitCleanup } from '../cleanup.js';

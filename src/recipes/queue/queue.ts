@@ -1,7 +1,7 @@
 /** Work queues that redeliver an item if its worker dies. */
 
-import { checkLimits } from '../../base/call-options.js';
 import { plainBytes, utf8 } from '../../base/bytes.js';
+import { checkLimits } from '../../base/call-options.js';
 import { anySignal } from '../../base/timers/any-signal.js';
 import {
   AbortableIterator,

@@ -95,6 +95,14 @@ export class Pins {
     this.#readers.add(reader);
   }
 
+  /** Adds a reader whose revision has been dropped already, if a view still holds it. */
+  joinView(reader: PinnedReader): void {
+    const retained = this.#retainedAt(reader.pinnedRevision);
+    if (retained === undefined) return;
+    retained.readers.add(reader);
+    this.add(reader);
+  }
+
   remove(reader: PinnedReader): void {
     this.#readers.delete(reader);
     this.#waiting?.watchers.delete(reader);
@@ -113,6 +121,10 @@ export class Pins {
 
   /** Returns the open view that holds the compacted `revision`, if any, for a lagging watcher. */
   viewAt(revision: number): RetainedValues | undefined {
+    return this.#retainedAt(revision);
+  }
+
+  #retainedAt(revision: number): RetainedView | undefined {
     return this.#retained.find(({ from, until }) => from <= revision && revision < until);
   }
 

@@ -34,7 +34,9 @@ export class EventSpan implements PinnedReader {
     this.lengthBytes = batch.end;
     const [first] = this.#revisions;
     this.pinnedRevision = this.#wantsPrevKvs && first > history.compactedRevision ? first - 1 : first;
-    history.pins.add(this);
+    // A lagging watcher may have got these events from a view, which would close as soon as the watcher is past it.
+    if (this.pinnedRevision < history.keptRevision) history.pins.joinView(this);
+    else history.pins.add(this);
   }
 
   /** Previous values are found through the index, which a view lacks. */
@@ -60,7 +62,8 @@ export class EventSpan implements PinnedReader {
       if (!this.#collect(batch, indexes, position)) return undefined;
     }
     while (!batch.encodeSome(indexes, this.#variant, defaultHubLimits.encodedMax)) yield;
-    return batch.end === this.lengthBytes ? batch.bytes : undefined;
+    // The batch's buffer may be much larger than `lengthBytes`, which is all that has been reserved.
+    return batch.end === this.lengthBytes ? batch.bytes.slice(0, batch.end) : undefined;
   }
 
   /** Adds the events of one slice, and advances `position`. Returns false if its revision is gone. */

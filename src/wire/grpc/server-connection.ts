@@ -267,7 +267,9 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
 
   data(call: ServerCall, bytes: Bytes, start: number, end: number, ended: boolean): void {
     if (call.ended) return;
-    if (call.usedMemory !== undefined && call.usedMemory.invitedBytes > 0) this.account.uploadedBytes += end - start;
+    // On a slow link, an invited request queues behind the first windows of the client's other large requests.
+    const isLarge = end - start > transitSizes.smallBytes || (call.usedMemory?.invitedBytes ?? 0) > 0;
+    if (isLarge) this.account.uploadedBytes += end - start;
     if (call.nonGrpc !== undefined) {
       this.deps.nonGrpc?.data(call.nonGrpc, bytes, start, end);
       call.nonGrpc.consumed(end - start);

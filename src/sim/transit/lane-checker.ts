@@ -1,0 +1,132 @@
+/** Observes every claim of one lane, and checks the lane's part of the contract against what the clients really do. */
+import type { Claim, Holder, Lane } from '../../wire/transit/lane.js';
+import { assert } from '../checkers/checker.js';
+import type { SimConnection } from './connection.js';
+import type { Scene } from './scene.js';
+
+export type LaneKind = 'request' | 'response' | 'event';
+
+/** The contract's times. They are repeated here, so that a change of the budget's own table is noticed. */
+const stalledMs = { request: 2000, response: 5000, event: 2000 };
+const slowSenderMs = 10_000;
+/** Ticks are coarse, and a response may be built for a while before it waits for its client. */
+const slackMs = 1000;
+
+interface Observed {
+  grantedMs: number;
+  progress: number | undefined;
+  progressMs: number;
+}
+
+export class LaneChecker {
+  /** Whoever has asked for the lane, even in vain. The owner of the set removes them. */
+  readonly holders = new Set<Holder>();
+  readonly #claims = new Map<Claim, Observed>();
+  /** For each client that waits and holds nothing, how often each other client has been served meanwhile. */
+  readonly #passed = new Map<object, { readonly counts: Map<object, number>; readonly givenWay: number }>();
+  #givenWay = 0;
+  #wantedSinceMs = Number.POSITIVE_INFINITY;
+  /** Found inside the member, whose error boundary would catch an exception. */
+  #violation: string | undefined;
+
+  constructor(
+    readonly lane: Lane,
+    readonly kind: LaneKind,
+    readonly scene: Scene,
+    readonly connectionOf: (client: object) => SimConnection | undefined,
+  ) {
+    const [reserve, tryReserve] = [lane.reserve.bind(lane), lane.tryReserve.bind(lane)];
+    lane.reserve = (client, bytes, holder) => this.#observe(holder, (own) => reserve(client, bytes, own)) as Claim;
+    lane.tryReserve = (client, bytes, holder) => this.#observe(holder, (own) => tryReserve(client, bytes, own));
+  }
+
+  #observe(holder: Holder, ask: (holder: Holder) => Claim | undefined): Claim | undefined {
+    if (this.kind === 'event') this.holders.add(holder);
+    const claim: Claim | undefined = ask({
+      progress: () => holder.progress(),
+      granted: () => {
+        this.#onGranted(claim as Claim);
+        holder.granted();
+      },
+      giveWay: () => {
+        this.#onGivenWay(claim as Claim);
+        holder.giveWay();
+      },
+    });
+    if (claim === undefined) return undefined;
+    this.#claims.set(claim, { grantedMs: Number.POSITIVE_INFINITY, progress: undefined, progressMs: 0 });
+    if (claim.isGranted) this.#onGranted(claim);
+    else this.#onWait(claim);
+    return claim;
+  }
+
+  #has(client: object, state: Claim['state']): boolean {
+    for (const claim of this.#claims.keys()) if (claim.client === client && claim.state === state) return true;
+    return false;
+  }
+
+  #onWait(claim: Claim): void {
+    const { client } = claim;
+    this.scene.totals[`${this.kind}Waits`]++;
+    if (!this.#has(client, 'granted')) this.#passed.set(client, { counts: new Map(), givenWay: this.#givenWay });
+  }
+
+  #onGranted(claim: Claim): void {
+    const { usedBytes, bytesMax } = this.lane;
+    (this.#claims.get(claim) as Observed).grantedMs = this.scene.schedule.nowMs;
+    if (usedBytes > Math.max(bytesMax, claim.bytes))
+      this.#violation ??= `bound: a ${this.kind} lane of ${bytesMax} bytes has granted ${usedBytes}`;
+    this.#passed.delete(claim.client);
+    for (const [client, { counts, givenWay }] of this.#passed) {
+      const count = (counts.get(claim.client) ?? 0) + 1;
+      counts.set(claim.client, count);
+      if (!this.#has(client, 'waiting')) this.#passed.delete(client);
+      // The place of a holder that gives way may go to the newest client.
+      else if (count > 1 + this.#givenWay - givenWay)
+        this.#violation ??= `turns: a client got ${count} ${this.kind}s while another one waited for its first`;
+    }
+  }
+
+  #onGivenWay(claim: Claim): void {
+    this.#givenWay++;
+    this.scene.totals[`${this.kind}sGivenWay`]++;
+    const connection = this.connectionOf(claim.client);
+    if (connection === undefined || connection.hasStalled) return;
+    // A sender cannot begin while its invitation is queued behind responses.
+    if (this.kind === 'request' && connection.options.downBytesPerSecond < 100_000) return;
+    const heldMs = this.scene.schedule.nowMs - (this.#claims.get(claim) as Observed).grantedMs;
+    if (this.kind === 'response' || heldMs < slowSenderMs - slackMs)
+      this.#violation ??= `cutOff: a client that advances lost its ${this.kind} of ${claim.bytes} bytes after ${heldMs} ms`;
+  }
+
+  /** Must be called several times a second. */
+  check(): void {
+    const { lane, kind } = this;
+    const { nowMs } = this.scene.schedule;
+    assert(this.#violation === undefined, () => `${this.#violation}`);
+    this.#wantedSinceMs = lane.hasWaiting ? Math.min(this.#wantedSinceMs, nowMs) : Number.POSITIVE_INFINITY;
+    let grantedBytes = 0;
+    for (const [claim, seen] of this.#claims) {
+      if (claim.state === 'released') this.#claims.delete(claim);
+      if (!claim.isGranted) continue;
+      grantedBytes += claim.bytes;
+      const blockedMs = nowMs - Math.max(this.#stalledSinceMs(claim, seen), seen.grantedMs, this.#wantedSinceMs);
+      const isExcused = this.scene.disruptedUntilMs > seen.grantedMs;
+      assert(
+        blockedMs <= stalledMs[kind] + slackMs || isExcused,
+        () => `stalled: a ${kind} of ${claim.bytes} bytes has kept others waiting for ${blockedMs} ms`,
+      );
+    }
+    assert(grantedBytes === lane.usedBytes, () => `bound: ${grantedBytes} bytes are granted, not ${lane.usedBytes}`);
+    assert(grantedBytes > 0 || !lane.hasWaiting, () => `turns: a ${kind} waits for an empty lane`);
+  }
+
+  #stalledSinceMs(claim: Claim, seen: Observed): number {
+    const { nowMs } = this.scene.schedule;
+    // Events give way even if their client advances.
+    if (this.kind === 'event') return 0;
+    const progress = claim.holder.progress();
+    if (progress === undefined || progress !== seen.progress) Object.assign(seen, { progress, progressMs: nowMs });
+    return Math.min(seen.progressMs, this.connectionOf(claim.client)?.frozenSinceMs ?? nowMs);
+  }
+}

@@ -1,0 +1,58 @@
+// Proves: if the proxy has no memory for a response, it repeats a read when it is its turn, but never a write.
+import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { type TestContext, test } from 'node:test';
+import { connect } from '../../client/index.js';
+import { occupy, startMemberWithBudget, until } from '../../host/fixtures/budget.js';
+import { startTestedProxy } from '../../host/fixtures/proxy.js';
+import { TransitBudget } from '../../wire/transit/budget.js';
+
+const textOf = () => randomBytes(500_000).toString('hex');
+
+/** With a namespace, the proxy must hold each response in full. */
+async function start(t: TestContext) {
+  const { member } = await startMemberWithBudget();
+  const transit = new TransitBudget(() => 256 << 20);
+  const { url, proxy } = await startTestedProxy(member.clientUrl, { namespace: 'n/', limits: { transit } });
+  const [direct, proxied] = [connect(member.clientUrl), connect(url)];
+  t.after(async () => {
+    await Promise.all([direct.close(), proxied.close()]);
+    await proxy.close();
+    await member.close();
+  });
+  await direct.put('n/k', textOf());
+  const lane = transit.responses(1 << 20);
+  return { direct, proxied, transit, lane, claim: occupy(lane) };
+}
+
+test('a read waits for memory, and then returns the newer value', async (t) => {
+  const { direct, proxied, transit, lane, claim } = await start(t);
+  const read = proxied.get('k');
+  await until(() => lane.hasWaiting);
+  equal(await proxied.get('small'), undefined);
+  const newer = textOf();
+  await direct.put('n/k', newer);
+  claim.release();
+  ok((await read)?.text() === newer);
+  await until(() => transit.usedBytes === 0);
+});
+
+test('a read that is canceled while it waits leaves the queue', async (t) => {
+  const { proxied, transit, lane, claim } = await start(t);
+  const abort = new AbortController();
+  const read = rejects(proxied.get('k', { signal: abort.signal }));
+  await until(() => lane.hasWaiting);
+  abort.abort();
+  await read;
+  await until(() => !lane.hasWaiting);
+  claim.release();
+  await until(() => transit.usedBytes === 0);
+});
+
+test('a write whose response finds no room is applied once, and its error says so', async (t) => {
+  const { direct, proxied } = await start(t);
+  const { revision } = await direct.put('n/other', '');
+  await rejects(proxied.put('k', 'new', { previous: true }), /the request was applied/);
+  const stored = await direct.get('n/k');
+  deepEqual([stored?.text(), stored?.modRevision], ['new', revision + 1]);
+});

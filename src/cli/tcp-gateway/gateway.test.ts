@@ -40,7 +40,9 @@ test('endpoints are lists, which repeated flags continue', async () => {
 test('help and errors', async () => {
   const help = await read();
   match(help.out, /^gateway related command\n\nUsage:\n {2}quorate gateway \[command\]\n/);
-  equal((await read('st')).out, help.out, 'names cannot be shortened');
+  const shortened = await read('st');
+  deepEqual([shortened.code, shortened.flags], [1, undefined], 'names cannot be shortened');
+  match(shortened.err, /^Error: unknown command "st" for "quorate gateway"\n/);
   const wrong = await read('start', '--retry-delay=5');
   const message = 'invalid argument "5" for "--retry-delay" flag: time: missing unit in duration "5"';
   equal(wrong.code, 1);

@@ -17,7 +17,13 @@ export interface ResponseLimits {
   readonly bufferedBytesMax: number;
   /** A response is dropped if the part that cannot be deferred exceeds this. */
   readonly responseBytes: number;
+  /** The member's budget for bytes in transit. */
+  transit?: { readonly isTight: boolean };
 }
+
+/** One turn may apply thousands of writes before any response leaves. In a tight budget, their values stay in the store. */
+export const bufferedBytesOf = ({ bufferedBytesMax, transit }: ResponseLimits): number =>
+  transit?.isTight === true ? Math.min(bufferedBytesMax, 512) : bufferedBytesMax;
 
 export const noResponseLimits: ResponseLimits = {
   bufferedBytesMax: Number.POSITIVE_INFINITY,

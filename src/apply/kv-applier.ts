@@ -14,7 +14,7 @@ import type { CompactionRequest, DeleteRangeRequest, PutRequest } from '../wire/
 import { rangeKvSize } from '../wire/messages/kv-responses.js';
 import { writeDeleted } from '../wire/messages/txn-body.js';
 import type { TxnRequest } from '../wire/messages/txn-request.js';
-import { deferOp, noResponseLimits } from './deferral.js';
+import { bufferedBytesOf, deferOp, noResponseLimits } from './deferral.js';
 import { Deletion } from './deletion.js';
 import { type Outcome, rejected, responseBytesMax } from './outcome.js';
 import { executePut } from './put.js';
@@ -61,7 +61,7 @@ export class KvApplier {
     const txn = this.#store.begin();
     const prevKv = executePut(txn, request, this.budget);
     const revision = txn.end();
-    if (hasSpace && prevKv !== undefined && prevKv.length > this.limits.bufferedBytesMax)
+    if (hasSpace && prevKv !== undefined && prevKv.length > bufferedBytesOf(this.limits))
       return { kind: 'largeRead', revision, body: [deferOp(request, revision - 1, rangeKvSize(prevKv.length))] };
     return hasSpace ? { kind: 'put', revision, prevKv } : rejected('noSpace', revision);
   }
@@ -71,7 +71,7 @@ export class KvApplier {
     const txn = this.#store.begin();
     const size = request.prevKv && hasWaiter ? yield* this.#deletion.measure(txn, request) : undefined;
     const isTooLarge = size !== undefined && size.bytes > this.bytesMax;
-    const isDeferred = size !== undefined && size.bytes > this.limits.bufferedBytesMax;
+    const isDeferred = size !== undefined && size.bytes > bufferedBytesOf(this.limits);
     const body = this.#body;
     body.reset();
     if (size !== undefined && !isTooLarge && !isDeferred) {

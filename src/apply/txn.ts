@@ -32,6 +32,7 @@ import {
 import type { RequestOp, TxnRequest } from '../wire/messages/txn-request.js';
 import { Comparer, toIndexEnd } from './compare.js';
 import {
+  bufferedBytesOf,
   deferOp,
   findOverlaps,
   isWorthDeferring,
@@ -285,7 +286,7 @@ export class TxnApplier {
   #exceedsBuffer(moreBytes: number): boolean {
     return (
       isWorthDeferring(moreBytes, this.#limits) &&
-      this.#body.bytes + moreBytes > (this.#isReadOnly ? workSizes.bufferedTxnBytes : this.#limits.bufferedBytesMax)
+      this.#body.bytes + moreBytes > (this.#isReadOnly ? workSizes.bufferedTxnBytes : bufferedBytesOf(this.#limits))
     );
   }
 

@@ -136,7 +136,7 @@ export abstract class Exchange implements RequestContext {
 
   /** Whether a response that has been built in full may wait for its client. If not, the exchange ends with an error. */
   mayQueue(bytes: number): boolean {
-    if (bytes <= this.roomBytes || this.memory.mayQueue(bytes)) return true;
+    if (bytes <= this.roomBytes || this.memory.mayQueue(bytes, this.head.method !== 'GET')) return true;
     // Any other request may have taken effect, so its client must not be told to repeat it.
     if (this.head.method === 'GET') this.respond(transitFullResponse);
     else this.abort();

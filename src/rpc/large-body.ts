@@ -32,7 +32,7 @@ export function sendLargeBody(call: Call, pieces: Piece[], deps: LargeBodyDeps, 
   let length = 0;
   for (const piece of pieces) length += piece.length;
   if (length > responseBytesMax) return rejectTooLarge(call, length);
-  if (!call.memory.hold(heldBytesOf(pieces)))
+  if (!call.memory.hold(heldBytesOf(pieces), permission === undefined))
     return reject(call, permission === undefined ? 'responseExceedsMemory' : 'transitFull');
   // Never return `compacted` for a write, because the client would assume that it was not applied.
   const lostError = permission === undefined ? 'responseExceedsMemory' : 'compacted';

@@ -85,6 +85,7 @@ export function memberServices(
   const responder = new Responder(member, guard, internalLeases(assembled), { localLogins, v2Root });
   const decisions = new AdmissionDecisions(counters.server, log);
   const transit = new TransitBudget(() => assembled.budget.limitBytes, decisions);
+  kv.limits.transit = transit;
   const quotas = options.quotas && quotasOf(assembled, taskQueue, options.quotas);
   const userLimits = quotas && new UserLimits({ quotas, guard, leases, decisions });
   const watch = new WatchMethod(

@@ -16,7 +16,7 @@ import { headTooLarge, parseRequestHead, type RequestHead, withRequestLine } fro
 import { findTargetEnd, matchMethod, requestLineEnd } from '../../wire/http1/request-line.js';
 import { defaultSendLimits } from '../../wire/http2/limits.js';
 import type { Writer } from '../../wire/proto/writer.js';
-import { Account, callBytes } from '../../wire/transit/budget.js';
+import { Account, callBytes, transitSizes } from '../../wire/transit/budget.js';
 import type { CallMemory } from '../../wire/transit/call-memory.js';
 import { readChunks } from '../accepted-socket.js';
 import { hasPeerClosed } from '../http2-socket.js';
@@ -34,6 +34,8 @@ const cachedHeadBytesMax = 1024;
 const bufferedBytesMax = 64 * 1024;
 /** What a paused socket holds of a request that waits: in the kernel, and in the buffers of Node's TLS. */
 const pausedSocketBytes = 128 * 1024;
+/** Node delivers a longer read of a TLS socket in chunks of this size. */
+const tlsRecordBytes = 16 * 1024;
 /** Body chunks larger than this are sent without copying. */
 const copiedBytesMax = 8 * 1024;
 /** The delay between `end` and `destroy`. Destroying a socket while the client still sends would lose the response. */
@@ -53,6 +55,8 @@ type Phase = 'request' | 'head' | 'body' | 'response' | 'end';
 
 export class Http1Connection implements Flushable, ExchangeConnection {
   isClosing = false;
+  isLastResponse = false;
+  #hasLargeTlsBuffers = false;
   readonly responseHeads: ResponseHeadCache;
   readonly account: Account | undefined;
   readonly #deps: Http1Deps;
@@ -69,6 +73,8 @@ export class Http1Connection implements Flushable, ExchangeConnection {
   /** True if reading is deferred to the end of this turn. */
   #hasDeferredRequest = false;
   #lastHead: CachedHead | undefined;
+  /** The memory of the latest head, if that is long. */
+  #headBytes = 0;
   #isDirty = false;
   /** Whether an endpoint or a request may be waiting for the output to drain. */
   #wasFull = false;
@@ -107,8 +113,8 @@ export class Http1Connection implements Flushable, ExchangeConnection {
 
   updateAccount(): void {
     const exchange = this.#exchange;
-    const pausedBytes = exchange?.isHeld === true ? pausedSocketBytes : 0;
-    const requestBytes = exchange === undefined ? 0 : callBytes + exchange.requestBytes + pausedBytes;
+    const pausedBytes = exchange?.isHeld === true || this.#hasLargeTlsBuffers ? pausedSocketBytes : 0;
+    const requestBytes = exchange === undefined ? 0 : callBytes + this.#headBytes + exchange.requestBytes + pausedBytes;
     this.account?.update(requestBytes + this.#input.length + this.#output.queuedBytes);
   }
 
@@ -160,6 +166,7 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     // After the last response, the rest of the input is discarded.
     if (this.#phase === 'end') return;
     this.#lastReceivedMs = performance.now();
+    if (this.#info.secure && chunk.length >= tlsRecordBytes) this.#onLargeTlsRead();
     this.#input = this.#input.length === 0 ? chunk : Buffer.concat([this.#input, chunk]);
     if (this.#phase === 'body' && this.#deps.limits.renewsTimeout) this.#setPhase('body');
     this.#read();
@@ -167,6 +174,15 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     if (this.#input.length > 0 && this.#input.buffer === chunk.buffer) this.#input = Buffer.from(this.#input);
     this.updateAccount();
     this.#deps.turn.begin();
+  }
+
+  /**
+   * Node keeps the buffers of a TLS connection's largest reads until it closes, and HTTP/1 has no window to keep those
+   * small. So where connections are many, this one closes after its response, which costs its client only a handshake.
+   */
+  #onLargeTlsRead(): void {
+    this.#hasLargeTlsBuffers = true;
+    if (this.account?.budget.isCrowded === true) this.isLastResponse = true;
   }
 
   /** Processes buffered input until it runs out or has to wait for the current response. */
@@ -203,6 +219,7 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     // Some clients send an empty line after a body.
     if (input[at] === lineFeed || input[at] === carriageReturn) return at + 1;
     const end = headEnd(input, at);
+    if (!this.#admitsHead((end ?? input.length) - at)) return at;
     if (end === undefined || end - at > headBytesMax) {
       if (this.#phase === 'request') this.#setPhase('head');
       if (input.length - at > headBytesMax) this.#reject(headTooLarge.statusLine);
@@ -216,6 +233,14 @@ export class Http1Connection implements Flushable, ExchangeConnection {
       this.#serve(newHead);
     }
     return end;
+  }
+
+  /** Rejects a long head if there is no memory for it. It is kept both as bytes and as text. */
+  #admitsHead(bytes: number): boolean {
+    this.#headBytes = bytes > transitSizes.smallBytes ? 2 * bytes : 0;
+    if (this.#headBytes === 0 || this.account?.admitsLarge(this.#headBytes) !== false) return true;
+    this.#reject('503 Service Unavailable');
+    return false;
   }
 
   /** Starts a request that repeats the cached headers under a new request line. Returns undefined on a mismatch. */
@@ -346,7 +371,7 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     const isWaiting = this.#exchange !== undefined && (this.#exchange.isPaused || this.#exchange.isHeld);
     const bytesMax = this.account?.budget.isTight === true ? 0 : bufferedBytesMax;
     const hasPipelined = this.#phase !== 'head' && this.#input.length > bytesMax;
-    const shouldPause = this.#phase !== 'end' && (isWaiting || hasPipelined);
+    const shouldPause = this.#phase === 'end' ? this.#exchange?.isUnread === true : isWaiting || hasPipelined;
     if (shouldPause === this.socket.isPaused()) return;
     if (shouldPause) this.socket.pause();
     else this.socket.resume();

@@ -32,6 +32,8 @@ export interface ExchangeConnection {
   resumeLater(): void;
   /** No further request will be served on the connection. */
   readonly isClosing: boolean;
+  /** The same, but the current request has all the time that it needs. */
+  readonly isLastResponse: boolean;
   readonly responseHeads: ResponseHeadCache;
   /** The current time, formatted for the `Date` header. */
   date(): string;
@@ -67,7 +69,9 @@ export class Http1Exchange extends Exchange implements CallTransport {
   requestBytes = 0;
   /** The entire request has arrived. */
   isReceived = false;
+  /** What becomes of the rest of a refused request's body. */
   discardsBody = false;
+  isUnread = false;
   /** The endpoint has switched to another protocol. It gets everything that the client sends from now on. */
   isUpgraded = false;
   /** Whether the connection can serve another request afterwards. */
@@ -152,8 +156,9 @@ export class Http1Exchange extends Exchange implements CallTransport {
     this.requestBytes = 0;
     if (this.hasResponseStarted || this.isReceived) this.abort();
     else {
-      // The rest of the body is discarded as it arrives, because many clients read nothing before they have sent it.
-      this.discardsBody = true;
+      // Many clients read nothing before they have sent their body. But reading it would enlarge the buffers of TLS.
+      this.isUnread = this.#connection.isLastResponse;
+      this.discardsBody = !this.isUnread;
       this.respond(transitFullResponse);
       this.receiver.canceled?.(true);
       this.receiver = pendingReceiver;
@@ -319,7 +324,7 @@ export class Http1Exchange extends Exchange implements CallTransport {
     const { isHttp10, method } = this.#request;
     const head = connection.responseHeads.of(kind.status, kind.headers, this.commonHeaders);
     const canUseFastPath = this.#framing === undefined && this.keepAlive && !isHttp10 && method !== 'HEAD';
-    if (!canUseFastPath || head.closesConnection || head.hasLength || connection.isClosing)
+    if (!canUseFastPath || head.closesConnection || head.hasLength || connection.isClosing || connection.isLastResponse)
       return super.reply(kind, body, count);
     if (this.ended) return;
     this.reportStatus(kind.status, count);
@@ -335,7 +340,8 @@ export class Http1Exchange extends Exchange implements CallTransport {
 
   #send(before: string, bytes: Bytes, after: string): void {
     if (this.#head === undefined) return this.#connection.send(before, bytes, after);
-    if (this.#framing === 'close' || this.#connection.isClosing) this.keepAlive = false;
+    if (this.#framing === 'close' || this.#connection.isClosing || this.#connection.isLastResponse)
+      this.keepAlive = false;
     let head = `${this.#head}Date: ${this.#connection.date()}\r\n`;
     if (this.#framing === 'chunks') head += 'Transfer-Encoding: chunked\r\n';
     if (!this.keepAlive && !this.isUpgraded) head += 'Connection: close\r\n';

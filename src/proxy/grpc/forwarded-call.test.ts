@@ -24,7 +24,7 @@ function hedgedRead(
 ) {
   const attempts: never[] = [];
   const connection = {
-    http2: { open: true, grantOwed: nothing },
+    http2: { open: true, grantOwed: nothing, streamWindowBytes: 1 },
     call: () => attempts[attempts.push({ connection, partBytesLeft: 0, cancel: nothing } as never) - 1],
   };
   const links = new Links(() => new Promise(nothing), {} as never);

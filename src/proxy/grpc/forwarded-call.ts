@@ -6,7 +6,7 @@
  * large the messages are.
  */
 
-import type { Bytes } from '../../base/bytes.js';
+import { type Bytes, noBytes } from '../../base/bytes.js';
 import { Slab } from '../../base/collections/slab.js';
 import type { CallSettings } from '../../client/channel/call.js';
 import type { Dispatcher } from '../../client/channel/dispatcher.js';
@@ -20,7 +20,7 @@ import { retryableMethods } from '../../wire/grpc/retryable-methods.js';
 import { type Call as ClientSide, type GrpcCode, grpcCode, type Method } from '../../wire/grpc/service.js';
 import type { RawResponse } from './cache/range-cache.js';
 import type { MessageRewriter } from './message-rewriter.js';
-import { extraWindowBytes, upstreamLimits } from './upstream.js';
+import { extraWindowBytes } from './upstream.js';
 
 /** Holds responses until their status arrives, which is usually immediately. */
 const responseSlab = new Slab();
@@ -36,8 +36,6 @@ export interface Route {
   /** Rewrites requests and responses. */
   readonly mapping: MessageRewriter | undefined;
   readonly receivedBytesMax: number;
-  /** Forwards a read again, after it has waited for the memory of its response. */
-  readonly repeat: (client: ClientSide, request: Bytes) => void;
   /**
    * Called when a unary call ends, before the client gets the result. The response is undefined if the call failed or
    * the response was large.
@@ -58,8 +56,8 @@ export class ForwardedCall extends RequestCall {
   #hasResponded = false;
   /** More parts of a large message will follow. */
   #isInMessage = false;
-  /** What the call holds in the budget for bytes in transit. */
-  #heldBytes = 0;
+  /** True while a message that must be collected waits for its memory. */
+  #isWaiting = false;
 
   constructor(dispatcher: Dispatcher, settings: CallSettings, client: ClientSide, route: Route, request: Bytes) {
     super(dispatcher, settings, request);
@@ -85,13 +83,16 @@ export class ForwardedCall extends RequestCall {
 
   /** Called when the client resumes reading. */
   resumeReading(): void {
+    if (this.#isWaiting) return;
+    this.#client.memory.countInput(0);
+    this.#releaseMessage();
     this.current?.resume();
   }
 
   // From the cluster
 
   override get expectsPromptReply(): boolean {
-    return !this.#route.isLongLived && !this.#hasResponded && this.#response === undefined;
+    return !this.#route.isLongLived && !this.#hasResponded && !this.#isWaiting && this.#response === undefined;
   }
 
   /** Keeps the first attempt that responds, and cancels the others, including one that has yet to begin. */
@@ -118,70 +119,68 @@ export class ForwardedCall extends RequestCall {
     }
     this.#hasResponded = true;
     this.#client.send(response);
-    if (!this.#client.writable && !this.#hold(upstreamLimits.streamWindowBytes)) return;
     this.#pauseIfBlocked();
   }
 
   part(call: ClientCall, bytes: Bytes, start: number, end: number): void {
     if (this.isDone) return;
-    if (this.#route.mapping !== undefined) return this.#collect(call, bytes.subarray(start, end));
-    this.#selectWinner(call);
-    if (!this.#isInMessage) {
-      const lengthBytes = call.partBytesLeft + end - start;
-      if (this.#failIfTooLarge(lengthBytes) || !this.#holdWindow(call, lengthBytes)) return;
-      this.#client.beginMessage(lengthBytes);
-      this.#hasResponded = true;
+    const isMapped = this.#route.mapping !== undefined;
+    if (!isMapped) this.#selectWinner(call);
+    const part = bytes.subarray(start, end);
+    const isFirst = isMapped ? !partialResponses.has(call) : !this.#isInMessage;
+    if (isFirst && !this.#mayBegin(call, part)) return;
+    if (isMapped) this.#collect(call, part);
+    else this.#passOn(call, part);
+  }
+
+  /** Returns false if the message that begins with `part` is too large, or has to wait for memory. */
+  #mayBegin(call: ClientCall, part: Bytes): boolean {
+    const lengthBytes = part.length + call.partBytesLeft;
+    this.#isWaiting = false;
+    if (this.#failIfTooLarge(lengthBytes)) return false;
+    const { memory, refuseStream } = this.#client;
+    // A JSON stream collects each message too, because it must know the length of its line.
+    const isCollected = this.#route.mapping !== undefined || (this.isStream && refuseStream === undefined);
+    if (!isCollected) {
+      if (!this.#hasResponded && memory.fitsPool(extraWindowBytes) && memory.hold(extraWindowBytes))
+        call.connection.http2.grantOwed(call, extraWindowBytes);
+      return true;
     }
+    let kept = noBytes;
+    // A collected message exists as it arrived, rewritten, and queued.
+    if (memory.reserve(3 * lengthBytes, () => queueMicrotask(() => this.#continue(call, kept)))) {
+      call.connection.http2.grantOwed(call, Math.min(call.partBytesLeft, this.#hasResponded ? 0 : extraWindowBytes));
+      return true;
+    }
+    kept = part.slice();
+    this.#selectWinner(call);
+    this.#isWaiting = true;
+    this.#pause(call);
+    return false;
+  }
+
+  #continue(call: ClientCall, firstPart: Bytes): void {
+    if (this.isDone || call.ended) return;
+    this.part(call, firstPart, 0, firstPart.length);
+    if (this.#client.writable) this.resumeReading();
+  }
+
+  #passOn(call: ClientCall, part: Bytes): void {
+    if (!this.#isInMessage) this.#client.beginMessage(part.length + call.partBytesLeft);
+    this.#hasResponded = true;
     this.#isInMessage = call.partBytesLeft > 0;
-    this.#client.sendPart(bytes.slice(start, end));
+    this.#client.sendPart(part.slice());
     this.#pauseIfBlocked();
   }
 
   /** Reassembles a large response. Doing so in the connection would use up its window loans and delay large events. */
   #collect(call: ClientCall, part: Bytes): void {
-    let response = partialResponses.get(call);
-    if (response === undefined) {
-      const lengthBytes = part.length + call.partBytesLeft;
-      // The response exists as it arrived, rewritten, and queued.
-      if (this.#failIfTooLarge(lengthBytes) || !this.#hold(3 * lengthBytes)) return;
-      response = new Uint8Array(lengthBytes);
-      partialResponses.set(call, response);
-      if (!this.#hasResponded) call.connection.http2.grantOwed(call, extraWindowBytes);
-    }
+    const response = partialResponses.get(call) ?? new Uint8Array(part.length + call.partBytesLeft);
+    partialResponses.set(call, response);
     response.set(part, response.length - call.partBytesLeft - part.length);
     if (call.partBytesLeft > 0) return;
     partialResponses.delete(call);
     this.message(call, response, 0, response.length);
-  }
-
-  /** Gets memory for what the member may send ahead of a slow client. The window is widened if there is plenty. */
-  #holdWindow(call: ClientCall, lengthBytes: number): boolean {
-    const { streamWindowBytes } = upstreamLimits;
-    // A JSON stream collects each message, because it must know the length of its line.
-    const isCollected = this.isStream && this.#client.refuseStream === undefined;
-    if (isCollected) return this.#hold(streamWindowBytes + 2 * lengthBytes);
-    if (!this.isStream && lengthBytes <= streamWindowBytes) return this.#hold(lengthBytes);
-    const wideBytes = streamWindowBytes + extraWindowBytes;
-    if (this.#hasResponded || !this.#client.memory.fitsPool(wideBytes)) return this.#hold(streamWindowBytes);
-    call.connection.http2.grantOwed(call, extraWindowBytes);
-    return this.#hold(wideBytes);
-  }
-
-  /** Returns false if there is no room. A read is then repeated when it is its turn, and any other call fails. */
-  #hold(bytes: number): boolean {
-    const client = this.#client;
-    if (bytes <= this.#heldBytes) return true;
-    const isRepeatable = !this.#hasResponded && canHedge(this.settings.traits.path, this.request);
-    const repeat = () => queueMicrotask(() => client.ended || this.#route.repeat(client, this.request));
-    this.#heldBytes = bytes;
-    if (isRepeatable ? client.memory.reserve(bytes, repeat) : client.memory.hold(bytes)) return true;
-    this.finish();
-    this.cancelAttempts();
-    if (isRepeatable) return false;
-    this.#settle();
-    const { code, text } = this.isStream ? errors.transitFull : errors.responseExceedsMemory;
-    client.fail(code, text);
-    return false;
   }
 
   #failIfTooLarge(length: number): boolean {
@@ -196,7 +195,20 @@ export class ForwardedCall extends RequestCall {
   }
 
   #pauseIfBlocked(): void {
-    if (!this.#client.writable) this.current?.pause();
+    if (this.#client.writable) this.#releaseMessage();
+    else if (this.current !== undefined) this.#pause(this.current);
+  }
+
+  /** A stream may be idle for days, so it must not keep the memory of its last message. */
+  #releaseMessage(): void {
+    const isInMessage = this.#isInMessage || (this.current !== undefined && partialResponses.has(this.current));
+    if (this.isStream && !isInMessage) this.#client.memory.hold(0);
+  }
+
+  /** The member goes on until it has used up the stream's window. */
+  #pause(call: ClientCall): void {
+    call.pause();
+    this.#client.memory.countInput(call.connection.http2.streamWindowBytes);
   }
 
   override ended(call: ClientCall, code: GrpcCode, text: string): void {
@@ -211,6 +223,7 @@ export class ForwardedCall extends RequestCall {
 
   #attemptFailed(call: ClientCall, code: GrpcCode, text: string): void {
     const error = this.errorOf(code, text);
+    this.#isWaiting = false;
     const failure = { code, text, isUnprocessed: call.isUnprocessed };
     if (mayHaveApplied(failure)) this.dispatcher.onAbandoned(this);
     const hasTime = this.dispatcher.nowMs() - this.#startedMs < retryTimeoutMs;

@@ -29,8 +29,7 @@ export class Forwarding implements Method {
     this.isLongLived = isLongLived;
     this.#path = path;
     this.#upstream = upstream;
-    const repeat = (call: Call, request: Bytes) => this.#begin(call, request);
-    this.#route = { kind, isLongLived, mapping, settled, receivedBytesMax: upstream.receivedBytesMax, repeat };
+    this.#route = { kind, isLongLived, mapping, settled, receivedBytesMax: upstream.receivedBytesMax };
   }
 
   message(call: Call, bytes: Bytes, start: number, end: number): void {

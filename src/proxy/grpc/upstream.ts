@@ -22,8 +22,9 @@ export const callOptionsOf = (call: Call): CallOptions => ({
 
 /**
  * Flow-control limits of the main connection. Each token has its own watch stream, so one large event arrives once for
- * each token. Events that exceed the window arrive one at a time.
+ * each token. Events that exceed the window arrive one at a time. The windows shrink as calls pile up, because each
+ * call's client may stop reading.
  */
-export const upstreamLimits = { streamWindowBytes: 256 << 10, loanBytesMax: 8 << 20 };
+export const upstreamLimits = { streamWindowBytes: 256 << 10, loanBytesMax: 8 << 20, windowsBytesMax: 16 << 20 };
 /** Raises the stream window to 1 MiB for a large forwarded response, which streams in parts without a loan. */
 export const extraWindowBytes = 768 << 10;

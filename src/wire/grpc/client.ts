@@ -30,12 +30,15 @@ import { encodeTimeout } from './status.js';
 export interface ClientLimits extends ConnectionLimits, ReceiverLimits {
   /** The total size of the messages, each larger than its window, that may be arriving at once. */
   readonly loanBytesMax: number;
+  /** The total size of the open streams' windows. They are halved and doubled to stay below it. */
+  readonly windowsBytesMax: number;
 }
 
 export const clientDefaults: ClientLimits = {
   ...connectionDefaults,
   messageBytesMax: 0x7fff_ffff,
   loanBytesMax: Number.POSITIVE_INFINITY,
+  windowsBytesMax: Number.POSITIVE_INFINITY,
   streamWindowBytes: 1_048_576,
   keepalive: { ...connectionDefaults.keepalive, intervalMs: Number.POSITIVE_INFINITY },
 };
@@ -50,6 +53,8 @@ export interface ClientHost {
   /** Called on the server's SETTINGS frame, which shows that it is alive and speaks HTTP/2. */
   readonly ready?: () => void;
 }
+
+const streamWindowBytesMin = 4096;
 
 /** Shared by all connections, which bounds the spare buffers of a process. */
 const inboxes = new InboxPool();
@@ -84,6 +89,8 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
 
   tick(nowMs: number): void {
     this.http2.tick(nowMs);
+    // Leave a margin, so that a steady number of calls does not change the windows back and forth.
+    if (4 * this.#windowsBytes <= this.#limits.windowsBytesMax) this.#scaleWindows(2);
     if (this.#deadlines.isDue(nowMs)) this.#expireCalls(nowMs);
   }
 
@@ -131,10 +138,22 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
       this.#waiting.push(call);
       return false;
     }
+    if (this.#windowsBytes > this.#limits.windowsBytesMax) this.#scaleWindows(1 / 2);
     call.id = http2.nextId();
     http2.opened(call);
     http2.sender.headers(call.id, this.#encodeHeaders(call), false);
     return true;
+  }
+
+  get #windowsBytes(): number {
+    return this.http2.streams * this.http2.streamWindowBytes;
+  }
+
+  #scaleWindows(factor: number): void {
+    const { http2 } = this;
+    const { streamWindowBytes, connectionWindowBytes } = this.#limits;
+    const bytes = Math.min(streamWindowBytes, Math.max(streamWindowBytesMin, factor * http2.streamWindowBytes));
+    if (http2.setWindows(bytes, connectionWindowBytes)) for (const call of http2.all()) this.#receiver.lend(call);
   }
 
   #encodeHeaders(call: ClientCall): Bytes {

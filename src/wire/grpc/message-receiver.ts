@@ -11,7 +11,6 @@
 import type { Bytes } from '../../base/bytes.js';
 import { readUint32 } from '../../base/bytes.js';
 import type { Connection } from '../http2/connection.js';
-import { frameBytesMax } from '../http2/protocol.js';
 import { Stream } from '../http2/stream.js';
 import { Inbox, type InboxPool } from './inbox.js';
 import { messagePrefixBytes } from './messages.js';
@@ -32,10 +31,8 @@ export class MessageStream extends Stream {
   partBytesLeft = 0;
 }
 
-/** With `acceptsParts`, a message is delivered in parts if more than this many bytes of it have yet to arrive. */
+/** With `acceptsParts`, a message is delivered in parts if more than this many bytes of it have yet to arrive, or if it exceeds its window. */
 const missingBytesMax = 65_536;
-/** Once the inboxes hold this much, so is every message of over a frame. Thousands may be incomplete at once. */
-const heldBytesMax = 4 << 20;
 
 export interface ReceiverLimits {
   readonly messageBytesMax: number;
@@ -118,7 +115,7 @@ export class MessageReceiver<S extends MessageStream> {
   }
 
   #isTooLargeToBuffer(length: number, arrivedBytes: number): boolean {
-    return length - arrivedBytes > missingBytesMax || (this.heldBytes > heldBytesMax && length > frameBytesMax);
+    return length - arrivedBytes > missingBytesMax || length > this.http2.streamWindowBytes;
   }
 
   #readPart(stream: S, bytes: Bytes, at: number, end: number): number {

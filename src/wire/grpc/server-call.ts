@@ -243,7 +243,12 @@ export class ServerCall extends MessageStream implements Call, CallTransport {
 
   /** Fails the call if a message that was built without asking `memory` would have to wait where there is no room. */
   private mayQueue(bytes: number): boolean {
-    if (bytes <= transitSizes.tightPartBytes || bytes <= this.roomBytes || this.memory.mayQueue(bytes)) return true;
+    if (
+      bytes <= transitSizes.tightPartBytes ||
+      bytes <= this.roomBytes ||
+      this.memory.mayQueue(bytes, !this.isRepeatable)
+    )
+      return true;
     const { code, text } = this.isRepeatable ? errors.transitFull : errors.responseExceedsMemory;
     this.fail(code, text);
     if (this.method?.kind !== 'unary') this.connection.cancelLater(this);

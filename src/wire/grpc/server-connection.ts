@@ -13,7 +13,7 @@ import { errors } from '../errors.js';
 import { Connection, pingTimeoutReason } from '../http2/connection.js';
 import type { HeaderBlock } from '../http2/hpack-decoder.js';
 import { type Header, RepeatedBlock } from '../http2/hpack-encoder.js';
-import { errorCode, windowBytesDefault } from '../http2/protocol.js';
+import { errorCode, frameBytesMax, windowBytesDefault } from '../http2/protocol.js';
 import type { StreamEvents } from '../http2/stream-events.js';
 import type { Tracer } from '../traces/tracer.js';
 import { Account, callBytes, type TransitBudget, transitSizes } from '../transit/budget.js';
@@ -54,6 +54,10 @@ const oversizePenalty = 3;
 const streamIdMax = 0x7fff_ffff;
 /** Node keeps two buffers of a TLS connection's largest read until it closes. This window keeps those reads small. */
 const crowdedTlsWindowBytes = 16 << 10;
+
+/** The memory of a call's headers beyond what `callBytes` includes. A field's objects take three times its listed overhead. */
+const extraHeadBytes = (block: HeaderBlock | undefined): number =>
+  block === undefined ? 0 : Math.max(0, block.listBytes + 64 * block.fields.length - 1536);
 
 /** What a client may have on its way before a change of its streams' windows reaches it. */
 function connectionWindowOf(transit: TransitBudget, limits: GrpcLimits, isSecure: boolean): number {
@@ -101,6 +105,9 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     this.#adjustWindows();
     this.http2.receive(chunk, nowMs);
     this.updateAccount();
+    // A header block cannot be skipped or delayed, because it changes the table of all later ones.
+    if (this.http2.incompleteBytes > 2 * frameBytesMax && !this.account.admitsLarge())
+      this.http2.fail(errorCode.enhanceYourCalm, 'no memory for headers');
   }
 
   takeOutput(): Bytes[] {
@@ -140,14 +147,15 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   updateAccount(): void {
     const { queuedBytes, output } = this.http2.sender;
     const outputBytes = queuedBytes + output.pendingBytes + this.#socketBytes;
-    this.account.update(this.#callBytes + this.#receiver.heldBytes + outputBytes);
+    this.account.update(this.#callBytes + this.#receiver.heldBytes + this.http2.incompleteBytes + outputBytes);
   }
 
   /** Counts `bytes` for the request that the call's method or endpoint holds. */
   countRequest(call: ServerCall, bytes: number): void {
     if (call.closed) return;
-    this.#callBytes += callBytes + bytes - call.countedBytes;
-    call.countedBytes = callBytes + bytes;
+    const countedBytes = callBytes + extraHeadBytes(call.head?.block) + bytes;
+    this.#callBytes += countedBytes - call.countedBytes;
+    call.countedBytes = countedBytes;
   }
 
   #adjustWindows(): void {
@@ -212,8 +220,11 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   accept(id: number, block: HeaderBlock): ServerCall | undefined {
     const { account, deps } = this;
     this.updateAccount();
-    if (account.admitsCall || (deps.registry.headOf(block).method?.isLongLived === true && account.admitsStream))
-      return new ServerCall(id, this);
+    const headBytes = extraHeadBytes(block);
+    const hasRoomForHead = headBytes <= transitSizes.smallBytes || account.admitsLarge(headBytes);
+    const isAdmitted =
+      account.admitsCall || (deps.registry.headOf(block).method?.isLongLived === true && account.admitsStream);
+    if (isAdmitted && hasRoomForHead) return new ServerCall(id, this);
     deps.transit.decisions?.record('transitFull');
     return undefined;
   }
@@ -229,6 +240,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     call.path = head.path;
     // The limit on watchers includes their streams.
     if (head.method?.kind !== 'bidi' || head.path !== watchPath) this.countRequest(call, 0);
+    else if (extraHeadBytes(block) > 0) this.countRequest(call, -callBytes);
     if (head.isNonGrpc && this.deps.nonGrpc !== undefined) {
       call.nonGrpc = new NonGrpcExchange(this, call);
       call.isCancelFree = this.#limits.concurrentStreamsMax > streamIdMax && head.path === '/v3/watch';

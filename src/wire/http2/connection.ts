@@ -506,6 +506,16 @@ export class Connection<S extends Stream> implements FrameSink {
     if (this.#state !== 'failed') this.#receiveWindow.grant(stream, extra);
   }
 
+  /** The window with which a stream begins now. */
+  get streamWindowBytes(): number {
+    return this.#receiveWindow.streamBytes;
+  }
+
+  /** The memory of a header block and a frame that have not arrived completely. */
+  get incompleteBytes(): number {
+    return this.#headerReader.incompleteBytes + this.#reader.incompleteBytes;
+  }
+
   /** Changes how much the peer may send. Returns true if the windows of the open streams have changed. */
   setWindows(streamBytes: number, connectionBytes: number): boolean {
     const window = this.#receiveWindow;
@@ -533,7 +543,7 @@ export class Connection<S extends Stream> implements FrameSink {
   /** Registers a stream that we opened. The caller has written its headers, or does so right after this call. */
   opened(stream: S): void {
     stream.sendWindow = this.sender.initialWindow;
-    stream.receiveWindow = this.limits.streamWindowBytes;
+    stream.receiveWindow = this.streamWindowBytes;
     stream.openedMs = this.nowMs;
     this.#streams.add(stream);
   }

@@ -74,6 +74,10 @@ export class FrameReader {
     return at;
   }
 
+  get incompleteBytes(): number {
+    return this.#partial.length;
+  }
+
   /** Buffers the start of a frame whose rest has not arrived yet. */
   #bufferPartial(chunk: Bytes, at: number, nowMs: number): void {
     this.#sinceMs = nowMs;

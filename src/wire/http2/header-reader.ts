@@ -87,6 +87,10 @@ export class HeaderReader {
     return this.pendingStreamId === 0 ? 0 : nowMs - this.#sinceMs;
   }
 
+  get incompleteBytes(): number {
+    return this.#bytes.length;
+  }
+
   /** Drops the incomplete block. */
   discard(): void {
     this.pendingStreamId = 0;

@@ -6,8 +6,13 @@ import type { Claim, Holder, Lane } from './lane.js';
 export interface ResponseMemory {
   /** Whether a response of this size may be built at once, without a claim. */
   fitsPool(bytes: number): boolean;
-  /** Counts `bytes` for the call, in place of any earlier figure. Returns false if there is no room now. */
-  hold(bytes: number): boolean;
+  /**
+   * Counts `bytes` for the call, in place of any earlier figure. Returns false if there is no room now. The result of a
+   * write may overdraw the budget, because its client cannot ask for it again.
+   */
+  hold(bytes: number, isWrite?: boolean): boolean;
+  /** Counts input that has arrived for the response and waits elsewhere, as in a proxy's connection to a member. */
+  countInput(bytes: number): void;
   /** Like `hold`, but after false the call waits for its turn. `granted` must only arrange work, such as waking a task. */
   reserve(bytes: number, granted: () => void): boolean;
 }
@@ -21,6 +26,8 @@ export interface CallTransport {
   /** Ends the call, because its client has stalled while others wait. */
   giveWay(): void;
 }
+
+type Asking = 'reserve' | 'tryReserve' | 'overdraw';
 
 /** A claim whose granted bytes are taken off what its connection holds in the pool. */
 class Reservation implements Holder {
@@ -42,9 +49,9 @@ class Reservation implements Holder {
   }
 
   /** Replaces the claim. Returns whether the new one is granted. */
-  ask(lane: Lane, bytes: number, canWait: boolean): boolean {
+  ask(lane: Lane, bytes: number, asking: Asking): boolean {
     this.release();
-    this.#claim = canWait ? lane.reserve(this.account, bytes, this) : lane.tryReserve(this.account, bytes, this);
+    this.#claim = lane[asking](this.account, bytes, this);
     if (this.isWaiting) this.account.budget.decisions?.record('transitWait');
     return this.#sync() > 0;
   }
@@ -93,6 +100,7 @@ export class CallMemory implements ResponseMemory {
   /** What the method holds, and what it waits for. */
   #heldBytes = 0;
   #wanted: { readonly bytes: number; readonly granted: () => void } | undefined;
+  #inputBytes = 0;
   #isClosed = false;
 
   constructor(account: Account, transport: CallTransport) {
@@ -127,7 +135,7 @@ export class CallMemory implements ResponseMemory {
     if (this.#request.bytes >= bytes || this.#isClosed) return true;
     if (this.#request.isWaiting) return false;
     const { budget } = this.#account;
-    if (this.#request.ask(budget.requests(bytes), bytes, true)) return true;
+    if (this.#request.ask(budget.requests(bytes), bytes, 'reserve')) return true;
     budget.narrow();
     return false;
   }
@@ -159,25 +167,31 @@ export class CallMemory implements ResponseMemory {
     return !budget.isTight && bytes <= budget.poolBytesMax / 64;
   }
 
-  hold(bytes: number): boolean {
-    return this.#take(bytes, false);
+  hold(bytes: number, isWrite = false): boolean {
+    return this.#take(bytes, isWrite ? 'overdraw' : 'tryReserve');
+  }
+
+  countInput(bytes: number): void {
+    if (this.#isClosed) return;
+    this.#account.add(bytes - this.#inputBytes);
+    this.#inputBytes = bytes;
   }
 
   reserve(bytes: number, granted: () => void): boolean {
-    if (this.#take(bytes, true)) return true;
+    if (this.#take(bytes, 'reserve')) return true;
     this.#wanted = { bytes, granted };
     this.leaveLane();
     return false;
   }
 
-  #take(bytes: number, canWait: boolean): boolean {
+  #take(bytes: number, asking: Asking): boolean {
     if (this.#isClosed) return true;
     const isHeld = bytes <= this.#heldBytes;
     this.#setHeld(0);
     // Prefer the pool, because its holders are never asked to give way.
     if (this.fitsPool(bytes)) this.#response.release();
     else if (isHeld) this.#response.shrink(bytes);
-    else if (!this.#response.ask(this.#account.budget.responses(bytes), bytes, canWait)) return false;
+    else if (!this.#response.ask(this.#account.budget.responses(bytes), bytes, asking)) return false;
     this.#begin(bytes);
     return true;
   }
@@ -201,10 +215,10 @@ export class CallMemory implements ResponseMemory {
   }
 
   /** Whether the transport may queue `bytes` that exist already. It counts them itself, and calls `sent` afterwards. */
-  mayQueue(bytes: number): boolean {
+  mayQueue(bytes: number, isWrite: boolean): boolean {
     if (this.#isClosed || bytes <= Math.max(this.#heldBytes, this.#response.bytes) || this.fitsPool(bytes)) return true;
     const { budget } = this.#account;
-    if (this.#response.ask(budget.responses(bytes), bytes, false)) return true;
+    if (this.#response.ask(budget.responses(bytes), bytes, isWrite ? 'overdraw' : 'tryReserve')) return true;
     budget.decisions?.record('transitFull');
     return false;
   }
@@ -214,6 +228,7 @@ export class CallMemory implements ResponseMemory {
   }
 
   close(): void {
+    this.countInput(0);
     this.#isClosed = true;
     this.#setHeld(0);
     this.#request.release();

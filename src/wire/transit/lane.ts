@@ -31,6 +31,8 @@ export const endlessPatience: Patience = { stalledMs: Infinity, slowMs: Infinity
 
 /** A client gets no more while it holds over this many times what is free. So a lone client leaves a quarter. */
 const heldPerFreeMax = 3;
+/** How many times its size a lane may hold through `overdraw`. */
+const overdraftMax = 3;
 
 export class Claim {
   state: 'waiting' | 'granted' | 'released' = 'waiting';
@@ -68,7 +70,7 @@ export class Lane {
   /** The clients that joined the queue lately, the newest last. Some may have left it since. */
   #newcomers: object[] = [];
   #freedPlaces = 0;
-  /** A claim that could not wait was turned down since the last tick. */
+  /** A claim that could not wait has found no room since the last tick. */
   #hasTurnedDown = false;
 
   constructor(bytesMax: number, patience = endlessPatience) {
@@ -113,6 +115,15 @@ export class Lane {
     if (this.#grantAtOnce(claim)) return claim;
     this.#hasTurnedDown = true;
     return undefined;
+  }
+
+  /** Like `tryReserve`, for memory whose loss would harm its client. It passes those that wait, and the lane's size. */
+  overdraw(client: object, bytes: number, holder: Holder): Claim | undefined {
+    this.#hasTurnedDown ||= this.usedBytes + bytes > this.#bytesMax;
+    if (this.usedBytes > overdraftMax * this.#bytesMax) return undefined;
+    const claim = new Claim(this, client, bytes, holder);
+    this.#grant(claim);
+    return claim;
   }
 
   /** Lowers a granted claim to what its holder really needs. */

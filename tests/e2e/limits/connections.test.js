@@ -1,5 +1,5 @@
 // Proves, under a real limit of 256 MiB: leaked connections end neither a member nor a proxy, whatever they have carried,
-// and clients of other hosts are still served. Connections are closed only if memory is short, and watches last.
+// and clients of other hosts are still served. No connection is closed for its buffers, so watches last.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -120,10 +120,10 @@ async function startMember(t, bytes = limitBytes) {
   return { server: member.process, url: member.url, secureContext, connect: () => member.connect() };
 }
 
-async function survives(t, { server, url, secureContext }, open) {
+async function survives(t, { server, url, secureContext }, open, isFull = true) {
   ok(server.isRunning, 'it was killed');
   ok(await open(t, url, { secureContext, localAddress: '127.0.0.2' })(large), 'another host is served');
-  await server.logged('closed connections because the memory limit leaves no room for more');
+  if (isFull) await server.logged('closed connections because the memory limit leaves no room for more');
   const status = readFileSync(`/proc/${server.pid}/status`, 'utf8');
   const [peak, files] = ['VmHWM', 'RssFile'].map((name) => new RegExp(`${name}:\\s*(\\d+)`).exec(status)[1]);
   t.diagnostic(`peak without mapped files: ${(peak - files) >> 10} MiB`);
@@ -134,11 +134,12 @@ for (const [protocol, count, bytes] of [
   ['gRPC', 700, large],
   ['JSON', 300, large],
 ])
-  test(`a member serves ${count} leaked TLS connections that carry ${bytes} bytes of ${protocol}`, async (t) => {
+  test(`a member survives ${count} leaked TLS connections that carry ${bytes} bytes of ${protocol}`, async (t) => {
     const [member, open] = [await startMember(t), protocols[protocol]];
     const { url, secureContext } = member;
-    equal(await repeat(count, () => open(t, url, { secureContext })(bytes)), count);
-    await survives(t, member, open);
+    const served = await repeat(count, () => open(t, url, { secureContext })(bytes));
+    ok(served >= Math.min(count, 965), `${served} were served`);
+    await survives(t, member, open, served < count);
   });
 
 for (const [mib, admitted] of [
@@ -169,12 +170,12 @@ test('a member of 512 MiB closes none of 1,200 connections whose buffers fit int
   equal(await repeat(opened.length, (at) => opened[at](tiny)), opened.length);
 });
 
-test('leaked connections are closed before older ones with watches', async (t) => {
+test('leaked connections end no watch', async (t) => {
   const member = await startMember(t);
   const { url, secureContext } = member;
   const streams = await Promise.all(Object.values(watches).map((watch) => watch(t, url, { secureContext })));
   await repeat(700, () => protocols.gRPC(t, url, { secureContext })(large));
-  await survives(t, member, protocols.gRPC);
+  await survives(t, member, protocols.gRPC, false);
   deepEqual(
     streams.map((stream) => stream.readableEnded || stream.destroyed),
     [false, false],

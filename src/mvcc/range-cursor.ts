@@ -33,6 +33,8 @@ import type { Store } from './store.js';
 
 /** The size limit of a keys-only window, which holds the encoded keys. */
 const windowBytesMax = 256 << 10;
+/** The limits of a window while memory is short. */
+const shortWindow = { keys: 32, bytes: 1024 };
 /** The memory of a key in the window. */
 const entryBytes = 24;
 
@@ -55,6 +57,8 @@ export class RangeCursor implements PinnedReader {
 
   /** Set for one part of a larger response. Omits `more` and `count`, and counts nothing beyond the limit. */
   kvsOnly = false;
+  /** Makes the windows small, at the cost of more scans of the index. It must not change during a range. */
+  isShortOfMemory = false;
   /** Overrides the protobuf tag of each key-value, to return them as the `prev_kv` of a write. */
   kvTag: number | undefined;
 
@@ -130,7 +134,18 @@ export class RangeCursor implements PinnedReader {
   /** About how much memory the window takes, or may take before the plan is complete. */
   get windowBytes(): number {
     if (this.isPlanned) return entryBytes * this.#window.count + this.#staged.bytes.length;
-    return entryBytes * workSizes.windowKeys + (this.#query.valueSource === valueSource.fromIndex ? windowBytesMax : 0);
+    const { keys, bytes } = this.#windowLimits;
+    return entryBytes * keys + (this.#query.valueSource === valueSource.fromIndex ? bytes : 0);
+  }
+
+  get #windowLimits(): typeof shortWindow {
+    return this.isShortOfMemory ? shortWindow : { keys: workSizes.windowKeys, bytes: windowBytesMax };
+  }
+
+  get #isWindowFull(): boolean {
+    const { count } = this.#window;
+    if (this.isShortOfMemory && (count === shortWindow.keys || this.#staged.at > shortWindow.bytes)) return true;
+    return count === workSizes.windowKeys || this.#staged.at > windowBytesMax;
   }
 
   invalidate(): void {
@@ -307,7 +322,7 @@ export class RangeCursor implements PinnedReader {
 
   /** Adds a key to the window. Returns false when the window is full; the key then begins the next one. */
   #addToWindow(key: Bytes, state: KeyState): boolean {
-    if (!this.#isDetaching && (this.#window.count === workSizes.windowKeys || this.#staged.at > windowBytesMax)) {
+    if (!this.#isDetaching && this.#isWindowFull) {
       this.#nextWindowKey = key.slice();
       return false;
     }

@@ -26,6 +26,11 @@ const reserved = filesReserved + othersReserved + probeSlots;
 const othersFraction = 1 / 8;
 /** The memory that an idle connection takes after messages of a few kilobytes, as measured on Linux. */
 const connectionBytes = { plain: 16 * 1024, secure: 96 * 1024 };
+/**
+ * What HTTP/1 over TLS takes in addition. Node keeps two buffers of a connection's largest read until it closes, and
+ * HTTP/1 has no window to keep those reads small.
+ */
+const secureHttp1Bytes = 144 * 1024;
 /** Minimum interval between two log lines about closed connections. */
 const logEveryMs = 60_000;
 
@@ -49,6 +54,7 @@ export class ConnectionLimiter {
   readonly #countByHost = new Map<string, number>();
   /** Connections that had not sent anything when last checked, oldest first. */
   readonly #unused = new Set<TrackedSocket>();
+  readonly #secureHttp1 = new Set<TrackedSocket>();
 
   constructor(max: () => number, probeSlots: number, onEvict: () => void) {
     this.#max = max;
@@ -58,6 +64,10 @@ export class ConnectionLimiter {
 
   get count(): number {
     return this.#open.size;
+  }
+
+  get secureHttp1Count(): number {
+    return this.#secureHttp1.size;
   }
 
   /** Whether another connection can be admitted without closing one. */
@@ -78,6 +88,12 @@ export class ConnectionLimiter {
   /** Admits a long-lived gRPC connection. Returns false if the limit is reached. */
   admitPermanently(socket: TrackedSocket): boolean {
     return this.#evictDownTo(this.#max(), socket);
+  }
+
+  /** Admits a TLS connection that has turned out to speak HTTP/1. Returns false if the limit is reached. */
+  admitSecureHttp1(socket: TrackedSocket): boolean {
+    if (this.#open.has(socket)) this.#secureHttp1.add(socket);
+    return this.#evictDownTo(this.#max() + this.#probeSlots, socket);
   }
 
   /** Closes up to `count` connections over the limit, newest first, starting with the hosts that have the most. */
@@ -131,6 +147,7 @@ export class ConnectionLimiter {
     else this.#countByHost.delete(host);
     this.#open.delete(socket);
     this.#unused.delete(socket);
+    this.#secureHttp1.delete(socket);
   }
 }
 
@@ -175,7 +192,11 @@ export function createLimiters(budget: ConnectionBudget) {
   const bytesPerConnection = connectionBytes[isSecure ? 'secure' : 'plain'];
   const maxByMemory = () => Math.floor(budgetBytes() / bytesPerConnection);
   const slots = () => Math.min(descriptors(), maxByMemory());
-  const clientsMax = () => Math.ceil(slots() * (1 - othersFraction));
+  const clientsMax = (): number => {
+    const surplus = (clients.secureHttp1Count * secureHttp1Bytes) / bytesPerConnection;
+    const share = 1 - othersFraction;
+    return Math.ceil(Math.min(descriptors() * share, Math.max(0, maxByMemory() * share - surplus)));
+  };
   let loggedMs = Number.NEGATIVE_INFINITY;
   let unloggedCount = 0;
   const onEvict = () => {

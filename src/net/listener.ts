@@ -245,6 +245,7 @@ export class Listener {
   }
 
   #serveHttp1(socket: Socket, http1: Http1Server): void {
+    if (isEncrypted(socket) && this.#options.connections?.admitSecureHttp1(rawSocketOf(socket)) === false) return;
     this.#http1Sockets.add(socket);
     socket.on('close', () => this.#http1Sockets.delete(socket));
     http1.connect(socket);

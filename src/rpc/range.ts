@@ -21,13 +21,7 @@ import { writeRangeKv, writeRangeTrailer } from '../wire/messages/kv-responses.j
 import { decodeFailure } from '../wire/proto/failure.js';
 import { PendingRead } from './call-context.js';
 import type { FairShares } from './clients/fair-shares.js';
-import {
-  LargeResponse,
-  LargeResponseMethod,
-  type ResponseSlices,
-  untilReserved,
-  untilWritable,
-} from './large-response.js';
+import { LargeResponse, LargeResponseMethod, type ResponseSlices, untilWritable } from './large-response.js';
 import { type Responder, reject, rejectMalformed, rejectTooLarge } from './responder.js';
 import { validateRange } from './validate.js';
 
@@ -44,6 +38,7 @@ export interface RangeDeps {
   readonly taskQueue: TaskQueue;
   readonly counters: ServerCounters;
   readonly shares?: FairShares;
+  readonly transit?: { readonly isTight: boolean };
 }
 
 export class RangeMethod extends LargeResponseMethod implements Method {
@@ -117,6 +112,7 @@ export class RangeMethod extends LargeResponseMethod implements Method {
   #respond(call: Call, request: RangeRequest): ErrorName | undefined {
     if (isSingleKeyGet(request) && this.#get(call, request)) return undefined;
     const cursor = this.#cursor;
+    cursor.isShortOfMemory = this.#deps.transit?.isTight === true;
     const error = cursor.open(request);
     if (error !== undefined) return error;
     const revision = this.#store.revision;
@@ -126,7 +122,7 @@ export class RangeMethod extends LargeResponseMethod implements Method {
       const heldBytes = streamedBytes + cursor.windowBytes + 3 * (request.end - request.start);
       if (!call.memory.hold(heldBytes)) {
         cursor.close();
-        return void this.#respondLater(call, request.bytes.slice(request.start, request.end), heldBytes);
+        return 'transitFull';
       }
       const [key, rangeEnd] = [request.key.slice(), request.rangeEnd.slice()];
       const { guard } = this.#responder;
@@ -149,21 +145,6 @@ export class RangeMethod extends LargeResponseMethod implements Method {
     cursor.write(writer);
     call.reply(writer.bytes, 0, writer.at);
     return undefined;
-  }
-
-  /** Reads the range from the start once the call has its memory. The newer state is as valid a response. */
-  #respondLater(call: Call, bytes: Bytes, heldBytes: number): void {
-    const respond = () => {
-      this.#request.decode(bytes, 0, bytes.length);
-      const error = this.#responder.checkRead(call, this.#request.key, this.#request.rangeEnd);
-      return error ?? this.#respond(call, this.#request);
-    };
-    function* slices(): ResponseSlices {
-      yield;
-      yield* untilReserved(call, heldBytes);
-      return respond();
-    }
-    LargeResponse.start(call, slices(), { taskQueue: this.#deps.taskQueue });
   }
 
   /** The most common read: the current value of one key. Returns false if the value must be streamed. */

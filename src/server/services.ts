@@ -129,6 +129,7 @@ export function memberServices(
       mayHaveEtcd,
       admission,
       shares,
+      transit,
       counters: counters.server,
     }),
     ...watchMethods(watch),

@@ -32,10 +32,8 @@ const headBytesMax = 64 * 1024;
 const cachedHeadBytesMax = 1024;
 /** The limit on input that is buffered while a response is in progress. */
 const bufferedBytesMax = 64 * 1024;
-/** What a paused socket holds of a request that waits: in the kernel, and in the buffers of Node's TLS. */
+/** What a paused socket holds of a request that waits: in the kernel, and in Node's stream. */
 const pausedSocketBytes = 128 * 1024;
-/** Node delivers a longer read of a TLS socket in chunks of this size. */
-const tlsRecordBytes = 16 * 1024;
 /** Body chunks larger than this are sent without copying. */
 const copiedBytesMax = 8 * 1024;
 /** The delay between `end` and `destroy`. Destroying a socket while the client still sends would lose the response. */
@@ -55,8 +53,6 @@ type Phase = 'request' | 'head' | 'body' | 'response' | 'end';
 
 export class Http1Connection implements Flushable, ExchangeConnection {
   isClosing = false;
-  isLastResponse = false;
-  #hasLargeTlsBuffers = false;
   readonly responseHeads: ResponseHeadCache;
   readonly account: Account | undefined;
   readonly #deps: Http1Deps;
@@ -113,7 +109,7 @@ export class Http1Connection implements Flushable, ExchangeConnection {
 
   updateAccount(): void {
     const exchange = this.#exchange;
-    const pausedBytes = exchange?.isHeld === true || this.#hasLargeTlsBuffers ? pausedSocketBytes : 0;
+    const pausedBytes = exchange?.isHeld === true ? pausedSocketBytes : 0;
     const requestBytes = exchange === undefined ? 0 : callBytes + this.#headBytes + exchange.requestBytes + pausedBytes;
     this.account?.update(requestBytes + this.#input.length + this.#output.queuedBytes);
   }
@@ -166,7 +162,6 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     // After the last response, the rest of the input is discarded.
     if (this.#phase === 'end') return;
     this.#lastReceivedMs = performance.now();
-    if (this.#info.secure && chunk.length >= tlsRecordBytes) this.#onLargeTlsRead();
     this.#input = this.#input.length === 0 ? chunk : Buffer.concat([this.#input, chunk]);
     if (this.#phase === 'body' && this.#deps.limits.renewsTimeout) this.#setPhase('body');
     this.#read();
@@ -174,15 +169,6 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     if (this.#input.length > 0 && this.#input.buffer === chunk.buffer) this.#input = Buffer.from(this.#input);
     this.updateAccount();
     this.#deps.turn.begin();
-  }
-
-  /**
-   * Node keeps the buffers of a TLS connection's largest reads until it closes, and HTTP/1 has no window to keep those
-   * small. So where connections are many, this one closes after its response, which costs its client only a handshake.
-   */
-  #onLargeTlsRead(): void {
-    this.#hasLargeTlsBuffers = true;
-    if (this.account?.budget.isCrowded === true) this.isLastResponse = true;
   }
 
   /** Processes buffered input until it runs out or has to wait for the current response. */
@@ -371,7 +357,7 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     const isWaiting = this.#exchange !== undefined && (this.#exchange.isPaused || this.#exchange.isHeld);
     const bytesMax = this.account?.budget.isTight === true ? 0 : bufferedBytesMax;
     const hasPipelined = this.#phase !== 'head' && this.#input.length > bytesMax;
-    const shouldPause = this.#phase === 'end' ? this.#exchange?.isUnread === true : isWaiting || hasPipelined;
+    const shouldPause = this.#phase !== 'end' && (isWaiting || hasPipelined);
     if (shouldPause === this.socket.isPaused()) return;
     if (shouldPause) this.socket.pause();
     else this.socket.resume();

@@ -32,8 +32,6 @@ export interface ExchangeConnection {
   resumeLater(): void;
   /** No further request will be served on the connection. */
   readonly isClosing: boolean;
-  /** The same, but the current request has all the time that it needs. */
-  readonly isLastResponse: boolean;
   readonly responseHeads: ResponseHeadCache;
   /** The current time, formatted for the `Date` header. */
   date(): string;
@@ -69,9 +67,7 @@ export class Http1Exchange extends Exchange implements CallTransport {
   requestBytes = 0;
   /** The entire request has arrived. */
   isReceived = false;
-  /** What becomes of the rest of a refused request's body. */
   discardsBody = false;
-  isUnread = false;
   /** The endpoint has switched to another protocol. It gets everything that the client sends from now on. */
   isUpgraded = false;
   /** Whether the connection can serve another request afterwards. */
@@ -156,9 +152,8 @@ export class Http1Exchange extends Exchange implements CallTransport {
     this.requestBytes = 0;
     if (this.hasResponseStarted || this.isReceived) this.abort();
     else {
-      // Many clients read nothing before they have sent their body. But reading it would enlarge the buffers of TLS.
-      this.isUnread = this.#connection.isLastResponse;
-      this.discardsBody = !this.isUnread;
+      // The rest of the body is discarded as it arrives, because many clients read nothing before they have sent it.
+      this.discardsBody = true;
       this.respond(transitFullResponse);
       this.receiver.canceled?.(true);
       this.receiver = pendingReceiver;
@@ -324,7 +319,7 @@ export class Http1Exchange extends Exchange implements CallTransport {
     const { isHttp10, method } = this.#request;
     const head = connection.responseHeads.of(kind.status, kind.headers, this.commonHeaders);
     const canUseFastPath = this.#framing === undefined && this.keepAlive && !isHttp10 && method !== 'HEAD';
-    if (!canUseFastPath || head.closesConnection || head.hasLength || connection.isClosing || connection.isLastResponse)
+    if (!canUseFastPath || head.closesConnection || head.hasLength || connection.isClosing)
       return super.reply(kind, body, count);
     if (this.ended) return;
     this.reportStatus(kind.status, count);
@@ -340,8 +335,7 @@ export class Http1Exchange extends Exchange implements CallTransport {
 
   #send(before: string, bytes: Bytes, after: string): void {
     if (this.#head === undefined) return this.#connection.send(before, bytes, after);
-    if (this.#framing === 'close' || this.#connection.isClosing || this.#connection.isLastResponse)
-      this.keepAlive = false;
+    if (this.#framing === 'close' || this.#connection.isClosing) this.keepAlive = false;
     let head = `${this.#head}Date: ${this.#connection.date()}\r\n`;
     if (this.#framing === 'chunks') head += 'Transfer-Encoding: chunked\r\n';
     if (!this.keepAlive && !this.isUpgraded) head += 'Connection: close\r\n';

@@ -181,6 +181,8 @@ export class ForwardedCall extends RequestCall {
     if (call.partBytesLeft > 0) return;
     partialResponses.delete(call);
     this.message(call, response, 0, response.length);
+    // Only the copy that is queued for the client lasts.
+    if (!this.isStream) this.#client.memory.hold(response.length, true);
   }
 
   #failIfTooLarge(length: number): boolean {

@@ -106,7 +106,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     this.http2.receive(chunk, nowMs);
     this.updateAccount();
     // A header block cannot be skipped or delayed, because it changes the table of all later ones.
-    if (this.http2.incompleteBytes > 2 * frameBytesMax && !this.account.admitsLarge())
+    if (this.http2.incompleteBytes > 2 * frameBytesMax && !this.account.admitsStream)
       this.http2.fail(errorCode.enhanceYourCalm, 'no memory for headers');
   }
 

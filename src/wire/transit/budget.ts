@@ -46,7 +46,7 @@ const tickMsMax = 250;
 const patience = {
   requests: { stalledMs: 2000, slowMs: 10_000, slowFraction: 1 / 2 },
   // A reader shows its progress only once for each window, or each buffer of the kernel.
-  responses: { stalledMs: 5000, slowMs: Infinity, slowFraction: 1 },
+  responses: { stalledMs: 5000, slowMs: Infinity, slowFraction: 1, asideMs: 1000 },
   // Giving way costs a watcher nothing but another read of the store.
   events: { stalledMs: 300, slowMs: 2000, slowFraction: 0 },
 } satisfies Record<string, Patience>;

@@ -163,7 +163,7 @@ export class CallMemory implements ResponseMemory {
 
   fitsPool(bytes: number): boolean {
     const { budget } = this.#account;
-    if (bytes <= transitSizes.smallBytes) return bytes <= transitSizes.tightPartBytes || this.#account.admitsCall;
+    if (bytes <= 2 * transitSizes.smallBytes) return bytes <= transitSizes.tightPartBytes || this.#account.admitsCall;
     return !budget.isTight && bytes <= budget.poolBytesMax / 64;
   }
 

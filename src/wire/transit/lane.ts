@@ -25,20 +25,23 @@ export interface Patience {
   readonly slowMs: number;
   /** The part of the lane that slow holders may keep, so that the oldest ones finish. */
   readonly slowFraction: number;
+  /** Slow holders that must not give way step aside after this long: they no longer count against the lane. */
+  readonly asideMs?: number;
 }
 
 export const endlessPatience: Patience = { stalledMs: Infinity, slowMs: Infinity, slowFraction: 1 };
 
 /** A client gets no more while it holds over this many times what is free. So a lone client leaves a quarter. */
 const heldPerFreeMax = 3;
-/** How many times its size a lane may hold through `overdraw`. */
-const overdraftMax = 3;
+/** How many times its size a lane may hold through `overdraw`, and again for holders that have stepped aside. */
+const overdraftMax = 2;
 
 export class Claim {
   state: 'waiting' | 'granted' | 'released' = 'waiting';
   /** How long the holder has waited for its client: in all, and since `lastProgress` changed. */
   heldMs = 0;
   idleMs = 0;
+  isAside = false;
   lastProgress: number | undefined = undefined;
 
   constructor(
@@ -61,6 +64,7 @@ export class Claim {
 export class Lane {
   usedBytes = 0;
   #bytesMax: number;
+  #asideBytes = 0;
   readonly #patience: Patience;
   /** Oldest first. */
   readonly #granted = new Set<Claim>();
@@ -120,7 +124,7 @@ export class Lane {
   /** Like `tryReserve`, for memory whose loss would harm its client. It passes those that wait, and the lane's size. */
   overdraw(client: object, bytes: number, holder: Holder): Claim | undefined {
     this.#hasTurnedDown ||= this.usedBytes + bytes > this.#bytesMax;
-    if (this.usedBytes > overdraftMax * this.#bytesMax) return undefined;
+    if (this.#countedBytes > overdraftMax * this.#bytesMax) return undefined;
     const claim = new Claim(this, client, bytes, holder);
     this.#grant(claim);
     return claim;
@@ -129,7 +133,7 @@ export class Lane {
   /** Lowers a granted claim to what its holder really needs. */
   shrink(claim: Claim, bytes: number): void {
     if (!claim.isGranted || bytes >= claim.bytes) return;
-    this.#count(claim.client, bytes - claim.bytes);
+    this.#count(claim, bytes - claim.bytes);
     claim.bytes = bytes;
     this.#grantWaiting();
   }
@@ -141,7 +145,7 @@ export class Lane {
   }
 
   #remove(claim: Claim): void {
-    if (this.#granted.delete(claim)) this.#count(claim.client, -claim.bytes);
+    if (this.#granted.delete(claim)) this.#count(claim, -claim.bytes);
     else this.#dequeue(claim);
     claim.state = 'released';
   }
@@ -152,19 +156,25 @@ export class Lane {
     if (this.#waiting.size === 0 && this.#newcomers.length > 0) this.#newcomers = [];
   }
 
-  #count(client: object, bytes: number): void {
+  #count({ client, isAside }: Claim, bytes: number): void {
     this.usedBytes += bytes;
+    if (isAside) this.#asideBytes += bytes;
+    if (isAside) return;
     const total = (this.#bytesByClient.get(client) ?? 0) + bytes;
     if (total === 0) this.#bytesByClient.delete(client);
     else this.#bytesByClient.set(client, total);
   }
 
+  get #countedBytes(): number {
+    return this.usedBytes - this.#asideBytes;
+  }
+
   #fits({ bytes }: Claim): boolean {
-    return this.usedBytes === 0 || this.usedBytes + bytes <= this.#bytesMax;
+    return this.#countedBytes === 0 || this.#countedBytes + bytes <= this.#bytesMax;
   }
 
   #hasItsShare(client: object): boolean {
-    return (this.#bytesByClient.get(client) ?? 0) > heldPerFreeMax * Math.max(0, this.#bytesMax - this.usedBytes);
+    return (this.#bytesByClient.get(client) ?? 0) > heldPerFreeMax * Math.max(0, this.#bytesMax - this.#countedBytes);
   }
 
   /** A new claim may pass those that wait only if their clients have had their share. */
@@ -178,7 +188,7 @@ export class Lane {
   #grant(claim: Claim): void {
     claim.state = 'granted';
     this.#granted.add(claim);
-    this.#count(claim.client, claim.bytes);
+    this.#count(claim, claim.bytes);
   }
 
   /** Stops at the first claim that does not fit, because smaller ones would otherwise keep it waiting for ever. */
@@ -209,8 +219,20 @@ export class Lane {
     const leaving = [...this.#stalled(), ...this.#tooSlow()];
     for (const claim of leaving) this.#remove(claim);
     for (const { holder } of leaving) holder.giveWay();
+    this.#setSlowAside();
     this.#grantNewcomers(leaving.length);
     this.#grantWaiting();
+  }
+
+  #setSlowAside(): void {
+    const { asideMs = Infinity } = this.#patience;
+    for (const claim of this.#granted) {
+      if (claim.isAside || claim.heldMs < asideMs || this.#asideBytes + claim.bytes > overdraftMax * this.#bytesMax)
+        continue;
+      this.#count(claim, -claim.bytes);
+      claim.isAside = true;
+      this.#count(claim, claim.bytes);
+    }
   }
 
   #stalled(): Claim[] {

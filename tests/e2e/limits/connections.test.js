@@ -212,7 +212,7 @@ const proxies = {
   'v2 proxy': {
     scheme: 'https',
     open: protocols.JSON,
-    admitted: 971,
+    admitted: 389,
     args: (address, member, tls) => [
       '--proxy=on',
       `--listen-client-urls=https://${address}`,
@@ -247,6 +247,7 @@ for (const [name, { scheme, open, admitted, args }] of Object.entries(proxies))
     });
     // A few more get the places that are kept for probes.
     ok(Math.abs(served - admitted) <= 20, `${served} were served`);
-    equal(await repeat(900, (at) => opened[at](medium)), 900);
+    const used = Math.min(900, admitted - 20);
+    equal(await repeat(used, (at) => opened[at](medium)), used);
     await survives(t, { server, url, secureContext }, open);
   });

@@ -99,7 +99,9 @@ export class ServerCall extends MessageStream implements Call, CallTransport {
   }
 
   get readProgress(): number | undefined {
-    return this.queuedBytes > 0 ? this.waitingSinceMs : undefined;
+    if (this.queuedBytes === 0) return undefined;
+    // With an open window, the stream waits only for its turn among the other streams of a slow connection.
+    return this.sendWindow > 0 ? this.connection.http2.sender.dequeuedMs : this.waitingSinceMs;
   }
 
   get writable(): boolean {

@@ -39,6 +39,8 @@ export class Sender<S extends Stream> {
   /** Set with each HEADERS or DATA frame that is sent. It resets the peer's ping strikes (see `Keepalive`). */
   sentSincePing = false;
   nowMs = 0;
+  /** When queued data of any stream was last sent. */
+  dequeuedMs = 0;
   #dataFrames = 0;
   readonly #waiting = new Set<S>();
   /** Queued chunks that belong to the pool. */
@@ -211,7 +213,7 @@ export class Sender<S extends Stream> {
     this.output.length = payload + length;
     this.queuedBytes -= length;
     this.sent(stream, length);
-    stream.waitingSinceMs = this.nowMs;
+    stream.waitingSinceMs = this.dequeuedMs = this.nowMs;
     if (last) this.#onQueueEmpty(stream);
     else if (stream.sendWindow <= 0 && stream.queueOffset > keptPerQueuedMax * stream.queuedBytes)
       this.copyQueued(stream);

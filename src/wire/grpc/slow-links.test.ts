@@ -1,0 +1,75 @@
+// Proves: a call that shares a slow link with its client's other calls does not count as stalled, and a frozen one does.
+import { deepEqual, equal, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { concatBytes, noBytes } from '../../base/bytes.js';
+import { ChunkPool } from '../http2/output.js';
+import { TransitBudget } from '../transit/budget.js';
+import type { Lane } from '../transit/lane.js';
+import { CallHead, ClientConnection } from './client.js';
+import { createGrpcServer } from './server.js';
+import type { Method } from './service.js';
+
+const path = '/test.Sizes/Unary';
+const largeBytes = 600_000;
+
+function setUp(responseBytes: number) {
+  const transit = new TransitBudget(() => 256 << 20);
+  const method: Method = { kind: 'unary', message: (call) => call.reply(new Uint8Array(responseBytes)) };
+  const host = { pool: new ChunkPool(), nowMs: 0, wake() {} };
+  const facts = { peer: '127.0.0.1:1', secure: false };
+  const server = createGrpcServer(new Map([[path, method]]), { transit }).connect({ ...host, facts });
+  const client = new ClientConnection(host, { connectionWindowBytes: 65_535 });
+  const failures: string[] = [];
+  let [nowMs, up, down] = [0, noBytes, noBytes];
+  return {
+    transit,
+    failures,
+    call: (bytes: number) =>
+      client.call(new CallHead(path, 'server'), new Uint8Array(bytes), {
+        message() {},
+        ended: (_call, code, text) => code === 0 || failures.push(text),
+      }),
+    /** Passes time, in which the link carries `bytesPerSecond` in each direction. */
+    pass(ms: number, bytesPerSecond: number) {
+      const stepBytes = bytesPerSecond / 10;
+      for (const endMs = nowMs + ms; nowMs < endMs; nowMs += 100) {
+        for (const { http2 } of [client, server]) http2.sender.pump();
+        [up, down] = [concatBytes([up, ...client.takeOutput()]), concatBytes([down, ...server.takeOutput()])];
+        server.receive(up.subarray(0, stepBytes), nowMs);
+        client.receive(down.subarray(0, stepBytes), nowMs);
+        [up, down] = [up.subarray(stepBytes), down.subarray(stepBytes)];
+        transit.tick(nowMs);
+      }
+    },
+  };
+}
+
+/** Makes another client wait for the entire lane. */
+function waitFor(lane: Lane) {
+  const claim = lane.reserve({}, lane.bytesMax, { granted() {}, progress: () => undefined, giveWay() {} });
+  equal(claim.state, 'waiting');
+  return claim;
+}
+
+test('a response may wait long behind the other responses of its connection', () => {
+  const { transit, failures, call, pass } = setUp(largeBytes);
+  for (let count = 0; count < 10; count++) call(1);
+  pass(500, 20_000);
+  const lane = transit.responses(largeBytes);
+  const other = waitFor(lane);
+  pass(30_000, 20_000);
+  deepEqual([failures, lane.usedBytes], [[], 10 * largeBytes]);
+  pass(5500, 0);
+  ok(other.isGranted);
+});
+
+test('a request may wait long behind the other requests of its connection', () => {
+  const { transit, failures, call, pass } = setUp(1);
+  for (const bytes of [largeBytes, 60_000, 60_000, 60_000]) call(bytes);
+  pass(1500, 20_000);
+  const other = waitFor(transit.requests(largeBytes));
+  pass(7000, 20_000);
+  deepEqual([failures, other.state], [[], 'waiting']);
+  pass(2500, 0);
+  ok(other.isGranted);
+});

@@ -97,6 +97,13 @@ export const suites = [
     proves: 'in 200 simulated runs, no member takes part on a wiped, restored, swapped or cloned volume',
   },
   {
+    name: 'simulator-transit',
+    args: ['tools/sim-transit.js', '--planted', '--seed', '{seed}', '--seeds', '100'],
+    needs: [],
+    release: true,
+    proves: 'a small budget for bytes in transit keeps its contract in 100 runs, and each planted mistake is found',
+  },
+  {
     name: 'simulator-applications',
     args: ['tools/sim-applications.js', '--planted', '--seed', '{seed}', '--seeds', '300'],
     needs: [],

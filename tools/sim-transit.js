@@ -1,6 +1,6 @@
 // @ts-check
 /**
- * Simulates a member whose budget for bytes in transit is too small for its clients. See docs/internals/overload.md.
+ * Simulates a member whose budget for bytes in transit is too small for its clients. See src/sim/transit/transit-run.ts.
  *
  *     node tools/sim-transit.js [--seeds 100] [--seed 1] [--planted]
  *

@@ -29,6 +29,7 @@ import { Http2Socket } from './http2-socket.js';
 import { IdleTicker } from './idle-ticker.js';
 import { ProtocolSniffer, type SniffedProtocol } from './protocol-sniffer.js';
 import { connectionInfoOf, isEncrypted } from './socket-info.js';
+import { SocketLink } from './socket-link.js';
 import { Handshakes } from './tls/handshakes.js';
 import { rawSocketOf } from './tls/tls-alert.js';
 import { hasCertificate, type TlsSettings } from './tls/tls-settings.js';
@@ -259,6 +260,7 @@ export class Listener {
     );
     const machine = grpc.connect({
       facts: connectionInfoOf(socket),
+      link: new SocketLink(socket),
       pool: this.#pool,
       nowMs: acceptedMs,
       wake: () => this.#turn.markDirty(http2Socket),

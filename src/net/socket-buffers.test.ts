@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { addressOfUrl } from './address.js';
 import { bind } from './bind.js';
 import { SocketBuffers } from './socket-buffers.js';
-import { loadSocketOptions, type SocketOptions } from './socket-options.js';
+import { type SocketOptions, socketOptions } from './socket-options.js';
 
 const [kib, mib] = [2 ** 10, 2 ** 20];
 
@@ -102,7 +102,7 @@ test('far above the budget, a short stall is enough', () => {
   equal(resetsOf(frozen), 4000 - 1536);
 });
 
-const options = loadSocketOptions();
+const options = socketOptions();
 
 test('the kernel limits, reports and discards the queue of a real socket', { skip: !options }, async (t) => {
   ok(options);

@@ -7,7 +7,7 @@
  *    not read. So the queues are measured. Above a quarter of the limit, the connections that have moved no byte for
  *    longest are reset.
  */
-import { loadSocketOptions, type SocketOptions } from './socket-options.js';
+import { type SocketOptions, socketOptions } from './socket-options.js';
 import { alignedDelayMs } from './wake-ups.js';
 
 const unsentShare = 1 / 32;
@@ -50,7 +50,6 @@ interface Usage {
 export class SocketBuffers {
   readonly #deps: SocketBuffersDeps;
   readonly #sockets = new Set<Usage>();
-  #loaded: { readonly options: SocketOptions | undefined } | undefined;
   /** The limit that the last check gave to all sockets. */
   #unsentBytesMax = 0;
   #sampleOffset = 0;
@@ -100,8 +99,7 @@ export class SocketBuffers {
   }
 
   #options(): SocketOptions | undefined {
-    this.#loaded ??= { options: (this.#deps.loadOptions ?? loadSocketOptions)() };
-    return this.#loaded.options;
+    return (this.#deps.loadOptions ?? socketOptions)();
   }
 
   /** Measures every nth socket, because clients that connected together tend to stall together. */

@@ -23,8 +23,15 @@ const offsets = { rmemAlloc: 0, wmemQueued: 20, bytesAcked: 120 };
 /** Node has no public API for this. A closed socket has no handle, so a reused descriptor is never touched. */
 const descriptorOf = (socket: object): number => Reflect.get(Object(Reflect.get(socket, '_handle')), 'fd') ?? -1;
 
+let loaded: { readonly options: SocketOptions | undefined } | undefined;
+
 /** Returns undefined on other systems, and without Koffi's binary. A call that fails has no effect, and reads zeros. */
-export function loadSocketOptions(): SocketOptions | undefined {
+export function socketOptions(): SocketOptions | undefined {
+  loaded ??= { options: load() };
+  return loaded.options;
+}
+
+function load(): SocketOptions | undefined {
   if (process.platform !== 'linux' || 'bun' in process.versions || 'deno' in process.versions) return undefined;
   try {
     return socketOptionsOf(loadKoffi().load(null));

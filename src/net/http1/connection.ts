@@ -20,6 +20,7 @@ import { Account, callBytes, transitSizes } from '../../wire/transit/budget.js';
 import type { CallMemory } from '../../wire/transit/call-memory.js';
 import { readChunks } from '../accepted-socket.js';
 import { hasPeerClosed } from '../http2-socket.js';
+import { SocketLink } from '../socket-link.js';
 import type { Flushable } from '../turn.js';
 import { CachedHead } from './cached-head.js';
 import { type ExchangeConnection, Http1Exchange } from './exchange.js';
@@ -86,7 +87,7 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     this.responseHeads = deps.responseHeads;
     this.#info = info;
     this.#sinceMs = deps.nowMs;
-    this.account = deps.transit && new Account(deps.transit, info.secure);
+    this.account = deps.transit && new Account(deps.transit, info.secure, new SocketLink(socket));
     const limits = this.account?.sendLimits ?? { outputBytesMax: Number.POSITIVE_INFINITY };
     this.#output = new Http1Output(socket, deps.turn.memory, limits, () => this.#onWritten());
     // A client may half-close after its request and still read the response.

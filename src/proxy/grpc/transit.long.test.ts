@@ -1,4 +1,4 @@
-// Proves: if the proxy has no memory for a response, it repeats a read when it is its turn, but never a write.
+// Proves: if the proxy has no memory for a response, the response waits at the member, and no call is repeated.
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { type TestContext, test } from 'node:test';
@@ -25,15 +25,15 @@ async function start(t: TestContext) {
   return { direct, proxied, transit, lane, claim: occupy(lane) };
 }
 
-test('a read waits for memory, and then returns the newer value', async (t) => {
+test('a read waits for memory, and then returns what it has read', async (t) => {
   const { direct, proxied, transit, lane, claim } = await start(t);
+  const older = (await direct.get('n/k'))?.text();
   const read = proxied.get('k');
   await until(() => lane.hasWaiting);
   equal(await proxied.get('small'), undefined);
-  const newer = textOf();
-  await direct.put('n/k', newer);
+  await direct.put('n/k', textOf());
   claim.release();
-  ok((await read)?.text() === newer);
+  ok((await read)?.text() === older);
   await until(() => transit.usedBytes === 0);
 });
 
@@ -49,10 +49,14 @@ test('a read that is canceled while it waits leaves the queue', async (t) => {
   await until(() => transit.usedBytes === 0);
 });
 
-test('a write whose response finds no room is applied once, and its error says so', async (t) => {
-  const { direct, proxied } = await start(t);
+test('a write whose response finds no room is applied once, and returns its result later', async (t) => {
+  const { direct, proxied, lane, claim } = await start(t);
+  const older = (await direct.get('n/k'))?.text();
   const { revision } = await direct.put('n/other', '');
-  await rejects(proxied.put('k', 'new', { previous: true }), /the request was applied/);
+  const write = proxied.put('k', 'new', { previous: true });
+  await until(() => lane.hasWaiting);
+  claim.release();
+  ok((await write).previous?.text() === older);
   const stored = await direct.get('n/k');
   deepEqual([stored?.text(), stored?.modRevision], ['new', revision + 1]);
 });

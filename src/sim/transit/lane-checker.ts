@@ -25,6 +25,7 @@ export class LaneChecker {
   /** For each client that waits and holds nothing, how often each other client has been served meanwhile. */
   readonly #passed = new Map<object, { readonly counts: Map<object, number>; readonly givenWay: number }>();
   #givenWay = 0;
+  #highestBytesMax = 0;
   #wantedSinceMs = Number.POSITIVE_INFINITY;
   /** Found inside the member, whose error boundary would catch an exception. */
   #violation: string | undefined;
@@ -36,11 +37,13 @@ export class LaneChecker {
     readonly connectionOf: (client: object) => SimConnection | undefined,
   ) {
     const [reserve, tryReserve] = [lane.reserve.bind(lane), lane.tryReserve.bind(lane)];
+    const overdraw = lane.overdraw.bind(lane);
     lane.reserve = (client, bytes, holder) => this.#observe(holder, (own) => reserve(client, bytes, own)) as Claim;
     lane.tryReserve = (client, bytes, holder) => this.#observe(holder, (own) => tryReserve(client, bytes, own));
+    lane.overdraw = (client, bytes, holder) => this.#observe(holder, (own) => overdraw(client, bytes, own), true);
   }
 
-  #observe(holder: Holder, ask: (holder: Holder) => Claim | undefined): Claim | undefined {
+  #observe(holder: Holder, ask: (holder: Holder) => Claim | undefined, mayOverdraw = false): Claim | undefined {
     if (this.kind === 'event') this.holders.add(holder);
     const claim: Claim | undefined = ask({
       progress: () => holder.progress(),
@@ -55,7 +58,7 @@ export class LaneChecker {
     });
     if (claim === undefined) return undefined;
     this.#claims.set(claim, { grantedMs: Number.POSITIVE_INFINITY, progress: undefined, progressMs: 0 });
-    if (claim.isGranted) this.#onGranted(claim);
+    if (claim.isGranted) this.#onGranted(claim, mayOverdraw);
     else this.#onWait(claim);
     return claim;
   }
@@ -71,11 +74,23 @@ export class LaneChecker {
     if (!this.#has(client, 'granted')) this.#passed.set(client, { counts: new Map(), givenWay: this.#givenWay });
   }
 
-  #onGranted(claim: Claim): void {
+  #checkBound(claim: Claim, mayOverdraw: boolean): void {
     const { usedBytes, bytesMax } = this.lane;
-    (this.#claims.get(claim) as Observed).grantedMs = this.scene.schedule.nowMs;
-    if (usedBytes > Math.max(bytesMax, claim.bytes))
+    let asideBytes = 0;
+    for (const { isGranted, isAside, bytes } of this.#claims.keys()) if (isGranted && isAside) asideBytes += bytes;
+    // A lower limit takes back nothing from those that have stepped aside.
+    this.#highestBytesMax = Math.max(this.#highestBytesMax, bytesMax);
+    const asideBytesMax = this.kind === 'response' ? 2 * this.#highestBytesMax : 0;
+    const countedBytesMax = mayOverdraw ? 2 * bytesMax + claim.bytes : Math.max(bytesMax, claim.bytes);
+    if (asideBytes > asideBytesMax || usedBytes - asideBytes > countedBytesMax)
       this.#violation ??= `bound: a ${this.kind} lane of ${bytesMax} bytes has granted ${usedBytes}`;
+  }
+
+  #onGranted(claim: Claim, mayOverdraw = false): void {
+    (this.#claims.get(claim) as Observed).grantedMs = this.scene.schedule.nowMs;
+    this.#checkBound(claim, mayOverdraw);
+    // The result of a write takes no turn.
+    if (mayOverdraw) return;
     this.#passed.delete(claim.client);
     for (const [client, { counts, givenWay }] of this.#passed) {
       const count = (counts.get(claim.client) ?? 0) + 1;
@@ -104,6 +119,7 @@ export class LaneChecker {
     const { lane, kind } = this;
     const { nowMs } = this.scene.schedule;
     assert(this.#violation === undefined, () => `${this.#violation}`);
+    this.#highestBytesMax = Math.max(this.#highestBytesMax, lane.bytesMax);
     this.#wantedSinceMs = lane.hasWaiting ? Math.min(this.#wantedSinceMs, nowMs) : Number.POSITIVE_INFINITY;
     let grantedBytes = 0;
     for (const [claim, seen] of this.#claims) {

@@ -351,32 +351,36 @@ function smallBudget() {
   return { reasons, transit: new TransitBudget(() => 256 << 20, { record: (reason) => void reasons.add(reason) }) };
 }
 
-test('unread responses are limited across all connections, and give way to a client that reads', () => {
-  const response = new Uint8Array(1_000_000);
-  const method: Method = { kind: 'unary', message: (call) => call.reply(response) };
-  const { transit, reasons } = smallBudget();
-  const server = createGrpcServer(new Map([[path, method]]) as Services, { transit });
-  const noWindow = rawFrame(frameType.settings, 0, 0, settingBytes(settingId.initialWindowSize, 0));
-  const greedy = [1, 2, 3].map(() => new RawClient(server).greet());
-  for (const client of greedy) client.send(noWindow);
-  const send = (client: RawClient, i: number) =>
-    client.send(client.openCall(i * 2 + 1, path), client.message(i * 2 + 1, 1));
-  for (let i = 0; i < 20; i++) for (const client of greedy) send(client, i);
-  const heldBytes = greedy.reduce((sum, { connection }) => sum + connection.http2.sender.queuedBytes, 0);
-  equal(Math.round(heldBytes / 1e6), 8);
-  equal(greedy[1]?.headersOf(39)['grpc-status'], '8');
-  deepEqual([...reasons], ['transitFull']);
+for (const [kind, path, heldMegabytes, status] of [
+  ['reads', '/etcdserverpb.KV/Range', 8, '14'],
+  ['writes', '/etcdserverpb.KV/Put', 17, '8'],
+] as const)
+  test(`unread results of ${kind} are limited across all connections, and give way to a client that reads`, () => {
+    const response = new Uint8Array(1_000_000);
+    const method: Method = { kind: 'unary', message: (call) => call.reply(response) };
+    const { transit, reasons } = smallBudget();
+    const server = createGrpcServer(new Map([[path, method]]) as Services, { transit });
+    const noWindow = rawFrame(frameType.settings, 0, 0, settingBytes(settingId.initialWindowSize, 0));
+    const greedy = [1, 2, 3].map(() => new RawClient(server).greet());
+    for (const client of greedy) client.send(noWindow);
+    const send = (client: RawClient, i: number) =>
+      client.send(client.openCall(i * 2 + 1, path), client.message(i * 2 + 1, 1));
+    for (let i = 0; i < 20; i++) for (const client of greedy) send(client, i);
+    const heldBytes = greedy.reduce((sum, { connection }) => sum + connection.http2.sender.queuedBytes, 0);
+    equal(Math.round(heldBytes / 1e6), heldMegabytes);
+    equal(greedy[1]?.headersOf(39)['grpc-status'], status);
+    deepEqual([...reasons], ['transitFull']);
 
-  const modest = new RawClient(server).greet();
-  const statuses = Array.from({ length: 54 }, (_, i) => {
-    transit.tick(100 * i);
-    send(modest, i);
-    return modest.headersOf(2 * i + 1)['grpc-status'] ?? 'responding';
+    const modest = new RawClient(server).greet();
+    const statuses = Array.from({ length: 54 }, (_, i) => {
+      transit.tick(100 * i);
+      send(modest, i);
+      return modest.headersOf(2 * i + 1)['grpc-status'] ?? 'responding';
+    });
+    deepEqual([statuses[0], statuses.at(-1)], [status, 'responding']);
+    for (const client of greedy) client.collect();
+    deepEqual(greedy[0]?.resets(1), [errorCode.cancel]);
   });
-  deepEqual([statuses[0], statuses.at(-1)], ['8', 'responding']);
-  for (const client of greedy) client.collect();
-  deepEqual(greedy[0]?.resets(1), [errorCode.cancel]);
-});
 
 test('calls above the limit of concurrent streams are refused', () => {
   const client = rawClient({ concurrentStreamsMax: 2 });

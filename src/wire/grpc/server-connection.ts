@@ -90,7 +90,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     this.deps = deps;
     this.#limits = limits;
     this.info = host.facts;
-    this.account = new Account(deps.transit, host.facts.secure);
+    this.account = new Account(deps.transit, host.facts.secure, host.link);
     const connectionWindowBytes = connectionWindowOf(deps.transit, limits, host.facts.secure);
     this.http2 = new Connection('server', { ...limits, connectionWindowBytes }, this, host);
     this.http2.sender.limits = this.account.sendLimits;

@@ -14,7 +14,7 @@ import type { ConnectionInfo } from '../connection-info.js';
 import { type ConnectionLimits, connectionDefaults } from '../http2/limits.js';
 import type { ChunkPool } from '../http2/output.js';
 import type { Tracer } from '../traces/tracer.js';
-import { TransitBudget } from '../transit/budget.js';
+import { type Link, TransitBudget } from '../transit/budget.js';
 import type { Inflate } from './decompression.js';
 import { InboxPool } from './inbox.js';
 import type { ReceiverLimits } from './message-receiver.js';
@@ -54,6 +54,7 @@ export interface GrpcServerOptions extends Partial<GrpcLimits> {
 /** What a connection needs from its environment. */
 export interface ConnectionHost {
   readonly facts: ConnectionInfo;
+  readonly link?: Link;
   readonly pool: ChunkPool;
   readonly nowMs: number;
   /** Called when the output queue becomes non-empty. */

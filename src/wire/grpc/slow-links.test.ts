@@ -11,14 +11,16 @@ import type { Method } from './service.js';
 
 const path = '/test.Sizes/Unary';
 const largeBytes = 600_000;
+const kernelBytes = 1 << 20;
 
-function setUp(responseBytes: number) {
+function setUp(responseBytes: number, connectionWindowBytes = 65_535) {
   const transit = new TransitBudget(() => 256 << 20);
   const method: Method = { kind: 'unary', message: (call) => call.reply(new Uint8Array(responseBytes)) };
   const host = { pool: new ChunkPool(), nowMs: 0, wake() {} };
   const facts = { peer: '127.0.0.1:1', secure: false };
-  const server = createGrpcServer(new Map([[path, method]]), { transit }).connect({ ...host, facts });
-  const client = new ClientConnection(host, { connectionWindowBytes: 65_535 });
+  const link = { acknowledgedBytes: 0, queuedBytes: 0 };
+  const server = createGrpcServer(new Map([[path, method]]), { transit }).connect({ ...host, facts, link });
+  const client = new ClientConnection(host, { connectionWindowBytes, streamWindowBytes: 65_535 });
   const failures: string[] = [];
   let [nowMs, up, down] = [0, noBytes, noBytes];
   return {
@@ -34,10 +36,13 @@ function setUp(responseBytes: number) {
       const stepBytes = bytesPerSecond / 10;
       for (const endMs = nowMs + ms; nowMs < endMs; nowMs += 100) {
         for (const { http2 } of [client, server]) http2.sender.pump();
-        [up, down] = [concatBytes([up, ...client.takeOutput()]), concatBytes([down, ...server.takeOutput()])];
+        up = concatBytes([up, ...client.takeOutput()]);
+        if (down.length < kernelBytes) down = concatBytes([down, ...server.takeOutput()]);
         server.receive(up.subarray(0, stepBytes), nowMs);
         client.receive(down.subarray(0, stepBytes), nowMs);
+        link.acknowledgedBytes += Math.min(stepBytes, down.length);
         [up, down] = [up.subarray(stepBytes), down.subarray(stepBytes)];
+        link.queuedBytes = down.length;
         transit.tick(nowMs);
       }
     },
@@ -58,9 +63,24 @@ test('a response may wait long behind the other responses of its connection', ()
   const lane = transit.responses(largeBytes);
   const other = waitFor(lane);
   pass(30_000, 20_000);
-  deepEqual([failures, lane.usedBytes], [[], 10 * largeBytes]);
+  deepEqual([failures, other.state, lane.usedBytes], [[], 'granted', 10 * largeBytes + other.bytes]);
+  waitFor(lane);
   pass(5500, 0);
-  ok(other.isGranted);
+  equal(lane.usedBytes, other.bytes);
+});
+
+test('a response may wait long in the buffers of its link', () => {
+  const { transit, failures, call, pass } = setUp(largeBytes, 16 << 20);
+  for (let count = 0; count < 10; count++) call(1);
+  pass(500, 20_000);
+  const lane = transit.responses(largeBytes);
+  waitFor(lane);
+  const other = waitFor(lane);
+  pass(60_000, 20_000);
+  deepEqual([failures, other.state], [[], 'waiting']);
+  ok(lane.usedBytes > lane.bytesMax);
+  pass(5500, 0);
+  equal(lane.usedBytes, lane.bytesMax);
 });
 
 test('a request may wait long behind the other requests of its connection', () => {

@@ -151,6 +151,13 @@ export class TransitBudget {
   }
 }
 
+/** The way from a connection's output to its client. */
+export interface Link {
+  readonly acknowledgedBytes: number;
+  /** At least the bytes that were written and are not acknowledged yet. */
+  readonly queuedBytes: number;
+}
+
 /** What one connection holds. Whatever its claims do not cover counts against the pool. */
 export class Account {
   readonly sendLimits: Readonly<SendLimits>;
@@ -165,6 +172,7 @@ export class Account {
   constructor(
     readonly budget: TransitBudget,
     isSecure = false,
+    readonly link?: Link,
   ) {
     this.sendLimits = isSecure ? budget.secureLimits : budget.plainLimits;
     budget.count(0, 1);

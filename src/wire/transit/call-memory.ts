@@ -33,6 +33,9 @@ type Asking = 'reserve' | 'tryReserve' | 'overdraw';
 class Reservation implements Holder {
   #claim: Claim | undefined;
   #coveredBytes = 0;
+  #lastProgress: number | undefined;
+  /** The link's acknowledged bytes once all that the holder has sent has arrived. */
+  #arrivedAtBytes: number | undefined;
 
   constructor(
     private readonly account: Account,
@@ -51,6 +54,7 @@ class Reservation implements Holder {
   /** Replaces the claim. Returns whether the new one is granted. */
   ask(lane: Lane, bytes: number, asking: Asking): boolean {
     this.release();
+    this.#lastProgress = undefined;
     this.#claim = lane[asking](this.account, bytes, this);
     if (this.isWaiting) this.account.budget.decisions?.record('transitWait');
     return this.#sync() > 0;
@@ -81,8 +85,21 @@ class Reservation implements Holder {
     this.holder.granted();
   }
 
+  /**
+   * On a slow link, the kernel may hold a minute of output. A client cannot react to a response or an invitation that has
+   * not reached it, so the call advances while the link delivers the bytes up to its own.
+   */
   progress(): number | undefined {
-    return this.holder.progress();
+    const progress = this.holder.progress();
+    const { link } = this.account;
+    if (link === undefined || progress === undefined || progress !== this.#lastProgress) {
+      this.#lastProgress = progress;
+      this.#arrivedAtBytes = undefined;
+      return progress;
+    }
+    const { acknowledgedBytes } = link;
+    this.#arrivedAtBytes ??= acknowledgedBytes + link.queuedBytes;
+    return progress + Math.min(acknowledgedBytes, this.#arrivedAtBytes);
   }
 
   giveWay(): void {

@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { Lane } from './lane.js';
 
 /** A lane of 100 bytes. A claim's name begins with the letter of its client. */
-function setUp(slowFraction = 1 / 2) {
-  const lane = new Lane(100, { stalledMs: 2000, slowMs: 10_000, slowFraction });
+function setUp(slowFraction = 1 / 2, asideMs = Infinity) {
+  const lane = new Lane(100, { stalledMs: 2000, slowMs: 10_000, slowFraction, asideMs });
   const clients = new Map<string, object>();
   const log: string[] = [];
   let nowMs = 0;
@@ -132,4 +132,16 @@ test('a new client does not wait for each client that froze in the queue', () =>
   for (const name of 'abcdefghijklmnop') reserve(name, 100, 'stalled');
   reserve('z', 100);
   deepEqual(pass(2100), ['a gives way', 'z granted']);
+});
+
+test('slow holders step aside for others, until they take twice the lane', () => {
+  const { lane, reserve, pass } = setUp(1, 1000);
+  const claims = [...'abcd'].map((name) => reserve(name, 100, 'advancing'));
+  deepEqual(pass(900), []);
+  deepEqual(pass(5000), ['b granted', 'c granted']);
+  equal(lane.usedBytes, 300);
+  claims[0]?.release();
+  deepEqual(pass(100), ['d granted']);
+  for (const claim of claims) claim.release();
+  deepEqual([lane.usedBytes, lane.freeBytes], [0, 100]);
 });

@@ -1,0 +1,25 @@
+/** Tells the budget for bytes in transit how far a client has received what its socket was given. */
+import { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+import type { Link } from '../wire/transit/budget.js';
+import { socketOptions } from './socket-options.js';
+import { rawSocketOf } from './tls/tls-alert.js';
+
+/** Where the kernel does not tell, no byte is ever acknowledged. */
+export class SocketLink implements Link {
+  readonly #socket: Duplex;
+  readonly #raw: Duplex;
+
+  constructor(socket: Duplex) {
+    this.#socket = socket;
+    this.#raw = socket instanceof Socket ? rawSocketOf(socket) : socket;
+  }
+
+  get acknowledgedBytes(): number {
+    return socketOptions()?.acknowledgedBytes(this.#raw) ?? 0;
+  }
+
+  get queuedBytes(): number {
+    return this.#socket.writableLength + (socketOptions()?.queuedBytes(this.#raw) ?? 0);
+  }
+}

@@ -351,9 +351,9 @@ function smallBudget() {
   return { reasons, transit: new TransitBudget(() => 256 << 20, { record: (reason) => void reasons.add(reason) }) };
 }
 
-for (const [kind, path, heldMegabytes, status] of [
-  ['reads', '/etcdserverpb.KV/Range', 8, '14'],
-  ['writes', '/etcdserverpb.KV/Put', 17, '8'],
+for (const [kind, path, heldMegabytes, status, resetCode] of [
+  ['reads', '/etcdserverpb.KV/Range', 8, '14', errorCode.refusedStream],
+  ['writes', '/etcdserverpb.KV/Put', 17, '8', errorCode.cancel],
 ] as const)
   test(`unread results of ${kind} are limited across all connections, and give way to a client that reads`, () => {
     const response = new Uint8Array(1_000_000);
@@ -379,7 +379,7 @@ for (const [kind, path, heldMegabytes, status] of [
     });
     deepEqual([statuses[0], statuses.at(-1)], [status, 'responding']);
     for (const client of greedy) client.collect();
-    deepEqual(greedy[0]?.resets(1), [errorCode.cancel]);
+    deepEqual(greedy[0]?.resets(1), [resetCode]);
   });
 
 test('calls above the limit of concurrent streams are refused', () => {

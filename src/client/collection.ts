@@ -27,7 +27,15 @@ import {
   rangeRequest,
   type TtlOptions,
 } from './kv/requests.js';
-import { checkLeaseOptions, keepsLease, type LeaseOptions, type Planner, plannedPut, rewrite } from './kv/rewrite.js';
+import {
+  checkLeaseOptions,
+  keepsLease,
+  type LeaseOptions,
+  type Planner,
+  plannedPut,
+  putIfUnchanged,
+  rewrite,
+} from './kv/rewrite.js';
 import type { Space } from './kv/space.js';
 import { Mirror, type MirrorOptions } from './mirror.js';
 import {
@@ -142,7 +150,7 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
    *     if (await etcd.create('seats/12', 'ada')) console.log('yours');
    */
   async create(key: Key, value: Written, options?: UpdateOptions & CallOptions): Promise<PutResult<Read> | undefined> {
-    return this.#putAt(key, 0, value, options);
+    return this.putAt(key, 0, value, options ?? {});
   }
 
   /**
@@ -159,13 +167,21 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
   ): Promise<PutResult<Read> | undefined> {
     if (!(Number.isSafeInteger(old?.modRevision) && old.modRevision > 0))
       throw new TypeError('replace takes the pair that you have read, or its key and modRevision');
-    return this.#putAt(old instanceof Pair ? old.keyBytes : old.key, old.modRevision, value, options);
+    return this.putAt(old instanceof Pair ? old.keyBytes : old.key, old.modRevision, value, options ?? {});
   }
 
-  #putAt(key: Key, modRevision: number, value: Written, options: (UpdateOptions & CallOptions) | undefined) {
-    // Reject an invalid value whatever the key's state. To `update`, undefined would mean "write nothing".
-    this.space.codec.encode(value);
-    return this.update(key, (old) => ((old?.modRevision ?? 0) === modRevision ? value : undefined), options);
+  /** Writes a value if its key has this `modRevision`, which is 0 for a key that does not exist. @internal */
+  async putAt(
+    key: Key,
+    modRevision: number,
+    value: Written,
+    options: UpdateOptions & CallOptions,
+  ): Promise<PutResult<Read> | undefined> {
+    checkUpdateOptions(options);
+    checkLeaseOptions(options);
+    const { parts, space } = this;
+    const put = plannedPut(space, key, value, { ...options, ignoreLease: keepsLease(modRevision > 0, options) });
+    return putIfUnchanged({ parts, space, key }, modRevision, put, options);
   }
 
   /**
@@ -216,7 +232,7 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
   /** Returns the put with which `update` replaces `old`. @internal */
   planUpdate(key: Key, old: Pair<Read> | undefined, value: Written, options: UpdateOptions): PendingPut {
     checkLeaseOptions(options);
-    return plannedPut(this.space, key, value, { ...options, ignoreLease: keepsLease(old, options) });
+    return plannedPut(this.space, key, value, { ...options, ignoreLease: keepsLease(old !== undefined, options) });
   }
 
   /** Like `update`, but each attempt chooses its own lease. @internal */

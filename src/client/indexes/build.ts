@@ -21,14 +21,18 @@ import { UniqueIndexError } from './unique-index-error.js';
 /** etcd counts the operations of a nested transaction together with those of its parent. */
 const nestedMax = termsMax;
 
+const chunksOf = <Item>(items: readonly Item[]): Item[][] =>
+  Array.from({ length: Math.ceil(items.length / nestedMax) }, (_, at) =>
+    items.slice(at * nestedMax, (at + 1) * nestedMax),
+  );
+
 /** Yields the keys under a prefix in groups. After a compaction, it continues at the latest revision. */
 async function* groupsOf<Value>(caller: Caller, space: Space<never, Value>, prefix: string, remaining: Remaining) {
   let span = space.span({ prefix });
   for (;;) {
     try {
       for await (const { kvs } of pagesOf(withDeadline(caller, remaining), span, remaining()))
-        for (let at = 0; at < kvs.length; at += nestedMax) {
-          const group = kvs.slice(at, at + nestedMax);
+        for (const group of chunksOf(kvs)) {
           yield group.map((stored) => space.pair(stored));
           span = { ...span, key: concatBytes([group.at(-1)?.key as Bytes, new Uint8Array(1)]) };
         }
@@ -54,40 +58,45 @@ async function commitAll<Read>(entries: Entries<Read>, operations: Operation<unk
   }
 }
 
-/**
- * Puts the entries of all records, and then marks the indexes as built. Returns an error for the first record that
- * cannot be indexed.
- */
-export async function addEntries<Read>(entries: Entries<Read>, remaining: Remaining): Promise<Error | undefined> {
+/** A record that cannot be indexed, and so keeps an index from being complete. */
+export interface Obstacle {
+  readonly index: string;
+  readonly key: Uint8Array;
+  readonly error: Error;
+}
+
+export function obstacleOf(index: string, { key, keyBytes }: Pair<unknown>, cause: unknown): Obstacle {
+  const message = `index '${index}': the record '${visibleText(key)}' cannot be indexed: ${errorText(cause)}`;
+  return { index, key: keyBytes.slice(), error: new Error(message, { cause }) };
+}
+
+/** With two obstacles, a write to one of them still knows of another. */
+const obstaclesPerIndexMax = 2;
+
+/** Puts the entries of all records, and marks the indexes that are complete. Returns the first obstacles of the others. */
+export async function addEntries<Read>(entries: Entries<Read>, remaining: Remaining): Promise<Obstacle[]> {
   const { layout } = entries;
-  let invalid: Error | undefined;
-  const termsOf = (record: Pair<Read>) => {
-    try {
-      return layout.termsOf(record.value);
-    } catch (cause) {
-      invalid ??= new Error(`the record '${visibleText(record.key)}' cannot be indexed: ${errorText(cause)}`, {
-        cause,
-      });
-      return [];
-    }
-  };
+  const obstacles = new Map([...layout.indexes.keys()].map((index) => [index, [] as Obstacle[]]));
   const ifUnchanged = (record: Pair<Read>) => {
-    const puts = entries.puts(termsOf(record), record.keyBytes, { lease: record.lease });
+    const terms = [...obstacles].flatMap(([index, known]) => {
+      const stored = layout.storedTermsOf(record, index);
+      if (stored.terms === undefined && known.length < obstaclesPerIndexMax)
+        known.push(obstacleOf(index, record, stored.cause));
+      return stored.terms ?? [];
+    });
     const unchanged = new KeyRef(layout.records, record.keyBytes).modRevision.equals(record.modRevision);
-    return puts.length === 0 ? [] : [entries.txn([unchanged]).then(...puts)];
+    const puts = entries.puts(terms, record.keyBytes, { lease: record.lease });
+    return chunksOf(puts).map((chunk) => entries.txn([unchanged]).then(...chunk));
   };
   for await (const records of groupsOf(entries.caller, layout.records, '', remaining))
-    await commitAll(entries, records.flatMap(ifUnchanged), remaining);
-  await commitAll(
-    entries,
-    [...layout.indexes.keys()].map((name) => entries.at(name).put('')),
-    remaining,
-  );
-  return invalid;
+    for (const chunk of chunksOf(records.flatMap(ifUnchanged))) await commitAll(entries, chunk, remaining);
+  const markers = [...obstacles].flatMap(([index, known]) => (known.length === 0 ? [entries.at(index).put('')] : []));
+  await commitAll(entries, markers, remaining);
+  return [...obstacles.values()].flat();
 }
 
 /**
- * Deletes the entries that their records do not confirm. An entry that is put meanwhile stays. Returns an error for the
+ * Deletes the entries that their records refute. An entry that is put meanwhile stays. Returns an error for the
  * first value that two records share in a unique index.
  */
 export async function checkEntries<Read>(entries: Entries<Read>, remaining: Remaining): Promise<Error | undefined> {
@@ -101,7 +110,8 @@ export async function checkEntries<Read>(entries: Entries<Read>, remaining: Rema
       const records = await entries.recordsOf(group, {}, remaining);
       await commitAll(entries, group.filter((_, at) => records[at] === undefined).map(ifUnchanged), remaining);
       for (const [at, entry] of unique ? group.entries() : []) {
-        const term = layout.termOfEntry(entry, records[at]);
+        const record = records[at];
+        const term = record && layout.termOfEntry(entry, record);
         if (term === undefined) continue;
         // The entries of one value are adjacent.
         if (term.prefix === before?.prefix) duplicate ??= await duplicateOf(entries, term, remaining);

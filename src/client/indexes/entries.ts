@@ -2,7 +2,8 @@
  * Reads and changes the entries of a collection's indexes.
  *
  * Invariant: a record that was last written through the indexed collection has all its entries, with its lease. Other
- * programs can leave entries stale, so an entry counts only if its record confirms it.
+ * programs can leave entries stale, so a look-up needs the record to confirm an entry. Only an entry that its record
+ * refutes is removed, or gives up its unique value.
  */
 import type { Bytes } from '../../base/bytes.js';
 import type { Caller } from '../caller.js';
@@ -61,16 +62,19 @@ export class Entries<Read> {
   deletions(old: Pair<Read> | undefined, kept: readonly Term[] = []): Operation<unknown>[] {
     const { layout } = this;
     if (old === undefined) return [];
-    const dropped = layout.storedTermsOf(old).filter((term) => !kept.some(({ prefix }) => prefix === term.prefix));
-    return dropped.map((term) => this.at(layout.entryKey(term, old.keyBytes)).delete());
+    // Decode the value again, because the callback of `update` may have modified it.
+    const stored = old.detached();
+    return [...layout.indexes.keys()]
+      .flatMap((index) => layout.storedTermsOf(stored, index).terms ?? [])
+      .filter((term) => !kept.some(({ prefix }) => prefix === term.prefix))
+      .map((term) => this.at(layout.entryKey(term, old.keyBytes)).delete());
   }
 
-  /** Returns the terms of the record after a put that replaces `old`. */
+  /** Returns the terms of the record after a put that replaces `old`. Throws if it cannot be indexed. */
   termsAfter(old: Pair<Read> | undefined, put: PendingPut): Term[] {
     const { layout } = this;
-    return put.ignoreValue
-      ? layout.storedTermsOf(old)
-      : layout.termsOf(layout.records.codec.decode(put.value as Bytes));
+    if (!put.ignoreValue) return layout.termsOf(layout.records.codec.decode(put.value as Bytes));
+    return old === undefined ? [] : layout.termsOf(old.value);
   }
 
   /** Returns what must be committed with that put. */
@@ -79,7 +83,9 @@ export class Entries<Read> {
     const expiry = { lease: put.ignoreLease ? old?.lease : put.lease, ttlSeconds: put.ttlSeconds };
     const unique = terms.filter((term) => term.unique);
     const conditions = await Promise.all(unique.map((term) => this.requireFree(term, key, remaining)));
-    const operations = [...this.deletions(old, terms), ...this.puts(terms, key, expiry)];
+    // A build can give a record more entries than a write may. Those that do not fit here are left stale.
+    const deletions = this.deletions(old, terms).slice(0, operationsMax - 1 - terms.length);
+    const operations = [...deletions, ...this.puts(terms, key, expiry)];
     return { compare: conditions.map(({ compare }) => compare), success: operations.map(({ request }) => request) };
   }
 
@@ -106,7 +112,8 @@ export class Entries<Read> {
     try {
       for await (const page of this.pages({ prefix: term.prefix }, { revision }, remaining)) {
         const records = await this.recordsOf(page.entries, { revision: page.revision }, remaining);
-        found.push(...records.filter((record) => record !== undefined));
+        for (const [at, record] of records.entries())
+          if (record && this.layout.confirms(record, page.entries[at] as Pair) === true) found.push(record);
         if (found.length >= limit) break;
       }
     } catch (cause) {
@@ -125,7 +132,7 @@ export class Entries<Read> {
         yield { entries: kvs.slice(at, at + operationsMax).map((stored) => space.pair(stored)), revision };
   }
 
-  /** Returns the record of each entry, or undefined for an entry that is stale. */
+  /** Returns the record of each entry, or undefined for an entry that is certainly stale. */
   async recordsOf(
     entries: readonly Pair[],
     read: ReadOptions,
@@ -138,7 +145,7 @@ export class Entries<Read> {
       const { results } = await this.txn()
         .then(...gets)
         .commit(remaining());
-      return entries.map((entry, at) => layout.termOfEntry(entry, results[at]) && results[at]);
+      return results.map((record, at) => (record && layout.confirms(record, entries[at] as Pair) ? record : undefined));
     } catch (cause) {
       if (entries.length === 1 || !isTooLarge(cause)) throw cause;
       const half = entries.length >> 1;

@@ -1,10 +1,9 @@
 /** A collection that maintains indexes. Every write changes the entries in its own transaction, or throws. */
 import { equalBytes } from '../../base/bytes.js';
 import { checkerFor } from '../../base/call-options.js';
-import { abortable } from '../abortable.js';
 import type { CallOptions } from '../caller.js';
-import { Collection } from '../collection.js';
-import { isOneKey, type Key, type KeyRange, type Keys } from '../kv/keys.js';
+import { Collection, type UpdateOptions } from '../collection.js';
+import { bytesOf, isOneKey, type Key, type KeyRange, type Keys } from '../kv/keys.js';
 import { KeyRef, RangeRef } from '../kv/operation.js';
 import type { Pair } from '../kv/pair.js';
 import {
@@ -19,9 +18,8 @@ import {
 import { type Companion, type Planner, plannedPut, type Remaining, remainingOf, rewrite } from '../kv/rewrite.js';
 import type { Space } from '../kv/space.js';
 import type { ClientParts } from '../parts.js';
-import { perClient } from '../per-client.js';
-import { signalOf } from '../time-limit.js';
 import { addEntries, checkEntries } from './build.js';
+import { ensureBuilt, unbuiltOf } from './ensure-built.js';
 import { Entries, type FindOptions, operationsMax } from './entries.js';
 import { type Index, IndexLayout, type IndexValue } from './layout.js';
 
@@ -37,10 +35,7 @@ const checkFindOptions = checkerFor('find', ['limit', 'revision'], {
     ...['minModRevision', 'maxModRevision', 'minCreateRevision', 'maxCreateRevision'],
   ],
 });
-const checkBuildOptions = checkerFor('buildIndexes', []);
-
-/** The builds that a client has in progress, so that concurrent calls share one. */
-const buildsOf = perClient(() => new Map<string, Promise<unknown>>());
+const checkBuildOptions = checkerFor('buildIndexes', [], { 'it indexes all current records': ['revision', 'limit'] });
 
 /**
  * A collection whose records can be found by value, as returned by `collection` with `indexes`. Each of its writes
@@ -70,7 +65,7 @@ export class IndexedCollection<Written, Read, Name extends string = string> exte
     const term = this.#entries.layout.term(index, value);
     const remaining = remainingOf(options);
     if (!revision) await this.#ensureBuilt([index], remaining);
-    else if (!(await this.#areBuilt([index], remaining, revision)))
+    else if ((await unbuiltOf(this.#entries, [index], remaining, revision)).length > 0)
       throw new RangeError(`index '${index}' was not built at revision ${revision}`);
     return this.#entries.find(term, options, remaining);
   }
@@ -79,36 +74,27 @@ export class IndexedCollection<Written, Read, Name extends string = string> exte
    * Indexes all records and removes stale entries, while others may read and write. The first call that needs an index
    * builds it too, so use this method to do that ahead of time, or after writes that bypassed the indexes.
    *
-   * If records share a unique value, or one cannot be indexed, the call indexes all others and then throws.
+   * If records share a unique value, or one cannot be indexed, the call indexes all others and then throws. A new index
+   * that lacks a record is not used: `find`, and writes of a value that is unique in it, throw until that record is
+   * fixed or deleted.
    */
   async buildIndexes(options: CallOptions = {}): Promise<void> {
     checkBuildOptions(options);
     const remaining = remainingOf(options);
-    const invalid = await addEntries(this.#entries, remaining);
-    const problem = (await checkEntries(this.#entries, remaining)) ?? invalid;
+    const [obstacle] = await addEntries(this.#entries, remaining);
+    const problem = (await checkEntries(this.#entries, remaining)) ?? obstacle?.error;
     if (problem !== undefined) throw problem;
   }
 
-  /** Not cached, because a restore can undo a build. */
-  async #areBuilt(names: readonly string[], remaining: Remaining, revision?: number): Promise<boolean> {
-    if (names.length === 0) return true;
-    const reads = names.map((name) => this.#entries.at(name).get({ revision }));
-    const { results } = await this.#entries
-      .txn()
-      .then(...reads)
-      .commit(remaining());
-    return results.every((marker) => marker !== undefined);
+  #ensureBuilt(names: readonly string[], remaining: Remaining, replacing?: Uint8Array): Promise<void> {
+    return ensureBuilt({ parts: this.parts, entries: this.#entries }, names, remaining, replacing);
   }
 
-  async #ensureBuilt(names: readonly string[], remaining: Remaining): Promise<void> {
-    if (await this.#areBuilt(names, remaining)) return;
-    const { signal, timeoutMs, ...shared } = remaining();
-    const builds = buildsOf(this.parts);
-    const id = JSON.stringify([this.#entries.at('').id, [...this.#entries.layout.indexes.keys()], shared.token]);
-    // The build outlives a caller that gives up, or a large collection would never be built by calls with timeouts.
-    const build = builds.get(id) ?? addEntries(this.#entries, () => shared).finally(() => builds.delete(id));
-    builds.set(id, build);
-    await abortable(build, signalOf({ signal, timeoutMs }));
+  /** Reads the record first, because its entries must be deleted. @internal */
+  override async putAt(key: Key, modRevision: number, value: Written, options: UpdateOptions & CallOptions) {
+    // Reject an invalid value whatever the key's state. To `update`, undefined would mean "write nothing".
+    this.space.codec.encode(value);
+    return this.update(key, (old) => ((old?.modRevision ?? 0) === modRevision ? value : undefined), options);
   }
 
   /** @internal */
@@ -116,7 +102,8 @@ export class IndexedCollection<Written, Read, Name extends string = string> exte
     const companion: Companion<Read> = async (old, put, remaining) => {
       const terms = this.#entries.termsAfter(old, put);
       // Without the build, a duplicate among the older records would go unnoticed.
-      await this.#ensureBuilt([...new Set(terms.filter(({ unique }) => unique).map(({ index }) => index))], remaining);
+      const names = new Set(terms.filter(({ unique }) => unique).map(({ index }) => index));
+      await this.#ensureBuilt([...names], remaining, bytesOf(key));
       return this.#entries.changesFor(old, put, terms, remaining);
     };
     return rewrite({ parts: this.parts, space: this.space, key, companion }, plan, options);
@@ -163,12 +150,13 @@ export class IndexedCollection<Written, Read, Name extends string = string> exte
     for (;;) {
       const { pairs, more, revision } = await this.list(keys, { ...remaining(), limit: operationsMax - 1 });
       const deletions = pairs.flatMap((pair) => entries.deletions(pair));
-      if (more || deletions.length >= operationsMax)
+      // A single record must be deletable, even if that leaves stale entries.
+      if (more || (pairs.length > 1 && deletions.length >= operationsMax))
         throw new RangeError('the range and its index entries do not fit into one transaction: delete smaller ranges');
       const unchanged = range.modRevision.lessThan(revision + 1);
       const done = await entries
         .txn([unchanged])
-        .then(deletion, ...deletions)
+        .then(deletion, ...deletions.slice(0, operationsMax - 1))
         .commit(remaining());
       if (done.succeeded) return done.results[0];
     }

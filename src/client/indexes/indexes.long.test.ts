@@ -47,7 +47,7 @@ test('every write changes the entries in the revision of its record, with its le
 
 test('no method of a collection is left that could bypass the indexes', async () => {
   const reads = ['get', 'getMany', 'list', 'range', 'count', 'watch', 'follow', 'mirror'];
-  const writes = ['put', 'attach', 'delete', 'at', 'rewrite', 'update', 'create', 'replace'];
+  const writes = ['put', 'attach', 'delete', 'at', 'rewrite', 'update', 'create', 'replace', 'putAt'];
   const others = ['constructor', 'clientId', 'planUpdate'];
   deepEqual(Object.getOwnPropertyNames(Collection.prototype).sort(), [...reads, ...writes, ...others].sort());
   const users = usersIn('refs');
@@ -102,7 +102,7 @@ test('a write that bypasses the indexes yields no wrong record, and a build catc
   await rejects(users.buildIndexes(), /the record '2' cannot be indexed/);
   deepEqual(
     (await entriesIn('bypass')).map(({ key }) => key),
-    ['email/"e0"/3', 'email/"new"/0'],
+    ['email/"e0"/3', 'email/"e2"/2', 'email/"new"/0'],
   );
   await plain.put('2', { email: 'new' });
   await rejects(users.buildIndexes(), UniqueIndexError);

@@ -37,6 +37,9 @@ export interface Term {
   readonly prefix: string;
 }
 
+/** The terms of a stored record in one index, or why this program cannot tell them. */
+export type StoredTerms = { readonly terms: Term[] } | { readonly terms?: undefined; readonly cause: unknown };
+
 /** A write deletes this many entries and puts as many, and etcd allows 128 operations in a transaction. */
 export const termsMax = 60;
 const valueLengthMax = 256;
@@ -71,10 +74,10 @@ export class IndexLayout<Read> {
   }
 
   /** Returns a value's terms, without duplicates. Throws if the value cannot be indexed. */
-  termsOf(value: Read): Term[] {
+  termsOf(value: Read, names: Iterable<string> = this.indexes.keys()): Term[] {
     const terms = new Map<string, Term>();
-    for (const [index, { by }] of this.indexes)
-      for (const each of [by(value) ?? []].flat()) {
+    for (const index of names)
+      for (const each of [this.indexes.get(index)?.by(value) ?? []].flat()) {
         const term = this.term(index, each);
         terms.set(term.prefix, term);
       }
@@ -82,12 +85,12 @@ export class IndexLayout<Read> {
     return [...terms.values()];
   }
 
-  /** Another program may have stored something that cannot be indexed. Such a record has no terms. */
-  storedTermsOf(pair: Pair<Read> | undefined): Term[] {
+  /** Another program may have stored something that fails the schema, or that the function of this index rejects. */
+  storedTermsOf(record: Pair<Read>, index: string): StoredTerms {
     try {
-      return pair === undefined ? [] : this.termsOf(pair.value);
-    } catch {
-      return [];
+      return { terms: this.termsOf(record.value, [index]) };
+    } catch (cause) {
+      return { cause };
     }
   }
 
@@ -101,13 +104,24 @@ export class IndexLayout<Read> {
     return entry.keyBytes.subarray(prefix.length);
   }
 
-  /** Returns the term of an entry, or undefined if `record` does not have it, which means that the entry is stale. */
-  termOfEntry(entry: Pair, record: Pair<Read> | undefined): Term | undefined {
-    if (record === undefined) return undefined;
+  /** Returns the term of an entry, if `record` is known to have it. */
+  termOfEntry(entry: Pair, record: Pair<Read>): Term | undefined {
     const isEntry = (term: Term) => Buffer.compare(this.entryKey(term, record.keyBytes), entry.keyBytes) === 0;
-    return this.storedTermsOf(record).find(isEntry);
+    return this.storedTermsOf(record, indexOf(entry)).terms?.find(isEntry);
+  }
+
+  /**
+   * Whether a record has the value of an entry. If this program cannot index the record, an entry that is not older
+   * than the record still proves that. For an older one, the answer is unknown.
+   */
+  confirms(record: Pair<Read>, entry: Pair): boolean | 'unknown' {
+    if (this.termOfEntry(entry, record) !== undefined) return true;
+    if (this.storedTermsOf(record, indexOf(entry)).terms !== undefined) return false;
+    return entry.modRevision >= record.modRevision || 'unknown';
   }
 }
+
+const indexOf = ({ key }: Pair): string => key.slice(0, key.indexOf('/'));
 
 function checkIndex(name: string, index: Index<never>): void {
   if (!/^[\w.-]+$/.test(name))

@@ -3,6 +3,7 @@ import { deepEqual, equal, notEqual, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { startTestedClient } from '../../host/fixtures/member.js';
+import { countingClient } from '../fixtures/counting-client.js';
 import {
   type CallOptions,
   connect,
@@ -32,6 +33,16 @@ test('one of many concurrent calls creates a key, and one replaces it', async ()
   equal(await etcd.replace(newer, 'e'), undefined);
   await rejects(etcd.create('seat', undefined as never), TypeError);
   for (const wrong of ['seat', undefined, { key: 'seat' }]) await rejects(etcd.replace(wrong as never, ''), /the pair/);
+});
+
+test('create and replace take one request each, whether or not they write', async () => {
+  const { client, sent } = countingClient(member.clientUrl, access);
+  await using _ = client;
+  for (const value of ['a', 'b']) await client.create('once', value);
+  const old = await read('once');
+  equal((await client.replace(old, 'c', { previous: true }))?.previous?.text(), 'a');
+  equal(await client.replace(old, 'd'), undefined);
+  equal(sent.requests, 4);
 });
 
 type Write = (key: string, options: PutOptions & TtlOptions & CallOptions) => Promise<unknown>;

@@ -48,9 +48,9 @@ export function checkLeaseOptions({ ttlSeconds, lease, ignoreLease }: LeaseOptio
     throw new TypeError('only one of ttlSeconds, lease and ignoreLease can be set');
 }
 
-/** Whether a rewrite keeps the lease of `old`. It does unless the options say otherwise. */
-export const keepsLease = (old: Pair<unknown> | undefined, options: LeaseOptions): boolean =>
-  old !== undefined && (options.ignoreLease ?? (options.lease === undefined && options.ttlSeconds === undefined));
+/** Whether a rewrite keeps the key's lease. It does unless the options say otherwise. */
+export const keepsLease = (exists: boolean, options: LeaseOptions): boolean =>
+  exists && (options.ignoreLease ?? (options.lease === undefined && options.ttlSeconds === undefined));
 
 export function plannedPut<Written>(
   space: Space<Written, unknown>,
@@ -76,7 +76,9 @@ export async function rewrite<Read>(
     const { kvs } = await parts.caller.call(kvService.range, space.span(key), remaining());
     const old = kvs[0] && space.pair(kvs[0]);
     const put = await plan(old);
-    return put && putIfUnchanged(target, old, put, remaining);
+    if (put === undefined) return undefined;
+    const also = await target.companion?.(old, put, remaining);
+    return (await putIfUnchanged(target, old?.modRevision ?? 0, put, remaining(), also)) ?? conflict;
   };
   const first = await attempt();
   if (first !== conflict) return first;
@@ -88,15 +90,17 @@ export async function rewrite<Read>(
   });
 }
 
-async function putIfUnchanged<Read>(
-  { parts, space, key, companion }: RewriteTarget<Read>,
-  old: Pair<Read> | undefined,
+/** Resolves to undefined if the key's `modRevision` differs, or a condition in `also` fails. */
+export async function putIfUnchanged<Read>(
+  { parts, space, key }: RewriteTarget<Read>,
+  modRevision: number,
   put: PendingPut,
-  remaining: Remaining,
-): Promise<PutResult<Read> | typeof conflict> {
-  const { compare = [], success = [] } = (await companion?.(old, put, remaining)) ?? {};
-  const unchanged = modRevisionAt(space.span(key)).equals(old?.modRevision ?? 0).compare;
+  options: CallOptions,
+  also: Awaited<ReturnType<Companion<Read>>> = {},
+): Promise<PutResult<Read> | undefined> {
+  const { compare = [], success = [] } = also;
+  const unchanged = modRevisionAt(space.span(key)).equals(modRevision).compare;
   const txn = { compare: [unchanged, ...compare], success: [{ requestPut: put }, ...success] };
-  const { succeeded, responses, header } = await sendTxn(parts.caller, txn, remaining());
-  return succeeded ? putResult(space, responses[0]?.responsePut as PutResponse, header?.revision ?? 0) : conflict;
+  const { succeeded, responses, header } = await sendTxn(parts.caller, txn, options);
+  return succeeded ? putResult(space, responses[0]?.responsePut as PutResponse, header?.revision ?? 0) : undefined;
 }

@@ -1,6 +1,7 @@
 // Proves: a transaction that is built in steps does what it reads as, or throws before anything is sent.
 import { deepEqual, equal, rejects, throws } from 'node:assert/strict';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { startTestedClient } from '../../host/fixtures/member.js';
 import type { Operation, Txn } from '../index.js';
 
@@ -60,4 +61,35 @@ test('a list, a boolean or a promise is no condition or operation', async () => 
   for (const wrong of [[never], false, undefined]) throws(() => etcd.txn().if(wrong as never), /if takes conditions/);
   for (const wrong of [[put('a')], Promise.resolve()]) throws(() => etcd.txn().then(wrong as never), /then takes/);
   await rejects(async () => etcd.txn() as never, /awaited without commit/);
+});
+
+test('a chain that fails or waits halfway does not affect the others from its start', async () => {
+  const { etcd, keys, put } = setUp('halfway');
+  const always = etcd.at('absent').version.equals(0);
+  const start = etcd.txn().if(always);
+  const invalid = () => etcd.at('never').put(undefined as never);
+  throws(() => start.if(always).then(invalid()), /a value/);
+  throws(() => start.then(put('never')).else(invalid()), /a value/);
+  throws(() => start.else(put('never')).if(etcd.at('never').value.equals(undefined as never)), /a value/);
+  const handle = async (key: Promise<string>, options: unknown = {}) =>
+    start
+      .if(always)
+      .then(put(await key))
+      .commit((await options) as object);
+  const first = handle(Promise.resolve('a'), sleep(20, {}));
+  await Promise.all([first, handle(sleep(20, 'b')), handle(sleep(5, 'c'))]);
+  deepEqual(await keys(), ['a', 'b', 'c']);
+});
+
+test('a condition or an else that is added too late makes the commit throw', async () => {
+  const { etcd, keys, put, never } = setUp('late');
+  for (const late of [(txn: Txn) => txn.if(never), (txn: Txn) => txn.else(put('b'))]) {
+    const txn = etcd.txn();
+    const write = txn.if().then(put('a'));
+    late(txn);
+    await rejects(write.commit(), /the result of (if|else)\(\) was not used/);
+  }
+  const start = etcd.txn().then(put('c'));
+  for (const txn of [start.if(never), start.if()]) await txn.commit();
+  deepEqual(await keys(), ['c']);
 });

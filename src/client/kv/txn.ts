@@ -32,8 +32,8 @@ export type TxnResult<Then extends Operations, Else extends Operations> =
  *       .commit();
  *
  * `if`, `then` and `else` each return a new transaction, so several transactions can share a start. Keep the result,
- * as in `txn = txn.if(condition)`: `commit` throws a `TypeError` if an earlier step from the same start was never used.
- * So commit transactions that share a start in the order in which you built them, or all at once.
+ * as in `txn = txn.if(condition)`: `commit` throws a `TypeError` if an earlier step from the same start was never used,
+ * or a later `if` or `else`. So commit transactions that share a start in the order in which you built them, or all at once.
  *
  * A transaction can be nested as an operation of another.
  */
@@ -45,6 +45,22 @@ export class Txn<Then extends Operations = [], Else extends Operations = []>
   readonly #then: Then;
   readonly #else: Else;
   #step = new TxnStep();
+
+  static {
+    // A method is looked up before its arguments are evaluated, which may throw or await.
+    for (const name of ['if', 'then', 'else', 'commit'] as const) {
+      const method = Txn.prototype[name];
+      Object.defineProperty(Txn.prototype, name, {
+        get(this: object) {
+          if (#step in this) this.#step.markContinued();
+          return method;
+        },
+        set(this: object, value: unknown) {
+          Object.defineProperty(this, name, { value, writable: true, configurable: true });
+        },
+      });
+    }
+  }
 
   constructor(caller: Caller, compare: readonly Comparison[], then: Then, otherwise: Else) {
     this.#caller = caller;
@@ -94,7 +110,7 @@ export class Txn<Then extends Operations = [], Else extends Operations = []>
     this.#step.markUsed();
     checkCommitOptions(options);
     // The missing step may be another branch that is committed in the same tick, as with `Promise.all`.
-    if (this.#step.lostMethod !== undefined) await undefined;
+    if (this.#step.hasLooseEnds) await undefined;
     if (this.prepare !== undefined) {
       this.#checkSteps();
       const remaining = sharedDeadline(options);

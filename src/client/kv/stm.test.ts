@@ -3,7 +3,7 @@ import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { startTestedClient } from '../../host/fixtures/member.js';
 import { Channel } from '../channel/channel.js';
-import { Etcd } from '../index.js';
+import { connect, Etcd, type Interceptor } from '../index.js';
 
 const { member, etcd, access } = await startTestedClient();
 
@@ -100,4 +100,42 @@ test('a value that cannot be decoded counts as read', async () => {
     stm.put(numbers.at('copy'), n ?? 0);
   });
   equal((await numbers.get('copy'))?.value, 7);
+});
+
+test('puts of unread keys can fill a whole transaction', async () => {
+  await etcd.stm((stm) => stm.put(etcd.at('blind/0'), 'x'.repeat(900_000)));
+  await etcd.stm((stm) => {
+    for (let at = 0; at < 128; at++) stm.put(etcd.at(`blind/${at}`), 'x'.repeat(8_000));
+  });
+  equal(await etcd.count({ prefix: 'blind/' }), 128);
+});
+
+test('a put of an unread key keeps the lease of a key that is created or deleted just before the commit', async () => {
+  await using lease = await etcd.lease(60);
+  let interfere: (() => Promise<unknown>) | undefined;
+  const beforeWrite: Interceptor = (next) => async (call) => {
+    if ((call.message as { success?: { requestPut?: object }[] } | undefined)?.success?.[0]?.requestPut) {
+      await interfere?.();
+      interfere = undefined;
+    }
+    return next(call);
+  };
+  await using client = connect(member.clientUrl, { ...access, interceptors: [beforeWrite] });
+  for (const reads of [false, true])
+    for (const id of [lease.id, 0n]) {
+      interfere = () => (id ? etcd.put('raced', 'other', { lease }) : etcd.delete('raced'));
+      await client.stm(async (stm) => {
+        if (reads) await stm.get(etcd.at('unrelated'));
+        stm.put(etcd.at('raced'), 'ours');
+      });
+      const pair = await etcd.get('raced');
+      deepEqual([interfere, pair?.text(), pair?.lease], [undefined, 'ours', id]);
+      if (!id) await etcd.delete('raced');
+    }
+});
+
+test('ignoreLease: false on the stm applies to its puts', async () => {
+  await etcd.put('detached', '', { ttlSeconds: 60 });
+  await etcd.stm((stm) => stm.put(etcd.at('detached'), ''), { ignoreLease: false } as object);
+  equal((await etcd.get('detached'))?.lease, 0n);
 });

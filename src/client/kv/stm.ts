@@ -7,6 +7,7 @@ import { sharedDeadline } from '../time-limit.js';
 import type { Comparison } from './comparison.js';
 import type { KeyRef, Operation } from './operation.js';
 import type { Pair } from './pair.js';
+import type { FilterOptions } from './requests.js';
 import type { LeaseOptions } from './rewrite.js';
 import type { Txn } from './txn.js';
 
@@ -94,18 +95,9 @@ export class Stm {
     const shared: StmOptions & LeaseOptions = this.#options();
     if (lease === undefined && (shared.ttlSeconds ?? shared.lease) !== undefined)
       throw new TypeError("stm has no options 'ttlSeconds' and 'lease': pass them to each put");
-    const operation = lease === undefined ? this.#putKeepingLease(ref, value) : ref.put(value, lease);
-    this.#writes.set(ref.id, { ref, operation, value: ref.readBack(value), lease });
-  }
-
-  /** etcd rejects `ignoreLease` for a new key. If the key has not been read, the cluster must choose the put. */
-  #putKeepingLease<Written>(ref: KeyRef<Written, unknown>, value: Written): Operation<unknown> {
-    const read = this.#reads.get(ref.id);
-    if (read !== undefined) return ref.put(value, { ignoreLease: read.pair !== undefined });
-    return this.#newTxn()
-      .if(ref.version.equals(0))
-      .then(ref.put(value))
-      .else(ref.put(value, { ignoreLease: true }));
+    const detaches = (ignoreLease ?? shared.ignoreLease) === false;
+    const write = { ref, operation: ref.put(value, lease), value: ref.readBack(value) };
+    this.#writes.set(ref.id, { ...write, lease: lease ?? (detaches ? {} : undefined) });
   }
 
   delete(ref: AnyRef): void {
@@ -114,19 +106,45 @@ export class Stm {
 
   /** @internal */
   async commit(): Promise<boolean> {
-    const conditions = [...this.#reads.values()].map(({ unchanged }) => unchanged);
     const writes = [...this.#writes.values()];
     const first = await this.#firstRevision;
-    if (this.#isSerializable && first !== undefined)
-      for (const { ref } of writes) conditions.push(ref.modRevision.lessThan(first + 1));
-    const operations = writes.map(({ operation }) => operation);
+    const revision = this.#isSerializable ? first : undefined;
+    // etcd rejects `ignoreLease` for a new key, so a put that keeps the lease must know whether its key exists.
+    const unread = writes.filter(({ ref, lease }) => lease === undefined && !this.#reads.has(ref.id));
+    const found = await this.#modRevisionsOf(unread, revision);
+    const conditions = [...this.#reads.values()].map(({ unchanged }) => unchanged);
+    for (const { ref } of writes) {
+      const seen = found.get(ref.id);
+      if (revision !== undefined)
+        conditions.push(seen === undefined ? ref.modRevision.lessThan(revision + 1) : ref.modRevision.equals(seen));
+      else if (seen !== undefined) conditions.push(seen === 0 ? ref.version.equals(0) : ref.version.greaterThan(0));
+    }
+    const operations = writes.map(({ ref, operation, lease }) => {
+      const exists = found.get(ref.id) || this.#reads.get(ref.id)?.pair;
+      return lease === undefined && exists ? keepingLease(operation) : operation;
+    });
     const { succeeded } = await this.#newTxn()
       .if(...conditions)
       .then(...operations)
       .commit({ ...this.#options(), ...optionsOfPuts });
     return succeeded;
   }
+
+  /** Maps each key to its `modRevision`, or to 0 if it does not exist. */
+  async #modRevisionsOf(writes: readonly Write[], revision: number | undefined): Promise<Map<string, number>> {
+    if (writes.length === 0) return new Map();
+    const read: FilterOptions = { revision, keysOnly: true };
+    const { results } = await this.#newTxn()
+      .then(...writes.map(({ ref }) => ref.get(read)))
+      .commit(this.#options());
+    return new Map(writes.map(({ ref }, at) => [ref.id, results[at]?.modRevision ?? 0]));
+  }
 }
+
+const keepingLease = (put: Operation<unknown>): Operation<unknown> => ({
+  ...put,
+  request: { requestPut: { ...put.request.requestPut, ignoreLease: true } },
+});
 
 /** Reruns `change` until it commits without a conflict. */
 export async function runStm<Result>(

@@ -144,3 +144,18 @@ test('stopping aborts the running job, whose run then counts as missed', async (
     equal(log.runs[1]?.dueMs, log.runs[0]?.dueMs);
   }
 });
+
+test('a run that returns after a stop counts as missed, unless it has ignored its signal', async () => {
+  for (const heedsSignal of [true, false]) {
+    const [log, name] = [new Log(), `returns-${heedsSignal}`];
+    const stopped = schedule(etcd, name, often, async (run) => {
+      log.by('started')(run);
+      await (heedsSignal ? once(run.signal, 'abort') : once(log, 'finish'));
+    });
+    await once(log, 'started');
+    await Promise.all([stopped.stop(), log.emit('finish')]);
+    await using _next = schedule(etcd, name, often, log.by('next'));
+    await once(log, 'next');
+    equal(log.runs[1]?.dueMs === log.runs[0]?.dueMs, heedsSignal);
+  }
+});

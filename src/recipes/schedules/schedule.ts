@@ -92,7 +92,8 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
 
   /**
    * Stops running the job in this process, so that another process can take over. Aborts the signal of the current run,
-   * and resolves when that run has ended. If the run then throws, it counts as missed.
+   * and resolves when that run has ended. That run counts as missed if it throws, or if it has read its
+   * `signal`, because it may then have returned early.
    */
   stop(limits: Limits = {}): Promise<void> {
     checkLimits(limits);
@@ -114,20 +115,31 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
       // One run covers all missed times.
       const doneMs = Math.max(dueMs, Date.now());
       if (this.#skipsMissed) await this.#saveLast(doneMs, leadership);
-      await this.#run({ due: new Date(dueMs), signal });
+      await this.#run(new Date(dueMs), signal);
       if (!this.#skipsMissed) await this.#saveLast(doneMs, leadership);
       lastMs = doneMs;
     }
   }
 
   /** Rejects if the run was interrupted, so that it is not recorded as handled. */
-  async #run(run: ScheduledRun): Promise<void> {
+  async #run(due: Date, signal: AbortSignal): Promise<void> {
+    let knowsSignal = false;
+    const run: ScheduledRun = {
+      due,
+      get signal() {
+        knowsSignal = true;
+        return signal;
+      },
+    };
     try {
       await this.#work(run);
     } catch (cause) {
-      if (run.signal.aborted) throw cause;
+      if (signal.aborted) throw cause;
       this.emit('error', cause, run);
+      return;
     }
+    // A job may return early because of its signal. One that has never looked at it has finished.
+    if (knowsSignal) signal.throwIfAborted();
   }
 
   /** Returns the time up to which runs have been handled. For a new schedule, that is now. */

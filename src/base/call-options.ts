@@ -42,8 +42,12 @@ export const otherNames = {
  * advice to the options that the call must not ignore.
  */
 export function checkerFor(callName: string, takes: readonly string[], rejects: OptionRules['rejects'] = {}) {
-  return optionsChecker(callName, { takes: [...takes, 'signal', 'timeoutMs'], rejects, otherNames });
+  const limits = ['signal', 'timeoutMs'].filter((name) => !Object.values(rejects).flat().includes(name));
+  return optionsChecker(callName, { takes: [...takes, ...limits], rejects, otherNames });
 }
+
+/** For calls that run a handler many times, and would seem to limit each run. */
+export const noTimeout = { 'limit the time of a run in your function': ['timeoutMs'] };
 
 export const leaseOptions = ['ttlSeconds', 'lease', 'ignoreLease'];
 

@@ -65,6 +65,8 @@ export const checkFollowOptions = checkerFor('follow or mirror', ['keepLastGood'
   ...noToken,
 });
 
+export const checkCollectionOptions = checkerFor('collection', ['indexes'], { 'pass it to each write': leaseOptions });
+
 export const checkGrantOptions = checkerFor('a lease', ['id']);
 
 export const checkLockOptions = checkerFor('a lock or an election', ['ttlSeconds', 'lease'], noToken);

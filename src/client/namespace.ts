@@ -15,6 +15,7 @@ import { Leases } from './lease/leases.js';
 import { Election } from './lock/election.js';
 import { Lock } from './lock/lock.js';
 import { type LockOptions, WaitQueue } from './lock/wait-queue.js';
+import { checkCollectionOptions } from './mistyped-options.js';
 
 /**
  * A view of the keys under one prefix. It also offers transactions, leases, locks and elections. A client is itself a
@@ -67,6 +68,7 @@ export class Namespace extends Collection {
       throw new TypeError('the second argument of collection must be a Standard Schema or undefined');
     const space = this.space.inner(prefix, jsonCodec(schema));
     if (options === undefined) return new Collection(this.parts, space);
+    checkCollectionOptions(options);
     if (typeof options?.indexes !== 'object') throw new TypeError('the options of collection must be { indexes }');
     // The indexes are stored beside the prefix, which would then be outside this namespace.
     if (prefix.length === 0) throw new TypeError('the prefix of an indexed collection must not be empty');

@@ -1,5 +1,5 @@
 /** What each recipe takes and rejects, under the rule in `base/call-options.ts`. */
-import { checkerFor, leaseOptions, noToken } from '../base/call-options.js';
+import { checkerFor, leaseOptions, noTimeout, noToken } from '../base/call-options.js';
 
 const noOrder = { 'use a queue for delays and priorities': ['delayMs', 'priority'] };
 const ownLease = { 'it grants its own lease, so pass ttlSeconds': ['lease'] };
@@ -12,11 +12,21 @@ export const checkGoAddOptions = checkerFor('add', [], {
 });
 
 export const checkScheduleOptions = checkerFor('schedule', ['timeZone', 'missed', 'ttlSeconds'], {
+  ...noTimeout,
   ...ownLease,
   ...noToken,
 });
 
-export const checkTopicOptions = checkerFor('topic', ['retentionSeconds', 'schema']);
+/** `ttlSeconds` would seem to set the retention. Beside `retentionSeconds`, it must be meant for another call. */
+function retentionChecker(callName: string) {
+  const takes = ['retentionSeconds', 'schema'];
+  const check = checkerFor(callName, takes);
+  const checkWithoutRetention = checkerFor(callName, takes, { "did you mean 'retentionSeconds'?": leaseOptions });
+  return (options: { readonly retentionSeconds?: number | undefined }) =>
+    (options.retentionSeconds === undefined ? checkWithoutRetention : check)(options);
+}
+
+export const checkTopicOptions = retentionChecker('topic');
 
 export const checkPublishOptions = checkerFor('publish', [], {
   "a message expires after the topic's retentionSeconds": leaseOptions,
@@ -30,7 +40,7 @@ export const checkSubscribeOptions = checkerFor('subscribe', ['name', 'after'], 
   ...noToken,
 });
 
-export const checkTasksOptions = checkerFor('tasks', ['retentionSeconds', 'schema']);
+export const checkTasksOptions = retentionChecker('tasks');
 
 export const checkSubmitOptions = checkerFor('submit', ['id'], {
   'a task stays until it has run': leaseOptions,

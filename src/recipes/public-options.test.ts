@@ -179,16 +179,20 @@ async function ignoring(name: string, value: unknown, calls: readonly Signature[
 
 test('every call rejects a misnamed timeout', async () => {
   ok(signatures.length > 100);
-  // A collection is only a view, and has nothing to time out.
-  const calls = signatures.filter((call) => nameOf(call) !== 'Namespace.collection');
-  deepEqual(await ignoring('timeout', 5, calls), []);
+  deepEqual(await ignoring('timeout', 5, signatures), []);
 });
+
+/** These would seem to limit each run of their handler. */
+const withoutTimeout = /^(Queue\.work|schedule)$/;
 
 test('every call accepts common options and unrelated properties', async () => {
   const shared = { signal: new AbortController().signal, timeoutMs: 60_000, lease: undefined, label: 'x', user: 'ada' };
   const rejections = [];
   for (const call of signatures) {
-    const rejection = await rejectionOf(call, shared);
+    const rejection = await rejectionOf(
+      call,
+      withoutTimeout.test(nameOf(call)) ? { ...shared, timeoutMs: undefined } : shared,
+    );
     if (rejection !== undefined) rejections.push(`${nameOf(call)}: ${rejection.message}`);
   }
   deepEqual(rejections, []);
@@ -207,6 +211,16 @@ const lacking: readonly (readonly [option: string, value: unknown, calls: RegExp
   ['ifAbsent', true, /\.(put|attach|commit|stm)$|^Collection\.update$/],
   ['limit', 5, /\.(range|delete|follow|mirror)$/],
   ['minModRevision', 5, /\.(count|delete|watch|follow|mirror)$/],
+  ['timeoutMs', 5, withoutTimeout],
+  ['ttlSeconds', 5, /^(counter|rateLimiter|queue|topic|tasks|Namespace\.collection|RateLimiter\..*|Queue\.adding)$/],
+  ['lease', 7n, /^(counter|rateLimiter|queue|topic|tasks|Namespace\.collection|RateLimiter\..*|Queue\.(adding|work))$/],
+  ['ttl', 5, /^(Counter\.add|Queue\.work|Namespace\.collection)$/],
+  ['revision', 5, /^(Counter\.add|Queue\.(counts|failed)|IndexedCollection\.buildIndexes)$/],
+  ['limit', 5, /^(Counter\.add|Queue\.failed|IndexedCollection\.buildIndexes)$/],
+  ['order', 'descending', /^(IndexedCollection\.find|Queue\.failed)$/],
+  ['attempts', 5, /^(queue|Queue\.(add|adding|addAll|take|items)|FailedItem\.retry)$/],
+  ['priority', 5, /^(queue|FailedItem\.retry)$/],
+  ['cost', 5, /^RateLimiter\./],
   ['delayMs', 5, /\.(publish|submit)$|^Go.*\.add$/],
   ['schema', {}, /\.(mirror|follow|register|join|view|instances)$/],
   ['token', 't', /\.(watch|follow|mirror|lock|tryLock|campaign|observe|enter|take|publish|subscribe|submit)$/],

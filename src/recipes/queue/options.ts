@@ -1,5 +1,5 @@
 /** What each call of a queue takes and rejects, under the rule in `base/call-options.ts`. */
-import { checkerFor, leaseOptions, noToken } from '../../base/call-options.js';
+import { checkerFor, leaseOptions, noTimeout, noToken } from '../../base/call-options.js';
 
 const forWork = { "pass 'attempts' and 'backoff' to work": ['maxAttempts', 'backoff'] };
 const notForAdditions = { 'an item stays until it is done': leaseOptions, ...forWork, ...noToken };
@@ -8,6 +8,7 @@ export const checkQueueOptions = checkerFor('queue', ['startsWhen', 'schema', 'j
   'pass it to add': ['delayMs', 'priority'],
   'pass it to work': ['concurrency'],
   'an item stays until it is done or removed': ['retentionSeconds'],
+  'items do not expire, and work, take and items choose the lease of a worker': leaseOptions,
   ...forWork,
 });
 
@@ -28,6 +29,7 @@ export const checkTakeOptions = checkerFor('take or items', ['ttlSeconds', 'leas
 export const checkWorkOptions = checkerFor('work', ['concurrency', 'attempts', 'backoff', 'ttlSeconds'], {
   "did you mean 'attempts'?": ['maxAttempts'],
   'it grants its own lease, so pass ttlSeconds': ['lease'],
+  ...noTimeout,
   ...noToken,
 });
 

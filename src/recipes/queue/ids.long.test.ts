@@ -79,3 +79,12 @@ test('an item can add the next one when it is done', async () => {
   await (await jobs.take()).done(jobs.adding('b', { id: 'b' }));
   equal(await drain(jobs), 'b');
 });
+
+test('an item can pass its ID on to its successor', async () => {
+  const [jobs, other, id] = [queue(etcd, 'recurring'), queue(etcd, 'recurring-other'), 'tick'];
+  await Promise.all([jobs.add('a', { id }), other.add('x', { id })]);
+  await (await jobs.take()).done(queue(etcd, 'recurring').adding('b', { id }), other.adding('y', { id }));
+  equal(await jobs.add('copy', { id }), false);
+  deepEqual([await drain(jobs), await drain(other)], ['b', 'x']);
+  equal(await jobs.add('c', { id }), true);
+});

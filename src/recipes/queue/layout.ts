@@ -29,6 +29,7 @@ import {
 } from '../../client/index.js';
 import { numericRange } from '../names.js';
 import { retryOverQuota } from '../retry-over-quota.js';
+import { freeingId } from './id-handover.js';
 import { type Claim, type ItemOutcome, itemLostError } from './item.js';
 import { encodedId, idOf } from './item-id.js';
 
@@ -136,7 +137,7 @@ export class QueueLayout {
   /** Deletes the keys that describe an item, for a transaction that removes the item itself. */
   deleteRecords(item: string): Operation<unknown>[] {
     const id = idOf(item);
-    return [this.attempts(item).delete(), ...(id === undefined ? [] : [this.#keys.at(this.id(id)).delete()])];
+    return [this.attempts(item).delete(), ...(id === undefined ? [] : [freeingId(this.#keys.at(this.id(id)))])];
   }
 
   /** Claims an item. Resolves to undefined if another worker took it first. */

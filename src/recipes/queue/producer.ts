@@ -14,6 +14,7 @@ import {
 } from '../../client/index.js';
 import { markTimeoutAmbiguous } from '../error-context.js';
 import { dueAfter } from './delay.js';
+import { inheritId } from './id-handover.js';
 import type { IdRecords } from './ids.js';
 import type { QueueLayout } from './layout.js';
 
@@ -30,6 +31,8 @@ interface Basis {
   readonly revision: number;
   readonly record: Pair | undefined;
   readonly firstIndex: number;
+  /** True if the same transaction completes the item that has the ID. */
+  readonly inheritsId?: boolean;
 }
 
 /** The most bytes that a transaction adds to an item, apart from keys: an error message, a claim and a user's name. */
@@ -71,14 +74,17 @@ export class Producer {
     };
     const prepare = async (options: CallOptions): Promise<Operation<boolean>> => {
       const dueMs = delayMs === undefined ? undefined : dueAfter(delayMs);
+      const { id } = addition;
+      const inheritsId = id !== undefined && inheritId(this.#keys.at(this.#layout.id(id)), options);
       const earlier = commits.get(options);
-      const reading = earlier && addition.id === undefined ? undefined : this.#ids.read(addition.id, options);
+      const reading = earlier && id === undefined ? undefined : this.#ids.read(id, options);
       const commit = earlier ?? { first: reading as NonNullable<typeof reading>, count: 0 };
       commits.set(options, commit);
       const firstIndex = commit.count++;
       const [{ revision }, read] = await Promise.all([commit.first, reading]);
       if (firstIndex > indexMax) throw new RangeError(`a transaction can add at most ${indexMax + 1} items`);
-      const { txn } = this.#transaction({ ...addition, dueMs }, { revision, record: read?.record, firstIndex });
+      const basis = { revision, record: read?.record, firstIndex, inheritsId };
+      const { txn } = this.#transaction({ ...addition, dueMs }, basis);
       return { request: txn.request, result: (response, at) => txn.result(response, at).succeeded };
     };
     return {
@@ -90,7 +96,7 @@ export class Producer {
     };
   }
 
-  #transaction({ values, priority, dueMs, id }: Addition, { revision, record, firstIndex }: Basis) {
+  #transaction({ values, priority, dueMs, id }: Addition, { revision, record, firstIndex, inheritsId }: Basis) {
     const [layout, ids] = [this.#layout, this.#ids];
     const items = values.map((value, i) => {
       const name = layout.newItemName(priority, revision, firstIndex + i, id);
@@ -98,7 +104,7 @@ export class Producer {
     });
     const key = items[0]?.key as string;
     // A retry after a lost response must not add the items again, even if a worker has already taken them.
-    const isNew = [...layout.isAbsent(key), ...(id === undefined ? [] : ids.isFree(id, record))];
+    const isNew = [...layout.isAbsent(key), ...(id === undefined || inheritsId ? [] : ids.isFree(id, record))];
     const puts = items.map((item) => this.#keys.at(item.key).put(item.value));
     const txn = this.#keys
       .txn()

@@ -114,7 +114,7 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
    *     await etcd.txn().if(order.version.equals(0)).then(order.put('paid'), mails.adding('receipt')).commit();
    *
    * Its result is false if the `id` is in use. The other operations are applied even then. It can also be passed to
-   * `item.done`. The commit reads from the queue before it sends the transaction, and its timeout covers both.
+   * `item.done`, and may then reuse the ID of that item. The commit reads from the queue before it sends the transaction, and its timeout covers both.
    */
   adding(value: Written, options: Omit<AddOptions, keyof Limits> = {}): Operation<boolean> {
     checkAddingOptions(options);

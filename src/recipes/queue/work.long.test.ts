@@ -188,3 +188,16 @@ test('options that would not take effect are rejected', async () => {
   await rejects(jobs.take({ attempts: 1 } as never), /use work/);
   equal(await etcd.count({ prefix: 'options/' }), 0);
 });
+
+test('an item whose done fails in the client is retried, and then kept with that error', {
+  timeout: 10_000,
+}, async () => {
+  const jobs = queue(etcd, 'mistaken');
+  await jobs.add('a');
+  const mistaken = etcd.txn();
+  mistaken.then(etcd.at('never').put(''));
+  await using _ = jobs.work((item) => item.done(mistaken), { attempts: 2, backoff: () => 1 });
+  await untilThere(etcd, 'mistaken/failed/', 1);
+  const [failed] = await failedOf(jobs);
+  match(`${failed?.attempts} ${failed?.error}`, /^2 the result of then\(\) was not used/);
+});

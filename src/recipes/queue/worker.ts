@@ -28,7 +28,7 @@ export interface WorkerContext<Value> {
   readonly monitor: QueueMonitor;
   readonly start: StartGate;
   readonly ids: IdRecords;
-  /** Decides what becomes of an item after the cluster has rejected its completion. */
+  /** Decides what becomes of an item after its completion has been rejected. */
   afterFailure(attempt: number, cause: unknown): ItemOutcome;
   /** Called if the cluster has rejected an item's release. The item then stays taken for as long as its lease lives. */
   onStuck?(cause: unknown): void;
@@ -177,8 +177,8 @@ export class Worker<Value> {
     try {
       await context.layout.settle(claim, outcome);
     } catch (cause) {
-      if (!(cause instanceof EtcdError)) throw cause;
-      // Give up the item if the cluster rejected the caller's operations, for example because they are too large.
+      if (cause instanceof LockEndedError || !claim.entry.lease.isAlive) throw cause;
+      // Give up the item if the client or the cluster rejected the caller's operations, which may be invalid or too large.
       if ('also' in outcome) await this.#settle(claim, context.afterFailure(claim.attempt, cause)).catch(() => {});
       else context.onStuck?.(cause);
       throw cause;

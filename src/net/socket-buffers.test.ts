@@ -25,6 +25,7 @@ class FakeSocket extends EventEmitter {
 }
 
 const fakeOptions: SocketOptions = {
+  limitReceived() {},
   limitUnsent: (socket, bytes) => void Object.assign(socket, { unsentBytesMax: bytes }),
   queuedBytes: (socket) => (socket as FakeSocket).queuedBytes,
   acknowledgedBytes: (socket) => (socket as FakeSocket).acknowledgedBytes,
@@ -123,4 +124,19 @@ test('the kernel limits, reports and discards the queue of a real socket', { ski
   client.on('error', () => {}).on('data', ({ length }) => (receivedBytes += length));
   await new Promise((resolve) => client.resume().on('close', resolve));
   ok(receivedBytes < 16 * mib);
+});
+
+test('a limited receive queue does not grow while it is read quickly', { skip: !options }, async (t) => {
+  ok(options);
+  const accepted = new EventEmitter();
+  const { server, address } = await bind(addressOfUrl('http://127.0.0.1:0'), (each) => accepted.emit('socket', each));
+  const client = connect(address.port, address.host).on('error', () => {});
+  const [socket] = (await once(accepted, 'socket')) as [Socket];
+  t.after(() => [server.close(), client.destroy(), socket.destroy()]);
+  options.limitReceived(socket, 128 * kib);
+  let queuedBytesMax = 0;
+  socket.on('data', () => (queuedBytesMax = Math.max(queuedBytesMax, options.queuedBytes(socket))));
+  client.end(Buffer.alloc(16 * mib));
+  await once(socket, 'end');
+  ok(queuedBytesMax <= 256 * kib, `${queuedBytesMax}`);
 });

@@ -22,4 +22,8 @@ export class SocketLink implements Link {
   get queuedBytes(): number {
     return this.#socket.writableLength + (socketOptions()?.queuedBytes(this.#raw) ?? 0);
   }
+
+  limitInput(bytes: number): void {
+    socketOptions()?.limitReceived(this.#raw, bytes);
+  }
 }

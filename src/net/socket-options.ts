@@ -4,6 +4,8 @@ import { loadKoffi } from '../disk/os/native-packages.js';
 export interface SocketOptions {
   /** Makes the kernel reject writes while this much is unsent. Bytes in flight do not count. 0 restores the default. */
   limitUnsent(socket: object, bytes: number): void;
+  /** Keeps the receive queue within this much memory. The kernel would otherwise enlarge it, up to megabytes. */
+  limitReceived(socket: object, bytes: number): void;
   /** The memory of the socket's send and receive queues. */
   queuedBytes(socket: object): number;
   /** How many bytes the peer has acknowledged so far. */
@@ -15,6 +17,7 @@ export interface SocketOptions {
 type Option = readonly [level: number, name: number];
 const tcpNotsentLowat: Option = [6, 25];
 const tcpInfo: Option = [6, 11];
+const soRcvbuf: Option = [1, 8];
 const soLinger: Option = [1, 13];
 const soMeminfo: Option = [1, 55];
 /** Offsets in the results of `SO_MEMINFO` and `TCP_INFO`. */
@@ -54,6 +57,8 @@ function socketOptionsOf(libc: ReturnType<ReturnType<typeof loadKoffi>['load']>)
   };
   return {
     limitUnsent: (socket, bytes) => set(socket, tcpNotsentLowat, bytes),
+    // The kernel doubles this value.
+    limitReceived: (socket, bytes) => set(socket, soRcvbuf, bytes / 2),
     queuedBytes(socket) {
       const info = get(socket, soMeminfo);
       return info.readUInt32LE(offsets.rmemAlloc) + info.readUInt32LE(offsets.wmemQueued);

@@ -58,6 +58,7 @@ export class Http1Connection implements Flushable, ExchangeConnection {
   readonly account: Account | undefined;
   readonly #deps: Http1Deps;
   readonly #output: Http1Output;
+  readonly #link: SocketLink;
   readonly #info: ConnectionInfo;
   #exchange: Http1Exchange | undefined;
   #phase: Phase = 'request';
@@ -87,7 +88,8 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     this.responseHeads = deps.responseHeads;
     this.#info = info;
     this.#sinceMs = deps.nowMs;
-    this.account = deps.transit && new Account(deps.transit, info.secure, new SocketLink(socket));
+    this.#link = new SocketLink(socket);
+    this.account = deps.transit && new Account(deps.transit, info.secure, this.#link);
     const limits = this.account?.sendLimits ?? { outputBytesMax: Number.POSITIVE_INFINITY };
     this.#output = new Http1Output(socket, deps.turn.memory, limits, () => this.#onWritten());
     // A client may half-close after its request and still read the response.
@@ -113,6 +115,10 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     const pausedBytes = exchange?.isHeld === true ? pausedSocketBytes : 0;
     const requestBytes = exchange === undefined ? 0 : callBytes + this.#headBytes + exchange.requestBytes + pausedBytes;
     this.account?.update(requestBytes + this.#input.length + this.#output.queuedBytes);
+  }
+
+  limitInput(): void {
+    this.#link.limitInput(pausedSocketBytes);
   }
 
   get readProgress(): number | undefined {

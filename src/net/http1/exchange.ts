@@ -30,6 +30,8 @@ export interface ExchangeConnection {
   updateAccount(): void;
   /** Reads on at the end of this turn. */
   resumeLater(): void;
+  /** Bounds what the kernel queues of a request that has to wait, or whose body is discarded. HTTP/1 has no window. */
+  limitInput(): void;
   /** No further request will be served on the connection. */
   readonly isClosing: boolean;
   readonly responseHeads: ResponseHeadCache;
@@ -132,6 +134,7 @@ export class Http1Exchange extends Exchange implements CallTransport {
     this.requestBytes = bufferedBytes;
     if (expectedBytes === 0) this.usedMemory?.requestDone();
     if (expectedBytes === 0 || this.memory.expect(expectedBytes)) return true;
+    connection.limitInput();
     connection.updateAccount();
     if (account.admitsLarge()) return true;
     account.budget.decisions?.record('transitFull');

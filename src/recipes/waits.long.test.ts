@@ -177,7 +177,7 @@ test('what is meant to last waits for a cluster that is absent at its start', as
   const keys = client.namespace('absent/');
   const stop = new AbortController();
   const calls = [
-    recipes.queue(keys, 'queue').addAll(['a', 'b', 'c']),
+    recipes.queue(keys, 'queue').addAll(['a', 'b', 'c'], { timeoutMs: 0 }),
     recipes.queue(keys, 'queue').take(),
     recipes.queue(keys, 'queue').items().next(),
     recipes.goQueue(keys, 'go').add('a'),

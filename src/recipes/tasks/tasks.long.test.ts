@@ -207,7 +207,7 @@ test('a task needs no input, but a worker needs a valid concurrency', async () =
   const cleanups = tasks<void, string>(etcd, 'cleanups');
   await using _worker = await cleanups.work(({ input }) => typeof input);
   equal(await (await cleanups.submit()).result(), 'undefined');
-  await rejects(tasks<unknown>(etcd, 'cleanups').submit(equal), /must be a JSON value, not a function/);
+  await rejects(tasks<unknown>(etcd, 'cleanups').submit(equal), /JSON cannot represent a value of type function/);
   for (const concurrency of [0, -1, 1.5, Number.NaN])
     await rejects(cleanups.work(String, { concurrency }), /concurrency must be a whole/);
 });

@@ -17,8 +17,10 @@ export async function openChannel(
   session: Session,
   identity?: Identity,
   endpoints?: readonly string[],
+  features: Pick<ChannelOptions, 'detectsHistoryReset'> = {},
 ): Promise<Channel> {
   const options: ChannelOptions = {
+    ...features,
     endpoints: endpoints ?? (await endpointsOf(session)),
     order: 'given',
     ...securityOf(session),

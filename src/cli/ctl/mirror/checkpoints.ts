@@ -5,10 +5,10 @@
  * would lie in a mirrored range, as with a mirror of all keys, or if the user may not write it.
  */
 import { createHash } from 'node:crypto';
-import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { accessSync, constants, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import { noBytes, text, utf8 } from '../../../base/bytes.js';
+import { type Bytes, noBytes, text, utf8 } from '../../../base/bytes.js';
 import { errorText } from '../../../base/error-text.js';
 import { spanOf } from '../../../client/kv/keys.js';
 import { writeOutput } from '../../../disk/offline/output-file.js';
@@ -25,9 +25,14 @@ export interface CheckpointStore {
 
 const keyPrefix = '__quorate/make-mirror/';
 
-export async function openCheckpoints(route: Route, endpoint: string): Promise<CheckpointStore> {
+export const isCheckpointKey = (key: Bytes): boolean => text(key).startsWith(keyPrefix);
+
+type Warn = (text: string) => void;
+
+export async function openCheckpoints(route: Route, endpoint: string, warn: Warn): Promise<CheckpointStore> {
   const prefixes = [route.source, route.destination].map(({ prefix }) => Buffer.from(prefix).toString('hex'));
-  return (await openKeys(route, `${keyPrefix}${nameOf(prefixes)}/`)) ?? openFiles(nameOf([...prefixes, endpoint]));
+  const keys = await openKeys(route, `${keyPrefix}${nameOf(prefixes)}/`);
+  return keys ?? openFiles(nameOf([...prefixes, endpoint]), warn);
 }
 
 const nameOf = (parts: readonly string[]) => createHash('sha256').update(parts.join('/')).digest('hex').slice(0, 16);
@@ -50,13 +55,17 @@ async function openKeys({ source, destination }: Route, prefix: string): Promise
   };
 }
 
-function openFiles(name: string): CheckpointStore {
-  const folder = join(process.env.XDG_STATE_HOME || join(homedir(), '.local', 'state'), 'quorate', 'make-mirror', name);
+function openFiles(name: string, warn: Warn): CheckpointStore {
+  let folder: string;
   try {
+    folder = join(process.env.XDG_STATE_HOME || join(homedir(), '.local', 'state'), 'quorate', 'make-mirror', name);
     mkdirSync(folder, { recursive: true, mode: 0o700 });
+    accessSync(folder, constants.W_OK);
   } catch (cause) {
+    // As with a read-only root file system. The next start is then like one whose checkpoint was lost.
     const advice = 'Set XDG_STATE_HOME to a writable directory that outlives the mirror.';
-    throw new Failure(`cannot store the mirror's checkpoint: ${errorText(cause)}\n${advice}`, exitCode.error);
+    warn(`cannot store the mirror's checkpoint, so a restart may fail: ${errorText(cause)}\n${advice}`);
+    return { load: () => [], save: async () => {} };
   }
   return {
     load: () =>
@@ -79,5 +88,5 @@ function parseCheckpoint(json: string, place: string): Checkpoint {
   } catch {
     // Reported below.
   }
-  throw new Failure(`the mirror's checkpoint in ${place} is damaged: delete it to start over`, exitCode.error);
+  throw new Failure(`the mirror's checkpoint in ${place} is damaged: delete it`, exitCode.error);
 }

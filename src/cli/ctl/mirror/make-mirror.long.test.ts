@@ -79,7 +79,7 @@ for (const prefix of ['app/', '']) {
     await replace('app/a', 'app/b');
     const { code, err } = await start().ended;
     equal(code, 1);
-    match(err, /has compacted that revision\nTo start over/);
+    match(err, /has compacted the checkpoint's revision\n.*\n {2}app\/a\nTo start over/);
     await start('--start-over').until(['app/a', 'app/b']);
     await replace('app/b', 'app/c');
     await to.etcd.delete({ prefix: 'app/' });

@@ -1,5 +1,6 @@
 /** `quoratectl make-mirror`: copies keys to another cluster, then keeps replicating their changes. */
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import { errorText } from '../../../base/error-text.js';
 import { silentLogger } from '../../../base/logger.js';
 import { countText } from '../../../base/text/count-text.js';
@@ -12,16 +13,19 @@ import { dashboardHeader } from '../../../http/dashboard-requests.js';
 import type { Command } from '../../command-tree.js';
 import { bool, int, text, uint } from '../../flags.js';
 import { argumentBytes } from '../argument-bytes.js';
-import { userAndPassword } from '../connect.js';
+import { openChannel, userAndPassword } from '../connect.js';
 import { badArguments } from '../failure.js';
 import { groups } from '../groups.js';
 import { requestWith } from '../metrics.js';
 import { forecastTimeoutMs, warnOfQuotas } from '../quota-forecast.js';
 import { inSession, type Session } from '../session.js';
+import { rejectFeedback } from './feedback.js';
 import { Mirror } from './mirror.js';
 import { prepareStart } from './start.js';
 
 const reportIntervalMs = 30_000;
+/** How long a mirror that ends waits for its last checkpoint. Without it, the next start only reads more history. */
+const finishTimeoutMs = 2000;
 
 export const makeMirrorCommand: Command = {
   use: 'make-mirror [options] <destination>',
@@ -30,7 +34,7 @@ export const makeMirrorCommand: Command = {
   flags: [
     text('prefix', 'Key-value prefix to mirror'),
     int('rev', 'Specify the kv revision to start to mirror'),
-    bool('start-over', 'Ignore the checkpoint and copy all keys; keys that the source has deleted since then remain'),
+    bool('start-over', 'Start even without a valid checkpoint, and keep the keys that only the destination has'),
     uint('max-txn-ops', 'Maximum number of operations permitted in a transaction during syncing updates.', '128'),
     text('dest-prefix', 'destination prefix to mirror a prefix to a different prefix in the destination cluster'),
     bool('no-dest-prefix', 'mirror key-values to the root of the destination cluster'),
@@ -49,32 +53,47 @@ export const makeMirrorCommand: Command = {
     if (session.isOn('no-dest-prefix') && session.text('dest-prefix') !== '')
       throw badArguments('`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one');
     const { target, get } = await openTarget(session, destination);
+    let source: Channel | undefined;
     try {
-      await runMirror(session, destination, target, get);
+      session.configure();
+      source = await openChannel(session, undefined, undefined, { detectsHistoryReset: true });
+      await runMirror(session, destination, { source, target, get });
     } finally {
+      source?.close();
       target.close();
     }
   }),
 };
 
-async function runMirror(session: Session, endpoint: string, target: Channel, get: FetchPage): Promise<void> {
+interface Connections {
+  readonly source: Channel;
+  readonly target: Channel;
+  readonly get: FetchPage;
+}
+
+async function runMirror(session: Session, endpoint: string, { source, target, get }: Connections): Promise<void> {
   const prefix = argumentBytes(session.text('prefix'));
   const keepsPrefix = session.text('dest-prefix') === '' && !session.isOn('no-dest-prefix');
   const targetPrefix = keepsPrefix ? prefix : argumentBytes(session.text('dest-prefix'));
-  const mirror = new Mirror(session, { source: await session.channel(), target, prefix, targetPrefix });
-  const start = await prepareStart(session, mirror.route, endpoint);
-  session.output.becomeLog?.();
-  stopOnSignals(silentLogger, () => mirror.saveProgress());
+  const mirror = new Mirror(session, { source, target, prefix, targetPrefix });
+  const lease = await rejectFeedback(mirror.route, target);
+  const finish = async () => {
+    const steps = Promise.all([mirror.saveProgress(), lease?.release()]);
+    await Promise.race([steps, sleep(finishTimeoutMs, undefined, { ref: false })]);
+  };
   const report = setInterval(() => session.print(`${mirror.total}\n`), reportIntervalMs);
   try {
-    if (start.plan.kind === 'fresh' && start.plan.copiesKeys) {
+    const start = await prepareStart(session, mirror.route, endpoint);
+    session.output.becomeLog?.();
+    stopOnSignals(silentLogger, finish);
+    if (start.state.firstRevision === 0 && (start.state.checkpoint === undefined || start.isDestinationEmpty)) {
       const writes = () => mirror.initialWrites();
       await warnOfQuotas(session, { under: targetPrefix, writes, target: { cluster: paced(target), get } });
     }
     await mirror.run(start);
   } finally {
     clearInterval(report);
-    await mirror.saveProgress();
+    await finish();
     if (mirror.total > 0)
       session.output.err(`make-mirror stopped after copying ${countText(mirror.total, 'change')}\n`);
   }
@@ -83,7 +102,7 @@ async function runMirror(session: Session, endpoint: string, target: Channel, ge
 /** Fetches one of the destination's `/quorate/` pages. */
 type FetchPage = (path: string) => Promise<unknown>;
 
-async function openTarget(session: Session, endpoint: string): Promise<{ target: Channel; get: FetchPage }> {
+async function openTarget(session: Session, endpoint: string): Promise<Omit<Connections, 'source'>> {
   const file = (name: string) => session.text(name) || undefined;
   const [cert, key, ca, user] = ['dest-cert', 'dest-key', 'dest-cacert', 'dest-user'].map(file);
   const isPlaintext = session.isOn('dest-insecure-transport') && (cert ?? key ?? ca) === undefined;
@@ -92,6 +111,7 @@ async function openTarget(session: Session, endpoint: string): Promise<{ target:
   try {
     const target = new Channel({
       endpoints: endpoint,
+      detectsHistoryReset: true,
       dialTimeoutMs: session.connectTimeoutMs,
       keepaliveTimeMs: session.durationMs('keepalive-time'),
       // With no endpoint to fail over to, wait longer: add the idle time that etcdctl allows before a ping.

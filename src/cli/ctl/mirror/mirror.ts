@@ -1,7 +1,6 @@
 /** A running mirror: it copies the keys at one revision, then replays all later changes. */
-import { setTimeout as sleep } from 'node:timers/promises';
-import { type Bytes, concatBytes, equalBytes } from '../../../base/bytes.js';
-import { countText } from '../../../base/text/count-text.js';
+import type { Bytes } from '../../../base/bytes.js';
+import { visibleText } from '../../../base/text/visible-text.js';
 import type { Channel } from '../../../client/channel/channel.js';
 import { EtcdError } from '../../../client/errors.js';
 import { pagesOf } from '../../../client/kv/pages.js';
@@ -11,23 +10,25 @@ import {
   type Event,
   EventEventType,
   type KeyValue,
+  kvService,
   maintenanceService,
   type ResponseHeader,
 } from '../../../gen/api.js';
 import { BatchWriter, type Write } from '../batch-writer.js';
-import { exitCode, Failure, goErrorText } from '../failure.js';
+import { badArguments, exitCode, Failure, goErrorText } from '../failure.js';
 import { pairsUnder } from '../quota-forecast.js';
 import type { Session } from '../session.js';
 import { cancellationOf, ResponseWatch, readAheadBytes } from '../watch/response-watch.js';
+import { missingPairs } from './compare.js';
+import { showsWrite } from './feedback.js';
 import { Progress } from './progress.js';
-import { destinationKey, ignoreDenial, type Route, rangeOf } from './route.js';
-import { clusterStateOf, countKeys, type Start } from './start.js';
+import { destinationKey, nameOf, type Route, rangeOf } from './route.js';
+import type { Start } from './start.js';
+import { isCopied, planChange } from './start-plan.js';
 
 /** Keeps batches small, so that a keepalive ping does not time out behind one on a slow link. */
 const batchBytesMax = 64 << 10;
 const checkpointIntervalMs = 1000;
-/** How long a mirror that ends waits for its last checkpoint. Without it, the next start only replays more. */
-const lastSaveTimeoutMs = 2000;
 
 export interface MirrorOptions {
   readonly source: Channel;
@@ -44,22 +45,45 @@ export class Mirror {
   readonly #writer: BatchWriter;
   readonly #txnOpsMax: number;
   #isWatching = false;
-  #sourceKeys = 0;
-  #targetHeader: ResponseHeader | undefined;
+  /** True until a put has shown that the destination lies outside the source's range. */
+  #mayFeedItself = false;
+  #writeRevision = 0;
+  #watch: ResponseWatch | undefined;
+  /** Why the mirror was stopped. It explains the errors that follow. */
+  #failure: Failure | undefined;
   #progress: Progress | undefined;
 
   constructor(session: Session, { source, target, prefix, targetPrefix }: MirrorOptions) {
     this.#session = session;
     this.#source = source;
-    const cluster = this.#withRetries(target, (header) => {
-      this.#targetHeader = header ?? this.#targetHeader;
-    });
     this.route = {
       source: { cluster: this.#withRetries(source), prefix },
-      destination: { cluster, prefix: targetPrefix },
+      destination: { cluster: this.#withRetries(target), prefix: targetPrefix },
     };
     this.#txnOpsMax = Math.max(1, session.number('max-txn-ops'));
-    this.#writer = new BatchWriter(cluster, () => this.total++, this.#txnOpsMax, batchBytesMax);
+    const writes = this.#withRetries(target, (header) => {
+      this.#writeRevision = header?.revision ?? 0;
+    });
+    const onWritten = (write: Write) => {
+      this.total++;
+      this.#progress?.wrote(write, this.#writeRevision);
+    };
+    this.#writer = new BatchWriter(writes, onWritten, this.#txnOpsMax, batchBytesMax);
+    this.#stopOnReset(source, 'source');
+    this.#stopOnReset(target, 'destination');
+  }
+
+  /** Closes the channel at once, so that neither a change nor a checkpoint crosses from one history to the other. */
+  #stopOnReset(channel: Channel, side: string): void {
+    channel.monitor.on('historyReset', ({ detail }) => {
+      this.#stop(`the ${side} has been restored or replaced: ${detail}\nRun this command again.`);
+      channel.close();
+    });
+  }
+
+  #stop(message: string): void {
+    this.#failure ??= new Failure(message, exitCode.error);
+    this.#watch?.close();
   }
 
   /**
@@ -90,22 +114,26 @@ export class Mirror {
   }
 
   async run(start: Start): Promise<never> {
-    const { kind, revision, copiesKeys } = start.plan;
+    const { plan, state } = start;
     const range = rangeOf(this.route.source);
-    const progress = new Progress(start, () => clusterStateOf(this.#targetHeader));
+    const progress = new Progress(start);
     // Save before the first write, so that even an interrupted copy learns of the deletions that follow it.
-    if (kind === 'fresh' && copiesKeys) await progress.save();
+    if (plan.copyRevision !== undefined) await progress.save();
     this.#progress = progress;
-    const pages = pagesOf(this.route.source.cluster, { ...range, revision }, {});
-    const first = copiesKeys ? await readAhead(pages) : [];
-    const watch = new ResponseWatch(this.#source, { ...range, startRevision: revision + 1, progressNotify: true });
+    this.#mayFeedItself = state.source.clusterId === state.destination.clusterId;
+    const pages = pagesOf(this.route.source.cluster, { ...range, revision: plan.copyRevision ?? 0 }, {});
+    const first = plan.copyRevision === undefined ? [] : await readAhead(pages);
+    const startRevision = plan.from.revision + 1;
+    const watch = new ResponseWatch(this.#source, { ...range, startRevision, progressNotify: true });
+    this.#watch = watch;
     try {
       for (let batch = first; batch.length > 0; batch = await readAhead(pages))
-        for (const { kvs } of batch.splice(0)) await this.#copyPage(kvs, start.state.isDestinationEmpty);
+        for (const { kvs } of batch.splice(0)) await this.#copyPage(kvs, start);
       await this.#writer.flush();
-      if (kind === 'fresh' && copiesKeys && !start.state.isDestinationEmpty) await this.#warnOfOtherKeys();
       this.#isWatching = true;
-      return await this.#follow(watch, progress);
+      return await this.#follow(watch, start, progress);
+    } catch (cause) {
+      throw this.#failure ?? cause;
     } finally {
       watch.close();
     }
@@ -113,37 +141,28 @@ export class Mirror {
 
   /** Saves the checkpoint of a mirror that is ending. Never rejects. */
   async saveProgress(): Promise<void> {
-    await Promise.race([this.#progress?.flush().catch(() => {}), sleep(lastSaveTimeoutMs, undefined, { ref: false })]);
+    await this.#progress?.flush().catch(() => {});
   }
 
   /** Writes the pairs that the destination lacks, so that a restart rewrites nothing, but repairs what has been lost. */
-  async #copyPage(pairs: readonly KeyValue[], wasDestinationEmpty: boolean): Promise<void> {
-    this.#sourceKeys += pairs.length;
-    const writes = new Map(pairs.map((pair) => this.#put(pair)).map((write) => [nameOf(write.key), write]));
-    if (!wasDestinationEmpty) await this.#dropUnchanged(writes).catch(ignoreDenial);
-    for (const write of writes.values()) await this.#writer.add(write);
+  async #copyPage(page: readonly KeyValue[], { state, isDestinationEmpty }: Start): Promise<void> {
+    const pairs = page.filter(({ modRevision }) => isCopied(state, modRevision));
+    for (const pair of isDestinationEmpty ? pairs : await missingPairs(this.route, pairs))
+      await (this.#mayFeedItself ? this.#send([this.#put(pair)]) : this.#writer.add(this.#put(pair)));
   }
 
-  async #dropUnchanged(writes: Map<string, Write>): Promise<void> {
-    const keys = [...writes.values()].map(({ key }) => key);
-    const [key, last] = [keys[0], keys.at(-1)];
-    if (key === undefined || last === undefined) return;
-    const range = { key, rangeEnd: concatBytes([last, Uint8Array.of(0)]) };
-    for await (const { kvs } of pagesOf(this.route.destination.cluster, range, {}))
-      for (const { key, value, lease } of kvs) {
-        const wanted = writes.get(nameOf(key))?.put?.value;
-        if (wanted !== undefined && lease === 0n && equalBytes(wanted, value)) writes.delete(nameOf(key));
-      }
+  async #send(writes: readonly Write[]): Promise<void> {
+    await this.#writer.send(writes);
+    const last = writes.at(-1);
+    if (!this.#mayFeedItself || last?.put === undefined) return;
+    this.#mayFeedItself = false;
+    if (await showsWrite(this.route, this.#writeRevision))
+      throw badArguments(
+        `the source shows ${visibleText(last.key)}, which was just written to the destination, so the mirror would copy its own writes: choose another destination or --prefix`,
+      );
   }
 
-  async #warnOfOtherKeys(): Promise<void> {
-    const others = ((await countKeys(this.route.destination).catch(ignoreDenial))?.count ?? 0) - this.#sourceKeys;
-    if (others > 0)
-      this.#session.output.err(`Warning: the destination keeps ${countText(others, 'key')} that the source lacks.\n`);
-  }
-
-  async #follow(watch: ResponseWatch, progress: Progress): Promise<never> {
-    let failure: unknown = new Failure('the watch has ended', exitCode.error);
+  async #follow(watch: ResponseWatch, start: Start, progress: Progress): Promise<never> {
     // The checkpoint of an idle range must advance too, or a compaction would overtake it.
     const mayRequestProgress = await reportsExactProgress(this.#source);
     const timer = setInterval(() => {
@@ -152,45 +171,51 @@ export class Mirror {
       progress.save().catch((cause: unknown) => {
         // A write with an unknown outcome can only set the checkpoint back, so the mirror need not end.
         if (cause instanceof EtcdError && cause.is('outcomeUnknown')) return;
-        failure = new Failure(`cannot store the mirror's checkpoint: ${goErrorText(cause)}`, exitCode.error);
-        watch.close();
+        this.#stop(`cannot store the mirror's checkpoint: ${goErrorText(cause)}`);
       });
     }, checkpointIntervalMs);
     try {
       for (let response = await watch.next(); response !== undefined; response = await watch.next()) {
+        if (this.#failure !== undefined) break;
         if (response.canceled) throw cancellationOf(response);
-        if (response.events.length === 0) progress.advance(response.header?.revision ?? 0, 'idle');
-        await this.#replay(response.events, progress);
+        if (response.events.length === 0) progress.advance(response.header?.revision ?? 0, []);
+        await this.#replay(response.events, start, progress);
       }
     } finally {
       clearInterval(timer);
     }
-    throw failure;
+    throw new Failure('the watch has ended', exitCode.error);
   }
 
   /** Replays complete revisions. Each source transaction stays atomic unless it exceeds the destination's limits. */
-  async #replay(events: readonly Event[], progress: Progress): Promise<void> {
+  async #replay(events: readonly Event[], { plan, state }: Start, progress: Progress): Promise<void> {
     // Keep only the last change per key. A revision can change a key twice, but a txn rejects duplicate keys.
     const changes = new Map<string, Write>();
+    let first = 0;
     for (const [at, { type, kv }] of events.entries()) {
       if (kv === undefined) continue;
-      const write = this.#put(kv);
-      changes.set(nameOf(write.key), type === EventEventType.PUT ? write : { key: write.key, put: undefined });
+      const change = { name: nameOf(kv.key), revision: kv.modRevision, isDeletion: type === EventEventType.DELETE };
+      const action = planChange(plan, state, change);
+      if (action === 'forward' || (action === 'forwardIfSourceLacksKey' && (await this.#sourceLacks(kv.key))))
+        changes.set(change.name, { ...this.#put(kv), ...(change.isDeletion && { put: undefined }) });
       if (events[at + 1]?.kv?.modRevision === kv.modRevision) continue;
       const writes = [...changes.values()];
       changes.clear();
       for (let from = 0; from < writes.length; from += this.#txnOpsMax)
-        await this.#writer.send(writes.slice(from, from + this.#txnOpsMax));
-      progress.advance(kv.modRevision, 'change');
+        await this.#send(writes.slice(from, from + this.#txnOpsMax));
+      progress.advance(kv.modRevision, events.slice(first, at + 1));
+      first = at + 1;
     }
+  }
+
+  async #sourceLacks(key: Bytes): Promise<boolean> {
+    return (await this.route.source.cluster.call(kvService.range, { key, countOnly: true })).count === 0;
   }
 
   #put({ key, value }: KeyValue): Write {
     return { key: destinationKey(this.route, key), put: { value } };
   }
 }
-
-const nameOf = (key: Bytes): string => Buffer.from(key).toString('latin1');
 
 /** Before 3.5.13, etcd could respond to a progress request with a revision whose events it had not yet sent. */
 async function reportsExactProgress(source: Channel): Promise<boolean> {

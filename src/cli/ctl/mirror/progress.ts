@@ -1,29 +1,48 @@
 /** Saves a running mirror's checkpoint. The checkpoint may lag behind the destination, but is never ahead of it. */
+import { type Event, EventEventType } from '../../../gen/api.js';
+import type { Write } from '../batch-writer.js';
+import { type KeyDigest, toggleKey } from './key-digest.js';
+import { nameOf } from './route.js';
 import type { Start } from './start.js';
-import type { ClusterState } from './start-plan.js';
+import { type ClusterState, isDestinationReplaced, type LastWrites } from './start-plan.js';
 
 /** How often the revision is saved while only keys outside the mirrored range change. */
 const idleSaveIntervalMs = 30_000;
 
 export class Progress {
   readonly #start: Start;
-  readonly #destination: () => ClusterState;
+  #destination: ClusterState & LastWrites;
   #revision: number;
+  #keyDigest: KeyDigest | undefined;
   #savedRevision: number;
   #savedMs = 0;
   #hasUnsavedChanges = false;
   #saving: Promise<void> | undefined;
 
-  constructor(start: Start, destination: () => ClusterState) {
+  constructor(start: Start) {
     this.#start = start;
-    this.#destination = destination;
-    this.#revision = this.#savedRevision = start.plan.revision;
+    const { state } = start;
+    this.#destination = { ...(!isDestinationReplaced(state) && state.checkpoint?.destination), ...state.destination };
+    this.#revision = this.#savedRevision = start.plan.from.revision;
+    this.#keyDigest = start.plan.from.keyDigest;
   }
 
-  /** Records that the destination has all changes up to `revision`. */
-  advance(revision: number, cause: 'change' | 'idle'): void {
+  /** Records a write, with the revision that the destination reported for it. */
+  wrote({ key, put }: Write, revision: number): void {
+    const write = { name: nameOf(key), revision };
+    const last = put === undefined ? { lastDeletion: write } : { lastPut: write };
+    this.#destination = { ...this.#destination, revision, ...last };
+    this.#hasUnsavedChanges = true;
+  }
+
+  /** Records that the destination has all changes up to `revision`. `events` are those since the last call. */
+  advance(revision: number, events: readonly Event[]): void {
     this.#revision = Math.max(this.#revision, revision);
-    this.#hasUnsavedChanges ||= cause === 'change';
+    this.#hasUnsavedChanges ||= events.length > 0;
+    for (const { type, kv } of events) {
+      const addsOrRemovesKey = kv !== undefined && (type === EventEventType.DELETE || kv.version === 1);
+      if (addsOrRemovesKey && this.#keyDigest !== undefined) this.#keyDigest = toggleKey(this.#keyDigest, kv.key);
+    }
   }
 
   get isSaveDue(): boolean {
@@ -36,7 +55,7 @@ export class Progress {
   /** Saves whatever has not been saved yet. */
   async flush(): Promise<void> {
     await this.#saving;
-    if (this.#revision > this.#savedRevision) await this.save();
+    if (this.#hasUnsavedChanges || this.#revision > this.#savedRevision) await this.save();
   }
 
   save(): Promise<void> {
@@ -48,9 +67,9 @@ export class Progress {
 
   async #write(): Promise<void> {
     const { checkpoints, state } = this.#start;
-    const source = { ...state.source, revision: this.#revision };
+    const source = { ...state.source, revision: this.#revision, keyDigest: this.#keyDigest };
     this.#hasUnsavedChanges = false;
-    await checkpoints.save({ source, destination: this.#destination(), firstRevision: state.firstRevision });
+    await checkpoints.save({ source, destination: this.#destination, firstRevision: state.firstRevision });
     this.#savedRevision = source.revision;
     this.#savedMs = performance.now();
   }

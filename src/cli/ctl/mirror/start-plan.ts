@@ -1,21 +1,45 @@
 /**
  * Decides how `make-mirror` starts.
  *
- * Contract: a mirror that has run before replays every change since its checkpoint, or fails. A copy alone would keep
- * the keys that were deleted meanwhile, and they cannot be pruned, because they look like the destination's own. So a
- * checkpoint is dropped only if the mirrored range of the destination is empty, or if the user asks for it.
+ * A surplus key is one that the destination has, and the source lacks. It is either the destination's own, or a copy of
+ * a key that the source has deleted. The contract:
+ *
+ * 1. A start writes only the source's current values. Only a new `--rev` replays older ones.
+ * 2. It deletes a surplus key only if the source has deleted that key since the checkpoint.
+ * 3. It keeps the other surplus keys only if a valid checkpoint shows that they are the destination's own, if nothing
+ *    suggests an earlier mirror, or if the user says so. Otherwise it fails before it writes.
  */
+import type { KeyDigest } from './key-digest.js';
 
 export interface ClusterState {
   readonly clusterId: string;
   readonly revision: number;
 }
 
+/** A point in the source's history. */
+export interface SourcePoint {
+  readonly revision: number;
+  /** Of the mirrored range at that revision. Unknown if `--rev` named a revision that could not be read. */
+  readonly keyDigest?: KeyDigest | undefined;
+}
+
+/** A write to the destination, with the revision that it got there. */
+export interface PastWrite {
+  readonly name: string;
+  readonly revision: number;
+}
+
+/** A backup that predates any of the mirror's writes lacks the last put, or still has the last deleted key. */
+export interface LastWrites {
+  readonly lastPut?: PastWrite | undefined;
+  readonly lastDeletion?: PastWrite | undefined;
+}
+
 export interface Checkpoint {
-  /** The destination has received all changes up to this revision, except keys that the first copy has yet to write. */
-  readonly source: ClusterState;
+  /** The destination has received all deletions up to this point. */
+  readonly source: ClusterState & SourcePoint;
   /** Set only in a local file. A checkpoint in the destination is restored or lost together with the data. */
-  readonly destination?: ClusterState;
+  readonly destination?: ClusterState & LastWrites;
   /** The `--rev` with which the mirror began, or 0. */
   readonly firstRevision: number;
 }
@@ -23,39 +47,81 @@ export interface Checkpoint {
 export interface StartState {
   /** The checkpoint of this source, or else that of any source that was mirrored to the same range. */
   readonly checkpoint: Checkpoint | undefined;
-  readonly isCheckpointCompacted: boolean;
-  readonly source: ClusterState;
+  /** The digest of the source's keys at the checkpoint's revision, or undefined if that revision cannot be read. */
+  readonly digestAtCheckpoint: KeyDigest | undefined;
+  readonly source: ClusterState & SourcePoint;
   readonly destination: ClusterState;
-  readonly isDestinationEmpty: boolean;
-  /** The value of `--rev`, or 0 if the mirror copies the existing keys. */
+  /** Whether the destination lacks one of the last writes that the checkpoint names. */
+  readonly hasLostWrites: boolean;
+  /** The names that the surplus keys would have at the source, or undefined if the user may not read the destination. */
+  readonly surplus: ReadonlySet<string> | undefined;
+  /** Whether there are signs that an earlier mirror has left a surplus key. Only needed without a checkpoint. */
+  readonly looksMirrored: boolean;
+  /** The value of `--rev`, or 0. */
   readonly firstRevision: number;
   readonly startsOver: boolean;
 }
 
-export type StartFailure = 'compacted' | 'otherSource' | 'sourceWentBack' | 'destinationReplaced';
+export type StartFailure = 'noCheckpoint' | 'compacted' | 'otherSource' | 'sourceRestored' | 'destinationReplaced';
 
-/** A mirror that starts brings the destination to `revision` if `copiesKeys` is set, then replays all later changes. */
-export type StartPlan =
-  | { readonly kind: 'fresh' | 'resume'; readonly revision: number; readonly copiesKeys: boolean }
-  | { readonly kind: 'fail'; readonly reason: StartFailure };
-
-export function planStart(state: StartState): StartPlan {
-  const { checkpoint, source, firstRevision } = state;
-  const copiesKeys = firstRevision === 0;
-  const fresh = { kind: 'fresh', revision: copiesKeys ? source.revision : firstRevision - 1, copiesKeys } as const;
-  if (checkpoint === undefined || state.isDestinationEmpty || state.startsOver) return fresh;
-  // The same `--rev` is a restart of the same command. Another one names a new starting point.
-  if (!copiesKeys && firstRevision !== checkpoint.firstRevision) return fresh;
-  const reason = obstacleTo(checkpoint, state);
-  if (reason !== undefined) return { kind: 'fail', reason };
-  return { kind: 'resume', revision: checkpoint.source.revision, copiesKeys };
+export interface RunPlan {
+  readonly kind: 'run';
+  /** The watch begins after this point. */
+  readonly from: SourcePoint;
+  /** The keys are copied at this revision, if any. Up to it, the watch forwards only the deletions of surplus keys. */
+  readonly copyRevision: number | undefined;
 }
 
-function obstacleTo(saved: Checkpoint, { source, destination, isCheckpointCompacted }: StartState) {
+export type StartPlan = RunPlan | { readonly kind: 'fail'; readonly reason: StartFailure };
+
+export function planStart(state: StartState): StartPlan {
+  const { checkpoint, source, surplus, firstRevision } = state;
+  const copy = (from: SourcePoint): RunPlan => ({ kind: 'run', from, copyRevision: source.revision });
+  // The same `--rev` is a restart of the same command. Another one names a new starting point.
+  if (firstRevision > 0 && firstRevision !== checkpoint?.firstRevision)
+    return { kind: 'run', from: { revision: firstRevision - 1 }, copyRevision: undefined };
+  const mayKeepSurplus = surplus?.size === 0 || state.startsOver;
+  if (checkpoint === undefined)
+    return state.looksMirrored && !mayKeepSurplus ? { kind: 'fail', reason: 'noCheckpoint' } : copy(source);
+  const reason = obstacleTo(checkpoint, state);
+  if (reason === undefined)
+    return copy(surplus?.size === 0 ? source : { ...checkpoint.source, keyDigest: state.digestAtCheckpoint });
+  return mayKeepSurplus ? copy(source) : { kind: 'fail', reason };
+}
+
+/** Returns why the source's history since the checkpoint may lack a deletion that the destination needs. */
+function obstacleTo(saved: Checkpoint, state: StartState) {
+  const { source, digestAtCheckpoint } = state;
   if (saved.source.clusterId !== source.clusterId) return 'otherSource';
-  if (saved.source.revision > source.revision) return 'sourceWentBack';
-  const before = saved.destination ?? destination;
-  if (before.clusterId !== destination.clusterId || before.revision > destination.revision)
-    return 'destinationReplaced';
-  return isCheckpointCompacted ? 'compacted' : undefined;
+  if (saved.source.revision > source.revision) return 'sourceRestored';
+  if (isDestinationReplaced(state)) return 'destinationReplaced';
+  if (digestAtCheckpoint === undefined) return 'compacted';
+  // etcd's restore keeps the cluster ID, and reuses revisions.
+  return (saved.source.keyDigest ?? digestAtCheckpoint) === digestAtCheckpoint ? undefined : 'sourceRestored';
+}
+
+export function isDestinationReplaced({ checkpoint, destination, hasLostWrites }: StartState): boolean {
+  const before = checkpoint?.destination ?? destination;
+  return hasLostWrites || before.clusterId !== destination.clusterId || before.revision > destination.revision;
+}
+
+/** Whether the copy includes a key. With `--rev`, the mirror leaves out the keys that have not changed since. */
+export const isCopied = ({ firstRevision }: StartState, modRevision: number): boolean => modRevision >= firstRevision;
+
+export interface SourceChange {
+  readonly name: string;
+  readonly revision: number;
+  readonly isDeletion: boolean;
+}
+
+/** Decides what to do with a change that the watch delivers. */
+export function planChange(
+  { copyRevision = 0 }: RunPlan,
+  { surplus }: StartState,
+  change: SourceChange,
+): 'forward' | 'skip' | 'forwardIfSourceLacksKey' {
+  if (change.revision > copyRevision) return 'forward';
+  if (!change.isDeletion) return 'skip';
+  if (surplus === undefined) return 'forwardIfSourceLacksKey';
+  return surplus.has(change.name) ? 'forward' : 'skip';
 }

@@ -1,72 +1,88 @@
 /** Collects what `planStart` needs from both clusters, and explains its failures. */
 import { idToHex } from '../../../base/ids.js';
-import { EtcdError } from '../../../client/errors.js';
+import { countText } from '../../../base/text/count-text.js';
+import { visibleText } from '../../../base/text/visible-text.js';
 import { kvService, type ResponseHeader } from '../../../gen/api.js';
-import { badArguments, exitCode, Failure } from '../failure.js';
+import { exitCode, Failure } from '../failure.js';
 import type { Session } from '../session.js';
-import { type CheckpointStore, openCheckpoints } from './checkpoints.js';
-import { feedsItself, ignoreDenial, type Route, rangeOf, type Side } from './route.js';
-import { type ClusterState, planStart, type StartFailure, type StartPlan, type StartState } from './start-plan.js';
+import { type CheckpointStore, isCheckpointKey, openCheckpoints } from './checkpoints.js';
+import { digestAt, hasLostWrites, mayHoldDeleted, surplusOf } from './compare.js';
+import { countKeys, destinationKey, ignoreDenial, keyOf, type Route } from './route.js';
+import { type ClusterState, planStart, type RunPlan, type StartFailure, type StartState } from './start-plan.js';
 
 export interface Start {
-  readonly plan: Exclude<StartPlan, { kind: 'fail' }>;
+  readonly plan: RunPlan;
   readonly state: StartState;
   readonly checkpoints: CheckpointStore;
+  readonly isDestinationEmpty: boolean;
 }
 
+const listedKeysMax = 10;
+
 const failureTexts: Readonly<Record<StartFailure, string>> = {
-  compacted: 'the source has compacted that revision',
-  otherSource: 'the source is now another cluster, or has been restored',
-  sourceWentBack: 'the source is now at an earlier revision, as after a restore',
+  noCheckpoint: 'the destination seems to have been mirrored before, but there is no checkpoint',
+  compacted: "the source has compacted the checkpoint's revision",
+  otherSource: 'the checkpoint is that of another source, or the source has been restored',
+  sourceRestored: "the source's history does not match the checkpoint, as after a restore",
   destinationReplaced: 'the destination is now another cluster, or has been restored',
 };
 
-export const clusterStateOf = (header: ResponseHeader | undefined): ClusterState => ({
+const clusterStateOf = (header: ResponseHeader | undefined): ClusterState => ({
   clusterId: idToHex(header?.clusterId ?? 0n),
   revision: header?.revision ?? 0,
 });
 
-export const countKeys = (side: Side, revision = 0) =>
-  side.cluster.call(kvService.range, { ...rangeOf(side), countOnly: true, revision });
-
-/** Throws, before any key is written, if the mirror would feed itself or miss changes. */
-export async function prepareStart(session: Session, route: Route, endpoint: string): Promise<Start> {
+/** `keyCount` is that of the destination's range, or undefined if its user may write, but not read. */
+export async function observeClusters(route: Route) {
   const source = clusterStateOf((await countKeys(route.source)).header);
-  // The destination's user may be allowed to write, but not to read. An empty transaction needs no permission.
   const existing = await countKeys(route.destination).catch(ignoreDenial);
+  // An empty transaction needs no permission.
   const destination = clusterStateOf((existing ?? (await route.destination.cluster.call(kvService.txn, {}))).header);
-  if (source.clusterId === destination.clusterId && (await feedsItself(route)))
-    throw badArguments(
-      'the destination is the source cluster, and the prefixes overlap, so the mirror would copy its own writes: choose another destination or --dest-prefix',
-    );
-  const checkpoints = await openCheckpoints(route, endpoint);
-  const saved = checkpoints.load();
-  const own = saved.find((each) => each.source.clusterId === source.clusterId);
-  const state: StartState = {
-    checkpoint: own ?? saved[0],
-    isCheckpointCompacted: own !== undefined && (await isCompacted(route.source, own.source.revision)),
-    source,
-    destination,
-    isDestinationEmpty: existing?.count === 0,
-    firstRevision: session.number('rev') > 1 ? session.number('rev') : 0,
-    startsOver: session.isOn('start-over'),
-  };
-  const plan = planStart(state);
-  if (plan.kind !== 'fail') return { plan, state, checkpoints };
-  throw new Failure(
-    `cannot resume the mirror from revision ${state.checkpoint?.source.revision}, because ${failureTexts[plan.reason]}
-To start over, delete the mirrored keys at the destination, and run this command again.
-Or pass --start-over once, which keeps the keys that the source has deleted meanwhile.`,
-    exitCode.error,
-  );
+  return { source, destination, keyCount: existing?.count };
 }
 
-async function isCompacted(source: Side, revision: number): Promise<boolean> {
-  try {
-    await countKeys(source, revision);
-    return false;
-  } catch (cause) {
-    if (cause instanceof EtcdError && cause.is('compacted', 'futureRevision')) return cause.is('compacted');
-    throw cause;
-  }
+/** Throws, before any key is written, if the mirror would miss deletions. */
+export async function prepareStart(session: Session, route: Route, endpoint: string): Promise<Start> {
+  const warn = (text: string) => session.output.err(`Warning: ${text}\n`);
+  const checkpoints = await openCheckpoints(route, endpoint, warn);
+  // Load before observing the clusters, because another mirror on this route may be advancing the checkpoint.
+  const saved = checkpoints.load();
+  const { source, destination, keyCount } = await observeClusters(route);
+  const own = saved.find((each) => each.source.clusterId === source.clusterId);
+  const surplus = keyCount === undefined ? undefined : await surplusOf(route, source.revision);
+  // Other mirrors keep their checkpoints in this range if it is the whole key space.
+  for (const name of surplus ?? []) if (isCheckpointKey(destinationKey(route, keyOf(name)))) surplus?.delete(name);
+  const firstRevision = session.number('rev') > 1 ? session.number('rev') : 0;
+  const startsOver = session.isOn('start-over');
+  const hasUnknownKeys = saved.length === 0 && firstRevision === 0 && surplus !== undefined && surplus.size > 0;
+  const state: StartState = {
+    checkpoint: own ?? saved[0],
+    digestAtCheckpoint: own && (await digestAt(route.source, own.source.revision)),
+    source,
+    destination,
+    hasLostWrites: (await hasLostWrites(route.destination, own?.destination ?? {}).catch(ignoreDenial)) ?? false,
+    surplus,
+    looksMirrored:
+      hasUnknownKeys && !startsOver && (await mayHoldDeleted(await session.channel(), route, surplus, source.revision)),
+    firstRevision,
+    startsOver,
+  };
+  const plan = planStart(state);
+  if (plan.kind === 'fail') throw new Failure(explain(plan.reason, route, surplus), exitCode.error);
+  if (hasUnknownKeys) warn(`the destination keeps ${countText(surplus.size, 'key')} that the source lacks.`);
+  const from = { ...plan.from, keyDigest: plan.from.keyDigest ?? (await digestAt(route.source, plan.from.revision)) };
+  return { plan: { ...plan, from }, state, checkpoints, isDestinationEmpty: keyCount === 0 };
+}
+
+function explain(reason: StartFailure, route: Route, surplus: ReadonlySet<string> | undefined): string {
+  const cause = `cannot tell which keys the source has deleted, because ${failureTexts[reason]}`;
+  if (surplus === undefined)
+    return `${cause}\nTo start over, delete the mirrored keys at the destination, and pass --start-over once.`;
+  const listed = [...surplus].slice(0, listedKeysMax).map((name) => visibleText(destinationKey(route, keyOf(name))));
+  if (surplus.size > listed.length) listed.push('...');
+  return `${cause}
+The destination has ${countText(surplus.size, 'key')} that the source lacks:
+${listed.map((key) => `  ${key}`).join('\n')}
+To start over, delete those that are not the destination's own, or all mirrored keys, and run this command again.
+If the destination has keys of its own, add --start-over once, which keeps them.`;
 }

@@ -1,0 +1,128 @@
+/** Compares the mirrored ranges of the source and the destination. Only reads. */
+import { type Bytes, compareBytes, concatBytes, equalBytes } from '../../../base/bytes.js';
+import type { Caller } from '../../../client/caller.js';
+import { EtcdError } from '../../../client/errors.js';
+import { pagesOf } from '../../../client/kv/pages.js';
+import { EventEventType, type KeyValue, kvService } from '../../../gen/api.js';
+import { cancellationOf, ResponseWatch } from '../watch/response-watch.js';
+import { emptyDigest, type KeyDigest, toggleKey } from './key-digest.js';
+import { destinationKey, ignoreDenial, keyOf, nameOf, type Route, rangeOf, type Side, sourceKey } from './route.js';
+import type { LastWrites, PastWrite } from './start-plan.js';
+
+const progressIntervalMs = 100;
+/** Old servers and some proxies never report that a watch has caught up, so this much silence ends the history too. */
+const historyTimeoutMs = 2000;
+
+async function* keysOf(side: Side, revision: number): AsyncGenerator<Bytes, undefined> {
+  for await (const { kvs } of pagesOf(side.cluster, { ...rangeOf(side), keysOnly: true, revision }, {}))
+    for (const { key } of kvs) yield key;
+}
+
+/** Returns undefined if the revision is compacted, or lies in the future. */
+export async function digestAt(source: Side, revision: number): Promise<KeyDigest | undefined> {
+  let digest = emptyDigest;
+  try {
+    for await (const key of keysOf(source, revision)) digest = toggleKey(digest, key);
+    return digest;
+  } catch (cause) {
+    if (cause instanceof EtcdError && cause.is('compacted', 'futureRevision')) return undefined;
+    throw cause;
+  }
+}
+
+/** Returns the keys that the destination has, and the source lacks at `revision`, under their names at the source. */
+export async function surplusOf(route: Route, revision: number): Promise<Set<string>> {
+  const surplus = new Set<string>();
+  const sourceKeys = keysOf(route.source, revision);
+  let next: IteratorResult<Bytes, undefined> | undefined;
+  for await (const found of keysOf(route.destination, 0)) {
+    const key = sourceKey(route, found);
+    while (next === undefined || (!next.done && compareBytes(next.value, key) < 0)) next = await sourceKeys.next();
+    if (next.done || !equalBytes(next.value, key)) surplus.add(nameOf(key));
+  }
+  return surplus;
+}
+
+/** Returns those of the source's pairs that the destination lacks, or has with another value or a lease. */
+export async function missingPairs(route: Route, pairs: readonly KeyValue[]): Promise<KeyValue[]> {
+  const [first, last] = [pairs[0], pairs.at(-1)];
+  if (first === undefined || last === undefined) return [];
+  const missing = new Map(pairs.map((pair) => [nameOf(pair.key), pair]));
+  const rangeEnd = concatBytes([destinationKey(route, last.key), Uint8Array.of(0)]);
+  try {
+    const range = { key: destinationKey(route, first.key), rangeEnd };
+    for await (const { kvs } of pagesOf(route.destination.cluster, range, {}))
+      for (const { key, value, lease } of kvs) {
+        const name = nameOf(sourceKey(route, key));
+        const wanted = missing.get(name)?.value;
+        if (wanted !== undefined && lease === 0n && equalBytes(wanted, value)) missing.delete(name);
+      }
+  } catch (cause) {
+    ignoreDenial(cause);
+  }
+  return [...missing.values()];
+}
+
+/**
+ * Whether a surplus key may be the copy of a key that the source has deleted. A complete history shows this. Once it is
+ * compacted, any key that the destination shares with the source suggests an earlier mirror.
+ */
+export async function mayHoldDeleted(watcher: Caller, route: Route, surplus: ReadonlySet<string>, revision: number) {
+  const found = await findDeletion(watcher, route.source, surplus, revision);
+  return found === 'deleted' || (found === 'unknown' && (await holdsCopies(route)));
+}
+
+/** Whether the destination has any of the source's keys with the same value. */
+async function holdsCopies(route: Route): Promise<boolean> {
+  for await (const { kvs } of pagesOf(route.source.cluster, rangeOf(route.source), {}))
+    if ((await missingPairs(route, kvs)).length < kvs.length) return true;
+  return false;
+}
+
+/** Searches the source's history, up to `revision`, for a deletion of one of the named keys. */
+async function findDeletion(watcher: Caller, source: Side, names: ReadonlySet<string>, revision: number) {
+  const open = (startRevision: number) => new ResponseWatch(watcher, { ...rangeOf(source), startRevision });
+  let watch = open(1);
+  let isCompacted = false;
+  const progress = setInterval(() => watch.requestProgress(), progressIntervalMs);
+  const silence = setTimeout(() => watch.close(), historyTimeoutMs);
+  try {
+    for (let response = await watch.next(); response !== undefined; response = await watch.next()) {
+      const { events, header, compactRevision } = response;
+      silence.refresh();
+      if (compactRevision > 0) {
+        isCompacted = true;
+        watch.close();
+        watch = open(compactRevision);
+        continue;
+      }
+      if (response.canceled) throw cancellationOf(response);
+      if (events.some(({ type, kv }) => type === EventEventType.DELETE && kv && names.has(nameOf(kv.key))))
+        return 'deleted';
+      if ((events.at(-1)?.kv?.modRevision ?? header?.revision ?? 0) >= revision)
+        return isCompacted ? 'unknown' : 'neverDeleted';
+    }
+    return 'unknown';
+  } finally {
+    clearInterval(progress);
+    clearTimeout(silence);
+    watch.close();
+  }
+}
+
+/** Whether a restore has undone one of the mirror's last writes, even if the destination has since reused its revision. */
+export async function hasLostWrites({ cluster }: Side, { lastPut, lastDeletion }: LastWrites): Promise<boolean> {
+  const modRevisionOf = async ({ name }: PastWrite, revision: number) =>
+    (await cluster.call(kvService.range, { key: keyOf(name), revision, keysOnly: true })).kvs[0]?.modRevision ?? 0;
+  const isLost = async (write: PastWrite | undefined, expected = write?.revision) => {
+    if (write === undefined) return false;
+    try {
+      return (await modRevisionOf(write, write.revision)) !== expected;
+    } catch (cause) {
+      if (!(cause instanceof EtcdError && cause.is('compacted', 'futureRevision'))) throw cause;
+      const current = await modRevisionOf(write, 0);
+      return cause.is('futureRevision') || (current > 0 && current < write.revision);
+    }
+  };
+  return (await isLost(lastPut)) || isLost(lastDeletion, 0);
+}

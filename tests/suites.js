@@ -275,6 +275,12 @@ export const suites = [
     proves: 'contexts, ls, cp, mv, locks, services, reconcile users and the bundle work, also against etcd',
   },
   {
+    name: 'mirror',
+    args: nodeTest('tests/e2e/mirror.test.js'),
+    needs: ['go'],
+    proves: 'make-mirror misses no deletion after kills, restores and lost checkpoints, and rejects loops',
+  },
+  {
     name: 'unattended',
     args: nodeTest('tests/e2e/unattended.test.js'),
     needs: [],

@@ -121,7 +121,7 @@ export const rules = [
   rule(
     'quoratectl',
     'src/cli/ctl/',
-    `ctl* prompts unattended screens operators usage quotas diagnosis etcd-e2e etcd-common documents runbooks procedures replacement replicas moving* migrate-check
+    `ctl* prompts mirror unattended screens operators usage quotas diagnosis etcd-e2e etcd-common documents runbooks procedures replacement replicas moving* migrate-check
      snapshot guards certificates-in-programs upgrade backup-* kubernetes-objects platform wine ${deployed}`,
   ),
   rule(

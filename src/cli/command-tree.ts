@@ -41,6 +41,8 @@ export interface Command {
   readonly choices?: readonly string[];
   /** Marks a Quorate extension. It cannot be abbreviated, so etcd's abbreviations stay unambiguous. */
   readonly isExtension?: boolean;
+  /** Marks a command that can stream a file to standard output, where no prompt may appear. */
+  readonly streamsData?: boolean;
   /** Omits the command from help texts. */
   readonly isHidden?: boolean;
   /** Overrides the help layout. Set only on the root command. */

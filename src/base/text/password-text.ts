@@ -1,4 +1,4 @@
-/** Finds the password in a file, a line of input or the answer to a prompt, so that all three give the same one. */
+/** Finds the password in the text of a password file. */
 
 /** Strips the line ending and trailing blank lines. Spaces on the password's own line are part of it. */
 export function passwordIn(text: string): string {

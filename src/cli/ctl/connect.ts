@@ -2,6 +2,7 @@
 import { errorText } from '../../base/error-text.js';
 import { Channel } from '../../client/channel/channel.js';
 import { type ChannelOptions, channelDefaults } from '../../client/channel/options.js';
+import type { Output } from '../command-tree.js';
 import { badArguments, exitCode, Failure } from './failure.js';
 import { checkedPassword, readPasswordFile } from './passwords.js';
 import { promptPassword } from './prompt-password.js';
@@ -98,6 +99,15 @@ export async function identityOf(session: Session): Promise<Identity> {
 export async function userAndPassword(session: Session, user: string, password: string, prompt: string) {
   if (password !== '') return { user, password: checkedPassword(session, password) };
   const colon = user.indexOf(':');
-  if (colon < 0) return { user, password: checkedPassword(session, await promptPassword(session.output, prompt)) };
+  if (colon < 0) return { user, password: await promptPassword(promptOutputOf(session), prompt) };
   return { user: user.slice(0, colon), password: checkedPassword(session, user.slice(colon + 1)) };
+}
+
+/**
+ * etcdctl prompts on standard output, and scripts that pipe a password in skip that line. So its commands keep the
+ * prompt there, unless it would ruin a stream. All other commands prompt on standard error.
+ */
+function promptOutputOf({ output, line }: Session): Output {
+  const keepsOutputClean = line.path.some(({ isExtension, streamsData }) => isExtension || streamsData);
+  return keepsOutputClean ? { ...output, out: (text) => output.err(String(text)) } : output;
 }

@@ -9,10 +9,10 @@ import { bool, text } from '../flags.js';
 
 const texts = (...names: readonly string[]) => names.map((name) => text(name, ''));
 
-/** The flags of each command in etcdctl 3.5. `quorateutl` checks their values. */
-const offlineFlags: ReadonlyMap<string, readonly CommandFlag[]> = new Map([
+/** The flags of each command in `quorateutl`, whose messages may advise any of them. It checks their values. */
+export const offlineFlags: ReadonlyMap<string, readonly CommandFlag[]> = new Map([
   ['defrag', texts('data-dir')],
-  ['snapshot status', []],
+  ['snapshot status', [bool('skip-hash-check', '')]],
   [
     'snapshot restore',
     [
@@ -20,6 +20,7 @@ const offlineFlags: ReadonlyMap<string, readonly CommandFlag[]> = new Map([
       ...texts('initial-advertise-peer-urls', 'initial-memory-map-size', 'bump-revision'),
       bool('skip-hash-check', ''),
       bool('mark-compacted', ''),
+      bool('without-auth', ''),
     ],
   ],
 ]);

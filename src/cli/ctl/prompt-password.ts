@@ -1,5 +1,4 @@
 /** Prompts for a password without echoing it. */
-import { passwordIn } from '../../base/text/password-text.js';
 import type { Output } from '../command-tree.js';
 import { badArguments } from './failure.js';
 import { hasReadInput, readLine } from './stdin.js';
@@ -10,15 +9,16 @@ const eraseLine = '\u0015';
 const interrupt = '\u0003';
 const endOfInput = '\u0004';
 
+/** Strips white space at both ends, as etcdctl does, because it is easy to paste and cannot be seen. */
 export async function promptPassword(output: Output, prompt: string): Promise<string> {
   if (process.stdin.isTTY && hasReadInput())
     throw badArguments('cannot ask for a password after typed input: pass one of them as an argument');
-  // Prompt on stderr if stdout is redirected, so that the prompt is visible and does not end up in an export file.
+  // Someone who types must see the prompt, even if stdout is redirected.
   const stream = process.stdin.isTTY && !process.stdout.isTTY ? 'err' : 'out';
   // Turn off the echo before printing the prompt.
   const line = process.stdin.isTTY ? readHiddenLine() : readLine();
   output[stream](prompt);
-  const password = passwordIn(await line);
+  const password = (await line).trim();
   output[stream]('\n');
   return password;
 }

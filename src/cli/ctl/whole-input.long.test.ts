@@ -88,7 +88,7 @@ test('a new password is the whole line, and is never empty', async () => {
   for (const [input, error] of [
     ['', /password is empty/],
     ['\nsecret\n', /password is empty/],
-    ['secret \r\n', /white space/],
+    [' \t\r\n', /password is empty/],
     ['secret\nmore\n', /line 2: text follows the password/],
   ] as const)
     match(await ctl(input, add), error);
@@ -100,7 +100,14 @@ test('a new password is the whole line, and is never empty', async () => {
   match(await ctl('', ['auth', 'enable']), /Authentication Enabled/);
   match(await ctl('', ['get', 'k', '--user=root:a']), /authentication failed/);
   match(await ctl('', ['user', 'passwd', 'root', '--interactive=false', `--user=root:${phrase}`]), /password is empty/);
-  // The login's password comes last, and a prompt keeps spaces.
-  match(await ctl(` new\n new\n${phrase}\n`, ['user', 'passwd', 'root', '--user=root']), /Password updated/);
-  ok(!(await ctl('', ['get', 'k', '--user=root: new'])).includes('Error'));
+  // The login's password comes last.
+  match(await ctl(`new\nnew\n${phrase}\n`, ['user', 'passwd', 'root', '--user=root']), /Password updated/);
+  ok(!(await ctl('', ['get', 'k', '--user=root:new'])).includes('Error'));
+});
+
+test('white space around a password on standard input is stripped, as in etcdctl', async () => {
+  const passwd = ['user', 'passwd', 'root', '--user=root'];
+  match(await ctl(' one \r\n\tone\n new \r\n', passwd), /Password updated/);
+  match(await ctl(' two words \r\none\n', [...passwd, '--interactive=false']), /Password updated\nWarning: the white/);
+  equal(await ctl('', ['get', 'none', '--user=root:two words']), '');
 });

@@ -1,5 +1,4 @@
 /** `quoratectl user` */
-import { passwordIn } from '../../../base/text/password-text.js';
 import { authService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { bool, text } from '../../flags.js';
@@ -18,21 +17,19 @@ const userArgument = (session: Session, command: string): string =>
 
 /** Prompts for a new password, or reads it from standard input in non-interactive mode. */
 async function newPassword(session: Session, user: string): Promise<string> {
-  const password = session.isOn('interactive') ? await promptTwice(session, user) : await pipedPassword();
+  const password = session.isOn('interactive') ? await promptTwice(session, user) : await pipedPassword(session);
   // As in etcdctl, the password of `--user` may follow.
   await session.channel();
   await requireEndOfInput('the password');
   return password;
 }
 
-async function pipedPassword(): Promise<string> {
-  const password = passwordIn(await readLine());
+async function pipedPassword({ output }: Session): Promise<string> {
+  const line = (await readLine()).replace(/[\r\n]+$/, '');
+  const password = line.trim();
   if (password === '') throw invalidInput('standard input: line 1: the password is empty');
-  // etcdctl strips such white space, but it counts in a password file, so either guess could lock the user out.
-  if (password !== password.trim())
-    throw invalidInput(
-      'standard input: line 1: the password begins or ends with white space; remove it, or omit --interactive=false',
-    );
+  // etcdctl and the prompts strip it too, but it counts if the same file is later used as a password file.
+  if (password !== line) output.err('Warning: the white space around the password is not part of it.\n');
   return password;
 }
 

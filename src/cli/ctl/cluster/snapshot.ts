@@ -5,11 +5,12 @@ import { type OutputFile, writeOutput } from '../../../disk/offline/output-file.
 import { diskWriteErrorOf } from '../../../disk/offline/tool-failure.js';
 import { maintenanceService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
-import { bool, text } from '../../flags.js';
+import { bool } from '../../flags.js';
 import { reportOfOutput } from '../../standard-output.js';
 import { endpointsOf } from '../connect.js';
 import { exitCode, Failure, goErrorText } from '../failure.js';
 import { groups } from '../groups.js';
+import { offlineFlags } from '../offline-commands.js';
 import { inSession, type Session } from '../session.js';
 import { ReceivedSnapshot } from './received-snapshot.js';
 import { type SnapshotSource, snapshotSource, staleFlag } from './snapshot-source.js';
@@ -24,6 +25,7 @@ const saveCommand: Command = {
   use: 'save <filename>',
   short: 'Stores an etcd node backend snapshot to a given file',
   example,
+  streamsData: true,
   flags: [bool(staleFlag, "Save the member's own state without confirming that it is up to date; needs no quorum")],
   run: inSession(async (session) => {
     const path = session.onlyArgument('snapshot save expects one argument <filename>');
@@ -64,7 +66,7 @@ async function receive(session: Session, file: OutputFile, source: SnapshotSourc
 const movedCommand = (name: string): Command => ({
   use: `${name} <filename>`,
   short: 'Moved to quorateutl, because it works on files',
-  flags: [...formerFlags.map((flag) => text(flag, '')), bool('skip-hash-check', '')],
+  flags: offlineFlags.get(`snapshot ${name}`) ?? [],
   isExtension: true,
   isHidden: true,
   async run(_args, _flags, output) {
@@ -72,14 +74,6 @@ const movedCommand = (name: string): Command => ({
     return exitCode.badArguments;
   },
 });
-const formerFlags = [
-  'data-dir',
-  'wal-dir',
-  'name',
-  'initial-cluster',
-  'initial-cluster-token',
-  'initial-advertise-peer-urls',
-];
 
 export const snapshotCommand: Command = {
   use: 'snapshot <subcommand>',

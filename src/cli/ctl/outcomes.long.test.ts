@@ -12,6 +12,7 @@ import { fileURLToPath } from 'node:url';
 import { connect } from '../../client/connect.js';
 import { startMember } from '../../host/embed.js';
 import { runCommand } from '../command-tree.js';
+import { Program } from '../fixtures/launched-program.js';
 import { outcomeOf } from '../fixtures/outcome.js';
 import { quorateutl } from '../utl/quorateutl.js';
 
@@ -27,7 +28,8 @@ after(async () => {
 const posix = { skip: process.platform === 'win32' };
 
 function start(...argv: string[]) {
-  const flags = argv[0] === 'context' ? [] : [`--endpoints=${member.clientUrl}`, '--command-timeout=1m'];
+  const hasOwnTarget = argv[0] === 'context' || argv.some((word) => word.startsWith('--endpoints='));
+  const flags = hasOwnTarget ? [] : [`--endpoints=${member.clientUrl}`, '--command-timeout=1m'];
   const child = spawn(process.execPath, [binary, ...flags, ...argv], { env: { XDG_CONFIG_HOME: home } });
   const ended = Promise.all([once(child, 'exit'), buffer(child.stdout), text(child.stderr)]);
   return { child, ended: ended.then(([[code], bytes, err]) => ({ code, bytes, out: `${bytes}`, err })) };
@@ -62,6 +64,53 @@ test('a dry run of cp or mv fails if the command would', async () => {
       deepEqual([(await ctl(verb, ...line, '--dry-run')).code, (await ctl(verb, ...line)).code], [1, 1]);
   equal((await ctl('mv', 'big/1', 'big2', '--overwrite', '--dry-run')).code, 0);
   equal(await etcd.count({ prefix: 'big' }), 131);
+});
+
+test('a dry run of cp or mv meets the limits and permissions of the server', async (t) => {
+  const strict = new Program(join(home, 'strict.etcd'), ['--max-txn-ops=8', '--bcrypt-cost=4']);
+  const url = `http://${(await strict.line('serving client traffic')).address}`;
+  const admin = connect(url);
+  t.after(async () => {
+    await admin.close();
+    await strict.stop();
+  });
+  const run = (...argv: string[]) => ctl(...argv, `--endpoints=${url}`);
+  for (let i = 0; i < 20; i++) await admin.put(`a/${i}`, '1');
+  await admin.put('a/large', 'x'.repeat(5000));
+  for (const line of ['user add root:r', 'user add reader:r', 'role add reader', 'user grant-role reader reader'])
+    await run(...line.split(' '));
+  await run('role', 'grant-permission', 'reader', 'read', '', '--prefix');
+  await run('auth', 'enable');
+  for (const [line, code] of [
+    ['cp a/1 b --user=reader:r', 1],
+    ['mv a/ b/ --prefix --user=reader:r', 1],
+    ['mv a/ b/ --prefix --atomic --user=root:r', 1],
+    ['cp a/large b --max-request-bytes=3000 --user=root:r', 1],
+    ['cp a/ b/ --prefix --max-request-bytes=3000 --user=root:r', 1],
+    ['mv a/ c/ --prefix --user=root:r', 0],
+    ['mv c/1 d --user=root:r', 0],
+  ] as const) {
+    const keys = async () => (await run('get', '', '--prefix', '--user=root:r')).out;
+    const before = await keys();
+    const dry = await run(...line.split(' '), '--dry-run');
+    equal(await keys(), before);
+    const real = await run(...line.split(' '));
+    const summaryOf = ({ out }: typeof real) => /\d+ keys? in \w+/.exec(out)?.[0];
+    deepEqual([dry.code, real.code, summaryOf(dry)], [code, code, summaryOf(real)], line);
+  }
+});
+
+test('a password prompt stays out of a stream', posix, async () => {
+  await etcd.put('streamed', '1');
+  for (const argv of [
+    ['export', 'streamed'],
+    ['snapshot', 'save', '/dev/stdout'],
+  ]) {
+    const { child, ended } = start(...argv, '--user=root');
+    child.stdin.end('secret\n');
+    const { code, out, err } = await ended;
+    deepEqual([code, out.includes('Password: '), err.includes('Password: ')], [0, false, true], err);
+  }
 });
 
 test('wal dump fails at damage', async () => {
@@ -113,15 +162,15 @@ test('lock fails if the lock was lost while its command ran', async () => {
     '--',
     process.execPath,
     '-e',
-    'require("fs").writeFileSync(process.argv[1], "x"); process.stdin.resume()',
+    'fs.writeFileSync(process.argv[1], "x"); setInterval(() => fs.existsSync(process.argv[1]) || process.exit(), 20)',
   ];
   for (const isLost of [false, true]) {
     const marker = join(home, `running-${isLost}`);
     writeFileSync(marker, '');
-    const { child, ended } = start('lock', 'job', ...waits, marker);
+    const { ended } = start('lock', 'job', ...waits, marker);
     while (readFileSync(marker).length === 0) await sleep(20);
     if (isLost) await etcd.delete({ prefix: 'job/' });
-    child.stdin.end();
+    rmSync(marker);
     equal((await ended).code, isLost ? 1 : 0);
   }
 });

@@ -111,20 +111,23 @@ async function fetchQuotas(session: Session, { under, target }: Omit<BulkWrite, 
   return { limits: [], tenants: [], rates: [], ...Object(await response.catch(() => undefined)) };
 }
 
-export async function warnOfQuotas(session: Session, bulk: BulkWrite): Promise<void> {
+/** Returns true if a quota is expected to stop the write. */
+export async function warnOfQuotas(session: Session, bulk: BulkWrite): Promise<boolean> {
   await session.channel();
   const quotas = await fetchQuotas(session, bulk);
-  if (quotas.limits.every(({ limit }) => limit === 'bytesPerSecond')) return;
+  if (quotas.limits.every(({ limit }) => limit === 'bytesPerSecond')) return false;
   try {
     // Fast path: skip reading the destination if the writes fit even when every key is new.
     const worstCase = new Projection(quotas);
     for await (const { key, put } of bulk.writes()) worstCase.resize(latin1Of(key), 0, sizeOf(key, put));
-    if (worstCase.warnings.length === 0) return;
+    if (worstCase.warnings.length === 0) return false;
     const { warnings } = await project(quotas, bulk.writes(), bulk.target?.cluster ?? session.bulkCaller());
     for (const warning of warnings) session.output.err(warning);
+    return warnings.length > 0;
   } catch (cause) {
     if (!(cause instanceof EtcdError)) throw cause;
     session.output.err(`Warning: cannot tell whether this fits the quotas: ${visibleText(cause.text)}\n`);
+    return false;
   }
 }
 

@@ -87,31 +87,30 @@ async function relocate(session: Session, job: Relocation): Promise<void> {
     session.output.err(
       `Warning: some of the keys belong to these locks or elections:\n${keyLines(plan.locks.map((name) => visibleText(name)))}Once they are moved, a waiter takes over while the holder goes on working. Stop their clients first.\n`,
     );
-  await warnOfQuotas(session, { under: job.to, writes: () => writesOf(session, job, plan) });
-  const mayOverwrite = session.isOn('overwrite') || job.keepsNewer === true;
-  if (session.isOn('dry-run')) session.print(previewOf(plan, verb, mayOverwrite));
-  if (plan.replaced.length > 0 && !mayOverwrite)
+  const exceedsQuota = await warnOfQuotas(session, { under: job.to, writes: () => writesOf(session, job, plan) });
+  const isDry = session.isOn('dry-run');
+  if (isDry) session.print(plan.replaced.map((each) => `overwrite ${replacedText(each)}\n`));
+  if (plan.replaced.length > 0 && !session.isOn('overwrite') && job.keepsNewer !== true)
     throw failure(
       `this would overwrite ${countText(plan.replaced.length, 'key')}:\n${keyLines(plan.replaced.map(replacedText))}Nothing was changed. To replace them, add --overwrite.${plan.replaced.some(({ isNewer }) => isNewer) ? ' To keep the newer values, add --overwrite-older instead.' : ''}`,
     );
-  if (!plan.fitsOneTxn && (session.isOn('atomic') || !job.isPrefix))
-    throw failure(`${rejectionTexts.tooLarge}. Nothing was changed.`);
-  if (session.isOn('dry-run')) return;
-  const run = new RelocationRun(job, plan);
+  const run = new RelocationRun(job, plan, { isDry });
   const signal = interruptSignal();
   const outcome = await runSteps(run.steps(session.isOn('atomic')), async (txn) => {
     signal.throwIfAborted();
     return session.bulkCaller(signal).call(kvService.txn, txn);
   }).catch((cause: unknown) => {
-    throw withNote(cause, `It stopped after at least ${countText(run.done, 'key')}. It is safe to run it again.`);
+    const note = `It stopped after at least ${countText(run.done, 'key')}. It is safe to run it again.`;
+    throw withNote(cause, isDry ? 'Nothing was changed.' : note);
   });
   if (outcome.kind === 'rejected') throw failure(`${rejectionTexts[outcome.reason]}. Nothing was changed.`);
-  const how =
-    outcome.kind === 'atomic'
-      ? `in one transaction, at revision ${outcome.revision}`
-      : 'in several transactions, not atomically';
-  session.print(`${past} ${countText(run.done, 'key')} ${how}\n`);
-  if (outcome.kind === 'inSteps' && outcome.left > 0) throw failure(leftoverText(outcome, job));
+  // The server applies quotas only to real writes.
+  if (isDry && exceedsQuota) throw failure('this does not fit the quotas. Nothing was changed.');
+  const how = outcome.kind === 'atomic' ? 'in one transaction' : 'in several transactions, not atomically';
+  const done = `${countText(run.done, 'key')} ${how}`;
+  if (isDry) session.print(`would ${verb} ${done}, and overwrite ${plan.replaced.length}\n`);
+  else session.print(`${past} ${done}${outcome.kind === 'atomic' ? `, at revision ${outcome.revision}` : ''}\n`);
+  if (outcome.kind === 'inSteps' && outcome.left > 0) throw failure(leftoverText(outcome, job, isDry));
 }
 
 async function* writesOf(session: Session, job: Relocation, plan: Plan): AsyncGenerator<PlannedWrite> {
@@ -138,13 +137,6 @@ const rejectionTexts = {
   tooLarge: 'this does not fit one transaction',
 } as const;
 
-function previewOf({ keys, replaced, fitsOneTxn }: Plan, verb: string, mayOverwrite: boolean): string {
-  const how = fitsOneTxn ? 'in one transaction' : 'in several transactions, not atomically';
-  const need = replaced.length > 0 && !mayOverwrite ? ', which needs --overwrite' : '';
-  const lines = replaced.map((each) => `overwrite ${replacedText(each)}\n`).join('');
-  return `${lines}would ${verb} ${countText(keys, 'key')} ${how}, and overwrite ${replaced.length}${need}\n`;
-}
-
 const replacedText = ({ key, isNewer }: Plan['replaced'][number]): string =>
   isNewer ? `${visibleText(key)} (newer than its source)` : visibleText(key);
 
@@ -155,13 +147,21 @@ const keyLines = (lines: readonly string[]): string =>
     .map((line) => `  ${line}\n`)
     .join('');
 
-function leftoverText({ left, skipped }: Extract<Outcome, { kind: 'inSteps' }>, { kind, from }: Relocation): string {
+function leftoverText(
+  { left, skipped }: Extract<Outcome, { kind: 'inSteps' }>,
+  { kind, from }: Relocation,
+  isDry: boolean,
+): string {
   const reasons = { changed: 'another client has written to its destination', tooLarge: 'too large for a transaction' };
   const lines = keyLines(skipped.map(({ key, reason }) => `${visibleText(key)}: ${reasons[reason]}`));
-  const head = kind === 'move' ? `left under ${visibleText(from)}` : 'not copied';
+  const was = left === 1 ? 'was' : 'were';
+  const head =
+    kind === 'move'
+      ? `${isDry ? 'would be' : was} left under ${visibleText(from)}`
+      : `${isDry ? 'would not be' : `${was} not`} copied`;
   const busy =
     left > skipped.length
       ? 'Clients are still writing to these keys. Stop them, and compare both prefixes: a client that found its key missing may have started again from nothing.'
       : '';
-  return `${countText(left, 'key')} ${left === 1 ? 'was' : 'were'} ${head}\n${lines}${busy}`.trimEnd();
+  return `${countText(left, 'key')} ${head}\n${lines}${busy}`.trimEnd();
 }

@@ -119,8 +119,13 @@ export class RelocationRun {
   #skipped: SkippedKey[] = [];
   /** The number of writes in this pass that lost a race. */
   #conflicts = 0;
+  readonly #isDry: boolean;
+  /** The size of the largest item that the server has accepted in a dry run. */
+  #acceptedBytesMax = 0;
 
-  constructor(job: Relocation, plan: Plan) {
+  /** A dry run has the server validate and authorize each transaction without applying it, and has the same outcome. */
+  constructor(job: Relocation, plan: Plan, { isDry = false } = {}) {
+    this.#isDry = isDry;
     this.#job = job;
     this.#plan = plan;
     this.#approved = new Map(plan.replaced.map(({ key, modRevision }) => [key.join(), modRevision]));
@@ -139,9 +144,9 @@ export class RelocationRun {
       const page = yield* readPage(job, { key: job.from, limit: atomicKeysMax });
       if (page.next !== undefined) return { kind: 'rejected', reason: 'tooLarge' };
       if (!page.items.every((item) => this.#mayWrite(item))) return { kind: 'rejected', reason: 'changed' };
-      const result = yield atomicTxn(job, page);
+      const result = yield this.#toSend(atomicTxn(job, page));
       if (result === 'tooLarge') return { kind: 'rejected', reason: 'tooLarge' };
-      if (result === 'leaseEnded' || !result.succeeded) continue;
+      if (result === 'leaseEnded' || !(result.succeeded || this.#isDry)) continue;
       this.done = page.items.length;
       return { kind: 'atomic', revision: revisionOf(result) };
     }
@@ -159,7 +164,8 @@ export class RelocationRun {
         next = page.next;
       }
       const skipped = this.#skipped;
-      const left = job.kind === 'move' ? yield* countOf(job, job.from) : skipped.length + this.#conflicts;
+      const left =
+        job.kind === 'move' && !this.#isDry ? yield* countOf(job, job.from) : skipped.length + this.#conflicts;
       if (left <= skipped.length || pass === passesMax) return { kind: 'inSteps', left, skipped };
     }
   }
@@ -177,9 +183,13 @@ export class RelocationRun {
   *#write(items: readonly Item[]): Steps<void> {
     const [first] = items;
     if (first === undefined) return;
-    const txns = items.map((item) => keyTxn(this.#job, item));
-    const result = yield { success: txns.map((requestTxn) => ({ requestTxn })) };
-    if (typeof result !== 'string') {
+    // A dry run sends only the values that could be too large, because even a failed transaction goes into the log.
+    const sent = items.map((item) => (bytesOf(item) <= this.#acceptedBytesMax ? withoutValue(item) : item));
+    const result = yield this.#toSend({ success: sent.map((item) => ({ requestTxn: keyTxn(this.#job, item) })) });
+    if (typeof result !== 'string' && this.#isDry) {
+      this.done += items.length;
+      this.#acceptedBytesMax = Math.max(this.#acceptedBytesMax, ...items.map(bytesOf));
+    } else if (typeof result !== 'string') {
       const written = items.filter((_, i) => result.responses[i]?.responseTxn?.succeeded === true);
       this.done += written.filter((item) => !this.#isOurWrite(item)).length;
       this.#conflicts += items.length - written.length;
@@ -190,6 +200,13 @@ export class RelocationRun {
       yield* this.#write(items.slice(items.length >> 1));
     } else if (result === 'tooLarge') this.#skipped.push({ key: first.source.key, reason: 'tooLarge' });
     else this.#conflicts++;
+  }
+
+  /** For a dry run, replaces the first comparison with one that never holds. One more could exceed the limit. */
+  #toSend(txn: Init<TxnRequest>): Init<TxnRequest> {
+    if (!this.#isDry) return txn;
+    const [first = { key: this.#job.from }, ...others] = txn.compare ?? [];
+    return { ...txn, compare: [noPutAfter(first, -1), ...others] };
   }
 
   #isOurWrite({ existing }: Item): boolean {
@@ -208,6 +225,8 @@ const isInSync = ({ source, existing, isKept }: Item): boolean =>
 
 const isNewer = ({ source, existing }: Omit<Item, 'isKept'>): boolean =>
   (existing?.modRevision ?? 0) > source.modRevision;
+
+const withoutValue = (item: Item): Item => ({ ...item, source: { ...item.source, value: noBytes } });
 
 const bytesOf = ({ source, key }: Item): number => 64 + 2 * (source.key.length + key.length) + source.value.length;
 const revisionOf = ({ header }: TxnResponse): number => header?.revision ?? 0;

@@ -108,7 +108,8 @@ test('damaged values are an error, and nothing is lost while the log still begin
 test('of a restored member, the data from before are not in its log, so only the damaged values are left out', async () => {
   equal((await save(filled)).code, 0);
   const dir = join(home, 'from-backup.etcd');
-  equal((await runUtility('snapshot', 'restore', file, '--data-dir', dir)).code, 0);
+  // A raised revision compacts the history, and damage to old versions alone would cost nothing.
+  equal((await runUtility('snapshot', 'restore', file, '--data-dir', dir, '--bump-revision=0')).code, 0);
   const member = await startMember({ dir });
   await call(member.clientUrl, 'kv/put', { key: base64('later'), value: base64('x') });
   await member.close();

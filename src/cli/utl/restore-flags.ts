@@ -4,6 +4,7 @@ import { parseMemberUrls } from '../../base/addresses/urls.js';
 import type { Logger } from '../../base/logger.js';
 import { type Parsed, parsed } from '../../base/text/go-text.js';
 import { bootstrapMembers, type InitialCluster } from '../../cluster/initial.js';
+import { oddNameError } from '../../disk/data-dir/new-directory.js';
 import type { RestoreOptions } from '../../disk/offline/restore-directory.js';
 import { openLogger } from '../../host/logging/open-logger.js';
 import { bumpStep } from '../../mvcc/revision-bump.js';
@@ -50,6 +51,8 @@ export async function restoreTarget(flags: FlagValues): Promise<Parsed<Omit<Rest
   if (!bootstrap.ok) return bootstrap;
   const dataDir = stringFlag(flags, 'data-dir') || `${stringFlag(flags, 'name')}.etcd`;
   const walDir = stringFlag(flags, 'wal-dir') || `${dataDir}/member/wal`;
+  const nameError = oddNameError(dataDir) ?? oddNameError(stringFlag(flags, 'wal-dir'));
+  if (nameError !== undefined) return { ok: false, why: nameError };
   const skipHashCheck = stringFlag(flags, 'skip-hash-check') === 'true';
   const withoutAuth = stringFlag(flags, 'without-auth') === 'true';
   return parsed({

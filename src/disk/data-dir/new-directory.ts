@@ -9,6 +9,8 @@
 import { existsSync, readdirSync, rmdirSync, rmSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { Unservable } from '../../base/storage/unservable.js';
+import { quote } from '../../base/text/go-text.js';
+import { leftoverIn } from '../../base/text/leftovers.js';
 import { isUsedByOthers, makeScratchFolder, type ScratchFolder } from '../offline/scratch-folder.js';
 import { diskWriteErrorOf, rejectOnWriteFailure } from '../offline/tool-failure.js';
 import { inheritOwner } from '../os/file-owner.js';
@@ -22,11 +24,13 @@ const systemNames = ['lost+found', 'System Volume Information', '$RECYCLE.BIN'];
 
 /**
  * Whether `createDataDir` can use `dir`: it must be missing, be empty, or hold only leftovers of an interrupted
- * attempt. `allowed` names one additional entry to tolerate.
+ * attempt. `allowed` names further entries to tolerate.
  */
-export function isEmptyDir(dir: string, allowed?: string): boolean {
+export function isEmptyDir(dir: string, ...allowed: readonly string[]): boolean {
   const isHarmless = (entry: string) =>
-    entry === tempName ? hasTempFolder(dir) : entry === allowed || entry.startsWith('.') || systemNames.includes(entry);
+    entry === tempName
+      ? hasTempFolder(dir)
+      : allowed.includes(entry) || entry.startsWith('.') || systemNames.includes(entry);
   return !existsSync(dir) || readdirSync(dir).every(isHarmless);
 }
 
@@ -36,13 +40,25 @@ function hasTempFolder(dir: string): boolean {
   return existsSync(path) && statSync(path).isDirectory() && readdirSync(path).every((entry) => entry === 'member');
 }
 
+/** Returns an error if `dir` does not exist yet, and its name has leftovers of an environment file. */
+export function oddNameError(dir: string): string | undefined {
+  const leftover = existsSync(dir) ? undefined : leftoverIn(dir);
+  return (
+    leftover && `${quote(dir)} contains ${leftover}: correct the name, or create the directory first if it is meant`
+  );
+}
+
 /**
- * Creates a data directory, whose content `fill` writes to the given path. On failure, it cleans up and rejects.
+ * Creates a data directory, whose content `fill` writes to the given path. On failure, it cleans up and rejects. If the
+ * process is interrupted, only the empty folder `unfinished` stays, so that no member starts an empty cluster there.
  *
  * `original` is the source directory, if any. Its owner also gets access to the result.
  */
 export async function createDataDir<T>(dir: string, fill: (path: string) => Promise<T>, original?: string): Promise<T> {
+  const nameError = oddNameError(dir);
+  if (nameError !== undefined) throw new Error(nameError);
   const unfinished = resolve(dir, tempName);
+  const removeData = () => rmSync(join(unfinished, 'member'), { recursive: true, force: true, maxRetries: 3 });
   let topmost = unfinished;
   let claim: ScratchFolder | undefined;
   let isAlone = false;
@@ -52,6 +68,8 @@ export async function createDataDir<T>(dir: string, fill: (path: string) => Prom
     claim = makeScratchFolder(dirname(unfinished));
     isAlone = !isUsedByOthers(dirname(unfinished));
     if (!isAlone) throw new Error(`another command is writing to ${dir}`);
+    // The claim turns a signal into an exit. This listener must run before the one that releases the claim.
+    process.prependListener('exit', removeData);
     if (existsSync(unfinished)) rmSync(unfinished, { recursive: true, force: true });
     makeFolders(unfinished);
     // Once this is durable, no member can start on the incomplete directory, even after a crash.
@@ -70,6 +88,8 @@ export async function createDataDir<T>(dir: string, fill: (path: string) => Prom
     claim?.remove();
     removeEmptyFolders(dirname(unfinished), topmost);
     throw diskWriteErrorOf(dir, cause) ?? cause;
+  } finally {
+    process.off('exit', removeData);
   }
 }
 

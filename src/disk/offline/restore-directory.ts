@@ -67,6 +67,10 @@ export interface RestoreOptions {
 
 const term = 1;
 const firstSegment = segmentName(0, 0);
+const logFiles = [firstSegment, ...temporaryNames];
+
+/** The first segment of a relative path. It is empty for the folder itself. */
+const topOf = (path: string): string => (isAbsolute(path) ? '..' : (path.split(sep)[0] ?? ''));
 
 /**
  * Creates the directory, or returns an error message if existing files prevent that. Rejects if the disk fails or the
@@ -76,11 +80,13 @@ export async function restoreDirectory(options: RestoreOptions): Promise<string 
   const { file, dataDir, walDir, log } = options;
   // A log inside `member/` is created along with that folder. Any other log is created directly at its final path.
   const walPath = relative(dataDir, walDir);
-  const [top] = isAbsolute(walPath) ? [] : walPath.split(sep);
+  const top = topOf(walPath);
   const isInside = top === 'member';
-  if (!isReadableAndEmpty(dataDir, isInside ? undefined : top || firstSegment))
+  if (!isReadableAndEmpty(dataDir, isInside ? [] : top === '' ? logFiles : [top]))
     return `data-dir ${quote(dataDir)} not empty or could not be read`;
-  if (!isReadableAndEmpty(walDir) && !isLeftoverLog(options)) return `wal-dir ${quote(walDir)} exists`;
+  // An interrupted restore may have left an unnamed segment, and a data directory that lies inside the log's folder.
+  const tolerated = [...temporaryNames, topOf(relative(walDir, dataDir))];
+  if (!isReadableAndEmpty(walDir, tolerated) && !isLeftoverLog(options)) return `wal-dir ${quote(walDir)} exists`;
   const fields = { path: file, 'wal-dir': walDir, 'data-dir': dataDir, 'snap-dir': `${dataDir}/member/snap` };
   log.info('restoring snapshot', fields);
   await createDataDir(dataDir, (path) => {
@@ -92,23 +98,29 @@ export async function restoreDirectory(options: RestoreOptions): Promise<string 
   return undefined;
 }
 
-/** Runs `write`, which creates a log in `walDir`. On failure, removes only the files that it created. */
+/** Runs `write`, which creates a log in `walDir`. If it fails or is interrupted, removes only the files that it created. */
 async function withNewLogFolder(walDir: string, write: () => Promise<void>): Promise<void> {
   const topmost = makeFolders(walDir);
+  const removeLog = () => {
+    for (const name of logFiles) rmSync(join(walDir, name), { force: true });
+    if (topmost !== undefined) removeEmptyFolders(resolve(walDir), resolve(topmost));
+  };
+  process.prependListener('exit', removeLog);
   try {
     await write();
     if (topmost === undefined) inheritOwner(join(walDir, firstSegment));
     else inheritOwner(walDir, topmost);
   } catch (cause) {
-    for (const name of [firstSegment, ...temporaryNames]) rmSync(join(walDir, name), { force: true });
-    if (topmost !== undefined) removeEmptyFolders(resolve(walDir), resolve(topmost));
+    removeLog();
     throw cause;
+  } finally {
+    process.off('exit', removeLog);
   }
 }
 
-function isReadableAndEmpty(path: string, allowed?: string): boolean {
+function isReadableAndEmpty(path: string, allowed: readonly string[]): boolean {
   try {
-    return isEmptyDir(path, allowed);
+    return isEmptyDir(path, ...allowed);
   } catch {
     return false;
   }

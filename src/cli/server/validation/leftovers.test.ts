@@ -1,18 +1,20 @@
 // Proves: no leftover of an environment file names a new directory, and a directory that holds data still opens.
 import { equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
+import type { ListDirectory } from './leftovers.js';
 import { startOf } from './server-config.js';
 
-const start = (environment: Record<string, string>, entries: readonly string[], ...args: string[]) =>
+const start = (environment: Record<string, string>, list: ListDirectory, ...args: string[]) =>
   startOf({
     argv: ['quorate', ...args],
     environment,
     readFile: () => ({ ok: false, why: 'no file' }),
-    listDirectory: () => entries,
+    listDirectory: list,
     defaultHost: undefined,
     nodeVersion: '20.19.0',
   });
 
+const nothing: ListDirectory = () => [];
 const patterns = [
   ...[
     '"X"',
@@ -31,32 +33,49 @@ const patterns = [
     ' X',
   ],
   ...['X\u00a0', '\ufeffX', 'X;', 'X \\', '=X', 'X ETCD_NAME=a', 'X --name a', '$HOME/X', '$(DIR)/X', 'X/$NAME'],
+  ...['X-$NAME', 'X$ID/data', 'X.$1', 'X-%NAME%', 'X-{{ name }}', 'X-"m1"/data', "X-'m1'/data"],
 ];
 const variables = {
   ETCD_DATA_DIR: '/srv/etcd',
   ETCD_WAL_DIR: '/srv/wal',
   ETCD_NAME: 'm1',
   ETCD_BACKUP_TO: '/srv/backups',
+  ETCD_AUDIT_LOG_PATH: '/srv/audit',
+  ETCD_LOG_OUTPUTS: '/srv/log',
 };
 
 test('each leftover in each directory stops a first start, and only warns if there is data', () => {
   for (const [variable, value] of Object.entries(variables))
     for (const pattern of patterns) {
-      const environment = { [variable]: pattern.replace('X', value) };
-      const refused = start(environment, ['lost+found']);
+      const path = pattern.replace('X', value);
+      const environment = { [variable]: path };
+      const refused = start(environment, () => (variable === 'ETCD_BACKUP_TO' ? [] : ['lost+found']));
       equal(refused.kind, 'refused', JSON.stringify(environment));
       match(JSON.stringify(refused), new RegExp(`from ${variable} contains `));
-      const checked = start(environment, [], '--check-config');
+      const checked = start(environment, nothing, '--check-config');
       ok(checked.kind === 'print' && checked.exitCode === 1);
-      const opened = start(environment, ['member', '0000000000000000-0000000000000000.wal']);
+      const opened = start(environment, () => [
+        'member',
+        '0000000000000000-0000000000000000.wal',
+        ...path.split(/[\\/]/),
+      ]);
       equal(opened.kind, 'run', JSON.stringify(environment));
       match(JSON.stringify(opened), /suspicious name/);
     }
 });
 
+test('the data of a member do not excuse a leftover in its backup location', () => {
+  const list: ListDirectory = (path) => (path === '/srv/etcd' ? ['member'] : []);
+  for (const location of ['/srv/backups', 's3://bucket/etcd'])
+    for (const pattern of patterns) {
+      const environment = { ETCD_DATA_DIR: '/srv/etcd', ETCD_BACKUP_TO: pattern.replace('X', location) };
+      match(JSON.stringify(start(environment, list)), /"refused".*from ETCD_BACKUP_TO contains /);
+    }
+});
+
 test('a flag is checked too, because a unit file passes variables on in flags', () => {
-  equal(start({}, [], '--data-dir=/srv/etcd # data').kind, 'refused');
-  equal(start({}, [], '--data-dir=~/etcd').kind, 'refused');
+  equal(start({}, nothing, '--data-dir=/srv/etcd # data').kind, 'refused');
+  equal(start({}, nothing, '--data-dir=~/etcd').kind, 'refused');
 });
 
 test('ordinary names start', () => {
@@ -68,6 +87,6 @@ test('ordinary names start', () => {
     '/srv/c#/数据',
     'a~1',
   ])
-    equal(start({ ETCD_DATA_DIR: dir }, []).kind, 'run', dir);
-  equal(start({ ETCD_DATA_DIR: '/srv/etcd', ETCD_NAME: '"m1"' }, []).kind, 'run');
+    equal(start({ ETCD_DATA_DIR: dir }, nothing).kind, 'run', dir);
+  equal(start({ ETCD_DATA_DIR: '/srv/etcd', ETCD_NAME: '"m1"' }, nothing).kind, 'run');
 });

@@ -1,0 +1,18 @@
+/**
+ * Finds the leftovers of an environment file in a path. Docker's `--env-file` keeps quotes, systemd keeps a comment
+ * after a value, a shell keeps the carriage return of a Windows line, and only the shell expands variables.
+ */
+
+const leftovers: readonly (readonly [pattern: RegExp, name: string])[] = [
+  [/\r/, 'a carriage return'],
+  [/[\p{Cc}\u00a0\u200b\u2060\ufeff]/u, 'an invisible character'],
+  [/\s[#;]|^#|\s\/\//, 'a comment'],
+  [/["`\u201c\u201d]|(^|\/)['\u2018\u2019]|['\u2018\u2019](\/|$)/, 'a quote'],
+  [/^\s|\s\/*$/, 'a space at one end'],
+  [/[;,]$|\s\\$|^=|\s(--?[a-z][\w-]*|[A-Z][A-Z_]+)=|\s--[a-z]/, 'part of another setting'],
+  [/\$[\w{(]|%[A-Za-z_]\w{2,}%|\{\{|^~(\/|$)/, 'a variable or ~ that was not expanded'],
+];
+
+/** Says what looks like a leftover in `value`, if anything does. */
+export const leftoverIn = (value: string): string | undefined =>
+  leftovers.find(([pattern]) => pattern.test(value))?.[1];

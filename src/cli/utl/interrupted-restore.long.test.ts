@@ -1,0 +1,64 @@
+// Proves: a restore can be repeated wherever it was cut off, a signal leaves no data behind, and no oddly named directory is made.
+import { deepEqual, equal, match, ok, throws } from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import { rejectUnfinished } from '../../disk/data-dir/new-directory.js';
+import { fillDirectory } from '../fixtures/filled-directory.js';
+import { runUtility } from '../fixtures/run-utility.js';
+
+const home = mkdtempSync(join(tmpdir(), 'quorate-interrupted-'));
+const file = join(home, 'saved.db');
+after(() => rmSync(home, { recursive: true }));
+before(async () => {
+  await fillDirectory(join(home, 'filled'), 3000);
+  equal((await runUtility('snapshot', 'save', file, '--data-dir', join(home, 'filled'))).code, 0);
+});
+
+/**
+ * Runs `quorateutl`, which signals itself just before it renames a file to a name that ends with `name`. A handler is
+ * called directly, because a real signal could arrive after the restore has ended.
+ */
+function interrupt(argv: readonly string[], signal: NodeJS.Signals, name: string) {
+  const program = `import fs from 'node:fs';
+    import { syncBuiltinESMExports } from 'node:module';
+    const { renameSync } = fs;
+    fs.renameSync = (from, to) => {
+      if (to.endsWith('${name}')) process.emit('${signal}', '${signal}') || process.kill(process.pid, '${signal}');
+      renameSync(from, to);
+    };
+    syncBuiltinESMExports();
+    await (await import('${new URL('./quorateutl.js', import.meta.url)}')).main(process.argv.slice(1));`;
+  return spawnSync(process.execPath, ['--input-type=module', '-e', program, ...argv]);
+}
+
+const filesIn = (dir: string) =>
+  readdirSync(dir, { recursive: true, withFileTypes: true }).flatMap((each) => (each.isFile() ? each.name : []));
+
+for (const wal of ['data/member/wal', 'wal', 'data/wal', 'data', '.'])
+  test(`with the log in ${wal}`, { skip: process.platform === 'win32' }, async () => {
+    for (const [signal, name] of [
+      ['SIGINT', '.wal'],
+      ['SIGKILL', '.wal'],
+      ['SIGKILL', 'member'],
+    ] as const) {
+      const root = mkdtempSync(join(home, 'restored-'));
+      const argv = ['snapshot', 'restore', file, '--data-dir', join(root, 'data'), '--wal-dir', join(root, wal)];
+      ok(interrupt(argv, signal, name).status !== 0);
+      if (signal === 'SIGINT') deepEqual(filesIn(root), []);
+      throws(() => rejectUnfinished(join(root, 'data')), /is incomplete/);
+      const { code, err } = await runUtility(...argv);
+      equal(code, 0, `${signal} before ${name}: ${err}`);
+      rejectUnfinished(join(root, 'data'));
+    }
+  });
+
+test('leftovers of an environment file name no new directory', async () => {
+  for (const odd of ['data\r', 'data # new', 'data-$NAME'].map((name) => join(home, name)))
+    for (const flags of [[`--data-dir=${odd}`], [`--data-dir=${join(home, 'data')}`, `--wal-dir=${odd}`]]) {
+      match((await runUtility('snapshot', 'restore', file, ...flags)).err, /contains .*: correct the name/);
+      ok(!existsSync(odd));
+    }
+});

@@ -72,6 +72,31 @@ function rejectRepeatedFields(text: string): void {
   }
 }
 
+/** The field names and list positions that lead to a value. */
+export type JsonPath = readonly (string | number)[];
+
+/** Returns the line of the value at `path` in valid JSON, or of its nearest ancestor if it is missing. */
+export function lineOfPath(text: string, path: JsonPath): number {
+  const current: (string | number)[] = [];
+  let [found, depth] = [text.search(/\S/), 0];
+  let expectsItem = false;
+  for (let at = 0; at < text.length; at++) {
+    const [start, char = ''] = [at, text[at]];
+    if (/\s/.test(char)) continue;
+    if (char === '"') at = endOfString(text, at);
+    if (expectsItem && char !== ']' && char !== '}') {
+      const last = current.pop();
+      current.push(typeof last === 'number' ? last + 1 : (JSON.parse(text.slice(start, at + 1)) as string));
+      if (current.length > depth && current.every((step, i) => step === path[i]))
+        [found, depth] = [start, current.length];
+    }
+    expectsItem = '[{,'.includes(char);
+    if (char === '[' || char === '{') current.push(char === '[' ? -1 : '');
+    else if (char === ']' || char === '}') current.pop();
+  }
+  return lineAt(text, found);
+}
+
 /** Returns the position of the closing quote, or the end of the text if there is none. */
 export function endOfString(text: string, opening: number): number {
   let at = opening + 1;

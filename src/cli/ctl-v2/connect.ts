@@ -6,6 +6,7 @@ import { silentLogger } from '../../base/logger.js';
 import { quote } from '../../base/text/go-text.js';
 import { SecureDialing } from '../../net/tls/secure-dialing.js';
 import { promptPassword } from '../ctl/prompt-password.js';
+import { unusedTlsWarning } from '../unused-tls.js';
 import { Cluster } from './client/cluster.js';
 import { ClusterUnavailable, NoResponse } from './client/errors.js';
 import type { ApiRequest, ConnectOptions } from './client/exchange.js';
@@ -14,6 +15,7 @@ import { adminFailure, exitCode, Failure, toFailure } from './failure.js';
 import type { Session } from './session.js';
 
 const defaultEndpoints = 'http://127.0.0.1:2379,http://127.0.0.1:4001';
+const tlsFlags = ['ca-file', 'cert-file', 'key-file'];
 
 /** Connects to the cluster and discovers its other members, unless `--no-sync` is set. */
 export async function openCluster(session: Session): Promise<Cluster> {
@@ -31,6 +33,11 @@ export async function openCluster(session: Session): Promise<Cluster> {
 /** Connects to the given endpoints only, without discovering other members. */
 export async function openGivenCluster(session: Session): Promise<Cluster> {
   const endpoints = await endpointsOf(session);
+  const warning = unusedTlsWarning(
+    endpoints,
+    tlsFlags.filter((flag) => flagOrEnv(session, flag) !== ''),
+  );
+  if (warning !== undefined) session.output.err(`Warning: ${warning}\n`);
   const connectOptions = {
     ...connectOptionsOf(session),
     login: await credentialsOf(session),
@@ -50,12 +57,19 @@ async function syncEndpoints(session: Session, cluster: Cluster): Promise<void> 
     const members = await listMembers(cluster, session.timeoutSignal());
     const urls = members.flatMap(({ clientURLs }) => clientURLs);
     if (urls.length === 0) throw noPublishedUrls(cluster.endpoints);
-    cluster.useEndpoints(urls);
+    cluster.useEndpoints(endpointsAfterSync(cluster.endpoints, urls));
   } catch (cause) {
     // Other errors are ignored here, because the actual request will report them.
     if (isDisconnected(cause)) throw toFailure(cause, exitCode.badConnection);
     if (cause instanceof Failure && cause.exitCode === exitCode.serverError) throw cause;
   }
+}
+
+/** Members may advertise URLs without TLS too. Someone who gave only `https` must not send a password to those. */
+export function endpointsAfterSync(given: readonly string[], advertised: readonly string[]): readonly string[] {
+  const isSecure = (url: string) => /^https:/i.test(url);
+  if (!given.every(isSecure)) return advertised;
+  return advertised.some(isSecure) ? advertised.filter(isSecure) : given;
 }
 
 function noPublishedUrls(endpoints: readonly string[]): Failure {
@@ -108,7 +122,7 @@ async function discoverEndpoints(session: Session): Promise<readonly string[]> {
 
 /** Returns the TLS settings, without login credentials. */
 export function connectOptionsOf(session: Session): ConnectOptions {
-  const [ca, cert, key] = ['ca-file', 'cert-file', 'key-file'].map((flag) => flagOrEnv(session, flag) || undefined);
+  const [ca, cert, key] = tlsFlags.map((flag) => flagOrEnv(session, flag) || undefined);
   const domain = acceptsInsecure(session) ? '' : flagOrEnv(session, 'discovery-srv');
   return { dialing: dialingWith({ ca, cert, key }), domain: domain === '' ? undefined : domain };
 }

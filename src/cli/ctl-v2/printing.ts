@@ -1,7 +1,13 @@
 /** Prints the result of a key operation in the `--output` format. */
 import { jsonText } from '../../base/text/json.js';
 import { eventJson, type KeyEvent } from './client/keys.js';
+import { badArguments } from './failure.js';
 import type { Session } from './session.js';
+
+/** Call this before the operation. etcdctl notices an unknown format afterwards, prints no result, and exits with 0. */
+export function requireFormat({ format }: Session): void {
+  if (!['simple', 'extended', 'json'].includes(format)) throw badArguments(`Unsupported output format: ${format}`);
+}
 
 export function printEvent(session: Session, event: KeyEvent): void {
   const { action, node, prevNode } = event;
@@ -12,9 +18,6 @@ export function printEvent(session: Session, event: KeyEvent): void {
       return session.print(formatExtended(event));
     case 'json':
       return session.print(jsonText(eventJson(event)));
-    default:
-      // The operation itself succeeded, so the exit code stays 0.
-      session.output.err(`Unsupported output format: ${session.format}\n`);
   }
 }
 

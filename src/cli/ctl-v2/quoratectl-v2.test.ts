@@ -6,6 +6,7 @@ import { after, before, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { type EmbeddedMember, startMember } from '../../host/embed.js';
 import { outcomeOf } from '../fixtures/outcome.js';
+import { endpointsAfterSync } from './connect.js';
 import { run as runCtl } from './quoratectl-v2.js';
 
 const binary = fileURLToPath(new URL('../../../bin/quoratectl.js', import.meta.url));
@@ -58,6 +59,42 @@ test('members, users and roles', async () => {
   equal(await out('user', 'grant', 'ada', '--roles', 'reader'), 'User ada updated\n');
   equal(await out('user', 'get', 'ada'), 'User: ada\nRoles:  reader\n');
   equal(await out('role', 'get', 'reader'), 'Role: reader\nKV Read:\n\t/app/*\nKV Write:\n');
+});
+
+test('input that would reach something else, or have no effect, is rejected before any change', async () => {
+  await run('set', 'kept', '1');
+  await run('role', 'add', 'kept');
+  await run('user', 'add', 'kept:secret');
+  const state = async () => [
+    await out('-o', 'json', 'get', 'kept'),
+    await out('role', 'list'),
+    await out('user', 'list'),
+  ];
+  const before = await state();
+  for (const [line, error] of [
+    ['rm ../auth/roles/kept', /above the root/],
+    ['user remove ../roles/kept', /a name cannot/],
+    ['role remove ../../keys/kept', /a name cannot/],
+    ['set kept 2 --ttl -5', /negative/],
+    ['-o yaml set kept 2', /Unsupported output format/],
+    ['-o yaml get kept', /Unsupported output format/],
+    ['-o yaml ls', /Unsupported output format/],
+    ['user add kept:', /already exists/],
+    ['exec-watch a b -- true', /one key/],
+  ] as const) {
+    const { code, err } = await run(...line.split(' '));
+    match(err, error, line);
+    equal(code, 1, line);
+  }
+  deepEqual(await state(), before);
+  match((await run('user', 'add', 'kept:other')).err, /already existed/);
+});
+
+test('TLS is not dropped silently', async () => {
+  match((await run('--ca-file=none', 'ls')).err, /^Warning: http:\S+ is not encrypted, despite --ca-file/);
+  deepEqual(endpointsAfterSync(['https://a'], ['http://b', 'https://b']), ['https://b']);
+  deepEqual(endpointsAfterSync(['https://a'], ['http://b']), ['https://a']);
+  deepEqual(endpointsAfterSync(['http://a'], ['http://b', 'https://b']), ['http://b', 'https://b']);
 });
 
 test('a server without the v2 API', async () => {

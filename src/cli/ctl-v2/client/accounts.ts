@@ -1,4 +1,5 @@
 /** Users and roles of the v2 API, at `/v2/auth`. */
+import { adminFailure } from '../failure.js';
 import type { Session } from '../session.js';
 import type { ApiRequest, Reply } from './exchange.js';
 import { parseAdminReply } from './responses.js';
@@ -34,8 +35,11 @@ export function sendAuthRequest(
   path: string,
   change?: UserChange | RoleChange,
 ): Promise<Reply> {
+  // Otherwise, `role remove ../enable` would turn authentication off.
+  if (cleanPath(`/${path}`) !== `/${path}`)
+    throw adminFailure('a name cannot have "." or ".." as a part, or a slash too many');
   const body = change === undefined ? {} : { body: JSON.stringify(change), type: 'application/json' };
-  return session.send({ method, path: escapePath(cleanPath(`/v2/auth/${path}`)), ...body });
+  return session.send({ method, path: escapePath(`/v2/auth/${path}`), ...body });
 }
 
 export async function callAuthApi(

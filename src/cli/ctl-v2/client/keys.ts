@@ -1,5 +1,7 @@
 /** Keys and directories, at `/v2/keys`. */
+import { quote } from '../../../base/text/go-text.js';
 import type { JsonOut } from '../../../base/text/json.js';
+import { badArguments } from '../failure.js';
 import type { Session } from '../session.js';
 import type { SendOptions } from './cluster.js';
 import type { ApiRequest, Reply } from './exchange.js';
@@ -25,7 +27,12 @@ export interface KeyEvent {
   readonly index: string;
 }
 
-const pathOf = (key: string): string => escapePath(cleanPath(`/v2/keys/${key.replace(/^\//, '')}`));
+function pathOf(key: string): string {
+  const path = cleanPath(`/v2/keys/${key.replace(/^\//, '')}`);
+  // Otherwise, `rm ../members/ID` would remove a member.
+  if (!/^\/v2\/keys(\/|$)/.test(path)) throw badArguments(`the key ${quote(key)} lies above the root directory`);
+  return escapePath(path);
+}
 
 export function getKey(
   session: Session,

@@ -5,6 +5,7 @@ import { readInput } from '../../ctl/stdin.js';
 import { int } from '../../flags.js';
 import type { Parameters } from '../client/url-text.js';
 import { badArguments } from '../failure.js';
+import { requireFormat } from '../printing.js';
 import type { Session } from '../session.js';
 import { limitArguments } from './only-arguments.js';
 
@@ -15,6 +16,7 @@ export function keyOf(session: Session, argumentsMax = 1): string {
   limitArguments(session, argumentsMax);
   const [key] = session.args;
   if (key === undefined) throw badArguments('key required');
+  requireFormat(session);
   return key;
 }
 
@@ -26,9 +28,10 @@ export async function readValue({ args: [, value] }: Session): Promise<string> {
   return text;
 }
 
-/** Returns the `ttl` parameter. A TTL of 0 or less means that the key never expires. */
+/** Returns the `ttl` parameter. A TTL of 0 means that the key never expires. */
 export function ttlOf(session: Session): Parameters {
   const seconds = session.number('ttl');
+  if (seconds < 0) throw badArguments('--ttl is negative: use 0 for a key that never expires');
   return seconds > 0 ? { ttl: String(seconds) } : {};
 }
 

@@ -4,7 +4,7 @@ import { bool } from '../../flags.js';
 import { getKey, type KeyNode } from '../client/keys.js';
 import type { Command } from '../command-line/command.js';
 import { exitCode, Failure, keyAction } from '../failure.js';
-import { printEvent } from '../printing.js';
+import { printEvent, requireFormat } from '../printing.js';
 import type { Session } from '../session.js';
 import { keyOf } from './key-arguments.js';
 import { limitArguments } from './only-arguments.js';
@@ -43,6 +43,7 @@ export const lsCommand: Command = {
   ],
   run: keyAction(async (session) => {
     limitArguments(session, 1);
+    requireFormat(session);
     const event = await read(session, session.args[0] ?? '/');
     if (session.format !== 'simple') return printEvent(session, event);
     if (!event.node.dir) session.print(event.node.key);

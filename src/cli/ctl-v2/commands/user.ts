@@ -39,8 +39,11 @@ const addCommand = userCommand('add', 'add a new user for the etcd cluster', asy
   const [, user = '', inline] = /^(.*?)(?::(.*))?$/s.exec(nameOf(session)) ?? [];
   await session.cluster();
   const password = inline ?? (await newPassword(session));
-  await putUser(session, user, { password: password || undefined });
+  const isNew = await putUser(session, user, { password: password || undefined });
+  if (!isNew && password === '') throw adminFailure(`User ${user} already exists`);
+  // Scripts repeat this command, and expect etcdctl's line.
   session.print(`User ${user} created`);
+  if (!isNew) session.output.err(`Warning: user ${user} already existed, and now has this password.\n`);
 });
 
 const getCommand = userCommand('get', 'get details for a user', async (session) => {

@@ -55,6 +55,7 @@ export const execWatchCommand: Command = {
 function keyAndProgram(args: readonly string[]) {
   if (args.length < 2) throw badArguments('key and command to exec required');
   const hasSeparator = args.indexOf('--', 1) > 0;
+  if (hasSeparator && args[1] !== '--') throw badArguments('exec-watch takes one key before --');
   const key = (hasSeparator ? args[0] : args.at(-1)) as string;
   const program = hasSeparator ? args.slice(2) : args.slice(0, -1);
   if (program.length === 0) throw badArguments('key and command to exec required');

@@ -33,7 +33,7 @@ etcdctl ls d
 etcdctl -o * ls --sort -r x
 etcdctl -o * ls x/file
 etcdctl -o json ls --sort
-etcdctl -o yaml ls
+[differs: etcdctl prints no result, and exits with 0] etcdctl -o yaml ls
 etcdctl set x/_hidden 1
 etcdctl ls --sort x
 etcdctl ls x/_hidden

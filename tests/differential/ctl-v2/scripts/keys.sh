@@ -15,7 +15,7 @@ etcdctl get --sort=false --quorum=true a
 etcdctl get --sort=maybe a
 etcdctl -o * get missing
 [differs: etcdctl ignores arguments] etcdctl get a -o json
-etcdctl -o yaml get a
+[differs: etcdctl prints no result, and exits with 0] etcdctl -o yaml get a
 etcdctl -o=json get a
 etcdctl -output json get a
 etcdctl --output=extended get a
@@ -75,7 +75,6 @@ etcdctl -o * get t
 etcdctl set --ttl=5000 t 2
 etcdctl set --ttl 0 t 3
 etcdctl -o * get t
-etcdctl set --ttl -5 t 3
 etcdctl set --ttl 1.5 t 3
 etcdctl set --ttl 1_000 t 3
 etcdctl -ttl 5 set t 3
@@ -127,3 +126,4 @@ etcdctl rm -x a
 [differs: etcdctl ignores arguments] etcdctl set c x y z
 [differs: etcdctl drops the condition] etcdctl set c 4 --swap-with-value ''
 [differs: etcdctl stores the flag as the value] etcdctl mk --in-order queue job2 --ttl 5000
+[differs: etcdctl drops the TTL] etcdctl set --ttl -5 t 3

@@ -26,7 +26,7 @@ etcdctl watch -r --after-index 7 /
 [8 lines] etcdctl watch dir --after-index 7 --forever --recursive
 [5 lines] etcdctl -o json watch w --after-index 3 -f
 [36 lines] etcdctl -o extended watch -f --after-index 3 w
-etcdctl -o yaml watch w --after-index 3
+[differs: etcdctl prints no result, and exits with 0] etcdctl -o yaml watch w --after-index 3
 # A watch from now on. The key changes until it has been seen.
 etcdctl watch now >seen & while kill -0 $! 2>/dev/null; do etcdctl set now 5; done >/dev/null; cat seen
 etcdctl watch -r later >seen & while kill -0 $! 2>/dev/null; do etcdctl set later/x 5; done >/dev/null; cat seen

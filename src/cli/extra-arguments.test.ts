@@ -6,6 +6,7 @@ import { type Command, runCommand } from './command-tree.js';
 import { quoratectl } from './ctl/quoratectl.js';
 import { isGroup } from './ctl-v2/command-line/command.js';
 import { program, run } from './ctl-v2/quoratectl-v2.js';
+import { parseDevArguments } from './dev/options.js';
 import { quorate as withDiscovery } from './discovery/discovery.js';
 import { type Outcome, outcomeOf } from './fixtures/outcome.js';
 import { withGrpcProxy } from './grpc-proxy/grpc-proxy.js';
@@ -72,6 +73,11 @@ test('a flag that would have no effect is rejected', async () => {
     ['watch -i --prefix', /belongs on each line/],
     ['user add a --no-password --new-user-password=x', /either/],
     ['get a --password=x', /needs --user/],
+    ['migrate check --password-file=x', /needs --user/],
+    [
+      'get a --insecure-transport=false --endpoints=http://127.0.0.1:1 --password=x',
+      /^Warning: http:\S+ is not encrypted/,
+    ],
     ['get a --user=a:b --auth-jwt-token=x', /either/],
     ['role grant-permission r read  z', /takes no endkey/],
   ] as const) {
@@ -83,4 +89,16 @@ test('a flag that would have no effect is rejected', async () => {
     ['rm', 'k', '--with-value='],
   ])
     match((await outcomeOf((output) => run([`--endpoints=${nowhere}`, ...argv], output))).err, /value is empty/);
+});
+
+test('an empty --data-dir never names the working directory', async () => {
+  for (const [command, names] of leaves(quorateutl, [])) {
+    if (!/^(defrag|migrate|revert|verify|wal .*)$/.test(names.join(' '))) continue;
+    const versions = command.flags.filter(({ name }) => name.endsWith('-version')).map(({ name }) => `--${name}=3.6`);
+    const { code, err } = await outcomeOf((output) =>
+      runCommand(quorateutl, [...names, ...versions, '--data-dir='], output),
+    );
+    ok(code !== 0 && /--data-dir/.test(err.split('\n', 1).join()), `${names}: ${err}`);
+  }
+  deepEqual(parseDevArguments(['--data-dir=']).kind, 'invalid');
 });

@@ -85,7 +85,8 @@ export async function identityOf(session: Session): Promise<Identity> {
   // Variables and contexts hold defaults, so only a flag that would have no effect is an error.
   const isPassed = (flag: string) => session.line.given.has(flag) && session.text(flag) !== '';
   if (isPassed('auth-jwt-token') && isPassed('user')) throw badArguments('pass either --auth-jwt-token or --user');
-  if (isPassed('password') && user === '') throw badArguments('--password needs --user');
+  for (const flag of ['password', 'password-file'])
+    if (isPassed(flag) && user === '') throw badArguments(`--${flag} needs --user`);
   if (isPassed('password') && isPassed('password-file'))
     throw badArguments('pass either --password or --password-file');
   if (authToken !== '') return { authToken };

@@ -18,6 +18,7 @@ import { grpcCode } from '../../wire/grpc/service.js';
 import { encode } from '../../wire/proto/table-codec.js';
 import type { Command, CommandLine, FlagValues, Output } from '../command-tree.js';
 import { type Format, formats, isFormat } from '../formats.js';
+import { unusedTlsWarning } from '../unused-tls.js';
 import { contextSettings, type Identity, identityOf, openChannel } from './connect.js';
 import { readVariables, variablesText } from './environment.js';
 import { badArguments, badFeature, exitCodeOf, goErrorText, isExpected, isNoResponse } from './failure.js';
@@ -114,6 +115,18 @@ export class Session {
     if (this.isOn('debug')) this.output.err(variablesText(inherited, this.#flags));
     if (!isFormat(this.text('write-out')))
       throw badFeature(`unsupported output format\nHint: use one of ${formats.join(', ')}.`);
+    this.#warnOfUnusedTls();
+  }
+
+  /** Only warns, because scripts set certificates once for all clusters. With a login, the channel rejects this. */
+  #warnOfUnusedTls(): void {
+    const flags = [
+      ...['cacert', 'cert', 'key'].filter((flag) => this.text(flag) !== ''),
+      ...(this.isOn('insecure-skip-tls-verify') ? ['insecure-skip-tls-verify'] : []),
+      ...(this.text('insecure-transport') === 'false' ? ['insecure-transport=false'] : []),
+    ];
+    const warning = unusedTlsWarning(this.text('endpoints').split(','), flags);
+    if (warning !== undefined) this.output.err(`Warning: ${warning}\n`);
   }
 
   #setFlags(values: FlagValues): void {

@@ -82,7 +82,9 @@ export function parseDevArguments(argv: readonly string[]): DevArguments {
   }
   const logs = logsShown.find((each) => each === values.logs);
   if (logs === undefined) return { kind: 'invalid', reason: `--logs must be one of ${logsShown.join(', ')}` };
-  const dataDir = values['data-dir'] === '' ? undefined : values['data-dir'];
+  const dataDir = values['data-dir'];
+  if (dataDir === '')
+    return { kind: 'invalid', reason: '--data-dir is empty: omit it for a directory that is removed on exit' };
   if (values.demo && dataDir !== undefined)
     return { kind: 'invalid', reason: '--demo overwrites and compacts keys, so it cannot be used with --data-dir' };
   return {
@@ -98,7 +100,7 @@ function parseFlags(args: readonly string[]) {
     options: {
       members: { type: 'string', default: '3' },
       'base-port': { type: 'string', default: '2379' },
-      'data-dir': { type: 'string', default: '' },
+      'data-dir': { type: 'string' },
       tls: { type: 'boolean', default: false },
       auth: { type: 'boolean', default: false },
       demo: { type: 'boolean', default: false },

@@ -5,6 +5,8 @@ import { type Parsed, parseDurationMs, parsed, parseFailure, quote } from '../..
 import { checkCipherSuites } from '../../net/tls/cipher-suites.js';
 import type { TlsSettings, TlsVersion } from '../../net/tls/tls-settings.js';
 import type { FlagValues } from '../command-tree.js';
+import { unusedDiscoveryWarning } from '../unused-discovery.js';
+import { unusedTlsWarning } from '../unused-tls.js';
 
 export interface GrpcProxySettings {
   readonly listenAddr: string;
@@ -40,10 +42,12 @@ export interface GrpcProxySettings {
   /** TLS settings for the listener, or undefined if the proxy has no certificate. */
   readonly listenTls: TlsSettings | undefined;
   /** Set if the proxy should generate a self-signed certificate. */
-  readonly autoTls: { readonly dataDir: string; readonly validityYears: number } | undefined;
+  readonly autoTls: { readonly dataDir: string; readonly validityYears: number; readonly tls: TlsSettings } | undefined;
   readonly isOrdered: boolean;
   readonly logsCalls: boolean;
   readonly isDebug: boolean;
+  /** Names the flags that have no effect. etcd starts with them, so they are no errors. */
+  readonly warnings: readonly string[];
 }
 
 const tlsVersions: Readonly<Record<string, TlsVersion | undefined>> = {
@@ -71,7 +75,20 @@ export function readGrpcProxySettings(flags: FlagValues): Parsed<GrpcProxySettin
     crl: file('client-crl-file'),
   };
   const isSelfSigned = isOn('insecure-skip-tls-verify');
+  const hasListenTls = hasFiles(listen) || isOn('auto-tls');
+  if (!hasListenTls && /^(https|unixs):/.test(value('metrics-addr')))
+    return parseFailure(`--metrics-addr ${value('metrics-addr')} needs --cert-file and --key-file, or --auto-tls`);
+  const upstreamFlags = [...['cacert', 'cert', 'key'].filter(file), ...['insecure-skip-tls-verify'].filter(isOn)];
+  const unusedListenFlags = hasListenTls
+    ? []
+    : ['client-crl-file', 'listen-cipher-suites', 'tls-max-version'].filter(file);
+  const warnings = [
+    unusedDiscoveryWarning(flags),
+    value('discovery-srv') === '' ? unusedTlsWarning(list('endpoints'), upstreamFlags) : undefined,
+    ...unusedListenFlags.map((flag) => `--${flag} has no effect, because the proxy listens without TLS`),
+  ];
   return parsed({
+    warnings: warnings.filter((text) => text !== undefined),
     listenAddr: value('listen-addr'),
     metricsAddr: value('metrics-addr'),
     endpoints: list('endpoints'),
@@ -102,7 +119,7 @@ export function readGrpcProxySettings(flags: FlagValues): Parsed<GrpcProxySettin
     listenTls: hasFiles(listen) ? { ...listen, ...versions } : undefined,
     autoTls:
       isOn('auto-tls') && !hasFiles(listen)
-        ? { dataDir: value('data-dir'), validityYears: Number(value('self-signed-cert-validity')) }
+        ? { dataDir: value('data-dir'), validityYears: Number(value('self-signed-cert-validity')), tls: versions }
         : undefined,
     isOrdered: isOn('experimental-serializable-ordering'),
     logsCalls: isOn('experimental-enable-grpc-logging'),

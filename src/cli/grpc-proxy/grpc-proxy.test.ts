@@ -29,6 +29,22 @@ test('certificates for clients and for the cluster are told apart', () => {
   equal(settings.listenTls?.ca, undefined);
 });
 
+test('no flag is silently ignored', () => {
+  const endpoints = 'https://a:1,http://b:1';
+  for (const [flags, warning] of [
+    [{ endpoints }, /^$/],
+    [{ cacert: 'a' }, /^$/],
+    [{ endpoints, cacert: 'a' }, /^http:..b:1 is not encrypted, despite --cacert/],
+    [{ endpoints, 'discovery-srv': 'a' }, /--endpoints has no effect/],
+    [{ 'discovery-srv-name': 'a' }, /--discovery-srv-name has no effect/],
+    [{ 'client-crl-file': 'a' }, /--client-crl-file has no effect/],
+  ] as const)
+    match((settingsOf(flags) as GrpcProxySettings).warnings.join(), warning);
+  const { autoTls } = settingsOf({ 'auto-tls': 'true', 'tls-min-version': 'TLS1.3' }) as GrpcProxySettings;
+  equal(autoTls?.tls.minVersion, 'TLSv1.3');
+  match(String(settingsOf({ 'metrics-addr': 'https://127.0.0.1:1' })), /needs --cert-file/);
+});
+
 test('a prefix for leased keys is refused, because others would rely on it', () => {
   match(String(settingsOf({ 'experimental-leasing-prefix': 'a' })), /is not supported/);
 });

@@ -11,6 +11,7 @@ import { withoutArguments } from '../extra-arguments.js';
 import { bool, duration, int, text, texts, uint, uint32 } from '../flags.js';
 import { standardOutput } from '../standard-output.js';
 import { quorate } from '../tcp-gateway/gateway.js';
+import { defaultEndpoint } from '../unused-discovery.js';
 import { startGrpcProxy } from './start-grpc-proxy.js';
 
 export const grpcProxyCommand: Command = {
@@ -22,7 +23,7 @@ export const grpcProxyCommand: Command = {
     text('discovery-srv-name', 'service name to query when using DNS discovery'),
     text('metrics-addr', 'listen for endpoint /metrics requests on an additional interface'),
     bool('insecure-discovery', 'accept insecure SRV records'),
-    texts('endpoints', 'comma separated etcd cluster endpoints', '127.0.0.1:2379'),
+    texts('endpoints', 'comma separated etcd cluster endpoints', defaultEndpoint),
     duration('endpoints-auto-sync-interval', 'etcd endpoints auto sync interval (disabled by default)'),
     duration('dial-keepalive-time', 'keepalive time for client(grpc-proxy) connections (default 0, disable).'),
     duration('dial-keepalive-timeout', 'keepalive timeout for client(grpc-proxy) connections (default 20s).', '20s'),

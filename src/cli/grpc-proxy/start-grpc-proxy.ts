@@ -45,6 +45,7 @@ export async function startGrpcProxy(flags: FlagValues, output: Output): Promise
   }
   const log = openLogger({ ...defaultLogSettings, level: settings.value.isDebug ? 'debug' : 'info' });
   exitOnUncaughtError(log);
+  for (const warning of settings.value.warnings) log.warn(warning);
   try {
     await run(settings.value, log);
     return 0;
@@ -124,7 +125,8 @@ async function pprofRoutes({ argv, gzip }: ProcessWatch, channel: Channel): Prom
 function listenTlsOf({ listenTls, autoTls, listenAddr }: GrpcProxySettings, log: Logger): TlsSettings | undefined {
   if (autoTls === undefined) return listenTls;
   const hosts = [splitHostPort(listenAddr)?.host ?? ''].filter(Boolean);
-  return { ...ensureSelfSigned({ ...autoTls, traffic: 'proxy', hosts }, log), isSelfSigned: true };
+  const { tls, ...certificate } = autoTls;
+  return { ...tls, ...ensureSelfSigned({ ...certificate, traffic: 'proxy', hosts }, log), isSelfSigned: true };
 }
 
 function upstreamOf(settings: GrpcProxySettings, log: Logger): ChannelOptions {

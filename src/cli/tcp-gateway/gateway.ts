@@ -10,6 +10,7 @@ import { type Command, runCommand } from '../command-tree.js';
 import { withoutArguments } from '../extra-arguments.js';
 import { bool, duration, text, texts } from '../flags.js';
 import { standardOutput } from '../standard-output.js';
+import { defaultEndpoint } from '../unused-discovery.js';
 import { startGateway } from './start-gateway.js';
 
 const startCommand: Command = {
@@ -24,7 +25,7 @@ const startCommand: Command = {
       'trusted-ca-file',
       'path to the client server TLS CA file for verifying the endpoints, however they were found',
     ),
-    texts('endpoints', 'comma separated etcd cluster endpoints', '127.0.0.1:2379'),
+    texts('endpoints', 'comma separated etcd cluster endpoints', defaultEndpoint),
     duration('retry-delay', 'duration of delay before retrying failed endpoints', '1m0s'),
   ],
   run: withoutArguments((_args, flags, output) => startGateway(flags, output)),

@@ -18,6 +18,7 @@ import { SrvEndpoints } from '../../proxy/tcp/srv-endpoints.js';
 import { TcpGateway } from '../../proxy/tcp/tcp-gateway.js';
 import type { FlagValues, Output } from '../command-tree.js';
 import { defaultLogSettings } from '../server/settings/log-settings.js';
+import { unusedDiscoveryWarning } from '../unused-discovery.js';
 import { type GatewaySettings, readGatewaySettings } from './gateway-settings.js';
 
 /** A startup error that is printed to stdout, as in etcd. */
@@ -33,6 +34,8 @@ export async function startGateway(flags: FlagValues, output: Output): Promise<n
   try {
     const settings = readGatewaySettings(flags);
     if (!settings.ok) throw new StartupError(settings.why);
+    const warning = unusedDiscoveryWarning(flags);
+    if (warning !== undefined) log.warn(warning);
     await run(settings.value, log);
     return 0;
   } catch (cause) {

@@ -25,7 +25,8 @@ const isLog = /^\{"level":/;
 const isOwn =
   /^ *(--tree|backup|--context|context|cp|--decode|--dry-run|--start-over|--replica|--show-secrets|diff|doctor|du|export|history|import|locks|ls|migrate|mv|reconcile|services|top)[ \t]|^ETCDCTL_CONTEXT=/;
 /** Advice follows etcdctl's own text, on lines of its own. */
-const isAdvice = /^(Hint: |Warning: --write-out )/;
+const isAdvice =
+  /^(Hint: |Warning: (--write-out |\S+ is not encrypted, |the white space around |user \S+ already existed))/;
 
 const withoutMetrics = (line) =>
   line

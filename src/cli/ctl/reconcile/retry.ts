@@ -4,7 +4,7 @@ import type { Caller } from '../../../client/caller.js';
 import { EtcdError } from '../../../client/errors.js';
 import { Etcd } from '../../../client/etcd.js';
 import { openChannel } from '../connect.js';
-import { exitCode, Failure } from '../failure.js';
+import { badArguments, exitCode, Failure } from '../failure.js';
 import { readPasswordFile } from '../passwords.js';
 import type { Session } from '../session.js';
 
@@ -17,6 +17,11 @@ export async function retryUntilDone(
 ): Promise<void> {
   session.configure();
   const path = session.text('root-password-file');
+  const otherLogin = ['user', 'password', 'auth-jwt-token'].find(
+    (flag) => session.line.given.has(flag) && session.text(flag) !== '',
+  );
+  if (path !== '' && otherLogin !== undefined)
+    throw badArguments(`pass either --root-password-file or --${otherLogin}`);
   const root = path === '' ? undefined : { user: 'root', password: readPasswordFile(session, path) };
   const deadlineMs = performance.now() + session.durationMs('timeout');
   for (let lastError = ''; ; await sleep(pauseMs)) {

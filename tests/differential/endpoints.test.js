@@ -47,16 +47,18 @@ const plain = [
 ];
 const secure = [
   ...['127.0.0.1', 'localhost'].flatMap((host) => [`${host}:${tlsPort}`, `https://${host}:${tlsPort}`]),
-  ...[`HTTPS://127.0.0.1:${tlsPort}`, `https://localhost:${tlsPort}/v3`, `http://127.0.0.1:${port}`],
+  ...[`HTTPS://127.0.0.1:${tlsPort}`, `https://localhost:${tlsPort}/v3`],
   ...['tls.sock', '127.0.0.1:0', 'localhost:0', '[127.0.0.1]:0'].map((name) => `unixs://${name}`),
   ...['unixs:localhost:0', `unixs://${join(dir, '127.0.0.1:0')}`],
 ];
 
-/** @type {[endpoints: string[], hasCa: boolean, expected: { etcdctl: boolean, ours: boolean }][]} */
+/** @type {[endpoints: string[], hasCa: boolean, expected: { etcdctl: boolean, ours: boolean, client?: boolean }][]} */
 const groups = [
   [plain, false, { etcdctl: true, ours: true }],
   [secure, true, { etcdctl: true, ours: true }],
   [[`tcp://127.0.0.1:${port}`, `127.0.0.1:${port}/v3`, 'plain.sock:x'], false, { etcdctl: false, ours: false }],
+  // Scripts set certificates once for all clusters, so only the client rejects this.
+  [[`http://127.0.0.1:${port}`], true, { etcdctl: true, ours: true, client: false }],
   [['unixs://other:0'], true, { etcdctl: false, ours: false }],
   [[`http://me:secret@127.0.0.1:${port}`], false, { etcdctl: true, ours: false }],
   [['unix://tls.sock'], true, { etcdctl: true, ours: false }],
@@ -84,16 +86,16 @@ async function clientConnects(endpoint, hasCa, timeoutMs) {
   }
 }
 
-for (const [endpoints, hasCa, { etcdctl, ours }] of groups)
+for (const [endpoints, hasCa, { etcdctl, ours, client = ours }] of groups)
   for (const endpoint of endpoints)
     test(`${endpoint}${hasCa ? ' with a CA' : ''}`, async () => {
       const timeoutMs = (/** @type {boolean} */ connects) => (connects ? 15_000 : 1500);
       const found = await Promise.all([
         toolConnects('etcdctl', endpoint, hasCa, `${timeoutMs(etcdctl)}ms`),
         toolConnects('quoratectl', endpoint, hasCa, `${timeoutMs(ours)}ms`),
-        clientConnects(endpoint, hasCa, timeoutMs(ours)),
+        clientConnects(endpoint, hasCa, timeoutMs(client)),
       ]);
-      deepEqual(found, [etcdctl, ours, ours]);
+      deepEqual(found, [etcdctl, ours, client]);
     });
 
 // Node 20 pads the names of abstract sockets, so the release's Node listens.

@@ -49,7 +49,6 @@ export const commandLines = [
   'd',
   'help snapshot nosuch',
   'help snapshot status',
-  'version x',
   'version -w json',
   'snapshot nosuch --help',
   ...commands.flatMap((command) => [`${command} --help`, `help ${command}`]),
@@ -97,7 +96,6 @@ export const commandLines = [
   'defrag',
   'defrag --data-dir nowhere',
   'defrag --data-dir go.etcd',
-  'defrag more --data-dir go.etcd',
   'hashkv go.etcd/member/snap/db',
   'snapshot restore',
   'snapshot restore a b',
@@ -117,3 +115,6 @@ export const commandLines = [
   'snapshot restore go.etcd/member/snap/db --data-dir four.etcd',
   'snapshot restore go.etcd/member/snap/db --data-dir five.etcd --skip-hash-check --bump-revision=0',
 ];
+
+/** etcdutl ignores the argument and succeeds, whereas quorateutl rejects it. */
+export const linesWithExtraArgument = ['version x', 'defrag more --data-dir go.etcd'];

@@ -3,14 +3,14 @@
  * Go etcd's data directory is adopted, served, exported, and served by Go again, without losing anything. `move.js` does
  * the latter with a million keys.
  */
-import { deepEqual } from 'node:assert/strict';
+import { deepEqual, match } from 'node:assert/strict';
 import { fork, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { rewriteDatabase } from '../../../dist/disk/offline/rewritten-database.js';
 import { goProgram, root } from '../../harness/programs.js';
 import { processScope, tempDir } from '../../harness/scope.js';
-import { commandLines } from './command-lines.js';
+import { commandLines, linesWithExtraArgument } from './command-lines.js';
 import { DataDirectories } from './directories.js';
 
 const work = tempDir(processScope);
@@ -104,6 +104,11 @@ async function compare(directories) {
       different++;
       console.log(`etcdutl ${line} DIFFERENCE\n${message.split('\n').slice(2).join('\n')}`);
     }
+  }
+  for (const line of linesWithExtraArgument) {
+    const [expected, found] = [theirs(line.split(' '), folders[0]), await ours.run(line.split(' '))];
+    deepEqual([expected.status, found.status, found.out], [0, 1, ''], line);
+    match(found.err, /^Error: .*arg/);
   }
   ours.stop();
   console.log(`${commandLines.length} command lines, ${different} of them with another result`);

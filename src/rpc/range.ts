@@ -9,7 +9,7 @@ import { startSpanFor } from '../apply/request-span.js';
 import type { Bytes } from '../base/bytes.js';
 import type { ServerCounters } from '../base/metrics/counters.js';
 import type { Histogram } from '../base/metrics/histogram.js';
-import type { TaskQueue } from '../base/tasks/task-queue.js';
+import type { Slices, TaskQueue } from '../base/tasks/task-queue.js';
 import { workSizes } from '../base/tasks/work-sizes.js';
 import type { MemberApi } from '../member/ports/member-api.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
@@ -205,19 +205,24 @@ function* sendLargeRange(call: Call, cursor: RangeCursor, responder: Responder, 
   }
 }
 
+/** A function of its own, because a generator that waits for a slow client would keep its last part alive. */
+function* sendNextPart(call: Call, cursor: RangeCursor): Slices {
+  const part = call.allocatePart();
+  let filled = 0;
+  while (!cursor.isInvalid) {
+    filled = cursor.fill(part, filled, part.length);
+    if (filled === part.length || cursor.done) break;
+    // Values may lie so far apart that one part takes several slices.
+    yield;
+  }
+  if (!cursor.isInvalid && filled > 0) call.sendPart(filled === part.length ? part : part.subarray(0, filled));
+}
+
 function* sendParts(call: Call, cursor: RangeCursor): ResponseSlices {
   for (let count = 0; ; count++) {
     if (count % partsPerSlice === 0 || !call.writable) yield* untilWritable(call);
-    const part = call.allocatePart();
-    let filled = 0;
-    while (!cursor.isInvalid) {
-      filled = cursor.fill(part, filled, part.length);
-      if (filled === part.length || cursor.done) break;
-      // Values may lie so far apart that one part takes several slices.
-      yield;
-    }
+    yield* sendNextPart(call, cursor);
     if (cursor.isInvalid) return 'compacted';
-    if (filled > 0) call.sendPart(filled === part.length ? part : part.subarray(0, filled));
     if (cursor.done) return void call.end();
   }
 }

@@ -5,6 +5,7 @@
  *     json.begin(schema, lengthBytes)    the message's length is known, as in gRPC
  *     json.add(bytes, start, end)       any number of parts
  *     json.take()                       returns what they have yielded
+ *     json.convertPart(part, ending)    like `add` and `take`, but keeps no buffer while a slow client reads
  *     json.convert(schema, bytes, start, end)  the same as `begin` and `add` for a response in one part, but faster
  *
  * A response of a gigabyte is converted part by part. Fields must be in the order of their numbers, and lists in one
@@ -26,6 +27,8 @@ const headBytesMax = 20;
 
 /** A buffer that has grown beyond this is replaced, so that one large response does not occupy memory for good. */
 const reusedBytesMax = 1 << 20;
+
+const partOutput = new Writer(4096);
 
 /** A message that is being written. */
 class Frame {
@@ -55,7 +58,7 @@ export class ResponseJson {
   #contentLeft = 0;
 
   /** What has been converted so far. */
-  out = new Writer(4096);
+  out = new Writer(64);
 
   /** Converts a complete response. */
   convert(schema: MessageSchema, bytes: Bytes, start: number, end: number): void {
@@ -95,6 +98,21 @@ export class ResponseJson {
     }
     check(reader.failure === decodeFailure.none, 'our own responses are well-formed');
     if (reader.at < reader.end) this.#leftover = reader.bytes.slice(reader.at, reader.end);
+    this.#partOffset += reader.at;
+    reader.open(noBytes, 0, 0);
+  }
+
+  /** Returns the output so far, with `ending` after the last part. It is valid until any response's next part. */
+  convertPart(part: Bytes, ending: Bytes): Bytes {
+    const own = this.out;
+    partOutput.reset();
+    partOutput.raw(own.bytes, 0, own.at);
+    own.reset();
+    this.out = partOutput;
+    this.add(part, 0, part.length);
+    this.out = own;
+    if (this.done) partOutput.raw(ending, 0, ending.length);
+    return partOutput.bytes.subarray(0, partOutput.at);
   }
 
   /** Returns the output so far, and clears it. */

@@ -146,7 +146,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
 
   updateAccount(): void {
     const { queuedBytes, output } = this.http2.sender;
-    const outputBytes = queuedBytes + output.pendingBytes + this.#socketBytes;
+    const outputBytes = queuedBytes + output.pendingBytes + Math.max(this.#socketBytes, output.pinnedBytes);
     this.account.update(this.#callBytes + this.#receiver.heldBytes + this.http2.incompleteBytes + outputBytes);
   }
 

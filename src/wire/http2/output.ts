@@ -14,10 +14,19 @@ export class ChunkPool {
   /** Free chunks beyond `freeMax`, held weakly. Allocating chunks for each burst would cause many full GCs. */
   #surplus: WeakRef<Bytes[]> | undefined;
 
+  /** The chunks that have been created since a socket last wrote anything. */
+  newChunks = 0;
+
   constructor(readonly freeMax = 64) {}
 
-  allocate(): Bytes {
-    return this.#free.pop() ?? this.#surplus?.deref()?.pop() ?? new Uint8Array(chunkBytes);
+  /**
+   * Returns a chunk, or at least `bytesMin` bytes. Thousands of connections may each get a few bytes in one turn, and a
+   * chunk for each would take hundreds of megabytes.
+   */
+  allocate(bytesMin = chunkBytes): Bytes {
+    const reused = this.#free.pop() ?? this.#surplus?.deref()?.pop();
+    if (reused !== undefined) return reused;
+    return new Uint8Array(this.newChunks++ < this.freeMax || bytesMin > chunkBytes / 2 ? chunkBytes : bytesMin);
   }
 
   free(chunk: Bytes): void {
@@ -37,6 +46,7 @@ export class Output {
   /** The chunks behind what `take` returned. They go back to the pool after the socket has written them. */
   #taken: Bytes[] = [];
   #takenBytes = 0;
+  #pinnedBytes = 0;
 
   constructor(
     readonly pool: ChunkPool,
@@ -53,6 +63,11 @@ export class Output {
     return this.#takenBytes;
   }
 
+  /** The memory behind those bytes. */
+  get pinnedBytes(): number {
+    return this.#pinnedBytes;
+  }
+
   /** Ensures that `count` bytes are free at offset `length`, and returns that offset. */
   reserve(count: number): number {
     if (this.length + count > this.bytes.length) this.#nextChunk(count);
@@ -67,7 +82,7 @@ export class Output {
       if (this.#full.length === 0) this.onNonEmpty();
       if (this.bytes.length > 0) this.pool.free(this.bytes);
     }
-    this.bytes = count > chunkBytes ? new Uint8Array(count) : this.pool.allocate();
+    this.bytes = count > chunkBytes ? new Uint8Array(count) : this.pool.allocate(count + this.#fullBytes + 256);
     this.length = 0;
   }
 
@@ -84,13 +99,13 @@ export class Output {
     const chunks = this.#full;
     // Copy short output while a write is in flight, or a client that stops reading would pin one chunk per turn.
     const shouldCopy = (copiesShort || this.#taken.length > 0) && this.length < chunkBytes / 2;
-    for (const { buffer } of chunks) this.#taken.push(new Uint8Array(buffer));
+    for (const { buffer } of chunks) this.#pin(new Uint8Array(buffer));
     if (this.length > 0 && shouldCopy) {
       chunks.push(this.bytes.slice(0, this.length));
       this.pool.free(this.bytes);
     } else if (this.length > 0) {
       chunks.push(this.bytes.subarray(0, this.length));
-      this.#taken.push(this.bytes);
+      this.#pin(this.bytes);
     } else if (this.bytes.length > 0) this.pool.free(this.bytes);
     this.#takenBytes += this.pendingBytes;
     this.#full = [];
@@ -100,12 +115,18 @@ export class Output {
     return chunks;
   }
 
+  #pin(chunk: Bytes): void {
+    this.#taken.push(chunk);
+    this.#pinnedBytes += chunk.length;
+  }
+
   /** Returns all taken chunks to the pool. Call this once the socket has written them. */
   written(): void {
     if (this.#taken.length === 0) return;
     for (const chunk of this.#taken) this.pool.free(chunk);
     this.#taken = [];
-    this.#takenBytes = 0;
+    this.#takenBytes = this.#pinnedBytes = 0;
+    this.pool.newChunks = 0;
   }
 
   /** Discards everything that has not been taken. */

@@ -9,6 +9,8 @@
  */
 const fastMs = 25;
 const slowMs = 500;
+/** A tick visits every open call, so ticks are further apart while there are thousands. */
+const callsPerMs = 50;
 /** The timer slows down or stops after this many fast ticks without a call. */
 const idleTicksMax = 40;
 
@@ -60,7 +62,8 @@ export class CallTimer {
 
   #schedule(intervalMs: number): void {
     this.#intervalMs = intervalMs;
-    this.#timer = setTimeout(this.#tick, intervalMs);
+    const crowdedMs = Math.min(slowMs, (this.#calls + this.#streams) / callsPerMs);
+    this.#timer = setTimeout(this.#tick, Math.max(intervalMs, crowdedMs));
     if (this.#calls + this.#streams === 0) this.#timer.unref();
   }
 

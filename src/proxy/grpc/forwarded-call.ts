@@ -18,6 +18,7 @@ import { type ApiError, errors } from '../../wire/errors.js';
 import type { CallHead, ClientCall } from '../../wire/grpc/client.js';
 import { retryableMethods } from '../../wire/grpc/retryable-methods.js';
 import { type Call as ClientSide, type GrpcCode, grpcCode, type Method } from '../../wire/grpc/service.js';
+import { transitSizes } from '../../wire/transit/budget.js';
 import type { RawResponse } from './cache/range-cache.js';
 import type { MessageRewriter } from './message-rewriter.js';
 import { extraWindowBytes } from './upstream.js';
@@ -58,6 +59,7 @@ export class ForwardedCall extends RequestCall {
   #isInMessage = false;
   /** True while a message that must be collected waits for its memory. */
   #isWaiting = false;
+  #hasWideWindow = false;
 
   constructor(dispatcher: Dispatcher, settings: CallSettings, client: ClientSide, route: Route, request: Bytes) {
     super(dispatcher, settings, request);
@@ -141,11 +143,7 @@ export class ForwardedCall extends RequestCall {
     const { memory, refuseStream } = this.#client;
     // A JSON stream collects each message too, because it must know the length of its line.
     const isCollected = this.#route.mapping !== undefined || (this.isStream && refuseStream === undefined);
-    if (!isCollected) {
-      if (!this.#hasResponded && memory.fitsPool(extraWindowBytes) && memory.hold(extraWindowBytes))
-        call.connection.http2.grantOwed(call, extraWindowBytes);
-      return true;
-    }
+    if (!isCollected) return true;
     let kept = noBytes;
     // A collected message exists as it arrived, rewritten, and queued.
     if (memory.reserve(3 * lengthBytes, () => queueMicrotask(() => this.#continue(call, kept)))) {
@@ -165,7 +163,17 @@ export class ForwardedCall extends RequestCall {
     if (this.#client.writable) this.resumeReading();
   }
 
+  /** Without this, a large response takes hundreds of round trips once many calls have made the windows small. */
+  #widenWindow(call: ClientCall): void {
+    const { memory } = this.#client;
+    const bytes = this.isStream ? extraWindowBytes : Math.min(call.partBytesLeft, extraWindowBytes);
+    const isWorthClaim = !this.isStream && bytes > transitSizes.mediumBytes;
+    this.#hasWideWindow = (isWorthClaim || memory.fitsPool(bytes)) && memory.hold(bytes);
+    if (this.#hasWideWindow) call.connection.http2.grantOwed(call, bytes);
+  }
+
   #passOn(call: ClientCall, part: Bytes): void {
+    if (!this.#hasWideWindow && !(this.isStream && this.#hasResponded)) this.#widenWindow(call);
     if (!this.#isInMessage) this.#client.beginMessage(part.length + call.partBytesLeft);
     this.#hasResponded = true;
     this.#isInMessage = call.partBytesLeft > 0;

@@ -158,8 +158,8 @@ export class GrpcProxy {
     await Promise.all([this.#clientListener.close(graceMs), this.#metricsListener.close(0)]);
     clearInterval(this.#timer);
     this.#services.watch.close();
-    this.#services.replayChannel.close();
     this.#services.keepAlive.close();
+    for (const channel of this.#services.sideChannels) channel.close();
     await this.#options.self?.close();
     await this.#cluster.close();
   }

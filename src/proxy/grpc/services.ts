@@ -15,11 +15,12 @@ import { KeepAliveProxy } from './lease/keep-alive-method.js';
 import { memberListMethod, upstreamMemberList } from './member-list.js';
 import { NamespaceMapping } from './message-rewriter.js';
 import { Namespace } from './namespace.js';
+import { PacedMethod } from './paced-method.js';
 import type { Registration } from './registration.js';
+import { SideChannel } from './side-channel.js';
 import { Span } from './span.js';
 import type { Upstream } from './upstream.js';
 import { budgetOf } from './watch/memory-budget.js';
-import { ReplayChannel } from './watch/replay-channel.js';
 import { WatchProxy } from './watch/watch-method.js';
 
 export interface ServiceOptions extends Upstream {
@@ -38,7 +39,7 @@ export interface ServiceOptions extends Upstream {
 export interface ProxyServices {
   readonly methods: Services;
   readonly watch: WatchProxy;
-  readonly replayChannel: ReplayChannel;
+  readonly sideChannels: readonly SideChannel[];
   readonly keepAlive: KeepAliveProxy;
   readonly cache: RangeCache;
 }
@@ -57,11 +58,12 @@ export function proxyServices(options: ServiceOptions, registration: Registratio
     cache.clear();
     watch.restored();
   };
-  const replayChannel = new ReplayChannel(channel, onRestore);
+  const replayChannel = new SideChannel(channel, onRestore);
   const deps = {
     nowMs: () => performance.now(),
     defer: (callback: () => void) => void setImmediate(callback),
     budgetBytes: () => windowBytesMax ?? budgetOf(memoryLimitBytes()),
+    watcherBytesMax: () => memoryLimitBytes() / 4,
     changed: invalidateKeys,
   };
   const watch = new WatchProxy({ shared: channel, replays: replayChannel }, deps, namespace);
@@ -70,7 +72,8 @@ export function proxyServices(options: ServiceOptions, registration: Registratio
     // Close the replay channel, or it would report the same restore again.
     replayChannel.close();
   });
-  const keepAlive = new KeepAliveProxy(channel);
+  const renewalChannel = new SideChannel(channel);
+  const keepAlive = new KeepAliveProxy(renewalChannel);
   const methods = new Map<string, Method>();
   for (const method of forwardedMethods) {
     const { path } = method;
@@ -98,13 +101,15 @@ export function proxyServices(options: ServiceOptions, registration: Registratio
   const elementsMax = namespace === undefined ? txnElementsMax : operationsMax;
   for (const { path, desc } of forwardedMethods)
     methods.set(path, filtered(methods.get(path) as Method, new RequestFilter(desc, { elementsMax })));
-  return { methods, watch, replayChannel, keepAlive, cache };
+  if (namespace !== undefined) methods.set(txn, new PacedMethod(methods.get(txn) as Method));
+  return { methods, watch, sideChannels: [replayChannel, renewalChannel], keepAlive, cache };
 }
 
 /** Limits a transaction under a namespace, because rewriting allocates several objects for each operation. */
 const operationsMax = 50_000;
 
 const range = '/etcdserverpb.KV/Range';
+const txn = '/etcdserverpb.KV/Txn';
 const memberList = '/etcdserverpb.Cluster/MemberList';
 
 /** The methods whose messages contain keys. Auth methods are excluded, because users and roles are cluster-wide. */

@@ -2,6 +2,7 @@
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { type TestContext, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '../../client/index.js';
 import { occupy, startMemberWithBudget, until } from '../../host/fixtures/budget.js';
 import { startTestedProxy } from '../../host/fixtures/proxy.js';
@@ -59,4 +60,27 @@ test('a write whose response finds no room is applied once, and returns its resu
   ok((await write).previous?.text() === older);
   const stored = await direct.get('n/k');
   deepEqual([stored?.text(), stored?.modRevision], ['new', revision + 1]);
+});
+
+test('watchers beyond a quarter of the memory limit are rejected, until others have ended', async (t) => {
+  const { member } = await startMemberWithBudget();
+  const { url, proxy } = await startTestedProxy(member.clientUrl, { memoryLimitBytes: () => 4 << 20 });
+  const etcd = connect(url);
+  t.after(async () => {
+    await etcd.close();
+    await proxy.close();
+    await member.close();
+  });
+  const watch = async (name: string) => {
+    const opened = etcd.watch(name.padEnd(100_000));
+    await opened.ready;
+    return opened;
+  };
+  const [first, second] = [await watch('a'), await watch('b')];
+  await rejects(watch('c'), /too many watchers/);
+  for (const each of [first, second]) each.close();
+  await until(() => proxy.watches.watchers === 0);
+  // The proxy counts its watchers at most once per tick.
+  await sleep(300);
+  (await watch('c')).close();
 });

@@ -164,10 +164,10 @@ export class Deployment {
     const upstream = { order: 'given', detectsHistoryReset: true, keepaliveTimeoutMs: 20_000 } as const;
     const channel = new Channel({ ...upstream, endpoints: urlsOf(paths) }, upstreamLimits);
     const options = { channel, namespace: '', advertised: '', sentBytesMax: 1 << 21, receivedBytesMax: 1 << 30 };
-    const { methods, watch, replayChannel, keepAlive } = proxyServices({ ...options, ...settings }, undefined);
+    const { methods, watch, sideChannels, keepAlive } = proxyServices({ ...options, ...settings }, undefined);
     const [grpc, turn] = [createGrpcServer(methods, {}), new Turn()];
     const ticking = new Set<{ tick(nowMs: number): void }>([watch, keepAlive]);
-    this.#closeables.push(watch, replayChannel, keepAlive, channel);
+    this.#closeables.push(watch, keepAlive, ...sideChannels, channel);
     this.spawn(async () => {
       for (; ; await sleep(100)) for (const each of ticking) each.tick(this.nowMs);
     }, this.#serverProgram);

@@ -75,7 +75,9 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
     this.#host = host;
     this.#limits = { ...clientDefaults, ...options };
     this.http2 = new Connection('client', this.#limits, this, host);
-    this.#receiver = new MessageReceiver(this.http2, this.#limits, this, inboxes);
+    // Larger steps save copies, but would multiply the memory that small windows are meant to bound.
+    const growth = Number.isFinite(this.#limits.windowsBytesMax) ? 2 : 8;
+    this.#receiver = new MessageReceiver(this.http2, this.#limits, this, inboxes, growth);
     this.#largeMessages = new Lane(this.#limits.loanBytesMax);
   }
 

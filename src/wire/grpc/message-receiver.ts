@@ -57,6 +57,8 @@ export class MessageReceiver<S extends MessageStream> {
     readonly sink: MessageSink<S>,
     /** Buffers are reused, so pass a pool only if the sink copies the messages that it keeps. */
     readonly pool?: InboxPool,
+    /** How many times the bytes that have arrived a buffer may take, unless its message has a loan. */
+    readonly growth = 2,
   ) {}
 
   data(stream: S, bytes: Bytes, start: number, end: number): void {
@@ -140,7 +142,7 @@ export class MessageReceiver<S extends MessageStream> {
   #buffer(stream: S, bytes: Bytes, start: number, end: number): void {
     if (start === end) return;
     stream.inbox ??= new Inbox(this.pool);
-    stream.inbox.add(bytes, start, end, stream.loanBytes > 0 ? Infinity : this.http2.isServer ? 2 : 8);
+    stream.inbox.add(bytes, start, end, stream.loanBytes > 0 ? Infinity : this.growth);
     this.heldBytes += end - start;
   }
 

@@ -23,9 +23,16 @@ const queuedRequestsMax = 1_000;
 /** The watch ID in responses that concern no watcher, or the whole stream. */
 const noWatch = -1;
 
+/** The memory of a stream and of a watcher, each with its upstream counterpart, as measured. */
+export const streamBytes = 4096;
+export const watcherBytesOf = ({ key, rangeEnd }: Pick<Span, 'key' | 'rangeEnd'>): number =>
+  1024 + 4 * (key.length + rangeEnd.length);
+
 /** A queued request. `respond` is set once it is ready, and called after those of all earlier requests. */
 interface QueuedRequest {
   respond: (() => void) | undefined;
+  /** The memory of the watcher that it creates. */
+  readonly bytes: number;
 }
 
 export class ClientWatches {
@@ -51,10 +58,18 @@ export class ClientWatches {
     group.clients.add(this);
   }
 
+  get memoryBytes(): number {
+    let bytes = streamBytes;
+    for (const queued of this.#requests) bytes += queued.bytes;
+    for (const { spec } of this.watchers.values()) bytes += watcherBytesOf(spec.span);
+    return bytes;
+  }
+
   // Requests
 
-  create(request: WatchCreateRequest): void {
-    const queued = this.#enqueue();
+  create(request: WatchCreateRequest, hasMemory = true): void {
+    if (!hasMemory) return this.#markReady(this.#enqueue(), () => this.#reject(errors.tooManyWatchers.text));
+    const queued = this.#enqueue(watcherBytesOf(request));
     const { watchId: id, startRevision, noPut, noDelete, prevKv, progressNotify, fragment } = request;
     if (startRevision < 0) return this.#markReady(queued, () => this.#reject(errors.compacted.text));
     const span = new Span(request.key.slice(), request.rangeEnd.slice());
@@ -117,8 +132,8 @@ export class ClientWatches {
     });
   }
 
-  #enqueue(): QueuedRequest {
-    const queued = { respond: undefined };
+  #enqueue(bytes = 0): QueuedRequest {
+    const queued = { respond: undefined, bytes };
     if (this.#requests.push(queued) >= queuedRequestsMax) this.call.pause();
     return queued;
   }

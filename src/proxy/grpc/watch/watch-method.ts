@@ -1,12 +1,13 @@
 /** The proxy's `Watch`. It coalesces the watches of all clients into a few upstream watches. */
 import type { Bytes } from '../../../base/bytes.js';
+import { errors } from '../../../wire/errors.js';
 import type { Call, Method } from '../../../wire/grpc/service.js';
 import { WatchRequest } from '../../../wire/messages/watch-request.js';
 import { decodeFailure, streamDecodeError } from '../../../wire/proto/failure.js';
 import { tokenOf } from '../identity.js';
 import type { Namespace } from '../namespace.js';
 import { PerTokenPool, TokenCaller } from '../per-token-pool.js';
-import { ClientWatches } from './client-watches.js';
+import { ClientWatches, streamBytes, watcherBytesOf } from './client-watches.js';
 import { Scheduler, type WatchDeps } from './scheduler.js';
 import { WatchCaller } from './watch-caller.js';
 import { WatchGroup } from './watch-group.js';
@@ -30,6 +31,9 @@ export class WatchProxy implements Method {
   readonly #scheduler: Scheduler;
   readonly #groups: PerTokenPool<WatchGroup>;
   readonly #request = new WatchRequest();
+  /** The memory of the streams and their watchers. It includes those that have ended since the last count. */
+  #watcherBytes = 0;
+  #mayRecount = true;
 
   constructor(callers: WatchGroup['callers'], deps: WatchDeps, namespace?: Namespace) {
     this.#scheduler = new Scheduler(deps);
@@ -40,7 +44,20 @@ export class WatchProxy implements Method {
   }
 
   open(call: Call): void {
-    call.state = new ClientWatches(call, this.#groups.of(tokenOf(call)));
+    if (this.#admit(streamBytes)) call.state = new ClientWatches(call, this.#groups.of(tokenOf(call)));
+    else call.fail(errors.tooManyWatchers.code, errors.tooManyWatchers.text);
+  }
+
+  #admit(bytes: number): boolean {
+    const bytesMax = this.#scheduler.deps.watcherBytesMax?.() ?? Number.POSITIVE_INFINITY;
+    if (this.#watcherBytes + bytes > bytesMax && this.#mayRecount) {
+      this.#mayRecount = false;
+      this.#watcherBytes = 0;
+      for (const { clients } of this.#groups.all()) for (const each of clients) this.#watcherBytes += each.memoryBytes;
+    }
+    if (this.#watcherBytes + bytes > bytesMax) return false;
+    this.#watcherBytes += bytes;
+    return true;
   }
 
   message(call: Call, bytes: Bytes, start: number, end: number): void {
@@ -49,7 +66,7 @@ export class WatchProxy implements Method {
     const failure = this.#request.decode(bytes, start, end);
     if (failure !== decodeFailure.none) return client.fail(streamDecodeError(failure));
     const { union } = this.#request;
-    if (union.kind === 'create') client.create(union);
+    if (union.kind === 'create') client.create(union, this.#admit(watcherBytesOf(union)));
     else if (union.kind === 'cancel') client.cancel(union.watchId);
     else if (union.kind === 'progress') client.requestProgress();
   }
@@ -68,6 +85,7 @@ export class WatchProxy implements Method {
   }
 
   tick(nowMs: number): void {
+    this.#mayRecount = true;
     this.#groups.tick(nowMs);
     const isAnyWaiting = [...this.#groups.all()].some(({ waiting }) => waiting.size > 0);
     this.#scheduler.tick(nowMs, isAnyWaiting);

@@ -28,9 +28,9 @@ const othersFraction = 1 / 8;
 const connectionBytes = { plain: 16 * 1024, secure: 96 * 1024 };
 /**
  * What HTTP/1 over TLS takes in addition. Node keeps two buffers of a connection's largest read until it closes, and
- * HTTP/1 has no window to keep those reads small.
+ * HTTP/1 has no window to keep those reads small. The kernel also queues a part of each upload.
  */
-const secureHttp1Bytes = 144 * 1024;
+const secureHttp1Bytes = 240 * 1024;
 /** Minimum interval between two log lines about closed connections. */
 const logEveryMs = 60_000;
 

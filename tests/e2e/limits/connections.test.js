@@ -212,7 +212,7 @@ const proxies = {
   'v2 proxy': {
     scheme: 'https',
     open: protocols.JSON,
-    admitted: 389,
+    admitted: 278,
     args: (address, member, tls) => [
       '--proxy=on',
       `--listen-client-urls=https://${address}`,

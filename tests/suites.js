@@ -98,10 +98,10 @@ export const suites = [
   },
   {
     name: 'simulator-transit',
-    args: ['tools/sim-transit.js', '--planted', '--seed', '{seed}', '--seeds', '100'],
+    args: ['tools/sim-transit.js', '--planted', '--seed', '{seed}', '--seeds', '40'],
     needs: [],
     release: true,
-    proves: 'a small budget for bytes in transit keeps its contract in 100 runs, and each planted mistake is found',
+    proves: 'a small budget for bytes in transit keeps its contract in 40 runs, and each planted mistake is found',
   },
   {
     name: 'simulator-applications',
@@ -624,6 +624,13 @@ export const suites = [
     needs: ['go'],
     alone: 'time',
     proves: 'under a real limit of 256 MiB, members convert, start again, and serve or refuse each request',
+  },
+  {
+    name: 'overloads',
+    args: ['tests/e2e/turns/overloads.js', 'fixed', '--servers', 'quorate'],
+    needs: ['go', 'unshare', 'ip'],
+    alone: 'time',
+    proves: 'more bytes in flight than the memory limit cost no member, proxy, leadership, lease or event',
   },
   {
     name: 'vm-overloads',

@@ -94,7 +94,7 @@ export const rules = [
     'connections and TLS',
     'src/net/',
     `h2spec grpc* gateway v2 proxy network tls certificates* guards peers bad-peers mixed failures matrix* failover catch-up discovery
-     floods limits memory neighbors overload vm-overloads call-endings watch-framing client* ctl etcd-e2e etcd-common documents tracing`,
+     floods limits memory neighbors overload overloads vm-overloads call-endings watch-framing client* ctl etcd-e2e etcd-common documents tracing`,
   ),
   rule(
     'the client',

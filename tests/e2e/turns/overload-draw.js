@@ -57,6 +57,19 @@ const fixed = {
     crowds: [crowd('watchers', 150, { stall: 'socket' }), crowd('puts', 60, { connections: 1, valueBytes: 5e4 })],
   },
   'json-puts': { crowds: [crowd('puts', 300, { valueBytes: 1e6, isJson: true })] },
+  'json-lists': { crowds: [crowd('gets', 800, { valueBytes: 36_000, width: 11, isJson: true, stall: 'socket' })] },
+  'proxy-replays': {
+    proxy: 'plain',
+    crowds: [crowd('replays', 3000, { connections: 12, valueBytes: 54_000, width: 2, stall: 'socket' })],
+  },
+  'unread-proxy-transactions': {
+    memoryMiB: 512,
+    proxy: 'plain',
+    crowds: [
+      crowd('transactions', 10_000, { connections: 1700, valueBytes: 40_000, width: 2, stall: 'streams' }),
+      crowd('gets', 4, { valueBytes: 2e5, width: 4 }),
+    ],
+  },
 };
 export const fixedNames = Object.keys(fixed);
 

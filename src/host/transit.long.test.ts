@@ -10,6 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import tls from 'node:tls';
 import { connect } from '../client/index.js';
 import { ofServer, testCa } from '../net/fixtures/tls-files.js';
+import { socketOptions } from '../net/socket-options.js';
 import { errors } from '../wire/errors.js';
 import { occupy, startMemberWithBudget, until } from './fixtures/budget.js';
 
@@ -231,3 +232,17 @@ for (const isSecure of [false, true])
     ok(kvs.length === values.length && values.every((value, at) => kvs[at].value === base64(value)));
     await until(() => transit.usedBytes === 0);
   });
+
+test('HTTP/1: a write whose client has left while it waited is not applied', { skip: !socketOptions() }, async (t) => {
+  const { etcd, transit, dial } = await start(t);
+  const lane = transit.requests(mib);
+  const claim = occupy(lane);
+  const body = putOf(textOf(110_000));
+  const socket = dial().resume();
+  socket.end(`POST /v3/kv/put HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
+  await until(() => lane.hasWaiting);
+  await etcd.put('k', 'newer');
+  claim.release();
+  await once(socket, 'close');
+  equal((await etcd.get('k'))?.text(), 'newer');
+});

@@ -26,6 +26,7 @@ class FakeSocket extends EventEmitter {
 
 const fakeOptions: SocketOptions = {
   limitReceived() {},
+  hasPeerClosed: () => false,
   limitUnsent: (socket, bytes) => void Object.assign(socket, { unsentBytesMax: bytes }),
   queuedBytes: (socket) => (socket as FakeSocket).queuedBytes,
   acknowledgedBytes: (socket) => (socket as FakeSocket).acknowledgedBytes,

@@ -1,4 +1,4 @@
-/** Tells the budget for bytes in transit how far a client has received what its socket was given. */
+/** What the kernel knows of a client's socket, for the budget for bytes in transit. */
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Link } from '../wire/transit/budget.js';
@@ -21,6 +21,10 @@ export class SocketLink implements Link {
 
   get queuedBytes(): number {
     return this.#socket.writableLength + (socketOptions()?.queuedBytes(this.#raw) ?? 0);
+  }
+
+  get hasPeerClosed(): boolean {
+    return socketOptions()?.hasPeerClosed(this.#raw) === true;
   }
 
   limitInput(bytes: number): void {

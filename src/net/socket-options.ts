@@ -10,6 +10,8 @@ export interface SocketOptions {
   queuedBytes(socket: object): number;
   /** How many bytes the peer has acknowledged so far. */
   acknowledgedBytes(socket: object): number;
+  /** Whether the peer has closed its side or reset the connection, even if we have not read up to there. */
+  hasPeerClosed(socket: object): boolean;
   /** Makes a close reset the connection. After a normal close, the kernel would keep the send queue for minutes. */
   discardOnClose(socket: object): void;
 }
@@ -21,7 +23,9 @@ const soRcvbuf: Option = [1, 8];
 const soLinger: Option = [1, 13];
 const soMeminfo: Option = [1, 55];
 /** Offsets in the results of `SO_MEMINFO` and `TCP_INFO`. */
-const offsets = { rmemAlloc: 0, wmemQueued: 20, bytesAcked: 120 };
+const offsets = { rmemAlloc: 0, wmemQueued: 20, state: 0, bytesAcked: 120 };
+/** The first of TCP's states. */
+const established = 1;
 
 /** Node has no public API for this. A closed socket has no handle, so a reused descriptor is never touched. */
 const descriptorOf = (socket: object): number => Reflect.get(Object(Reflect.get(socket, '_handle')), 'fd') ?? -1;
@@ -64,6 +68,7 @@ function socketOptionsOf(libc: ReturnType<ReturnType<typeof loadKoffi>['load']>)
       return info.readUInt32LE(offsets.rmemAlloc) + info.readUInt32LE(offsets.wmemQueued);
     },
     acknowledgedBytes: (socket) => Number(get(socket, tcpInfo).readBigUInt64LE(offsets.bytesAcked)),
+    hasPeerClosed: (socket) => get(socket, tcpInfo).readUInt8(offsets.state) > established,
     discardOnClose: (socket) => set(socket, soLinger, 1, 0),
   };
 }

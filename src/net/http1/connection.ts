@@ -117,6 +117,10 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     this.account?.update(requestBytes + this.#input.length + this.#output.queuedBytes);
   }
 
+  get hasClientLeft(): boolean {
+    return this.#link.hasPeerClosed;
+  }
+
   limitInput(): void {
     this.#link.limitInput(pausedSocketBytes);
   }

@@ -32,6 +32,8 @@ export interface ExchangeConnection {
   resumeLater(): void;
   /** Bounds what the kernel queues of a request that has to wait, or whose body is discarded. HTTP/1 has no window. */
   limitInput(): void;
+  /** Whether the client has closed its side, even if that has not been read yet. */
+  readonly hasClientLeft: boolean;
   /** No further request will be served on the connection. */
   readonly isClosing: boolean;
   readonly responseHeads: ResponseHeadCache;
@@ -70,6 +72,7 @@ export class Http1Exchange extends Exchange implements CallTransport {
   /** The entire request has arrived. */
   isReceived = false;
   discardsBody = false;
+  #wasHeld = false;
   /** The endpoint has switched to another protocol. It gets everything that the client sends from now on. */
   isUpgraded = false;
   /** Whether the connection can serve another request afterwards. */
@@ -134,6 +137,7 @@ export class Http1Exchange extends Exchange implements CallTransport {
     this.requestBytes = bufferedBytes;
     if (expectedBytes === 0) this.usedMemory?.requestDone();
     if (expectedBytes === 0 || this.memory.expect(expectedBytes)) return true;
+    this.#wasHeld = true;
     connection.limitInput();
     connection.updateAccount();
     if (account.admitsLarge()) return true;
@@ -194,7 +198,9 @@ export class Http1Exchange extends Exchange implements CallTransport {
   /** Whether the entire body is in this chunk and can be passed to the receiver's `fullBody` callback. */
   #hasFullBody(length: number): boolean {
     const left = this.#bytesLeft;
-    return left > 0 && left <= length && left === this.#bodyBytes && this.receiver.fullBody !== undefined;
+    return (
+      !this.#wasHeld && left > 0 && left <= length && left === this.#bodyBytes && this.receiver.fullBody !== undefined
+    );
   }
 
   #takeFullBody(bytes: Bytes, start: number): number {
@@ -223,6 +229,8 @@ export class Http1Exchange extends Exchange implements CallTransport {
   completeIfReceived(): void {
     const isComplete = this.#chunks === undefined ? this.#bytesLeft === 0 : this.#chunks.isComplete;
     if (!isComplete || this.isUpgraded || this.isReceived) return;
+    // A paused socket hides that its client has given up. The write would then overwrite that client's newer ones.
+    if (this.#wasHeld && !this.ended && this.#connection.hasClientLeft) this.giveWay();
     this.isReceived = true;
     if (this.ended) this.#connection.responded();
     else this.receiver.received?.();

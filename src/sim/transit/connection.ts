@@ -21,6 +21,7 @@ export interface LinkOptions {
 /** One direction of a link. */
 class Pipe {
   queuedBytes = 0;
+  acknowledgedBytes = 0;
   isFrozen = false;
   #chunks: Bytes[] = [];
   #isScheduled = false;
@@ -49,6 +50,7 @@ class Pipe {
       if (part.length < chunk.length) this.#chunks.unshift(chunk.subarray(left));
       left -= part.length;
       this.queuedBytes -= part.length;
+      this.acknowledgedBytes += part.length;
       this.deliver(part);
     }
     this.#isScheduled = false;
@@ -88,7 +90,7 @@ export class SimConnection {
       { streamWindowBytes: options.windowBytes },
     );
     const facts = { peer: '127.0.0.1:1', secure: options.isSecure };
-    this.server = host.server.grpc.connect({ pool, wake() {}, facts, nowMs: host.clockMs });
+    this.server = host.server.grpc.connect({ pool, wake() {}, facts, link: this.#down, nowMs: host.clockMs });
   }
 
   get isFast(): boolean {

@@ -107,8 +107,6 @@ export class LaneChecker {
     this.scene.totals[`${this.kind}sGivenWay`]++;
     const connection = this.connectionOf(claim.client);
     if (connection === undefined || connection.hasStalled) return;
-    // A sender cannot begin while its invitation is queued behind responses.
-    if (this.kind === 'request' && connection.options.downBytesPerSecond < 100_000) return;
     const heldMs = this.scene.schedule.nowMs - (this.#claims.get(claim) as Observed).grantedMs;
     if (this.kind === 'response' || heldMs < slowSenderMs - slackMs)
       this.#violation ??= `cutOff: a client that advances lost its ${this.kind} of ${claim.bytes} bytes after ${heldMs} ms`;

@@ -60,8 +60,8 @@ const extraHeadBytes = (block: HeaderBlock | undefined): number =>
   block === undefined ? 0 : Math.max(0, block.listBytes + 64 * block.fields.length - 1536);
 
 /** What a client may have on its way before a change of its streams' windows reaches it. */
-function connectionWindowOf(transit: TransitBudget, limits: GrpcLimits, isSecure: boolean): number {
-  if (isSecure && transit.isCrowded) return crowdedTlsWindowBytes;
+function connectionWindowOf({ budget: transit, isUploader }: Account, limits: GrpcLimits, isSecure: boolean): number {
+  if (isSecure && transit.isCrowded && !isUploader) return crowdedTlsWindowBytes;
   return Math.min(limits.connectionWindowBytes, Math.max(windowBytesDefault, Math.floor(transit.poolBytesMax / 8)));
 }
 
@@ -91,7 +91,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     this.#limits = limits;
     this.info = host.facts;
     this.account = new Account(deps.transit, host.facts.secure, host.link);
-    const connectionWindowBytes = connectionWindowOf(deps.transit, limits, host.facts.secure);
+    const connectionWindowBytes = connectionWindowOf(this.account, limits, host.facts.secure);
     this.http2 = new Connection('server', { ...limits, connectionWindowBytes }, this, host);
     this.http2.sender.limits = this.account.sendLimits;
     this.#receiver = new MessageReceiver(this.http2, limits, this, deps.inboxes);
@@ -102,8 +102,10 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   }
 
   receive(chunk: Bytes, nowMs: number): void {
+    if (this.info.secure && chunk.length >= transitSizes.smallBytes) this.account.becomeUploader();
     this.#adjustWindows();
     this.http2.receive(chunk, nowMs);
+    if (this.account.isUploader) this.#adjustWindows();
     this.updateAccount();
     // A header block cannot be skipped or delayed, because it changes the table of all later ones.
     if (this.http2.incompleteBytes > 2 * frameBytesMax && !this.account.admitsStream)
@@ -161,11 +163,12 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   #adjustWindows(): void {
     const { transit } = this.deps;
     const streamBytes = transit.isNarrow ? transitSizes.smallBytes : this.#limits.streamWindowBytes;
-    if (!this.http2.setWindows(streamBytes, connectionWindowOf(transit, this.#limits, this.info.secure))) return;
+    if (!this.http2.setWindows(streamBytes, connectionWindowOf(this.account, this.#limits, this.info.secure))) return;
     for (const call of [...this.http2.all()]) this.invite(call);
   }
 
   mayComplete(call: ServerCall, length: number): boolean {
+    if (this.info.secure && length > crowdedTlsWindowBytes) this.account.becomeUploader();
     if (length <= transitSizes.smallBytes || call.memory.expect(length)) return true;
     this.mayWait(call);
     return false;

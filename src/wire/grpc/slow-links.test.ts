@@ -93,3 +93,29 @@ test('a request may wait long behind the other requests of its connection', () =
   pass(2500, 0);
   ok(other.isGranted);
 });
+
+test('among many TLS connections, the first ones that upload get their full window', () => {
+  const transit = new TransitBudget(() => 256 << 20);
+  const method: Method = { kind: 'unary', message: (call) => call.reply(noBytes) };
+  const grpc = createGrpcServer(new Map([[path, method]]), { transit });
+  const host = { pool: new ChunkPool(), nowMs: 0, wake() {} };
+  const servers = Array.from({ length: 200 }, () => grpc.connect({ ...host, facts: { peer: '@', secure: true } }));
+  const roundTripsOf = (server: (typeof servers)[number]) => {
+    const client = new ClientConnection(host);
+    const roundTrip = () => {
+      client.http2.sender.pump();
+      for (const chunk of client.takeOutput()) server.receive(chunk, 0);
+      for (const chunk of server.takeOutput()) client.receive(chunk, 0);
+    };
+    roundTrip();
+    const call = client.call(new CallHead(path, 'server'), new Uint8Array(200_000), { message() {}, ended() {} });
+    let count = 0;
+    for (; !call.ended; count++) roundTrip();
+    return count;
+  };
+  const counts = servers.slice(0, 129).map(roundTripsOf);
+  deepEqual(new Set(counts.slice(0, 128)), new Set([2]));
+  ok((counts[128] as number) > 10);
+  servers[0]?.lost();
+  equal(roundTripsOf(servers[129] as (typeof servers)[number]), 2);
+});

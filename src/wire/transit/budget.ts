@@ -64,6 +64,8 @@ export class TransitBudget {
   poolBytes = 0;
   poolBytesMax = 0;
   connections = 0;
+  /** The TLS connections that may grow large read buffers. */
+  uploaders = 0;
   isTight = false;
   /** Whether so many connections are open that their first windows or their TLS buffers could fill the pool. */
   isCrowded = false;
@@ -168,6 +170,7 @@ export class Account {
   #isOpen = true;
   /** The bytes of large requests that have arrived. A client may send its requests one by one, so they share their progress. */
   uploadedBytes = 0;
+  isUploader = false;
 
   constructor(
     readonly budget: TransitBudget,
@@ -190,6 +193,14 @@ export class Account {
     if (heldBytes === this.#heldBytes) return;
     this.budget.count(heldBytes - this.#heldBytes);
     this.#heldBytes = heldBytes;
+  }
+
+  /** Counts the connection among those whose TLS read buffers are large, unless there are too many. They never shrink. */
+  becomeUploader(): void {
+    const { budget } = this;
+    if (this.isUploader || !this.#isOpen || (budget.uploaders + 1) * uncrowdedBytes > budget.poolBytesMax) return;
+    this.isUploader = true;
+    budget.uploaders++;
   }
 
   /** Whether the connection may open another call, or queue a small response. */
@@ -217,5 +228,6 @@ export class Account {
     this.#isOpen = false;
     this.add(0);
     this.budget.count(0, -1);
+    if (this.isUploader) this.budget.uploaders--;
   }
 }

@@ -130,7 +130,11 @@ export class CallMemory implements ResponseMemory {
     });
     this.#response = new Reservation(account, {
       granted: () => this.#onGranted(),
-      progress: () => transport.readProgress,
+      progress() {
+        // A client's window updates queue behind its own uploads.
+        const { readProgress } = transport;
+        return readProgress === undefined ? undefined : readProgress + account.uploadedBytes;
+      },
       giveWay,
     });
   }

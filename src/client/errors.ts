@@ -31,10 +31,11 @@ export interface ErrorContext extends ErrorOptions {
 /**
  * Failures that the client itself detects:
  *
- * - `outcomeUnknown`: a write may or may not have been applied. For a method that sends a single request or adds
- *   something to a recipe, any other error means that the write was not applied, with two exceptions. First, the error
- *   `responseExceedsMemory` means that the write was applied. Second, a write that you abort through its `signal` may
- *   have been applied.
+ * - `outcomeUnknown`: a write may or may not have been applied. That includes `noSpace`, because the writes that fill
+ *   the storage quota are stored. For a method that sends a single request or adds something to a recipe, any other
+ *   error means that the write was not applied, with two exceptions. First, a write was applied if only its response
+ *   was too large, as with `responseExceedsMemory`. Second, a write that you abort through its `signal` may have been
+ *   applied.
  * - `unreachable`: no endpoint accepted a connection in time, so nothing was sent.
  * - `clientClosed`: the client was closed before or during the call.
  * - `historyReset`: the cluster was restored from a backup or replaced.
@@ -155,3 +156,7 @@ function messageOf(code: GrpcCode, text: string, context: ErrorContext): string 
 /** Whether a request or response exceeded a size limit of the server or of gRPC. */
 export const isTooLarge = (cause: unknown): boolean =>
   cause instanceof EtcdError && (cause.is('requestTooLarge') || cause.text.includes('larger than max'));
+
+/** Whether a transaction might succeed if it were split. */
+export const exceedsTxnLimits = (cause: unknown): boolean =>
+  isTooLarge(cause) || (cause instanceof EtcdError && cause.is('tooManyOps'));

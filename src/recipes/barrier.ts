@@ -68,7 +68,8 @@ export function barrier(etcd: Namespace, name: string): Barrier {
       const probe = () => etcd.txn().then(ref.get()).commit(callOptions);
       const commit = () =>
         txn.commit(callOptions).catch((cause: unknown) => {
-          if (cause instanceof EtcdError && cause.is('outcomeUnknown')) return cause;
+          // After `noSpace`, the write cannot arrive late, so keep waiting for space.
+          if (cause instanceof EtcdError && cause.is('outcomeUnknown') && !cause.is('noSpace')) return cause;
           throw cause;
         });
       const hold = async () => {

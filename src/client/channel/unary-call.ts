@@ -11,7 +11,7 @@ import type { CallSettings } from './call.js';
 import type { Dispatcher } from './dispatcher.js';
 import type { Link } from './link.js';
 import { RequestCall } from './request-call.js';
-import { canHedge, mayHaveApplied, retryDecisionOf } from './retry-policy.js';
+import { canHedge, mayFollowWrite, mayHaveApplied, retryDecisionOf } from './retry-policy.js';
 
 /** Allocates response buffers. It is small, because retaining one value keeps the whole slab in memory. */
 const responseSlab = new Slab(16 * 1024);
@@ -26,7 +26,7 @@ export class UnaryCall<Response> extends RequestCall {
   override readonly expectsPromptReply = true;
   /** True while the last attempt may still take effect. */
   #mayApply = false;
-  /** True if an earlier attempt may take effect. Grants and revocations are retried even then. */
+  /** True if an attempt that has ended may have taken effect. Grants and revocations are retried even then. */
   #earlierMayApply = false;
   #response: Response | undefined = undefined;
   #errorText = 'the server ended the call without a response';
@@ -72,6 +72,7 @@ export class UnaryCall<Response> extends RequestCall {
     const hasTimeLeft = this.deadlineMs - this.dispatcher.nowMs() > 1000;
     const failure = { code, text, isUnprocessed: call.isUnprocessed, hasTimeLeft };
     this.#mayApply = mayHaveApplied(failure);
+    this.#earlierMayApply ||= mayFollowWrite(failure);
     const decision = retryDecisionOf(this.settings.traits.path, this.request, failure);
     this.dispatcher.failed(this, decision, this.errorOf(code, text));
   }

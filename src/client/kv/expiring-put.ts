@@ -10,7 +10,7 @@ import {
   type TxnResponse,
 } from '../../gen/api.js';
 import type { Caller, CallOptions } from '../caller.js';
-import { EtcdError } from '../errors.js';
+import { EtcdError, isTooLarge } from '../errors.js';
 import { disposalMsMax } from '../lease/lease.js';
 import { sharedDeadline } from '../time-limit.js';
 
@@ -69,6 +69,12 @@ export function sendTxn(caller: Caller, txn: Init<TxnRequest>, options: CallOpti
   });
 }
 
+/** Whether an error proves that its write was not applied. gRPC's error for a large message may refer to the response. */
+const isRejection = (cause: unknown): boolean =>
+  cause instanceof EtcdError &&
+  !cause.is('outcomeUnknown', 'responseExceedsMemory') &&
+  (cause.is('requestTooLarge') || !isTooLarge(cause));
+
 /** Grants a lease for each TTL, calls `write`, and revokes the leases that certainly have no keys. */
 async function writeWithLeases<Response>(
   caller: Caller,
@@ -91,8 +97,7 @@ async function writeWithLeases<Response>(
     return response;
   } catch (cause) {
     // If the write may have been applied, revoking would delete its keys.
-    const isRejected = cause instanceof EtcdError && !cause.is('outcomeUnknown', 'responseExceedsMemory');
-    if (isRejected && cause !== options.signal?.reason) revokeExcept(new Set());
+    if (isRejection(cause) && cause !== options.signal?.reason) revokeExcept(new Set());
     throw cause;
   }
 }

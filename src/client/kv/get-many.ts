@@ -1,7 +1,7 @@
 /** Reads any number of named keys in batches, all at one revision. */
 import { kvService, type TxnResponse } from '../../gen/api.js';
 import type { Caller, CallOptions } from '../caller.js';
-import { EtcdError, isTooLarge } from '../errors.js';
+import { exceedsTxnLimits } from '../errors.js';
 import { paced } from '../paced-caller.js';
 import { sharedDeadline } from '../time-limit.js';
 import { bytesOf, isOneKey, type Key } from './keys.js';
@@ -40,8 +40,7 @@ export async function getMany<Read>(
       // Wait out rate limits after the first batch. Otherwise a long list could never be read.
       response = await (pairs.length === 0 ? caller : paced(caller)).call(kvService.txn, { success }, remaining());
     } catch (cause) {
-      const isTooMuch = isTooLarge(cause) || (cause instanceof EtcdError && cause.is('tooManyOps', 'requestTooLarge'));
-      if (batch.length <= 1 || !isTooMuch) throw cause;
+      if (batch.length <= 1 || !exceedsTxnLimits(cause)) throw cause;
       size = Math.ceil(batch.length / 4);
       continue;
     }

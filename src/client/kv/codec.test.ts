@@ -44,3 +44,21 @@ test('a value that its schema accepts but does not restore is rejected', () => {
   throws(() => encode(new Date(7)), /once stored as JSON/);
   throws(() => jsonCodec(schemaOf((value) => value)).encode({ any: new Map() }), /'any' is an instance of Map/);
 });
+
+test('an undefined property is rejected if the schema requires it', () => {
+  const { encode } = jsonCodec(schemaOf((value: object) => ('payload' in value ? value : undefined)));
+  throws(() => encode({ payload: undefined }), /once stored as JSON/);
+  doesNotThrow(() => encode({ payload: 1, optional: undefined }));
+});
+
+test('a loss is found wherever the schema moves it', () => {
+  type Tagged = { readonly tags: Set<string> };
+  const moves = [(data: Tagged) => ({ data }), ({ tags }: Tagged) => [tags], ({ tags }: Tagged) => ({ n: tags.size })];
+  for (const move of moves)
+    throws(() => jsonCodec(schemaOf<Tagged, object>(move)).encode({ tags: new Set(['a']) }), /'tags' is an instance/);
+  const restore = (value: { at: Date; note: undefined }) => ({
+    data: { ...value, at: new Date(value.at) },
+    id: randomUUID(),
+  });
+  doesNotThrow(() => jsonCodec(schemaOf(restore)).encode({ at: new Date(7), note: undefined }));
+});

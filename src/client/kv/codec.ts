@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Bytes, text, utf8 } from '../../base/bytes.js';
 import { visibleText } from '../../base/text/visible-text.js';
-import { type Loss, lossesOf, partAt } from './json-loss.js';
+import { differsAtFixedPart, type Loss, lossesOf, partAt } from './json-loss.js';
 import { bytesOf } from './keys.js';
 
 /** Converts values to the bytes that are stored, and back. */
@@ -79,7 +79,7 @@ export function jsonCodec<Written, Read>(schema?: StandardSchema<Written, Read>)
       const json = JSON.stringify(value) as string | undefined;
       if (json === undefined) throw new TypeError(`JSON cannot represent a value of type ${typeof value}`);
       const losses = lossesOf(value);
-      const [loss] = schema === undefined || losses.length === 0 ? losses : unrestored(losses, schema, json, expected);
+      const loss = schema === undefined ? losses[0] : firstUnrestored(losses, schema, { value, expected, json });
       if (loss !== undefined) throw lossError(loss);
       return utf8(json);
     },
@@ -91,13 +91,26 @@ export function jsonCodec<Written, Read>(schema?: StandardSchema<Written, Read>)
 }
 
 /**
- * Returns the losses that a read of `json` does not undo. Other parts are not compared, because a schema may fill them
- * with defaults that differ each time.
+ * Returns a loss that a read of `json` does not undo. `expected` is the schema's output for `value`. The two outputs
+ * are not simply compared, because a schema may fill in defaults that differ each time.
  */
-function unrestored(losses: readonly Loss[], schema: StandardSchema<unknown>, json: string, expected: unknown) {
+function firstUnrestored(
+  losses: readonly Loss[],
+  schema: StandardSchema<unknown>,
+  { value, expected, json }: { readonly value: unknown; readonly expected: unknown; readonly json: string },
+): Loss | undefined {
+  // Validate even without losses, because a schema can tell an undefined property from a missing one.
+  const read = validateStored(schema, json);
+  const inPlace = losses.find(({ path }) => !isDeepStrictEqual(partAt(read, path), partAt(expected, path)));
+  if (inPlace !== undefined) return inPlace;
+  // A part that the output lacks was either dropped, which is harmless, or moved.
+  const absent = losses.find(({ path }) => partAt(expected, path) === undefined);
+  return absent && differsAtFixedPart(read, expected, validate(schema, value)) ? absent : undefined;
+}
+
+function validateStored(schema: StandardSchema<unknown>, json: string): unknown {
   try {
-    const read = validate(schema, JSON.parse(json));
-    return losses.filter(({ path }) => !isDeepStrictEqual(partAt(read, path), partAt(expected, path)));
+    return validate(schema, JSON.parse(json));
   } catch (cause) {
     if (!(cause instanceof InvalidValueError)) throw cause;
     const issues = cause.issues.map((issue) => ({ ...issue, message: `${issue.message}, once stored as JSON` }));

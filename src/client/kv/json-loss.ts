@@ -1,4 +1,5 @@
 /** Finds the parts of a value that JSON would drop or change, such as a `Map`, a `Date` or `NaN`. */
+import { isDeepStrictEqual } from 'node:util';
 
 /** A part of a value that would not survive JSON. */
 export interface Loss {
@@ -47,4 +48,17 @@ function inheritsMembers(object: object): boolean {
 /** Returns the part of `value` at `path`, or undefined if there is none. */
 export function partAt(value: unknown, path: Loss['path']): unknown {
   return path.reduce((part, name) => (part as Record<string, unknown> | null | undefined)?.[name], value);
+}
+
+const isContainer = (part: unknown): part is object =>
+  typeof part === 'object' && part !== null && describeLoss(part) === undefined;
+
+/** Whether `read` differs from `expected` in a part on which `expected` and `again`, two outputs of a schema, agree. */
+export function differsAtFixedPart(read: unknown, expected: unknown, again: unknown): boolean {
+  if (read === expected) return false;
+  if (!isContainer(read) || !isContainer(expected))
+    return !isDeepStrictEqual(read, expected) && isDeepStrictEqual(expected, again);
+  return Object.keys({ ...read, ...expected }).some((name) =>
+    differsAtFixedPart(partAt(read, [name]), partAt(expected, [name]), partAt(again, [name])),
+  );
 }

@@ -2,13 +2,14 @@
  * Builds indexes for existing records, while others write them.
  *
  * A record's entries are put only if the record is unchanged. If it has changed, its writer has put them. Every step
- * can be repeated, so several processes can build at once, and a build that fails can start over.
+ * can be repeated, so several processes can build at once, and a build that fails can start over. Under a rate
+ * limit, a build slows down, because starting over would never get further.
  */
 import { type Bytes, concatBytes } from '../../base/bytes.js';
 import { errorText } from '../../base/error-text.js';
 import { visibleText } from '../../base/text/visible-text.js';
 import type { Caller } from '../caller.js';
-import { EtcdError, isTooLarge } from '../errors.js';
+import { EtcdError, exceedsTxnLimits } from '../errors.js';
 import { KeyRef, type Operation } from '../kv/operation.js';
 import { pagesOf } from '../kv/pages.js';
 import type { Pair } from '../kv/pair.js';
@@ -43,7 +44,7 @@ async function* groupsOf<Value>(caller: Caller, space: Space<never, Value>, pref
   }
 }
 
-/** Commits independent operations, in as many transactions as the limit on the size of a request needs. */
+/** Commits independent operations, in as many transactions as the cluster's limits need. */
 async function commitAll<Read>(entries: Entries<Read>, operations: Operation<unknown>[], remaining: Remaining) {
   if (operations.length === 0) return;
   try {
@@ -52,7 +53,7 @@ async function commitAll<Read>(entries: Entries<Read>, operations: Operation<unk
       .then(...operations)
       .commit(remaining());
   } catch (cause) {
-    if (operations.length === 1 || !isTooLarge(cause)) throw cause;
+    if (operations.length === 1 || !exceedsTxnLimits(cause)) throw cause;
     await commitAll(entries, operations.slice(0, operations.length >> 1), remaining);
     await commitAll(entries, operations.slice(operations.length >> 1), remaining);
   }
@@ -66,7 +67,8 @@ export interface Obstacle {
 }
 
 export function obstacleOf(index: string, { key, keyBytes }: Pair<unknown>, cause: unknown): Obstacle {
-  const message = `index '${index}': the record '${visibleText(key)}' cannot be indexed: ${errorText(cause)}`;
+  const advice = 'delete it, or fix it through a collection without indexes and call buildIndexes()';
+  const message = `index '${index}': the record '${visibleText(key)}' cannot be indexed: ${errorText(cause)} (${advice})`;
   return { index, key: keyBytes.slice(), error: new Error(message, { cause }) };
 }
 
@@ -74,7 +76,8 @@ export function obstacleOf(index: string, { key, keyBytes }: Pair<unknown>, caus
 const obstaclesPerIndexMax = 2;
 
 /** Puts the entries of all records, and marks the indexes that are complete. Returns the first obstacles of the others. */
-export async function addEntries<Read>(entries: Entries<Read>, remaining: Remaining): Promise<Obstacle[]> {
+export async function addEntries<Read>(unpaced: Entries<Read>, remaining: Remaining): Promise<Obstacle[]> {
+  const entries = unpaced.paced();
   const { layout } = entries;
   const obstacles = new Map([...layout.indexes.keys()].map((index) => [index, [] as Obstacle[]]));
   const ifUnchanged = (record: Pair<Read>) => {
@@ -99,7 +102,8 @@ export async function addEntries<Read>(entries: Entries<Read>, remaining: Remain
  * Deletes the entries that their records refute. An entry that is put meanwhile stays. Returns an error for the
  * first value that two records share in a unique index.
  */
-export async function checkEntries<Read>(entries: Entries<Read>, remaining: Remaining): Promise<Error | undefined> {
+export async function checkEntries<Read>(unpaced: Entries<Read>, remaining: Remaining): Promise<Error | undefined> {
+  const entries = unpaced.paced();
   const { layout } = entries;
   const ifUnchanged = ({ keyBytes, modRevision }: Pair) =>
     entries.txn([entries.at(keyBytes).modRevision.equals(modRevision)]).then(entries.at(keyBytes).delete());

@@ -7,7 +7,7 @@
  */
 import type { Bytes } from '../../base/bytes.js';
 import type { Caller } from '../caller.js';
-import { EtcdError, isTooLarge } from '../errors.js';
+import { EtcdError, exceedsTxnLimits } from '../errors.js';
 import type { Comparison } from '../kv/comparison.js';
 import type { PendingPut } from '../kv/expiring-put.js';
 import type { Keys } from '../kv/keys.js';
@@ -17,6 +17,7 @@ import type { Pair } from '../kv/pair.js';
 import { type ReadOptions, rangeRequest } from '../kv/requests.js';
 import type { LeaseOptions, Remaining } from '../kv/rewrite.js';
 import { Txn } from '../kv/txn.js';
+import { paced } from '../paced-caller.js';
 import type { IndexLayout, Term } from './layout.js';
 import { UniqueIndexError } from './unique-index-error.js';
 
@@ -40,6 +41,12 @@ export class Entries<Read> {
     readonly caller: Caller,
     readonly layout: IndexLayout<Read>,
   ) {}
+
+  /** Returns a view whose calls wait out rate limits. */
+  paced(): Entries<Read> {
+    const { caller } = this;
+    return new Entries({ ...paced(caller), open: caller.open.bind(caller) }, this.layout);
+  }
 
   txn(conditions: readonly Comparison[] = []): Txn {
     return new Txn<[], []>(this.caller, conditions, [], []);
@@ -142,12 +149,14 @@ export class Entries<Read> {
     if (entries.length === 0) return [];
     const gets = entries.map((entry) => new KeyRef(layout.records, layout.recordKeyOf(entry)).get(read));
     try {
-      const { results } = await this.txn()
+      // Wait out rate limits. Otherwise a value with many records could never be read.
+      const { results } = await this.paced()
+        .txn()
         .then(...gets)
         .commit(remaining());
       return results.map((record, at) => (record && layout.confirms(record, entries[at] as Pair) ? record : undefined));
     } catch (cause) {
-      if (entries.length === 1 || !isTooLarge(cause)) throw cause;
+      if (entries.length === 1 || !exceedsTxnLimits(cause)) throw cause;
       const half = entries.length >> 1;
       const first = await this.recordsOf(entries.slice(0, half), read, remaining);
       return [...first, ...(await this.recordsOf(entries.slice(half), read, remaining))];

@@ -113,3 +113,13 @@ test('a unique index that lacks a record accepts only the write that completes i
   await users.put('ada', { email: 'ada' });
   await rejects(users.put('eve', { email: 'ada' }), UniqueIndexError);
 });
+
+test('the error for several unindexable records names a way to fix them', async () => {
+  const plain = etcd.collection<User>('migrate/');
+  for (const key of ['ada', 'bob']) await plain.put(key, { role: 'admin' });
+  const users = etcd.collection('migrate/', withoutRoles, { indexes: { email } });
+  await rejects(users.put('ada', { email: 'ada' }), /fix it through a collection without indexes/);
+  for (const key of ['ada', 'bob']) await plain.put(key, { email: key });
+  await users.buildIndexes();
+  await rejects(users.put('eve', { email: 'bob' }), UniqueIndexError);
+});

@@ -8,11 +8,13 @@ import { setMaxListeners } from 'node:events';
 import { type CallOptions, EtcdError, type Namespace, type Pair, type UpdateOptions } from '../../client/index.js';
 import { timeoutSignalOf } from '../time-limit.js';
 
+export type Write = { readonly value: string } & UpdateOptions;
+
 export interface Folded<Result> {
   /** One for each input. An error rejects only its own call. */
   readonly results: readonly (Result | Error)[];
   /** Undefined if the key stays as it is. */
-  readonly write: ({ readonly value: string } & UpdateOptions) | undefined;
+  readonly write: Write | Promise<Write> | undefined;
 }
 
 export interface BatchedKey<Input, Result> {
@@ -20,8 +22,8 @@ export interface BatchedKey<Input, Result> {
   readonly key: string;
   /** Everything that `fold` depends on. Only calls with equal settings share a batch. */
   readonly settings: readonly unknown[];
-  /** Applies the inputs in order. It is called again after a conflict. */
-  fold(old: Pair | undefined, inputs: readonly Input[]): Folded<Result>;
+  /** Applies the inputs in order. It is called again after a conflict. `options` are for any reads that it needs. */
+  fold(old: Pair | undefined, inputs: readonly Input[], options: CallOptions): Folded<Result>;
 }
 
 interface Call<Input, Result> {
@@ -67,20 +69,22 @@ class Batch<Input, Result> {
     this.#abandoned = new AbortController();
     let calls: Call<Input, Result>[] = [];
     let results: Folded<Result>['results'] = [];
-    const plan = (old: Pair | undefined) => {
+    const callOptions = { ...options, signal: this.#abandoned.signal };
+    const plan = async (old: Pair | undefined) => {
       calls = [...this.#calls];
       const folded = fold(
         old,
         calls.map(({ input }) => input),
+        callOptions,
       );
       results = folded.results;
       for (const call of calls) call.isSent = folded.write !== undefined;
       if (folded.write === undefined) return undefined;
-      const { value, ...leaseOptions } = folded.write;
+      const { value, ...leaseOptions } = await folded.write;
       return etcd.planUpdate(key, old, value, leaseOptions);
     };
     try {
-      await etcd.rewrite(key, plan, { ...options, signal: this.#abandoned.signal });
+      await etcd.rewrite(key, plan, callOptions);
       for (const [at, call] of calls.entries()) call.settle(results[at] as Result | Error);
     } catch (cause) {
       for (const call of this.#calls) call.fail(cause);

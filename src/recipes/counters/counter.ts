@@ -2,7 +2,7 @@
 import type { CallOptions, Namespace, Pair, ReadOptions, UpdateOptions } from '../../client/index.js';
 import { withErrorContext } from '../error-context.js';
 import { checkedName } from '../names.js';
-import { batched } from './batch.js';
+import { batched, type Write } from './batch.js';
 import { checkCounterAddOptions, checkCounterOptions } from './mistyped-options.js';
 
 /** A counter, as returned by `counter`. */
@@ -11,6 +11,8 @@ export interface Counter {
    * Adds an integer, which may be negative, and returns the new value. Default: 1. The key keeps its lease, unless you
    * pass `ttlSeconds`, `lease` or `ignoreLease: false`. Concurrent calls of one client that have the same options share
    * one write, and each gets its own result.
+   *
+   * With `ttlSeconds`, the key can outlive that time by 1%, rounded up to a second, so that many writes share a lease.
    *
    * After `outcomeUnknown` or an abort, the amount is added once or not at all, possibly later. Calling again may
    * therefore count it twice. Any other error means that it was not added.
@@ -41,7 +43,11 @@ export function counter(etcd: Namespace, name: string, unexpected: object = {}):
       if (!Number.isSafeInteger(amount)) throw new TypeError(`${description}: cannot add ${amount}, only an integer`);
       const { ttlSeconds, lease, ignoreLease } = options;
       const leaseOptions = { ttlSeconds, lease, ignoreLease };
-      const fold = (old: Pair | undefined, amounts: readonly number[]) => {
+      const writeOf = async (value: number, old: Pair | undefined, callOptions: CallOptions): Promise<Write> => ({
+        value: String(value),
+        ...(ttlSeconds === undefined ? leaseOptions : await expiryOf(etcd, old, ttlSeconds, callOptions)),
+      });
+      const fold = (old: Pair | undefined, amounts: readonly number[], callOptions: CallOptions) => {
         let value = valueIn(old);
         const results = amounts.map((each) => {
           if (!Number.isSafeInteger(value + each))
@@ -50,7 +56,7 @@ export function counter(etcd: Namespace, name: string, unexpected: object = {}):
           return value;
         });
         const isChanged = results.some((result) => typeof result === 'number');
-        return { results, write: isChanged ? { value: String(value), ...leaseOptions } : undefined };
+        return { results, write: isChanged ? writeOf(value, old, callOptions) : undefined };
       };
       // Building the put rejects invalid options now, so that they cannot fail the other calls of a batch.
       const put = etcd.planUpdate(key, undefined, '', leaseOptions);
@@ -59,4 +65,15 @@ export function counter(etcd: Namespace, name: string, unexpected: object = {}):
     },
     get: async (options) => valueIn(await withErrorContext(description, etcd.get(key, options))),
   };
+}
+
+/**
+ * Returns the lease options that keep a key for at least `ttlSeconds`. A replaced lease stays until it expires, so one
+ * for each write would fill the cluster. Instead, a lease is granted 1% longer, and kept while enough of it is left.
+ */
+async function expiryOf(etcd: Namespace, old: Pair | undefined, ttlSeconds: number, options: CallOptions) {
+  const grantedSeconds = Math.ceil(ttlSeconds) + Math.ceil(ttlSeconds / 100);
+  const status = old?.lease ? await etcd.leases.status(old.lease, options) : undefined;
+  const isEnoughLeft = status?.ttlSeconds === grantedSeconds && (status.remainingSeconds ?? 0) >= ttlSeconds;
+  return isEnoughLeft ? { ignoreLease: true } : { ttlSeconds: grantedSeconds };
 }

@@ -35,11 +35,26 @@ test('a counter takes and keeps a lease', async () => {
   const expiring = counter(etcd, 'expiring');
   await expiring.add(1, { ttlSeconds: 90 });
   await expiring.add();
-  equal((await etcd.leases.status((await etcd.get('expiring'))?.lease ?? 0n)).ttlSeconds, 90);
+  equal((await etcd.leases.status((await etcd.get('expiring'))?.lease ?? 0n)).ttlSeconds, 91);
   await using lease = await etcd.lease(60);
   await expiring.add(1, { lease });
   await lease.revoke();
   equal(await expiring.get(), 0);
+});
+
+test('a counter with a TTL needs a new lease only when too little of the old one is left', async () => {
+  await using other = connect(member.clientUrl, access);
+  const leaseAfter = async (client: typeof etcd, name: string, ttlSeconds: number) => {
+    await counter(client, name).add(1, { ttlSeconds });
+    return (await etcd.get(name))?.lease ?? 0n;
+  };
+  const leases = new Set<bigint>();
+  for (let i = 0; i < 10; i++) leases.add(await leaseAfter(i % 2 ? etcd : other, 'daily', 86_400));
+  deepEqual([leases.size, await counter(etcd, 'daily').get()], [1, 10]);
+  const short = await leaseAfter(etcd, 'daily', 60);
+  equal((await etcd.leases.status(short)).ttlSeconds, 61);
+  await sleep(1100);
+  ok((await leaseAfter(etcd, 'daily', 60)) !== short);
 });
 
 test('a bad call fails alone, and a foreign value is not overwritten', async () => {

@@ -8,6 +8,9 @@ import { type CallOptions, type Comparison, type Namespace, type Pair, retry } f
 import type { QueueLayout } from './layout.js';
 import type { QueueMonitor } from './monitor.js';
 
+/** As many keys as one transaction reads by default. */
+const sweepBatchSize = 128;
+
 export class IdRecords {
   readonly #keys: Namespace;
   readonly #prefix: string;
@@ -56,18 +59,39 @@ export class IdRecords {
   /** Deletes the records whose items are gone, if the records outnumber the items. */
   async deleteStale(monitor: QueueMonitor, signal: AbortSignal): Promise<void> {
     const records = { prefix: this.#layout.id() };
-    const count = await this.#keys.count(records, { signal });
+    const { count, revision } = await this.#keys.list(records, { limit: 1, keysOnly: true, signal });
     if (count === 0) return;
-    const { ready, delayed, running, failed } = await monitor.counts({ signal });
+    const { ready, delayed, running, failed } = await monitor.counts({ signal }, revision);
     if (count <= ready + delayed + running + failed) return;
+    const batch: Pair[] = [];
     for await (const record of this.#keys.range(records, { signal })) {
       const isOwn = !record.key.includes('/', records.prefix.length) && this.#layout.isOwn(this.#itemKeyIn(record));
-      if (!isOwn) continue;
+      if (isOwn && batch.push(record) === sweepBatchSize) await this.#deleteStaleAmong(batch.splice(0), signal);
+    }
+    await this.#deleteStaleAmong(batch, signal);
+  }
+
+  async #deleteStaleAmong(records: readonly Pair[], signal: AbortSignal): Promise<void> {
+    for (const record of await this.#withoutItems(records, signal)) {
       const txn = this.#keys
         .txn()
         .if(...this.#isFree(record.key, record))
         .then(this.#keys.at(record.key).delete());
       await retry(() => txn.commit({ signal }), signal);
+    }
+  }
+
+  /** Returns the records whose items seem to be gone. Most items are at their first key, so that takes one read. */
+  async #withoutItems(records: readonly Pair[], signal: AbortSignal): Promise<Pair[]> {
+    const options = { keysOnly: true, signal };
+    let rest = records.map((record) => ({ record, keys: this.#layout.keysOfItem(this.#itemKeyIn(record)) }));
+    for (;;) {
+      const searched = rest.filter(({ keys }) => keys.length > 0);
+      if (searched.length === 0) return rest.map(({ record }) => record);
+      const next = searched.map(({ keys }) => keys.shift() as string);
+      const { pairs } = await retry(() => this.#keys.getMany(next, options), signal);
+      const found = new Set(searched.filter((_, at) => pairs[at] !== undefined));
+      rest = rest.filter((each) => !found.has(each));
     }
   }
 }

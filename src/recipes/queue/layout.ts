@@ -110,7 +110,11 @@ export class QueueLayout {
   }
 
   attempts(item: string) {
-    return this.#keys.at(`${this.#name}/attempts/${item}`);
+    return this.#keys.at(this.#attemptsKey(item));
+  }
+
+  #attemptsKey(item: string): string {
+    return `${this.#name}/attempts/${item}`;
   }
 
   /** Names a new item. `index` orders the items that are added together. */
@@ -125,13 +129,17 @@ export class QueueLayout {
   }
 
   /**
-   * Returns conditions that all hold only if the item that was added under `key` is gone, or was never added. An item
-   * reaches another key in `later` only by a release, which leaves its `attempts` key.
+   * Returns keys of which at least one exists for as long as the item that was added under `key` does. An item reaches
+   * another key in `later` only by a release, which leaves its `attempts` key.
    */
-  isAbsent(key: string): Comparison[] {
+  keysOfItem(key: string): string[] {
     const item = this.itemNameOf(key);
-    const keys = new Set([key, this.ready(item), this.taken(item), this.failed(item)]);
-    return [...[...keys].map((each) => this.#keys.at(each)), this.attempts(item)].map((ref) => ref.version.equals(0));
+    return [...new Set([key, this.ready(item), this.taken(item), this.failed(item), this.#attemptsKey(item)])];
+  }
+
+  /** Returns conditions that all hold only if the item that was added under `key` is gone, or was never added. */
+  isAbsent(key: string): Comparison[] {
+    return this.keysOfItem(key).map((each) => this.#keys.at(each).version.equals(0));
   }
 
   /** Deletes the keys that describe an item, for a transaction that removes the item itself. */
@@ -219,19 +227,30 @@ export class QueueLayout {
     return remainingSeconds !== undefined;
   }
 
-  /** Moves due items to `ready`. Does nothing if another worker has already moved them. */
+  /** Moves due items to `ready`. Stops at those that another worker has already moved. */
   async moveDue(all: readonly Pair[], signal: AbortSignal): Promise<void> {
-    const due = all.slice(0, batchSizeOf(all.map(({ valueBytes }) => valueBytes)));
+    for (let rest = all; rest.length > 0; ) {
+      const count = await this.#moveBatch(rest.slice(0, batchSizeOf(rest.map(({ valueBytes }) => valueBytes))), signal);
+      if (count === 0) return;
+      rest = rest.slice(count);
+    }
+  }
+
+  /** Resolves to the number of items that it has moved. */
+  async #moveBatch(due: readonly Pair[], signal: AbortSignal): Promise<number> {
     const txn = this.#keys
       .txn()
       .if(...due.map(({ key, modRevision }) => this.#keys.at(key).modRevision.equals(modRevision)))
       .then(...due.flatMap((pair) => this.#move(pair, this.ready(this.itemNameOf(pair.key)))));
-    await retryOverQuota(() => txn.commit({ signal }), signal).catch((cause: unknown) => {
+    try {
+      const { succeeded } = await retryOverQuota(() => txn.commit({ signal }), signal);
+      return succeeded ? due.length : 0;
+    } catch (cause) {
       // The cluster's limits may be lower than the defaults.
       const exceedsLimits = isTooLarge(cause) || (cause instanceof EtcdError && cause.is('tooManyOps'));
       if (due.length === 1 || !exceedsLimits) throw cause;
-      return this.moveDue(due.slice(0, due.length >> 1), signal);
-    });
+      return this.#moveBatch(due.slice(0, due.length >> 1), signal);
+    }
   }
 
   /** Moves items whose workers are gone back to `ready`. Resolves to false if there were none. */

@@ -107,20 +107,26 @@ export class QueueMonitor {
     return this.#countOwn(ready, sample, { ...options, signal });
   }
 
-  /** Counts the items in each state, at one revision. */
-  async counts(options: CallOptions): Promise<QueueCounts> {
+  /** Counts the items in each state, at one revision. Default: the latest. */
+  async counts(options: CallOptions, revision?: number): Promise<QueueCounts> {
     const [keys, layout] = [this.#keys, this.#layout];
     const signal = signalOf(options);
     const [later, firstNotDue] = [numericRange(layout.later()), layout.later(Date.now() + 1)];
     const sections = [layout.ready(), layout.taken(), layout.worker(), layout.failed()].map(numericRange);
     const ranges = [...sections, { ...later, to: firstNotDue }, { ...later, from: firstNotDue }];
-    const samples = ranges.map((range) => keys.at(range).list({ limit: sampleKeys, keysOnly: true }));
+    const samples = ranges.map((range) => keys.at(range).list({ limit: sampleKeys, keysOnly: true, revision }));
     const { results } = await keys
       .txn()
       .then(...samples)
       .commit(options);
     const [ready = 0, taken = 0, running = 0, failed = 0, due = 0, delayed = 0] = await Promise.all(
-      results.map((sample, at) => this.#countOwn(ranges[at] as Range, sample, { ...options, signal })),
+      results.map((sample, at) =>
+        this.#countOwn(
+          ranges[at] as Range,
+          { ...sample, revision: revision ?? sample.revision },
+          { ...options, signal },
+        ),
+      ),
     );
     // Due items and orphans move to `ready` only when a worker looks for its next item.
     return { ready: ready + due + taken - running, delayed, running, failed };

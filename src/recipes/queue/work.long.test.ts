@@ -201,3 +201,34 @@ test('an item whose done fails in the client is retried, and then kept with that
   const [failed] = await failedOf(jobs);
   match(`${failed?.attempts} ${failed?.error}`, /^2 the result of then\(\) was not used/);
 });
+
+test('a worker takes items while others keep becoming due', async () => {
+  const jobs = queue(etcd, 'due-stream');
+  let additions = 0;
+  const addDue: Interceptor = (next) => async (call) => {
+    if (call.method === 'Txn' && additions++ < 30) await jobs.add('due', { delayMs: 1 }).then(() => sleep(3));
+    return next(call);
+  };
+  await using client = connect(member.clientUrl, { ...access, interceptors: [addDue] });
+  await jobs.add('urgent', { priority: -1 });
+  await jobs.add('due', { delayMs: 1 });
+  await sleep(3);
+  await using item = await queue(client, 'due-stream').take();
+  equal(item.text(), 'urgent');
+  ok(additions < 10, `${additions} transactions`);
+});
+
+test('large items that are due are read once, although each needs its own move', async () => {
+  const jobs = queue(etcd, 'due-large');
+  for (let i = 0; i < 6; i++) await jobs.add(new Uint8Array(600_000), { delayMs: 1 });
+  await sleep(3);
+  let transactions = 0;
+  const count: Interceptor = (next) => (call) => {
+    if (call.method === 'Txn') transactions++;
+    return next(call);
+  };
+  await using client = connect(member.clientUrl, { ...access, interceptors: [count] });
+  await using _ = await queue(client, 'due-large').take();
+  // Two scans, six moves and the claim, with a margin for a read.
+  ok(transactions <= 10, `${transactions} transactions`);
+});

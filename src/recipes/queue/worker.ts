@@ -138,10 +138,12 @@ export class Worker<Value> {
 
   async #scanAll(limit: number, signal: AbortSignal) {
     const { layout, monitor } = this.#context;
+    // Move only what is due now, because items may keep becoming due, and none is taken until this loop ends.
+    const nowMs = Date.now();
     for (;;) {
       const startedMs = performance.now();
       const end = this.#window?.to;
-      const scan = await monitor.scanAll(limit, Date.now(), signal, end);
+      const scan = await monitor.scanAll(limit, nowMs, signal, end);
       const tookMs = performance.now() - startedMs;
       this.#nextFullScanMs = startedMs + Math.max(fullScanIntervalMs, tookMs / fullScanShare);
       this.#window = scan.window;

@@ -37,6 +37,8 @@ export interface Operation<Result> {
    * @internal
    */
   readonly prepare?: ((options: CallOptions) => Promise<Operation<Result>>) | undefined;
+  /** Rejects the options of a commit that this operation needs itself. By default, `request` shows which. @internal */
+  rejectMisplaced?(options: CallOptions): void;
 }
 
 /** The base class of key and range references. */

@@ -108,7 +108,7 @@ export class Txn<Then extends Operations = [], Else extends Operations = []>
   /** Sends the transaction. You can commit it again. */
   async commit(options: CallOptions = {}): Promise<TxnResult<Then, Else>> {
     this.#step.markUsed();
-    checkCommitOptions(options);
+    this.checkOptions(options);
     // The missing step may be another branch that is committed in the same tick, as with `Promise.all`.
     if (this.#step.hasLooseEnds) await undefined;
     if (this.prepare !== undefined) {
@@ -117,10 +117,21 @@ export class Txn<Then extends Operations = [], Else extends Operations = []>
       const branches = await this.#prepareBranches({ ...remaining() });
       return new Txn(this.#caller, this.#compare, ...branches).commit(remaining());
     }
-    const message = this.#message();
-    rejectMisplacedOptions(message, options);
-    const response = await sendTxn(this.#caller, message, options);
+    const response = await sendTxn(this.#caller, this.#message(), options);
     return this.#result(response, response.header?.revision ?? 0);
+  }
+
+  /** Throws if `commit` would ignore one of these options. @internal */
+  checkOptions(options: CallOptions): void {
+    checkCommitOptions(options);
+    this.rejectMisplaced(options);
+  }
+
+  /** @internal */
+  rejectMisplaced(options: CallOptions): void {
+    for (const operation of [...this.#then, ...this.#else])
+      if (operation.rejectMisplaced === undefined) rejectMisplacedOptions(operation.request, options);
+      else operation.rejectMisplaced(options);
   }
 
   /** @internal */
@@ -180,9 +191,12 @@ export class Txn<Then extends Operations = [], Else extends Operations = []>
  * Rejects an option that was passed to the whole transaction instead of its operations. It is accepted if they have it
  * too, because one object may be passed to both.
  */
-function rejectMisplacedOptions(txn: Init<TxnRequest>, options: CallOptions & PutOptions & TtlOptions & ReadOptions) {
+function rejectMisplacedOptions(
+  request: Init<RequestOp>,
+  options: CallOptions & PutOptions & TtlOptions & ReadOptions,
+) {
   const rejectIfLacked = (name: keyof typeof options, lacks: (operation: Init<RequestOp>) => boolean | undefined) => {
-    if (options[name] && operationsOf(txn).some(lacks))
+    if (options[name] && operationsOf({ success: [request] }).some(lacks))
       throw new TypeError(`a transaction has no option '${name}': pass it to each operation`);
   };
   for (const name of ['ttlSeconds', 'lease', 'ignoreLease'] as const) rejectIfLacked(name, lacksLease);

@@ -1,9 +1,12 @@
 // Proves: an ID admits one item at a time, and `adding` takes effect with its transaction, in order.
-import { deepEqual, equal } from 'node:assert/strict';
+import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect, EtcdError, type Interceptor } from '../../client/index.js';
 import { startTestedClient } from '../../host/fixtures/member.js';
 import { type Queue, queue } from '../index.js';
+import { IdRecords } from './ids.js';
+import { QueueLayout } from './layout.js';
+import { QueueMonitor } from './monitor.js';
 
 const { member, etcd, access } = await startTestedClient({ heartbeatMs: 20 });
 
@@ -87,4 +90,75 @@ test('an item can pass its ID on to its successor', async () => {
   equal(await jobs.add('copy', { id }), false);
   deepEqual([await drain(jobs), await drain(other)], ['b', 'x']);
   equal(await jobs.add('c', { id }), true);
+});
+
+test('commit and done reject an option that belongs to their operations, unless those have it too', async () => {
+  const jobs = queue(etcd, 'misplaced');
+  await jobs.add('a');
+  const item = await jobs.take();
+  await using lease = await etcd.lease(60);
+  const result = etcd.at('misplaced-result');
+  const forAdding = [{ id: 'b' }, { delayMs: 60_000 }, { delay: 1 }, { priority: 1 }, { ttlSeconds: 60 }];
+  const cases = [
+    ...forAdding.map((options) => [jobs.adding('b'), options] as const),
+    ...[{ ttlSeconds: 60 }, { ttl: 60 }, { lease }].map((options) => [result.put(''), options] as const),
+  ];
+  for (const [operation, options] of cases)
+    for (const each of [operation, etcd.txn().else(operation)]) {
+      await rejects(
+        etcd
+          .txn()
+          .then(each)
+          .commit(options as object),
+        /^TypeError: .* has no option/,
+      );
+      await rejects(item.done(each, options as object), /^TypeError: .* has no option/);
+    }
+  const [delayed, expiring] = [
+    { id: 'b', delayMs: 60_000, timeoutMs: 60_000 },
+    { ttlSeconds: 60, timeoutMs: 60_000 },
+  ];
+  await etcd.txn().then(jobs.adding('b', delayed)).commit(delayed);
+  await item.done(result.put('', expiring), expiring);
+  deepEqual(await jobs.counts(), { ready: 0, delayed: 1, running: 0, failed: 0 });
+});
+
+test('a transaction that was passed to a lost item does not block its start', async () => {
+  const jobs = queue(etcd, 'shared-start');
+  await jobs.add('a');
+  const lease = await etcd.lease(60);
+  const item = await jobs.take({ lease });
+  await lease.revoke();
+  const start = etcd.txn().if(etcd.at('paused').version.equals(0));
+  await rejects(item.done(start.then(etcd.at('first').put(''))), /no longer held/);
+  equal((await start.then(etcd.at('second').put('')).commit()).succeeded, true);
+});
+
+test('the records of IDs are swept only if some are stale, and only those are written', async () => {
+  const jobs = queue(etcd, 'swept');
+  const add = (id: string) => jobs.add(id, { id });
+  await Promise.all(Array.from({ length: 200 }, (_, at) => jobs.add('', { id: `${at}`, delayMs: 3_600_000 })));
+  await add('finished');
+  const sent = { requests: 0, writes: 0 };
+  const observe: Interceptor = (next) => async (call) => {
+    const message = JSON.stringify(call.message, (_, value) => (typeof value === 'bigint' ? 0 : value));
+    if (message.includes('requestDeleteRange')) sent.writes++;
+    const response = await next(call);
+    if (++sent.requests === 1) await (await jobs.take()).done();
+    return response;
+  };
+  await using client = connect(member.clientUrl, { ...access, interceptors: [observe] });
+  const layout = new QueueLayout(client, 'swept');
+  const monitor = new QueueMonitor(client, layout);
+  const sweep = () => new IdRecords(client, 'swept', layout).deleteStale(monitor, new AbortController().signal);
+  await sweep();
+  deepEqual(sent, { requests: 2, writes: 0 });
+
+  await add('running');
+  await using _ = await jobs.take();
+  // A worker of 0.8.0 leaves the record behind.
+  await add('stale');
+  await etcd.delete({ prefix: 'swept/ready/' });
+  await sweep();
+  deepEqual([sent.writes, await etcd.count({ prefix: 'swept/ids/' })], [1, 201]);
 });

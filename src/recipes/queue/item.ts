@@ -1,5 +1,6 @@
 /** An item that a worker has taken from a queue and holds exclusively. */
 import { type Bytes, text } from '../../base/bytes.js';
+import { checkLimits } from '../../base/call-options.js';
 import {
   abortable,
   type CallOptions,
@@ -83,6 +84,7 @@ export class Item<Value = Uint8Array> extends LockHandle {
   readonly valueBytes: Uint8Array;
   /** The delivery attempt, starting at 1. It is higher if an earlier worker took the item and did not finish it. */
   readonly attempt: number;
+  readonly #keys: Namespace;
   readonly #codec: Codec<never, Value>;
   readonly #settlement: Settlement;
   #value: { readonly decoded: Value } | undefined;
@@ -98,6 +100,7 @@ export class Item<Value = Uint8Array> extends LockHandle {
     this.id = idOf(pair.key);
     this.valueBytes = pair.valueBytes;
     this.attempt = attempt;
+    this.#keys = keys;
     this.#codec = codec;
     this.#settlement = settlement;
   }
@@ -138,11 +141,17 @@ export class Item<Value = Uint8Array> extends LockHandle {
   async done(...also: Operation<unknown>[] | [...Operation<unknown>[], Limits]): Promise<void> {
     const last = also.at(-1);
     const limits = last !== undefined && isLimits(last) ? last : undefined;
+    const operations = limits === undefined ? also : also.slice(0, -1);
+    if (!operations.every(isOperation)) throw new TypeError('done takes operations, such as etcd.at(key).put(value)');
+    // Nest them even if the item is lost, or a transaction among them would count as an unused step of its start.
+    const txn = this.#keys.txn().then(...operations);
+    if (limits !== undefined) {
+      checkLimits(limits);
+      txn.checkOptions(limits);
+    }
     if (this.#isDoneUnconfirmed) await this.#settlement.wait(limits);
     else {
       if (this.signal.aborted) throw this.signal.reason;
-      const operations = limits === undefined ? also : also.slice(0, -1);
-      if (!operations.every(isOperation)) throw new TypeError('done takes operations, such as etcd.at(key).put(value)');
       this.#settlement.outcome = { also: operations };
       this.#isDoneUnconfirmed = true;
       await super.release(limits);

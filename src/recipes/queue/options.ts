@@ -2,7 +2,8 @@
 import { checkerFor, leaseOptions, noTimeout, noToken } from '../../base/call-options.js';
 
 const forWork = { "pass 'attempts' and 'backoff' to work": ['maxAttempts', 'backoff'] };
-const notForAdditions = { 'an item stays until it is done': leaseOptions, ...forWork, ...noToken };
+const noExpiry = { 'an item stays until it is done': leaseOptions };
+const notForAdditions = { ...noExpiry, ...forWork, ...noToken };
 
 export const checkQueueOptions = checkerFor('queue', ['startsWhen', 'schema', 'json'], {
   'pass it to add': ['delayMs', 'priority'],
@@ -15,6 +16,12 @@ export const checkQueueOptions = checkerFor('queue', ['startsWhen', 'schema', 'j
 export const checkAddOptions = checkerFor('add', ['delayMs', 'priority', 'id'], notForAdditions);
 
 export const checkAddingOptions = checkerFor('adding', ['delayMs', 'priority', 'id'], notForAdditions);
+
+/** Rejects the options of a commit that would seem to apply to an addition, unless `adding` got them too. */
+export function rejectMisplacedForAdding(given: object, options: object): void {
+  const lacked = ['delayMs', 'priority', 'id'].filter((name) => Reflect.get(given, name) === undefined);
+  checkerFor('a transaction', [], { 'pass it to adding': lacked, ...noExpiry })(options);
+}
 
 export const checkAddAllOptions = checkerFor('addAll', ['delayMs', 'priority'], {
   'an ID names one item, so use add': ['id'],

@@ -34,6 +34,7 @@ import {
   checkQueueOptions,
   checkTakeOptions,
   checkWorkOptions,
+  rejectMisplacedForAdding,
 } from './options.js';
 import { Producer } from './producer.js';
 import { type ItemHandler, QueueWorker, type QueueWorkOptions } from './queue-worker.js';
@@ -119,7 +120,10 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
   adding(value: Written, options: Omit<AddOptions, keyof Limits> = {}): Operation<boolean> {
     checkAddingOptions(options);
     const addition = { ...this.#placementOf(options), values: [this.#codec.encode(value)] };
-    return this.#producer.operation(addition, options.delayMs);
+    const given = { ...options };
+    const operation = this.#producer.operation(addition, options.delayMs);
+    operation.rejectMisplaced = (commitOptions) => rejectMisplacedForAdding(given, commitOptions);
+    return operation;
   }
 
   /**

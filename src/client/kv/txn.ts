@@ -3,11 +3,11 @@ import type { Init } from '../../base/message-table.js';
 import type { RequestOp, ResponseOp, TxnRequest, TxnResponse } from '../../gen/api.js';
 import type { Caller, CallOptions } from '../caller.js';
 import { checkCommitOptions } from '../mistyped-options.js';
-import { sharedDeadline } from '../time-limit.js';
 import type { Comparison } from './comparison.js';
 import { operationsOf, type PendingPut, sendTxn } from './expiring-put.js';
 import type { Operation } from './operation.js';
 import type { PutOptions, ReadOptions, TtlOptions } from './requests.js';
+import { remainingOf } from './rewrite.js';
 import { TxnStep } from './txn-step.js';
 
 type Operations = readonly Operation<unknown>[];
@@ -113,7 +113,8 @@ export class Txn<Then extends Operations = [], Else extends Operations = []>
     if (this.#step.hasLooseEnds) await undefined;
     if (this.prepare !== undefined) {
       this.#checkSteps();
-      const remaining = sharedDeadline(options);
+      // Pass on only the options of a call, because others, such as `keysOnly`, would change the operations' reads.
+      const remaining = remainingOf(options);
       const branches = await this.#prepareBranches({ ...remaining() });
       return new Txn(this.#caller, this.#compare, ...branches).commit(remaining());
     }

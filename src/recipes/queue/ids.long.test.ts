@@ -162,3 +162,10 @@ test('the records of IDs are swept only if some are stale, and only those are wr
   await sweep();
   deepEqual([sent.writes, await etcd.count({ prefix: 'swept/ids/' })], [1, 201]);
 });
+
+test('read options of a commit do not affect the check of an ID', async () => {
+  const txn = etcd.txn().then(queue(etcd, 'read-options').adding('a', { id: 'a' }));
+  deepEqual((await txn.commit()).results, [true]);
+  for (const options of [{ keysOnly: true }, { maxModRevision: 1 }])
+    deepEqual((await txn.commit(options as object)).results, [false]);
+});

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { checkLimits } from '../../base/call-options.js';
 import { anySignal } from '../../base/timers/any-signal.js';
-import { abortable, HistoryResetError, isClientClosed, type Limits } from '../../client/index.js';
+import { abortable, EtcdError, HistoryResetError, isClientClosed, type Limits } from '../../client/index.js';
 import { awaitCleanup } from '../cleanup.js';
 import { withErrorContext } from '../error-context.js';
 import { timeoutSignalOf } from '../time-limit.js';
@@ -41,7 +41,8 @@ export interface QueueWorkOptions {
 export interface QueueWorkerEvents {
   /**
    * The cluster has rejected the worker, for example because its user lacks a permission, or `backoff` has failed. The
-   * worker keeps trying. Outages and the errors of the handler are not reported here.
+   * worker keeps trying. Without a listener, the error ends the process, unless it is a `CORRUPT` alarm or a full
+   * quota. Outages and the errors of the handler are not reported here.
    */
   error: [cause: unknown];
 }
@@ -121,7 +122,9 @@ export class QueueWorker extends EventEmitter<QueueWorkerEvents> implements Asyn
         await withErrorContext(`queue '${this.#context.name}'`, this.#workWithOneLease());
       } catch (cause) {
         if (signal.aborted || isClientClosed(cause)) break;
-        this.#report(cause);
+        // An alarm or a full quota is no mistake of this program, so it must not end the process.
+        const isTemporary = cause instanceof EtcdError && cause.is('corrupt', 'quotaExceeded');
+        if (!isTemporary || this.listenerCount('error') > 0) this.#report(cause);
         await sleep(errorPauseMs, undefined, { signal }).catch(() => {});
       }
     }

@@ -232,3 +232,17 @@ test('large items that are due are read once, although each needs its own move',
   // Two scans, six moves and the claim, with a margin for a read.
   ok(transactions <= 10, `${transactions} transactions`);
 });
+
+for (const error of ['corrupt', 'quotaExceeded'] as const)
+  test(`a worker without an error listener outlasts ${error}`, async () => {
+    let rejections = 1;
+    const reject: Interceptor = (next) => async (call) => {
+      if (call.method === 'LeaseGrant' && rejections-- > 0) throw EtcdError.of(error);
+      return next(call);
+    };
+    await using client = connect(member.clientUrl, { ...access, interceptors: [reject] });
+    await queue(etcd, error).add('a');
+    const { opened, open } = gate();
+    await using _ = queue(client, error).work(open);
+    await opened;
+  });

@@ -58,6 +58,14 @@ const fixed = {
   },
   'json-puts': { crowds: [crowd('puts', 300, { valueBytes: 1e6, isJson: true })] },
   'json-lists': { crowds: [crowd('gets', 800, { valueBytes: 36_000, width: 11, isJson: true, stall: 'socket' })] },
+  'proxy-json-watchers': {
+    proxy: 'plain',
+    groups: 300,
+    crowds: [
+      crowd('watchers', 300, { isJson: true, stall: 'socket' }),
+      crowd('puts', 300, { connections: 1, valueBytes: 9e5 }),
+    ],
+  },
   'proxy-replays': {
     proxy: 'plain',
     crowds: [crowd('replays', 3000, { connections: 12, valueBytes: 54_000, width: 2, stall: 'socket' })],
@@ -93,7 +101,7 @@ function draw(seed) {
   const share = {
     bytes: (memoryMiB * 2 ** 20 * (1.1 + 0.5 * fraction(random))) / kinds.length,
     connections: (isTls ? 2000 : 6000) / kinds.length,
-    // The gRPC proxy has no JSON gateway.
+    // etcd's gRPC proxy has no JSON gateway, so only a fixed load uses ours.
     allowsJson: proxy === undefined,
   };
   // Watchers would multiply the bytes of a crowd of puts.

@@ -239,19 +239,13 @@ export class ClientWatches {
     this.outbox.sendControl({ header: this.group.header ?? {}, watchId: watcher.spec.id, canceled: true, ...details });
   }
 
-  /**
-   * Releases the upstream stream and the held events, until the client reads again. A JSON call can free its events
-   * only by ending, so it is skipped unless `mayEnd` is set.
-   */
-  release(mayEnd: boolean): void {
-    const { isHeldByCall } = this.outbox;
-    if (isHeldByCall && !mayEnd) return;
+  /** Releases the upstream stream and the held events, until the client reads again. */
+  release(): void {
     // Delay reopening the replay, or active clients would evict each other in a tight loop.
     if (this.replay?.close()) this.replay.stream.delay(stalledMs);
     const movedBack = this.outbox.discard();
     const { blockingWatcher } = this.outbox;
-    if (isHeldByCall || blockingWatcher?.state === 'ended')
-      this.interrupt('the client does not read, and memory is short');
+    if (blockingWatcher?.state === 'ended') this.interrupt('the client does not read, and memory is short');
     for (const watcher of movedBack) {
       if (watcher.state !== 'live' && watcher.state !== 'behind') continue;
       this.fellBehind(watcher);

@@ -2,8 +2,7 @@
  * The memory of all watches: the cache of recent events, and the responses that are held for clients.
  *
  * The cache gets the memory that held responses do not use, and evicts oldest first. It keeps a quarter of the budget
- * in any case, so that stalled clients cannot push out the events that the others are about to read. Likewise, gRPC
- * clients keep a quarter, because what is held for JSON clients cannot be discarded.
+ * in any case, so that stalled clients cannot push out the events that the others are about to read.
  */
 import type { EventBatch } from './event-batch.js';
 
@@ -53,7 +52,6 @@ export class MemoryBudget {
   /** Oldest first. */
   readonly #cached = new Map<EventBatch, CacheOwner>();
   readonly #held = new HeldResponses();
-  readonly #heldForGrpc = new HeldResponses();
 
   constructor(bytesMax: () => number) {
     this.#bytesMax = bytesMax;
@@ -77,18 +75,12 @@ export class MemoryBudget {
     return this.#held.exceeds(this.#bytesMax());
   }
 
-  get isGrpcShareExceeded(): boolean {
-    return this.#heldForGrpc.exceeds(this.#bytesMax() / 4);
-  }
-
-  hold(batch: EventBatch, isGrpc: boolean): void {
+  hold(batch: EventBatch): void {
     this.#held.hold(batch);
-    if (isGrpc) this.#heldForGrpc.hold(batch);
   }
 
-  release(batch: EventBatch, isGrpc: boolean): void {
+  release(batch: EventBatch): void {
     this.#held.release(batch);
-    if (isGrpc) this.#heldForGrpc.release(batch);
   }
 
   /** Adds the batch to the cache, and returns the memory that it takes. */

@@ -107,14 +107,6 @@ class Member implements Caller {
   }
 }
 
-/** A JSON call: it takes each message whole. */
-class BufferingCall extends RecordingCall {
-  override send(message: Bytes, start = 0, end = message.length): void {
-    super.send(message, start, end);
-    this.writable = end - start < 1000;
-  }
-}
-
 /** A gRPC call with flow control. */
 class PacedCall extends RecordingCall {
   wasReset = false;
@@ -290,24 +282,6 @@ test('live clients that stall at different events stay within the budget', async
   equal(clients.at(-1)?.eventsOf(0).length, 19);
 });
 
-test('a JSON client that stalls is ended only if the budget is exceeded, and only after 10 s', async () => {
-  const member = new Member(new Random(1));
-  member.write('a', 1_000_000);
-  const { method, pass } = testedMethod(member, 500_000);
-  const run = async (client: RecordingCall) => {
-    client.write(encode(WatchRequest, { createRequest: { key: utf8('a'), startRevision: 2 } }));
-    await turn();
-    for (let step = 0; step < 30; step++, pass(100)) member.step();
-    return client;
-  };
-  const first = await run(new BufferingCall(method));
-  equal(first.ended, false);
-  const second = await run(new BufferingCall(method));
-  equal(first.ended, false);
-  pass(5000);
-  deepEqual([first.status?.code, second.sent.length, second.ended], [grpcCode.unavailable, 2, false]);
-});
-
 /** The history of `a` is one response of 6 MB, which takes more than half of the budget. */
 function withLargeHistory(seed = 1, sizesOf = (_random: Random) => [100_000]) {
   const member = new Member(new Random(seed), () => 1000);
@@ -379,10 +353,9 @@ test('replays in fragments pass on complete revisions of any size, while the mem
   }
 });
 
-test('clients that pause keep their events and their JSON streams while another replay is starved', async () => {
-  const { member, method, pass, resume, run } = withLargeHistory();
-  const json = new BufferingCall(method);
-  json.write(encode(WatchRequest, { createRequest: { key: utf8('a'), startRevision: 2 } }));
+test('clients that pause keep their events while another replay is starved', async () => {
+  const { member, pass, resume, run } = withLargeHistory();
+  const replaying = await resume('a');
   const live = await resume('b', 0);
   run(5);
   await turn();
@@ -392,7 +365,7 @@ test('clients that pause keep their events and their JSON streams while another 
   // The member is silent meanwhile.
   pass(3000);
   live.read(20);
-  deepEqual([json.ended, live.eventsOf(0).length], [false, 1]);
+  deepEqual([replaying.ended, live.eventsOf(0).length], [false, 1]);
 });
 
 test('live clients share the memory of the parts that they have yet to read', async () => {
@@ -449,44 +422,14 @@ test('when memory is short, a replay keeps only the first revision of a response
   const member = new Member(new Random(1), () => 1000);
   for (let revision = 0; revision < 5; revision++) member.write('a', 2_200_000);
   const { method, pass } = testedMethod(member, 20_000_000);
-  const clients = Array.from({ length: 4 }, () => new BufferingCall(method));
   const createRequest = { key: utf8('a'), startRevision: 2 };
-  for (const client of clients) client.write(encode(WatchRequest, { createRequest }));
+  const clients = Array.from({ length: 4 }, () => new PacedCall(method).watch(createRequest));
   await turn();
   for (let step = 0; step < 5; step++) member.step();
   ok(method.stats().windowBytes < 20_000_000, `${method.stats().windowBytes} bytes are held`);
   for (let step = 0; step < 30; step++, pass(100)) {
     member.step();
-    for (const client of clients) client.drain();
+    for (const client of clients) client.read(100);
   }
-  for (const { sent } of clients)
-    equalEvents(
-      sent.flatMap((bytes) => decode(WatchResponse, bytes).events),
-      member.eventsOf('a', 2),
-    );
-});
-
-/** Slow JSON clients hold twice the budget of 4 MB, and `count` gRPC clients resume before a megabyte. */
-async function besideJsonClients(count: number) {
-  const member = new Member(new Random(1));
-  member.write('a', 1_000_000);
-  const { method } = testedMethod(member, 4_000_000);
-  const createRequest = { key: utf8('a'), startRevision: 2 };
-  for (let at = 0; at < 8; at++) new BufferingCall(method).write(encode(WatchRequest, { createRequest }));
-  const clients = Array.from({ length: count }, () => new PacedCall(method).watch(createRequest));
-  await turn();
-  for (let step = 0; step < 3; step++) member.step();
-  return { member, method, clients };
-}
-
-test('JSON clients that exceed the budget delay no gRPC client', async () => {
-  const { member, clients } = await besideJsonClients(1);
-  const [client] = clients as [PacedCall];
-  client.read(20);
-  equalEvents(client.eventsOf(0), member.eventsOf('a', 2));
-});
-
-test('beside JSON clients that exceed the budget, gRPC clients keep a quarter of it and one response', async () => {
-  const { method } = await besideJsonClients(10);
-  ok(method.stats().windowBytes < 10_100_000);
+  for (const client of clients) equalEvents(client.eventsOf(0), member.eventsOf('a', 2));
 });

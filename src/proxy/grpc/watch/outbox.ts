@@ -93,15 +93,6 @@ export class Outbox {
     return message !== undefined && message.head === undefined && message.sentBytes < message.sizeBytes;
   }
 
-  get isGrpc(): boolean {
-    return this.#call.refuseStream !== undefined;
-  }
-
-  /** True while a JSON call buffers the current message, which it holds in full until the client has read it. */
-  get isHeldByCall(): boolean {
-    return !this.isGrpc && this.#messages.length > 0 && this.#messages[0]?.head === undefined;
-  }
-
   /** Where a new upstream watch for this watcher must begin. */
   resumesAt(watcher: ClientWatcher): Position {
     const message = this.#incomplete;
@@ -137,7 +128,7 @@ export class Outbox {
     writer.boolField(tags.fragment, fragment);
     if (this.#fits(sizeBytes) && this.#messages.length === 0 && this.#call.writable) return this.#send(batches);
     const head = writer.copy();
-    for (const batch of batches) this.#budget.hold(batch, this.isGrpc);
+    for (const batch of batches) this.#budget.hold(batch);
     this.#messages.push({ watcher, from, head, count, sizeBytes, sentBytes: 0, batches, offset: 0, missing: 0 });
   }
 
@@ -152,7 +143,7 @@ export class Outbox {
     const taken = others.bytes.length > fragmentBytes ? missing.copy() : missing;
     const missingBytes = message.sizeBytes - message.offset - sizeOf([...message.batches, taken]);
     if (Math.sign(missingBytes) !== Math.sign(message.missing - taken.count)) return undefined;
-    this.#budget.hold(taken, this.isGrpc);
+    this.#budget.hold(taken);
     message.batches.push(taken);
     message.missing -= taken.count;
     return others;
@@ -188,13 +179,13 @@ export class Outbox {
       this.#send(batches);
       this.#release(batches.splice(0));
     } else if (head !== undefined) {
-      this.#call.beginMessage(head.length + sizeBytes);
+      this.#call.beginMessage(head.length + sizeBytes, [head, ...batches.map((each) => each.bytes)]);
       this.#call.sendPart(head);
     } else if (start >= bytes.length) {
       message.offset += bytes.length;
       this.#release(batches.splice(0, 1));
     } else {
-      const part = this.isHeldByCall ? bytes : partOf(batch, start, this.#call.roomBytes);
+      const part = partOf(batch, start, this.#call.roomBytes);
       message.sentBytes += part.length;
       this.#call.sendPart(part);
     }
@@ -207,7 +198,7 @@ export class Outbox {
   }
 
   #release(batches: readonly EventBatch[]): void {
-    for (const batch of batches) this.#budget.release(batch, this.isGrpc);
+    for (const batch of batches) this.#budget.release(batch);
   }
 
   /** Drops all events that are held. Returns the watchers that need them again, and have been moved back. */

@@ -2,8 +2,7 @@
  * Shares the proxy's time and memory among the watches of all tokens.
  *
  * The longest-stalled client is evicted first. If the memory budget is exceeded, it loses its buffered events and its
- * upstream stream. If another replay is starved, it loses only the stream. It refetches when it reads again. gRPC
- * clients are not evicted while they are within their share of the budget, because JSON clients then cause the excess.
+ * upstream stream. If another replay is starved, it loses only the stream. It refetches when it reads again.
  */
 import type { Bytes } from '../../../base/bytes.js';
 import type { ClientWatches } from './client-watches.js';
@@ -29,8 +28,6 @@ export interface WatchDeps {
 const clientsPerTurn = 64;
 /** A client that reads nothing for this long loses its upstream stream, if a replay has starved half as long. */
 export const stalledMs = 1_000;
-/** How long a client must stall before eviction may end its call. Socket buffers can hide reads for seconds. */
-const abandonedMs = 10_000;
 /** How long a feed without watchers waits for a client to reconnect, unless too many feeds are idle. */
 const feedIdleMsMax = 30_000;
 const idleFeedsMax = 1_000;
@@ -69,10 +66,9 @@ export class Scheduler {
   enforceBudget(): void {
     // Deliver to the ready clients first, if trimming the cache would evict events that they still need.
     if (this.#undeliveredBytes > this.budget.trimTargetBytes) this.deliver();
-    for (const [client, { readMs }] of this.#blocked) {
+    for (const client of this.#blocked.keys()) {
       if (!this.budget.isExceeded) break;
-      if (client.outbox.isGrpc && !this.budget.isGrpcShareExceeded) continue;
-      client.release(this.deps.nowMs() - readMs >= abandonedMs);
+      client.release();
     }
     this.budget.trim();
   }
@@ -154,7 +150,7 @@ export class Scheduler {
     this.budget.queuedBytes = 0;
     for (const [client, blocked] of [...this.#blocked]) {
       const { queuedBytes } = client.call;
-      if (!client.outbox.isHeldByCall) this.budget.queuedBytes += queuedBytes;
+      this.budget.queuedBytes += queuedBytes;
       if (queuedBytes < blocked.queuedBytes && this.#blocked.delete(client))
         this.#blocked.set(client, { readMs: nowMs, queuedBytes });
       blocked.queuedBytes = queuedBytes;

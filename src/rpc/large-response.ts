@@ -9,6 +9,7 @@ import type { Bytes } from '../base/bytes.js';
 import { type Slices, type Task, type TaskQueue, untilWoken } from '../base/tasks/task-queue.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Call } from '../wire/grpc/service.js';
+import { transitSizes } from '../wire/transit/budget.js';
 import { reject } from './responder.js';
 
 /** Generates a response. It ends the call or returns an error, and runs synchronously up to its first `yield`. */
@@ -67,6 +68,16 @@ export function* untilReserved(call: Call, bytes: number): Slices {
     LargeResponse.of(call)?.task.wake();
   });
   while (!isGranted) yield untilWoken;
+}
+
+/** Runs `build` once the call has `bytes` for a response that is built in full. It never runs if the call ends first. */
+export function whenReserved(call: Call, bytes: number, taskQueue: TaskQueue, build: () => void): void {
+  function* slices(): ResponseSlices {
+    yield* untilReserved(call, bytes);
+    return void build();
+  }
+  if (bytes <= transitSizes.smallBytes) build();
+  else LargeResponse.start(call, slices(), { taskQueue });
 }
 
 function* drive(call: Call, slices: ResponseSlices, { taskQueue, permission }: ResponseOptions): Slices {

@@ -30,6 +30,7 @@ import { writeLeaseTimeToLive } from '../wire/messages/lease-time-to-live.js';
 import { Writer } from '../wire/proto/writer.js';
 import type { UserLimits } from './clients/user-limits.js';
 import { generatedHeader, generatedMethod, unguardedMethod } from './generated-method.js';
+import { whenReserved } from './large-response.js';
 import { KeepAliveMethod } from './lease-keep-alive.js';
 import { checkLeasePermission } from './lease-permission.js';
 import type { Responder } from './responder.js';
@@ -96,6 +97,16 @@ function revokeMethod({ responder }: LeaseDeps): Method {
 }
 
 const partBytes = 1 << 16;
+/** The memory that a listing takes for each lease while it is sorted and encoded. */
+const listedLeaseBytes = 48;
+
+/** Estimates the memory for encoding a lease's keys, from a few of them. The buffer may be twice their size. */
+function encodingBytesOf(store: LeaseStore, id: LeaseId): number {
+  const slot = store.slotOf(id);
+  if (slot < 0) return 0;
+  const { keys } = store.sampleKeysOf(slot, 0, 8);
+  return 2 * store.keyCountOf(slot) * Math.max(0, ...keys.map(({ length }) => length + 4));
+}
 
 function timeToLiveMethod(deps: LeaseDeps): Method {
   const { responder, lessor } = deps;
@@ -118,7 +129,7 @@ function timeToLiveMethod(deps: LeaseDeps): Method {
             const isLarge = result.keys.length > partBytes;
             writeLeaseTimeToLive(writer, id, isLarge ? { ...result, keys: noBytes } : result);
             if (!isLarge) return reply.call.reply(writer.bytes, 0, writer.at);
-            if (!reply.call.memory.hold(result.keys.length)) return reply.reject('transitFull');
+            if (!reply.call.memory.hold(result.keys.length, true)) return reply.reject('transitFull');
             // The keys are the last fields, and are sent without another copy.
             reply.call.beginMessage(writer.at + result.keys.length);
             reply.call.sendPart(writer.copy());
@@ -129,19 +140,21 @@ function timeToLiveMethod(deps: LeaseDeps): Method {
         });
       if (!request.keys) return lookUp();
       checkLeasePermission(deps, caller, { id: visibleId, access: 'read' }, (error) => {
-        if (error === undefined) lookUp();
-        else reply.reject(error);
+        if (error !== undefined) return reply.reject(error);
+        whenReserved(reply.call, encodingBytesOf(deps.store, visibleId), deps.taskQueue, lookUp);
       });
     },
   );
 }
+
+type Listed = { readonly revision: number; readonly encoded: Writer } | ErrorName;
 
 function leasesMethod({ responder, store, deadlines, taskQueue }: LeaseDeps): Method {
   return generatedMethod(responder, LeaseLeasesRequestSchema, LeaseLeasesResponseSchema, (_request, reply, caller) => {
     const { guard } = responder;
     const authRevision = guard.revision;
     // There may be a million leases, so they are encoded directly, without an object for each.
-    function* list(budget: Budget): Work<{ readonly revision: number; readonly encoded: Writer } | ErrorName> {
+    function* list(budget: Budget): Work<Listed> {
       const [{ revision }, encoded] = [responder.member, new Writer()];
       for (const each of yield* deadlines.sortedByExpiry(budget)) {
         const id = each as LeaseId;
@@ -153,21 +166,23 @@ function leasesMethod({ responder, store, deadlines, taskQueue }: LeaseDeps): Me
         writeLease(encoded, id);
         budget.left -= cost.key;
         if (budget.left <= 0) yield;
+        if (reply.call.ended) break;
       }
       return { revision, encoded };
     }
-    taskQueue.compute(
-      list,
-      (result) => {
-        if (typeof result === 'string') return reply.reject(result);
-        if (guard.revision !== authRevision && reply.requireCaller() === undefined) return;
-        const { revision, encoded } = result;
-        const writer = responder.startResponse(revision);
-        responder.header.write(writer);
-        writer.raw(encoded.bytes, 0, encoded.at);
-        reply.call.reply(writer.bytes, 0, writer.at);
-      },
-      caller.usage,
+    const send = (result: Listed) => {
+      if (typeof result === 'string') return reply.reject(result);
+      if (guard.revision !== authRevision && reply.requireCaller() === undefined) return;
+      const { revision, encoded } = result;
+      const writer = responder.startResponse(revision);
+      responder.header.write(writer);
+      writer.raw(encoded.bytes, 0, encoded.at);
+      // Only the response lasts while its client reads.
+      reply.call.memory.hold(writer.at, true);
+      reply.call.reply(writer.bytes, 0, writer.at);
+    };
+    whenReserved(reply.call, listedLeaseBytes * store.size, taskQueue, () =>
+      taskQueue.compute(list, send, caller.usage),
     );
   });
 }

@@ -32,6 +32,9 @@ const blobBytes = 32 * 1024;
 /** The database is generated in pieces of 8 blobs: about 1 ms of work. */
 const pieceBytes = 8 * blobBytes;
 
+/** The memory of one snapshot, as measured: the dump's own buffers, and a piece that is queued as JSON. */
+const heldBytes = 2 << 20;
+
 const remainingTag = 0x10;
 const blobTag = 0x1a;
 const versionTag = 0x22;
@@ -124,7 +127,7 @@ function* sendSnapshot(call: Call, deps: SnapshotDeps): ResponseSlices {
   };
 
   yield* untilWritable(call);
-  yield* untilReserved(call, 2 * pieceBytes);
+  yield* untilReserved(call, heldBytes);
   let startedMs: number;
   try {
     deps.betweenEntries.run(startDump);

@@ -8,7 +8,6 @@ import { type Bytes, utf8 } from '../../base/bytes.js';
 import { Slab } from '../../base/collections/slab.js';
 import type { Usage } from '../../base/metrics/usage.js';
 import type { Task } from '../../base/tasks/task-queue.js';
-import { workSizes } from '../../base/tasks/work-sizes.js';
 import { jsonText } from '../../base/text/json.js';
 import { isV2Error, type V2Result } from '../../v2/store.js';
 import { isAuthEnabled } from '../../v2/users.js';
@@ -19,7 +18,7 @@ import type { HttpResponse } from '../message.js';
 import { credentialsOf } from '../root-access.js';
 import { type KeyRequest, requestError } from './key-request.js';
 import type { KeysEndpoint } from './keys.js';
-import { sendLargeListing } from './large-listing.js';
+import { nextPiece, sendLargeListing } from './large-listing.js';
 import { v2ErrorResponse } from './responses.js';
 import { toV2Error, type Write } from './writes.js';
 
@@ -103,7 +102,7 @@ export class KeyCall extends BufferedBody implements Write {
     if (params.recursive) v2.stats.recursiveReads++;
     const listing = v2.stats.count('gets', v2.read(params.path, params, wallMs()));
     if (isV2Error(listing)) return this.#respond(v2ErrorResponse(listing));
-    const body = listing.take(workSizes.listedNodes);
+    const body = nextPiece(this.exchange, listing);
     if (listing.isComplete) return this.#reply(200, body);
     const { exchange } = this;
     if (exchange.ended) return this.#recordEnd(200);

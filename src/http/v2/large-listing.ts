@@ -1,10 +1,12 @@
 /** A listing that takes several turns. It is written piece by piece, as fast as its client reads. */
 
+import type { Bytes } from '../../base/bytes.js';
 import type { Usage } from '../../base/metrics/usage.js';
 import type { Slices, Task, TaskQueue } from '../../base/tasks/task-queue.js';
 import { workSizes } from '../../base/tasks/work-sizes.js';
 import type { Listing } from '../../v2/listing.js';
 import { type Listings, type OpenListing, retainedBytesHigh } from '../../v2/listings.js';
+import { transitSizes } from '../../wire/transit/budget.js';
 import type { Exchange } from '../exchange.js';
 
 /** A client that reads nothing for this long counts as stalled. */
@@ -16,6 +18,11 @@ interface LargeListingDeps {
   readonly taskQueue: TaskQueue;
   /** Called once, when the response is complete or aborted. */
   ended(): void;
+}
+
+/** Returns the listing's next piece, which is shorter while memory is short. All listings reuse its buffer. */
+export function nextPiece({ roomBytes }: Exchange, listing: Listing): Bytes {
+  return listing.take(Math.ceil(workSizes.listedNodes * Math.min(1, roomBytes / transitSizes.partBytes)));
 }
 
 /** Sends the rest of a listing that started in this turn. The caller wakes the task when the client reads. */
@@ -56,7 +63,7 @@ function* writePieces(exchange: Exchange, listing: Listing, { listings }: LargeL
     const nowMs = yield waitingSinceMs === undefined ? 0 : stalledMs;
     if (exchange.ended || !exchange.isAllowed()) return;
     waitingSinceMs = exchange.writable ? undefined : (waitingSinceMs ?? nowMs);
-    if (waitingSinceMs === undefined) exchange.write(listing.take(workSizes.listedNodes).slice());
+    if (waitingSinceMs === undefined) exchange.write(nextPiece(exchange, listing).slice());
     else if (nowMs - waitingSinceMs >= stalledMs && listings.retainedBytes > retainedBytesHigh) return;
   }
 }

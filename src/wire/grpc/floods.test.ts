@@ -424,3 +424,18 @@ test('calls that are opened first cannot fill the memory afterwards', () => {
   deepEqual([resets.length > 2000, client.resets(resets[0]?.id ?? 0)], [true, [errorCode.refusedStream]]);
   deepEqual([...reasons], ['transitWait', 'transitFull']);
 });
+
+test('compressed requests are refused once they have filled the pool', () => {
+  const { transit } = smallBudget();
+  let delivered = 0;
+  const services = new Map([[path, { kind: 'unary', message: () => void delivered++ }]]) as Services;
+  const server = createGrpcServer(services, { transit, inflate: { gzip: () => new Uint8Array(1e6) } });
+  const compressed = concatBytes([Uint8Array.of(1), uint32Bytes(1000), new Uint8Array(1000)]);
+  const clients = Array.from({ length: 100 }, () => new RawClient(server).greet());
+  for (const client of clients) {
+    const headers = client.openCall(1, path, [{ name: 'grpc-encoding', value: 'gzip' }]);
+    client.send(headers, rawFrame(frameType.data, flag.endStream, 1, compressed));
+  }
+  ok(delivered > 10 && delivered < 32, `${delivered}`);
+  deepEqual(clients.at(-1)?.resets(1), [errorCode.refusedStream]);
+});

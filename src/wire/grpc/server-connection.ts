@@ -174,10 +174,10 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     return false;
   }
 
-  /** Refuses a request that has to wait if the pool has no room for the part that has arrived. */
-  mayWait(call: ServerCall): boolean {
+  /** Refuses a large request without a claim if the pool has no room for what has arrived of it. */
+  mayWait(call: ServerCall, uncountedBytes = 0): boolean {
     this.updateAccount();
-    if (this.account.admitsLarge()) return true;
+    if (this.account.admitsLarge(uncountedBytes)) return true;
     this.deps.transit.decisions?.record('transitFull');
     this.evict(call);
     return false;
@@ -307,7 +307,11 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     const inflated = decompress(inflate, bytes, start, end, this.#limits.messageBytesMax);
     if (inflated.message === undefined) call.fail(inflated.code, inflated.text);
     if (inflated.penalty > 0) this.http2.chargeResets(inflated.penalty);
-    if (inflated.message !== undefined) this.#deliver(call, inflated.message, 0, inflated.message.length);
+    if (inflated.message === undefined) return;
+    // Its size was unknown until now, so no claim covers it.
+    const { length } = inflated.message;
+    if (length <= transitSizes.smallBytes || this.mayWait(call, length))
+      this.#deliver(call, inflated.message, 0, length);
   }
 
   #deliver(call: ServerCall, bytes: Bytes, start: number, end: number) {

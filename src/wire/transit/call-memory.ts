@@ -8,7 +8,7 @@ export interface ResponseMemory {
   fitsPool(bytes: number): boolean;
   /**
    * Counts `bytes` for the call, in place of any earlier figure. Returns false if there is no room now. The result of a
-   * write may overdraw the budget, because its client cannot ask for it again.
+   * write may overdraw the budget, because its client cannot ask for it again. So may one that has had its turn.
    */
   hold(bytes: number, isWrite?: boolean): boolean;
   /** Counts input that has arrived for the response and waits elsewhere, as in a proxy's connection to a member. */

@@ -246,3 +246,37 @@ test('HTTP/1: a write whose client has left while it waited is not applied', { s
   await once(socket, 'close');
   equal((await etcd.get('k'))?.text(), 'newer');
 });
+
+test('a fast watcher does not wait behind those that had to give way', async (t) => {
+  const { etcd, transit, dial } = await start(t);
+  occupy(transit.slowEvents);
+  const watch = (key: string) =>
+    send('HTTP/2 without a length', dial, '/v3/watch', { create_request: { key: base64(key) } });
+  const slow = watch('slow');
+  await until(() => slow.status() === 200);
+  slow.input.pause();
+  await etcd.put('slow', textOf(1_000_000));
+  await until(() => transit.events.usedBytes > 0);
+  const other = transit.events.reserve({}, 8 * mib, { granted() {}, progress: () => undefined, giveWay() {} });
+  await until(() => other.isGranted);
+  other.release();
+  slow.input.resume();
+  await until(() => transit.slowEvents.hasWaiting);
+  const fast = etcd.watch('fast');
+  await fast.ready;
+  await etcd.put('fast', textOf(1_400_000));
+  equal((await fast.next()).value?.key, 'fast');
+  fast.close();
+});
+
+test("a listing of a lease's keys waits for its memory before it is built", async (t) => {
+  const { etcd, transit } = await start(t);
+  await using lease = await etcd.lease(60);
+  await Promise.all(Array.from({ length: 300 }, (_, at) => etcd.put(`${at}`.padEnd(2000), '', { lease })));
+  const lane = transit.responses(mib);
+  const claim = occupy(lane);
+  const status = etcd.leases.status(lease.id, { keys: true });
+  await until(() => lane.hasWaiting);
+  claim.release();
+  equal((await status).keys.length, 300);
+});

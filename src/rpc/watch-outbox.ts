@@ -18,7 +18,7 @@ import type { Claim, Holder, Lane } from '../wire/transit/lane.js';
 export interface OutboxDeps {
   readonly history: History;
   readonly taskQueue: TaskQueue;
-  readonly lane: Lane;
+  readonly transit: { readonly events: Lane; readonly slowEvents: Lane };
 }
 
 /** The encoded events of one batch. They count once, however many streams wait to send them. */
@@ -33,10 +33,10 @@ class UnsentEvents implements Holder {
   #claim: Claim | undefined;
   #usage: Usage | undefined;
 
-  private constructor(deps: OutboxDeps, watcher: Watcher, batch: EventBatch) {
+  private constructor(deps: OutboxDeps, watcher: Watcher, batch: EventBatch, outbox: WatchOutbox) {
     this.#deps = deps;
     this.span = new EventSpan(deps.history, watcher, batch);
-    this.#claim = deps.lane.tryReserve(this, batch.bytes.length, this);
+    this.#claim = outbox.lane.tryReserve(this, batch.bytes.length, this);
     this.bytes = this.#claim && batch.bytes;
   }
 
@@ -44,7 +44,8 @@ class UnsentEvents implements Holder {
   static of(deps: OutboxDeps, watcher: Watcher, batch: EventBatch, outbox: WatchOutbox): UnsentEvents {
     batch.retain();
     const known = UnsentEvents.#byBuffer.get(batch.bytes);
-    const events = known !== undefined && known.#readers.size > 0 ? known : new UnsentEvents(deps, watcher, batch);
+    const events =
+      known !== undefined && known.#readers.size > 0 ? known : new UnsentEvents(deps, watcher, batch, outbox);
     UnsentEvents.#byBuffer.set(batch.bytes, events);
     events.#readers.set(outbox, (events.#readers.get(outbox) ?? 0) + 1);
     return events;
@@ -63,10 +64,13 @@ class UnsentEvents implements Holder {
   }
 
   /** Reads the events again when it is their turn. */
-  restore(usage: Usage | undefined): void {
-    if (this.#claim !== undefined) return;
-    this.#usage = usage;
-    this.#claim = this.#deps.lane.reserve(this, this.span.lengthBytes, this);
+  restore({ call, lane, isSlow }: WatchOutbox): void {
+    const claim = this.#claim;
+    // A fast stream takes over if a slow one has asked for the same events.
+    if (claim !== undefined && (claim.isGranted || isSlow || claim.lane === lane)) return;
+    claim?.release();
+    this.#usage = call.usage;
+    this.#claim = lane.reserve(this, this.span.lengthBytes, this);
     if (this.#claim.isGranted) this.granted();
   }
 
@@ -88,7 +92,7 @@ class UnsentEvents implements Holder {
 
   giveWay(): void {
     this.#claim = this.bytes = undefined;
-    for (const outbox of this.#readers.keys()) outbox.call.copyQueued?.();
+    for (const outbox of this.#readers.keys()) outbox.gaveWay();
   }
 }
 
@@ -108,6 +112,9 @@ export class WatchOutbox {
   #first: Message | undefined;
   #last: Message | undefined;
   #isFlushing = false;
+  /** Whether events had to give way during the current message, or the last one. */
+  isSlow = false;
+  #hasGivenWay = false;
 
   constructor(
     readonly call: Call,
@@ -122,6 +129,15 @@ export class WatchOutbox {
 
   get isEmpty(): boolean {
     return this.#first === undefined;
+  }
+
+  get lane(): Lane {
+    return this.deps.transit[this.isSlow ? 'slowEvents' : 'events'];
+  }
+
+  gaveWay(): void {
+    this.isSlow = this.#hasGivenWay = true;
+    this.call.copyQueued?.();
   }
 
   /** Sends a response without events. The bytes are copied. */
@@ -167,7 +183,7 @@ export class WatchOutbox {
       this.#removeFirst();
       call.send(head as Bytes);
     } else if (events.bytes === undefined) {
-      events.restore(call.usage);
+      events.restore(this);
       return false;
     } else if (head !== undefined) {
       message.head = undefined;
@@ -188,6 +204,8 @@ export class WatchOutbox {
     this.#first = next;
     if (next === undefined) this.#last = undefined;
     if (events === undefined) return;
+    this.isSlow = this.#hasGivenWay;
+    this.#hasGivenWay = false;
     this.call.copyQueued?.();
     events.release(this);
   }

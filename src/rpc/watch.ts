@@ -150,7 +150,7 @@ export class WatchMethod implements Method {
     this.#member = deps.answers.member;
     this.#hub = deps.hub;
     this.#deps = deps;
-    this.#outboxDeps = { history: deps.hub.history, taskQueue: deps.taskQueue, lane: deps.transit.events };
+    this.#outboxDeps = { history: deps.hub.history, taskQueue: deps.taskQueue, transit: deps.transit };
     deps.hub.unreadMemory = deps.transit.events;
     this.#watcherBytesMax = options.watcherBytesMax ?? (() => Number.POSITIVE_INFINITY);
     this.#progressNotifyMs = Math.max(options.progressNotifyMs, progressNotifyMinMs);

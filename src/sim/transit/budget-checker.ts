@@ -11,7 +11,7 @@ const overdraftBytes = 80 << 10;
 
 export class BudgetChecker {
   readonly #lanes: LaneChecker[];
-  readonly #events: LaneChecker;
+  readonly #events: LaneChecker[];
   #wasNarrow = false;
   /** A lower limit takes back nothing that has been granted, so the bound follows the highest limit so far. */
   #poolBytesMax = 0;
@@ -24,11 +24,11 @@ export class BudgetChecker {
     const connectionOf = (client: object) => [...connections].find(({ server }) => server.account === client);
     const observe = (kind: LaneKind, lane: TransitBudget['events']) => new LaneChecker(lane, kind, scene, connectionOf);
     const sizes = [1, Number.POSITIVE_INFINITY];
-    this.#events = observe('event', budget.events);
+    this.#events = [observe('event', budget.events), observe('event', budget.slowEvents)];
     this.#lanes = [
       ...sizes.map((bytes) => observe('request', budget.requests(bytes))),
       ...sizes.map((bytes) => observe('response', budget.responses(bytes))),
-      this.#events,
+      ...this.#events,
     ];
   }
 
@@ -41,7 +41,7 @@ export class BudgetChecker {
     if (budget.isNarrow && !this.#wasNarrow) totals.narrowings++;
     this.#wasNarrow = budget.isNarrow;
 
-    const [keptBytes, reservedBytes] = [this.#keptEventBytes(), budget.events.usedBytes];
+    const [keptBytes, reservedBytes] = [this.#keptEventBytes(), budget.events.usedBytes + budget.slowEvents.usedBytes];
     assert(keptBytes <= reservedBytes, () => `bound: ${keptBytes} bytes of events are kept, ${reservedBytes} reserved`);
     let bufferedBytes = 0;
     for (const connection of this.connections) bufferedBytes += connection.bufferedBytes;
@@ -56,12 +56,11 @@ export class BudgetChecker {
   }
 
   #keptEventBytes(): number {
-    const { holders } = this.#events;
     let keptBytes = 0;
-    for (const holder of holders) {
+    for (const holder of new Set(this.#events.flatMap(({ holders }) => [...holders]))) {
       const { bytes } = holder as { readonly bytes?: Bytes };
       // A holder without bytes asks the lane again before it gets any.
-      if (bytes === undefined) holders.delete(holder);
+      if (bytes === undefined) for (const { holders } of this.#events) holders.delete(holder);
       else keptBytes += bytes.length;
     }
     return keptBytes;

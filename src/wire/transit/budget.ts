@@ -4,7 +4,7 @@
  *
  *     requests     two lanes    a large request is reserved before its client may send the rest
  *     responses    two lanes    a response that cannot be streamed from the store is reserved before it is built
- *     events       a lane       watch events that their streams cannot take yet; they can be read again
+ *     events       two lanes    watch events that their streams cannot take yet; they can be read again
  *     the pool                  whatever cannot wait: open calls, small messages, and the buffers of connections
  *
  * Each kind has its own lane, so that a request never waits for a reader, nor a small message for a large one. Once half
@@ -48,7 +48,8 @@ const patience = {
   // A reader shows its progress only once for each window, or each buffer of the kernel.
   responses: { stalledMs: 5000, slowMs: Infinity, slowFraction: 1, asideMs: 1000 },
   // Giving way costs a watcher nothing but another read of the store.
-  events: { stalledMs: 300, slowMs: 2000, slowFraction: 0 },
+  events: { stalledMs: 300, slowMs: 300, slowFraction: 0 },
+  slowEvents: { stalledMs: 300, slowMs: 2000, slowFraction: 0 },
 } satisfies Record<string, Patience>;
 
 /** Counts each call that the budget delays or refuses. */
@@ -58,9 +59,11 @@ export interface TransitDecisions {
 
 export class TransitBudget {
   readonly events = new Lane(0, patience.events);
+  /** For streams that have had to give way, so that their long turns delay no fast stream. */
+  readonly slowEvents = new Lane(0, patience.slowEvents);
   readonly #requests = [new Lane(0, patience.requests), new Lane(0, patience.requests)] as const;
   readonly #responses = [new Lane(0, patience.responses), new Lane(0, patience.responses)] as const;
-  readonly #lanes = [...this.#requests, ...this.#responses, this.events];
+  readonly #lanes = [...this.#requests, ...this.#responses, this.events, this.slowEvents];
   poolBytes = 0;
   poolBytesMax = 0;
   connections = 0;
@@ -129,6 +132,7 @@ export class TransitBudget {
     this.#responses[0].bytesMax = unitBytes / 2;
     this.#responses[1].bytesMax = unitBytes;
     this.events.bytesMax = unitBytes;
+    this.slowEvents.bytesMax = unitBytes / 2;
     this.poolBytesMax = Math.min(limitBytes, 2 * transitSizes.limitBytesMax) / 8;
     this.#update();
   }

@@ -65,7 +65,10 @@ export const checkFollowOptions = checkerFor('follow or mirror', ['keepLastGood'
   ...noToken,
 });
 
-export const checkCollectionOptions = checkerFor('collection', ['indexes'], { 'pass it to each write': leaseOptions });
+export const checkCollectionOptions = checkerFor('collection', ['indexes'], {
+  'pass it to each write': leaseOptions,
+  'set it in an index, as in { by, unique: true }': ['unique'],
+});
 
 export const checkGrantOptions = checkerFor('a lease', ['id']);
 

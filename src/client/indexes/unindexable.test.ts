@@ -1,5 +1,5 @@
 // Proves: a record that a program cannot index is never overlooked, and does not affect its other indexes.
-import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
+import { deepEqual, equal, ok, rejects, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { startTestedClient } from '../../host/fixtures/member.js';
 import { countingClient } from '../fixtures/counting-client.js';
@@ -122,4 +122,9 @@ test('the error for several unindexable records names a way to fix them', async 
   for (const key of ['ada', 'bob']) await plain.put(key, { email: key });
   await users.buildIndexes();
   await rejects(users.put('eve', { email: 'bob' }), UniqueIndexError);
+});
+
+test('an option of an index is rejected beside the indexes', () => {
+  const options = { indexes: { email }, unique: ['email'] };
+  throws(() => etcd.collection('beside/', undefined, options), /no option 'unique'/);
 });

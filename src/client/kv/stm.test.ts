@@ -3,7 +3,7 @@ import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { startTestedClient } from '../../host/fixtures/member.js';
 import { Channel } from '../channel/channel.js';
-import { connect, Etcd, type Interceptor } from '../index.js';
+import { connect, Etcd, type Interceptor, type Stm } from '../index.js';
 
 const { member, etcd, access } = await startTestedClient();
 
@@ -138,4 +138,10 @@ test('ignoreLease: false on the stm applies to its puts', async () => {
   await etcd.put('detached', '', { ttlSeconds: 60 });
   await etcd.stm((stm) => stm.put(etcd.at('detached'), ''), { ignoreLease: false } as object);
   equal((await etcd.get('detached'))?.lease, 0n);
+});
+
+test('an stm rejects a range', async () => {
+  const range = etcd.at({ prefix: 'range/' }) as never;
+  const uses = [(stm: Stm) => stm.delete(range), (stm: Stm) => stm.get(range), (stm: Stm) => stm.put(range, '')];
+  for (const use of uses) await rejects(etcd.stm<unknown>(use), /^TypeError: an stm takes references to single keys/);
 });

@@ -31,6 +31,12 @@ const optionsOfPuts = { ttlSeconds: undefined, lease: undefined, ignoreLease: un
 
 type AnyRef = KeyRef<never, unknown>;
 
+/** Reads and writes are tracked by `id`, which a range lacks. */
+function checkIsKey(ref: Pick<AnyRef, 'id'>): void {
+  if (typeof ref?.id !== 'string')
+    throw new TypeError("an stm takes references to single keys, such as etcd.at('key'): use txn for a range");
+}
+
 interface Write {
   readonly operation: Operation<unknown>;
   /** The value that later reads in the same transaction return. */
@@ -65,6 +71,7 @@ export class Stm {
    */
   get<Read>(ref: KeyRef<never, Read>): Promise<Read | undefined>;
   async get<Read>(ref: KeyRef<never, Read>, options: object = {}): Promise<Read | undefined> {
+    checkIsKey(ref);
     checkStmGetOptions(options);
     const written = this.#writes.get(ref.id);
     const known = written ?? (this.#reads.get(ref.id) ?? (await this.#read(ref))).pair;
@@ -88,6 +95,7 @@ export class Stm {
 
   /** Writes a value. The key keeps its lease, unless you pass `ttlSeconds`, `lease` or `ignoreLease: false`. */
   put<Written, Read>(ref: KeyRef<Written, Read>, value: Written, options: LeaseOptions = {}): void {
+    checkIsKey(ref);
     checkStmPutOptions(options);
     const { ttlSeconds, lease: id, ignoreLease } = options;
     const choosesLease = ttlSeconds !== undefined || id !== undefined || ignoreLease === false;
@@ -101,6 +109,7 @@ export class Stm {
   }
 
   delete(ref: AnyRef): void {
+    checkIsKey(ref);
     this.#writes.set(ref.id, { ref, operation: ref.delete(), value: undefined, lease: {} });
   }
 

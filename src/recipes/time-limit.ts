@@ -15,3 +15,16 @@ export function timeoutSignalOf(etcd: Namespace, { signal, timeoutMs }: Limits):
   });
   return anySignal(explained.signal, signal);
 }
+
+/** Like `signalOf`, but `restart` makes the timeout begin again. */
+export function restartableTimeout({ signal, timeoutMs }: Limits) {
+  const controller = new AbortController();
+  let latest: AbortSignal | undefined;
+  const restart = () => {
+    const timeout = signalOf({ timeoutMs });
+    latest = timeout;
+    timeout?.addEventListener('abort', () => timeout === latest && controller.abort(timeout.reason));
+  };
+  restart();
+  return { signal: anySignal(controller.signal, signal), restart };
+}

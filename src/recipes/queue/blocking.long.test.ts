@@ -76,3 +76,19 @@ test("an addition gives up after the client's timeout", async () => {
   });
   await rejects(queue(client, 'jobs').add('a'), /deadline exceeded.*no leader/);
 });
+
+test('the later batches of addAll outwait a rate limit, unless the call has its own timeout', async () => {
+  let limitedUntilMs = 0;
+  const limit: Interceptor = (next) => async (call) => {
+    if (call.method !== 'Txn') return next(call);
+    if (performance.now() < limitedUntilMs) throw EtcdError.of('rateExceeded');
+    limitedUntilMs = performance.now() + 3000;
+    return next(call);
+  };
+  await using client = connect(member.clientUrl, { ...access, requestTimeoutMs: 2000, interceptors: [limit] });
+  const values = Array.from({ length: 70 }, () => 'a');
+  await queue(client, 'paced').addAll(values);
+  equal(await queue(etcd, 'paced').size(), 70);
+  limitedUntilMs = 0;
+  await rejects(queue(client, 'paced').addAll(values, { timeoutMs: 1000 }), /first 60 of 70.*rate limit/);
+});

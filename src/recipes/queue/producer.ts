@@ -7,6 +7,7 @@
 import {
   type CallOptions,
   type Comparison,
+  EtcdError,
   type Namespace,
   type Operation,
   type Pair,
@@ -59,10 +60,14 @@ export class Producer {
   }
 
   /** Resolves to false if the ID is in use. */
-  async add(addition: Addition, signal: AbortSignal | undefined): Promise<boolean> {
-    const read = await retry(() => this.#ids.read(addition.id, { signal }), signal);
+  async add(addition: Addition, signal: AbortSignal | undefined, onRateLimit?: () => void): Promise<boolean> {
+    const report = (cause: unknown): never => {
+      if (cause instanceof EtcdError && cause.is('rateExceeded')) onRateLimit?.();
+      throw cause;
+    };
+    const read = await retry(() => this.#ids.read(addition.id, { signal }).catch(report), signal);
     const { txn, key } = this.#transaction(addition, { ...read, firstIndex: 0 });
-    const done = await markTimeoutAmbiguous(retry(() => txn.commit({ signal }), signal));
+    const done = await markTimeoutAmbiguous(retry(() => txn.commit({ signal }).catch(report), signal));
     // An earlier attempt may have succeeded, and its response been lost.
     return done.succeeded || addition.id === undefined || this.#ids.isFor(done.results[0], key);
   }

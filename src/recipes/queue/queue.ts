@@ -18,6 +18,7 @@ import {
 import { awaitCleanup } from '../cleanup.js';
 import { markTimeoutAmbiguous, withErrorContext } from '../error-context.js';
 import { checkedName } from '../names.js';
+import { restartableTimeout } from '../time-limit.js';
 import { dueAfter, redeliveryDelayMs } from './delay.js';
 import { type FailedItem, failedItems } from './failed-item.js';
 import { IdRecords } from './ids.js';
@@ -36,7 +37,7 @@ import {
   checkWorkOptions,
   rejectMisplacedForAdding,
 } from './options.js';
-import { Producer } from './producer.js';
+import { type Addition, Producer } from './producer.js';
 import { type ItemHandler, QueueWorker, type QueueWorkOptions } from './queue-worker.js';
 import { type StartCondition, StartGate } from './start-gate.js';
 import { Worker, type WorkerContext } from './worker.js';
@@ -143,10 +144,20 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
     for (let added = 0; added < all.length; ) {
       const progress = added === 0 ? '' : `, after the first ${added} of ${all.length} items were added`;
       const batch = all.slice(added, added + batchSizeOf(all.slice(added, added + batchSizeMax)));
-      const adding = this.#producer.add({ ...placement, values: batch }, deadline ?? this.#signalOf(options));
+      const addition = { ...placement, values: batch };
+      const adding =
+        added > 0 && options.timeoutMs === undefined
+          ? this.#addPaced(addition, options.signal)
+          : this.#producer.add(addition, deadline ?? this.#signalOf(options));
       await withErrorContext(`queue '${this.#context.name}'${progress}`, adding);
       added += batch.length;
     }
+  }
+
+  /** Waits out rate limits, which the earlier batches of a long list may have caused. */
+  #addPaced(addition: Addition, signal: AbortSignal | undefined): Promise<boolean> {
+    const timeout = restartableTimeout({ signal, timeoutMs: this.#context.keys.requestTimeoutMs });
+    return this.#producer.add(addition, timeout.signal, timeout.restart);
   }
 
   #placementOf({ priority = 0, delayMs, id }: AddOptions) {

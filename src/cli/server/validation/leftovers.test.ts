@@ -34,6 +34,8 @@ const patterns = [
   ],
   ...['X\u00a0', '\ufeffX', 'X;', 'X \\', '=X', 'X ETCD_NAME=a', 'X --name a', '$HOME/X', '$(DIR)/X', 'X/$NAME'],
   ...['X-$NAME', 'X$ID/data', 'X.$1', 'X-%NAME%', 'X-{{ name }}', 'X-"m1"/data', "X-'m1'/data"],
+  ...['X/%H', 'X-%i', '%S/X', 'X-%H.d', 'X/%p-%i/data', 'ETCD_DATA_DIR=X', '--data-dir=X', 'X/my\\ etcd'],
+  ...['X/d\\', 'X/d\\r'],
 ];
 const variables = {
   ETCD_DATA_DIR: '/srv/etcd',
@@ -75,7 +77,7 @@ test('the data of a member do not excuse a leftover in its backup location', () 
 
 test('a flag is checked too, because a unit file passes variables on in flags', () => {
   equal(start({}, nothing, '--data-dir=/srv/etcd # data').kind, 'refused');
-  equal(start({}, nothing, '--data-dir=~/etcd').kind, 'refused');
+  for (const dir of ['~/etcd', '~etcd/data']) equal(start({}, nothing, `--data-dir=${dir}`).kind, 'refused');
 });
 
 test('ordinary names start', () => {
@@ -86,6 +88,10 @@ test('ordinary names start', () => {
     'my data',
     '/srv/c#/数据',
     'a~1',
+    'C:\\etcd\\',
+    'C:/etcd\\n',
+    '/srv/a%2Fb/caf%C3%A9/100%',
+    '/srv/zone=a',
   ])
     equal(start({ ETCD_DATA_DIR: dir }, nothing).kind, 'run', dir);
   equal(start({ ETCD_DATA_DIR: '/srv/etcd', ETCD_NAME: '"m1"' }, nothing).kind, 'run');

@@ -1,6 +1,6 @@
 // Proves: a command removes the scratch folder of a killed one, and nothing else.
 import { deepEqual } from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { test } from 'node:test';
@@ -25,4 +25,21 @@ test('only a folder whose lock is free is removed', async (t) => {
   });
   has();
   deepEqual(readdirSync(join(parent, 'other')), ['lock']);
+});
+
+test("another host's folder, whose lock may not show here, is removed only after it has long been idle", async (t) => {
+  const parent = mkdtempSync(join(tmpdir(), 'quorate-scratch-'));
+  t.after(() => rmSync(parent, { recursive: true }));
+  const folder = join(parent, '.quorate-restore-remote');
+  mkdirSync(join(folder, 'values'), { recursive: true });
+  writeFileSync(join(folder, 'lock'), 'another host');
+  writeFileSync(join(folder, 'values', 'data'), '');
+  for (const [names, left] of [
+    [['', 'lock', 'values'], [basename(folder)]],
+    [['values/data'], []],
+  ] as const) {
+    for (const name of names) utimesSync(join(folder, name), 1, 1);
+    await withTempDirectory(parent, async () => {});
+    deepEqual(readdirSync(parent), left);
+  }
 });

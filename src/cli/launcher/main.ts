@@ -21,8 +21,11 @@ const mountTable = '/proc/self/mounts';
 process.on('SIGUSR1', () => {});
 // PID 1 ignores signals that it has no handler for, so emulate the default action.
 if (process.pid === 1) {
-  for (const [signal, code] of Object.entries({ SIGINT: 130, SIGTERM: 143 }))
-    process.on(signal, () => process.listenerCount(signal) === 1 && process.exit(code));
+  for (const [signal, code] of Object.entries({ SIGINT: 130, SIGTERM: 143 })) {
+    const exit = () => process.listenerCount(signal) === 1 && process.exit(code);
+    // `scratch-folder.ts` reads the mark.
+    process.on(signal, Object.assign(exit, { isDefaultAction: true }));
+  }
 }
 
 const invokedPath = lookPath(process.argv0);

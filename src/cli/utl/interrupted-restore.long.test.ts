@@ -46,7 +46,7 @@ for (const wal of ['data/member/wal', 'wal', 'data/wal', 'data', '.'])
     ] as const) {
       const root = mkdtempSync(join(home, 'restored-'));
       const argv = ['snapshot', 'restore', file, '--data-dir', join(root, 'data'), '--wal-dir', join(root, wal)];
-      ok(interrupt(argv, signal, name).status !== 0);
+      equal(interrupt(argv, signal, name).signal, signal);
       if (signal === 'SIGINT') deepEqual(filesIn(root), []);
       throws(() => rejectUnfinished(join(root, 'data')), /is incomplete/);
       const { code, err } = await runUtility(...argv);
@@ -61,4 +61,17 @@ test('leftovers of an environment file name no new directory', async () => {
       match((await runUtility('snapshot', 'restore', file, ...flags)).err, /contains .*: correct the name/);
       ok(!existsSync(odd));
     }
+});
+
+test('hashkv lets a signal end it while it hashes', { skip: process.platform === 'win32' }, () => {
+  const program = `import { Store } from '${new URL('../../mvcc/store.js', import.meta.url)}';
+    const { checkRevision } = Store.prototype;
+    Store.prototype.checkRevision = function (...args) {
+      process.kill(process.pid, 'SIGTERM');
+      return checkRevision.apply(this, args);
+    };
+    await (await import('${new URL('./quorateutl.js', import.meta.url)}')).main(process.argv.slice(1));`;
+  const argv = ['--input-type=module', '-e', program, 'hashkv', join(home, 'filled')];
+  const { signal, stdout } = spawnSync(process.execPath, argv, { encoding: 'utf8' });
+  deepEqual([signal, stdout], ['SIGTERM', '']);
 });

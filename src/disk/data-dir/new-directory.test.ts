@@ -96,3 +96,12 @@ test('no member starts with values whose log is not there', async () => {
   renameSync(join(home, 'moved-log'), wal);
   await (await start(dir)).close(undefined);
 });
+
+test('only the part of a name that does not exist yet can be odd', async () => {
+  const odd = join(home, '$(POD_NAME)');
+  const create = (dir: string) => createDataDir(dir, async (path) => mkdirSync(join(path, 'member')));
+  await rejects(create(join(odd, 'reverting')), /contains a variable/);
+  mkdirSync(odd);
+  await rejects(create(join(odd, 'data # new')), /contains a comment/);
+  await create(join(odd, 'reverting'));
+});

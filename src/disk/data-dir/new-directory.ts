@@ -40,9 +40,12 @@ function hasTempFolder(dir: string): boolean {
   return existsSync(path) && statSync(path).isDirectory() && readdirSync(path).every((entry) => entry === 'member');
 }
 
-/** Returns an error if `dir` does not exist yet, and its name has leftovers of an environment file. */
+/** Returns an error if the part of `dir` that does not exist yet has leftovers of an environment file. */
 export function oddNameError(dir: string): string | undefined {
-  const leftover = existsSync(dir) ? undefined : leftoverIn(dir);
+  let existing = dir;
+  while (!existsSync(existing) && dirname(existing) !== existing) existing = dirname(existing);
+  const isRoot = dirname(existing) === existing;
+  const leftover = leftoverIn(isRoot ? dir : dir.slice(existing.length));
   return (
     leftover && `${quote(dir)} contains ${leftover}: correct the name, or create the directory first if it is meant`
   );

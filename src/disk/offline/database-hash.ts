@@ -2,7 +2,7 @@
 
 import type { Bytes } from '../../base/bytes.js';
 import { silentLogger } from '../../base/logger.js';
-import { finish } from '../../base/tasks/work.js';
+import { Budget, finish, type Work } from '../../base/tasks/work.js';
 import { DatabaseImport } from '../../member/snapshot/database-import.js';
 import { buckets } from '../../mvcc/buckets.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
@@ -49,16 +49,17 @@ const leases = { has: () => true, attach() {}, detach() {} };
 export function databaseHash(path: string, revision: number): KvHash | ErrorName {
   const source = new DatabaseFile(path);
   try {
-    return hashOf(new DatabaseValues(source), revision);
+    // The budget is unlimited, because each slice would read the file from its start.
+    return finish(hashValues(new DatabaseValues(source), revision, new Budget()));
   } finally {
     source.close();
   }
 }
 
-export function hashOf(values: ValueStore, revision: number): KvHash | ErrorName {
+export function* hashValues(values: ValueStore, revision: number, budget: Budget): Work<KvHash | ErrorName> {
   const store = new Store({ index: new PagedKeyIndex(), values, leases, log: silentLogger });
-  finish(loadStore(store));
-  return finish(hashKv(store, revision)) ?? 'compacted';
+  yield* loadStore(store, budget);
+  return (yield* hashKv(store, revision, budget)) ?? 'compacted';
 }
 
 /** The error text without its `etcdserver:` prefix, such as `mvcc: required revision has been compacted`. */

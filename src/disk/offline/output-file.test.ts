@@ -92,8 +92,29 @@ test('an interrupted writer leaves nothing, and the next one cleans up after a k
     const child = inChild(`() => new Promise(() => { setInterval(() => {}, 1000); console.log('open'); })`, path);
     await once(child.stdout, 'data');
     child.kill(signal);
-    ok((await once(child, 'exit'))[0] !== 0);
+    // A shell stops its script only if the command dies of the signal.
+    deepEqual(await once(child, 'exit'), [null, signal]);
     if (signal === 'SIGKILL') await save(path, 'old');
     holds('old');
   }
+});
+
+test('a writer also ends on a signal whose default action is emulated, as in PID 1', posix, async () => {
+  const { path, holds } = setUp();
+  const emulate = `process.on('SIGTERM', Object.assign(() => {}, { isDefaultAction: true }))`;
+  const child = inChild(`() => new Promise(() => { ${emulate}; setTimeout(() => {}, 5000); console.log(); })`, path);
+  await once(child.stdout, 'data');
+  child.kill('SIGTERM');
+  deepEqual(await once(child, 'exit'), [null, 'SIGTERM']);
+  holds('old');
+});
+
+test('a signal that arrives during the last synchronous step is not lost', posix, async () => {
+  const module = new URL('./scratch-folder.js', import.meta.url);
+  const program = `import { makeScratchFolder } from '${module}';
+    const { remove } = makeScratchFolder(process.argv[1]);
+    process.kill(process.pid, 'SIGTERM');
+    remove();`;
+  const child = spawn(process.execPath, ['--input-type=module', '-e', program, setUp().folder]);
+  deepEqual(await once(child, 'exit'), [null, 'SIGTERM']);
 });

@@ -39,6 +39,7 @@ export class OutputError extends Error {
 }
 
 const standardOutput = 1;
+const standardError = 2;
 const fullPipePauseMs = 5;
 
 /** Calls `fill` to write the content. If it rejects, or the process is interrupted, an existing file is unchanged. */
@@ -86,12 +87,19 @@ export function checkOutput(path: string, { keepExisting = false }: OutputOption
   const stats = statOf(path);
   if (stats?.isDirectory() || path.endsWith('/') || path.endsWith(sep))
     throw new OutputError('EISDIR', `${path} is a directory: specify a file path`);
+  if (!stats?.isCharacterDevice() && leadsTo(path, standardError))
+    throw new OutputError(
+      'EINVAL',
+      `${path} is also standard error, so messages would ruin it: redirect them elsewhere`,
+    );
   if (keepExisting && stats !== undefined && !isStream(path)) throw new OutputError('EEXIST', `${path} already exists`);
 }
 
 /** Whether `path` leads to standard output. The command must then print its messages elsewhere. */
-export function isStandardOutput(path: string): boolean {
-  const [stats, own] = [statOf(path), fs.fstatSync(standardOutput, { bigint: true })];
+export const isStandardOutput = (path: string): boolean => leadsTo(path, standardOutput);
+
+function leadsTo(path: string, descriptor: number): boolean {
+  const [stats, own] = [statOf(path), fs.fstatSync(descriptor, { bigint: true })];
   return stats !== undefined && stats.ino !== 0n && stats.ino === own.ino && stats.dev === own.dev;
 }
 

@@ -13,6 +13,7 @@ import { dirname, join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type ClusterId, type MemberId, noMember } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
+import { sliceCost, withBudget } from '../../base/tasks/work.js';
 import { emptyLog, type RecoveredLog } from '../../member/log/recovered-log.js';
 import { commitWholeLog } from '../../member/log/whole-log.js';
 import { Replay } from '../../member/replay.js';
@@ -27,7 +28,7 @@ import { openStoredValues, type StoredValues } from '../values/stored-values.js'
 import { identityOf, recoveredOf } from '../wal/member-log.js';
 import { isRestoredLog } from '../wal/restored-log.js';
 import { logExists } from '../wal/wal.js';
-import { hashOf } from './database-hash.js';
+import { hashValues } from './database-hash.js';
 import { checkOutput, workFolderOf } from './output-file.js';
 import { salvageValues } from './salvage.js';
 import { makeScratchFolder } from './scratch-folder.js';
@@ -82,10 +83,18 @@ export async function hashStoppedMember(dataDir: string, revision: number): Prom
   try {
     return await new Rescue({ ...defaults, dataDir }, join(scratch.path, 'values')).replay(
       'committed',
-      async (_state, values) => hashOf(values, revision),
+      (_state, values) => hashInSlices(values, revision),
     );
   } finally {
     scratch.remove();
+  }
+}
+
+/** Pauses between slices, so that a signal is handled. */
+async function hashInSlices(values: StoredValues, revision: number): Promise<KvHash | ErrorName> {
+  for (const work = withBudget(sliceCost, (budget) => hashValues(values, revision, budget)); ; await nextTurn()) {
+    const step = work.next();
+    if (step.done === true) return step.value;
   }
 }
 

@@ -2,15 +2,29 @@
  * The hidden folders in which tools keep temporary files. They hold a cluster's data, so a command removes its own even
  * if it is interrupted, and removes any that a killed command left behind.
  *
- * Invariant: a folder's `lock` file is locked before it is renamed into place, and until its command ends.
+ * Invariant: a folder's `lock` file is locked before it is renamed into place, and until its command ends. The file
+ * names the host and the mount, because on some shared storage a lock shows nowhere else.
  */
-import { closeSync, lstatSync, mkdtempSync, openSync, readdirSync, rmSync } from 'node:fs';
-import { constants } from 'node:os';
+import {
+  closeSync,
+  lstatSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { constants, hostname } from 'node:os';
 import { basename, join } from 'node:path';
 import { checkLockSupport, renameNow, tryLock } from '../platform.js';
+import { raiseAtExit } from './raise-at-exit.js';
 
 const prefix = '.quorate-restore-';
 const lockName = 'lock';
+/** A folder from elsewhere, whose lock proves nothing, counts as in use until it has been unchanged for this long. */
+const remoteIdleMsMax = 3_600_000;
 
 export interface ScratchFolder {
   readonly path: string;
@@ -20,7 +34,7 @@ export interface ScratchFolder {
 export interface FolderState {
   /** True for a directory that this user owns. False for a symlink. */
   readonly isOwn: boolean;
-  /** `unknown` if there is no lock file, or if it cannot be tested. */
+  /** `unknown` if there is no lock file, or if it cannot be tested from here. */
   readonly lock: 'held' | 'free' | 'unknown';
 }
 
@@ -39,16 +53,19 @@ export function makeScratchFolder(parent: string): ScratchFolder {
       if (lock !== undefined) closeSync(lock);
       lock = undefined;
       removeFolder(path);
-      if (openFolders.delete(folder) && openFolders.size === 0) setExitHandlers('off');
+      openFolders.delete(folder);
+      // A signal that arrived during synchronous work is delivered in the next turn, and only if its handler remains.
+      setImmediate(() => setImmediate(() => openFolders.size === 0 && setExitHandlers('off')));
     },
   };
-  if (openFolders.size === 0) setExitHandlers('on');
+  if (!process.listeners('exit').includes(removeOpenFolders)) setExitHandlers('prependListener');
   openFolders.add(folder);
   return folder;
 }
 
-function setExitHandlers(action: 'on' | 'off'): void {
-  process[action]('exit', removeOpenFolders);
+/** The signal handler comes first, so that it also sees handlers that remove themselves when they run. */
+function setExitHandlers(action: 'prependListener' | 'off'): void {
+  process[action === 'off' ? 'off' : 'on']('exit', removeOpenFolders);
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process[action](signal, exitOnSignal);
 }
 
@@ -56,9 +73,14 @@ function removeOpenFolders(): void {
   for (const folder of openFolders) folder.remove();
 }
 
-/** Exits, unless the program handles the signal itself, as it does with SIGHUP under `nohup`. */
+/**
+ * Exits, unless the program handles the signal itself, as it does with SIGHUP under `nohup`. The launcher's handler for
+ * PID 1 does not count, because it too leaves the signal to any other handler.
+ */
 function exitOnSignal(signal: NodeJS.Signals): void {
-  if (process.listenerCount(signal) === 1) process.exit(128 + constants.signals[signal]);
+  if (process.listeners(signal).some((each) => each !== exitOnSignal && !('isDefaultAction' in each))) return;
+  raiseAtExit(signal);
+  process.exit(128 + constants.signals[signal]);
 }
 
 /** Creates and locks the lock file. If locking is unsupported there is none, so no other command removes the folder. */
@@ -68,9 +90,10 @@ function takeLock(folder: string): number | undefined {
   let file: number | undefined;
   try {
     file = openSync(tempPath, 'wx', 0o600);
+    writeFileSync(file, lockScopeOf(folder));
     if (tryLock(file, 'exclusive')) renameNow(tempPath, join(folder, lockName));
   } catch {
-    // The file system has no locks.
+    // The file system has no locks, or is full.
   }
   return file;
 }
@@ -103,11 +126,21 @@ function stateOf(path: string): FolderState {
 function testLock(folder: string): FolderState['lock'] {
   const file = openSync(join(folder, lockName), 'r+');
   try {
-    return tryLock(file, 'exclusive') ? 'free' : 'held';
+    if (!tryLock(file, 'exclusive')) return 'held';
+    // An older release leaves the file empty.
+    const isLocal = ['', lockScopeOf(folder)].includes(readFileSync(file, 'utf8'));
+    return isLocal || isIdle(folder) ? 'free' : 'unknown';
   } finally {
     closeSync(file);
   }
 }
+
+const lockScopeOf = (folder: string): string => `${hostname()} ${statSync(folder).dev}`;
+
+const isIdle = (folder: string): boolean =>
+  ['', ...readdirSync(folder, { recursive: true, encoding: 'utf8' })].every(
+    (name) => Date.now() - lstatSync(join(folder, name)).mtimeMs > remoteIdleMsMax,
+  );
 
 /** Removes the lock file last, so that the next command can finish an interrupted removal. */
 function removeFolder(folder: string): void {

@@ -8,7 +8,7 @@ import { outlivesHangup, raise } from '../../../host/process/signals.js';
 import type { Command, CommandFlag } from '../../command-tree.js';
 import { bool, text } from '../../flags.js';
 import { limitArguments } from '../argument-limit.js';
-import { interruptSignal } from '../concurrency/interruption.js';
+import { cancelSignal } from '../concurrency/interruption.js';
 import { endpointsOf } from '../connect.js';
 import { connectionFlagsOf } from '../context/connection-flags.js';
 import { badArguments, badFeature, exitCode, Failure, goErrorText, invalidInput, withNote } from '../failure.js';
@@ -84,7 +84,7 @@ function deleteKeys(session: Session): Promise<DeleteRangeResponse> {
 
 /** Runs `work`, which writes the check's keys. If it fails or is interrupted, deletes them. */
 async function deletingKeysOnFailure<T>(session: Session, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
-  const signal = interruptSignal();
+  const signal = cancelSignal();
   if (!outlivesHangup) process.once('SIGHUP', () => raise('SIGTERM'));
   try {
     const result = await work(signal);

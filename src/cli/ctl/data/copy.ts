@@ -8,7 +8,7 @@ import { smallWriteBytesMax } from '../../../quotas/tenant.js';
 import type { Command } from '../../command-tree.js';
 import { bool } from '../../flags.js';
 import { argumentBytes } from '../argument-bytes.js';
-import { interruptSignal } from '../concurrency/interruption.js';
+import { cancelSignal } from '../concurrency/interruption.js';
 import { badArguments, exitCode, Failure, withNote } from '../failure.js';
 import { groups } from '../groups.js';
 import { type PlannedWrite, pairsUnder, sizeOf, warnOfQuotas } from '../quota-forecast.js';
@@ -95,7 +95,7 @@ async function relocate(session: Session, job: Relocation): Promise<void> {
       `this would overwrite ${countText(plan.replaced.length, 'key')}:\n${keyLines(plan.replaced.map(replacedText))}Nothing was changed. To replace them, add --overwrite.${plan.replaced.some(({ isNewer }) => isNewer) ? ' To keep the newer values, add --overwrite-older instead.' : ''}`,
     );
   const run = new RelocationRun(job, plan, { isDry });
-  const signal = interruptSignal();
+  const signal = cancelSignal();
   const outcome = await runSteps(run.steps(session.isOn('atomic')), async (txn) => {
     signal.throwIfAborted();
     return session.bulkCaller(signal).call(kvService.txn, txn);

@@ -9,7 +9,7 @@ import { EtcdError } from '../../../client/errors.js';
 import type { Command } from '../../command-tree.js';
 import { bool } from '../../flags.js';
 import { BatchWriter } from '../batch-writer.js';
-import { interruptSignal } from '../concurrency/interruption.js';
+import { cancelSignal } from '../concurrency/interruption.js';
 import { badArguments, invalidInput, withNote } from '../failure.js';
 import { groups } from '../groups.js';
 import { warnOfQuotas } from '../quota-forecast.js';
@@ -90,7 +90,7 @@ async function* pairsIn(input: Readable): AsyncIterable<ParsedPair> {
 /** Writes the pairs in order. Prints how many were written, even after a failure or an interrupt. */
 async function writeAll(session: Session, pairs: AsyncIterable<ParsedPair>): Promise<void> {
   await session.channel();
-  const signal = interruptSignal();
+  const signal = cancelSignal();
   const modRevision = session.isOn('keep-existing') ? 0 : undefined;
   const counts = { put: 0, kept: 0, leased: 0 };
   let pending: ParsedPair[] = [];

@@ -22,7 +22,7 @@ type IntegerType = keyof typeof integerTypes;
  * Flags that users repeat to name more things. With any other flag the last value wins, so that a caller can override
  * what a wrapper script has set.
  */
-const singleFlags = ['prefix', 'peer-urls', 'accept', 'members'];
+const singleFlags = ['prefix', 'dest-prefix', 'peer-urls', 'accept', 'members'];
 
 /** Parses flags and arguments. For an invalid flag, returns cobra's message, and may pass advice to `onHint`. */
 export function readFlags(

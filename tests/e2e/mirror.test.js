@@ -3,6 +3,7 @@ import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { connect } from '../../dist/client/index.js';
 import { Relay } from '../../dist/testing/relay.js';
@@ -72,15 +73,15 @@ async function setUp(t, { prefix = '', source = 'quorate', destination = 'quorat
   return { from, to, home, start, sync };
 }
 
-/** Takes a backup. The result restores it without a gap in the revisions, and etcd also keeps its cluster ID. */
+/** Takes a backup. The result restores it, by default without a gap in the revisions, and etcd also keeps its cluster ID. */
 async function backUp(t, member) {
   const file = join(tempDir(t), 'backup.db');
   await outputOf(ctl(member, 'snapshot', 'save', file));
-  return async () => {
+  return async (bump = ['--bump-revision=0']) => {
     await member.stop();
     rmSync(member.dataDir, { recursive: true });
     const names = [`--initial-cluster=${member.initialCluster}`, `--initial-advertise-peer-urls=${member.peerUrl}`];
-    const flags = ['--bump-revision=0', `--data-dir=${member.dataDir}`, ...names];
+    const flags = [...bump, `--data-dir=${member.dataDir}`, ...names];
     await outputOf(commandOf(`${member.program}utl`, 'snapshot', 'restore', file, ...flags));
     await member.start().ready();
   };
@@ -256,10 +257,10 @@ test('a mirror that is killed during its copy, or within a transaction, misses n
   await start(to).holds({ 'app/k199': '2', 'app/own': '1' });
 });
 
-test('mirrors of one prefix, of a longer one and of all keys share a destination, and each resumes', async (t) => {
+test('mirrors of a prefix, of a longer one and of all keys share a destination, and each resumes', async (t) => {
   const { from, to, home } = await setUp(t);
   await write(to, { 'app/x/own': '1' });
-  const prefixes = ['app/', 'app/', 'app/x/', ''];
+  const prefixes = ['app/', 'app/x/', ''];
   for (const key of ['app/x/1', 'app/x/2']) {
     await write(from, { 'app/x/1': null }, { [key]: '1' });
     const mirrors = prefixes.map((prefix) => startMirror(t, from, to, { prefix, home }));
@@ -318,9 +319,134 @@ test('a mirror is rejected while another one copies its keys back, but not for a
   await write(to, { 'back/b': '1' });
   const forward = start();
   await forward.holds({ 'app/x/a': '1' });
-  const loop = /a running mirror copies these keys from the destination to the source/;
+  const loop = /would copy its own writes/;
   await Promise.all(['app/', 'app/x/'].map((prefix) => startMirror(t, to, from, { prefix }).fails(loop, 128)));
   await startMirror(t, to, from, { prefix: 'back/' }).holds({ 'back/b': '1' });
   await (await forward.holds({ 'app/x/a': '1' })).stop();
-  equal(await outputOf(ctl(to, 'lease', 'list')), 'found 0 leases\n');
+  const hasNoLease = async () => (await outputOf(ctl(to, 'lease', 'list'))) === 'found 0 leases\n';
+  await waitFor('the leases to expire', hasNoLease, timeoutMs);
+});
+
+for (const hasSameId of [false, true])
+  test(`every loop of two clusters with ${hasSameId ? 'one ID' : 'two IDs'} is rejected, but a chain is not`, async (t) => {
+    const [a, b, c] = await Promise.all([0, 1, 2].map(() => startMember(t, { program: 'etcd' })));
+    // etcd derives the cluster ID from the peer URL, to which a single member never connects.
+    for (const member of hasSameId ? [b, c] : []) {
+      await member.stop();
+      rmSync(member.dataDir, { recursive: true });
+      member.flags = [`--initial-cluster=${a.initialCluster}`, `--initial-advertise-peer-urls=${a.peerUrl}`];
+      await member.start().ready();
+    }
+    const idOf = async (side) => /"cluster_id":(\d+)/.exec(await outputOf(ctl(side, 'get', 'x', '-w=json')))[1];
+    equal((await idOf(a)) === (await idOf(b)), hasSameId);
+    const start = (from, to, prefix, renamed) =>
+      startMirror(t, from, to, { prefix, flags: [`--dest-prefix=${renamed}`] });
+    await write(a, { 'app/k': '1' });
+    await start(a, b, 'app/', 'from-a/').holds({ 'from-a/k': '1' }, 'from-a/');
+    await start(b, c, 'from-a/', 'app/').holds({ 'app/k': '1' }, 'app/');
+    await start(b, a, 'from-a/', 'copy/').holds({ 'copy/k': '1' }, 'copy/');
+    // The loop must be found although the members have changed since the first mirror started.
+    await outputOf(ctl(a, 'member', 'add', 'new', '--learner', `--peer-urls=http://127.0.0.1:${await freePort()}`));
+    await a.stop();
+    a.flags = [`--advertise-client-urls=http://localhost:${a.port}`];
+    await a.start().ready();
+    const loops = [
+      start(b, a, '', 'app/from-b/'),
+      start(b, a, 'from-a/x/', 'app/x/y/'),
+      start(b, a, 'from-', 'ap'),
+      start(a, b, '', 'from-a/all/'),
+    ];
+    for (const mirror of loops) await mirror.fails(/would copy its own writes/, 128);
+    deepEqual(await pairsOf(a, 'ap'), { 'app/k': '1' });
+  });
+
+for (const prefix of ['app/', ''])
+  test(`a mirror of '${prefix}' notices a destination that is restored with a higher revision`, async (t) => {
+    const { from, to, start } = await setUp(t, { prefix, destination: 'etcd' });
+    await write(from, { 'app/gone': '1' });
+    const mirror = start();
+    await mirror.holds({ 'app/gone': '1' });
+    const restore = await backUp(t, to);
+    await write(from, { 'app/gone': null, 'app/job': '1' }, { 'app/job': null, 'app/b': '1' });
+    await mirror.holds({ 'app/b': '1' });
+    await sleep(1500);
+    await restore(['--bump-revision=1000000000', '--mark-compacted']);
+    await write(from, { 'app/c': '1' });
+    await mirror.fails(/the destination has been restored or replaced/);
+    if (prefix === '') await start().fails(/the destination .* has been restored\n.*\n {2}app\/gone\n/);
+    else await start().holds({ 'app/b': '1', 'app/c': '1' });
+  });
+
+test('a second run of a mirror waits for the first, and then misses no deletion', async (t) => {
+  const { from, to, start } = await setUp(t, { prefix: 'app/' });
+  const relay = await Relay.to(to.url);
+  defer(t, () => relay.close());
+  await write(from, { 'app/a': '1' });
+  const first = await startMirror(t, from, relay, { prefix: 'app/' }).holds({ 'app/a': '1' });
+  // The first run now has a backlog of puts, whose deletions it will not reach.
+  relay.delayResponses(200);
+  const jobs = (value) => Object.fromEntries(Array.from({ length: 200 }, (_, i) => [`app/job${i}`, value]));
+  await write(from, jobs('1'), jobs(null), { 'app/a': '2' });
+  const second = start();
+  await waitFor('a notice', () => second.child.stderr.includes('waiting for another run'), timeoutMs);
+  equal((await pairsOf(to, 'app/a'))['app/a'], '1');
+  await first.stop();
+  await second.holds({ 'app/a': '2' });
+});
+
+test('a mirror that was paused goes on, unless another run has taken over', async (t) => {
+  const { from, to, start } = await setUp(t, { prefix: 'app/' });
+  await write(from, { 'app/a': '1' });
+  const first = start();
+  await first.holds({ 'app/a': '1' });
+  first.child.signal('SIGSTOP');
+  await sleep(7000);
+  await write(from, { 'app/a': '2' });
+  first.child.signal('SIGCONT');
+  await first.holds({ 'app/a': '2' });
+  first.child.signal('SIGSTOP');
+  await write(from, { 'app/job': '1' }, { 'app/job': null, 'app/a': '3' });
+  await start().holds({ 'app/a': '3' });
+  const versionOf = () => withClient(to, async (etcd) => (await etcd.get('app/a')).version);
+  const before = await versionOf();
+  first.child.signal('SIGCONT');
+  await first.fails(/another run of this mirror has taken over/);
+  equal(await versionOf(), before);
+});
+
+test("a mirror seldom repeats a request for progress that etcd's proxy rejects", async (t) => {
+  const { from, to } = await setUp(t, { source: 'etcd' });
+  const port = await freePort();
+  const flags = [`--listen-addr=127.0.0.1:${port}`, `--endpoints=${from.endpoint}`, `--data-dir=${tempDir(t)}`];
+  const proxy = startProcess(t, commandOf('etcd', 'grpc-proxy', 'start', ...flags));
+  await waitFor('the proxy', () => pageOf(port, '/health', 1000));
+  await write(from, { a: '1' });
+  await startMirror(t, { url: `http://127.0.0.1:${port}` }, to).holds({ a: '1' });
+  await sleep(10_000);
+  const errors = proxy.stderr.split('not supported request type').length - 1;
+  ok(errors <= 5, `${errors} errors`);
+});
+
+test('the same --rev replays into a destination that was seeded again', async (t) => {
+  const { from, to, sync } = await setUp(t);
+  await write(from, { a: '1', gone: '1' });
+  const rev = `--rev=${(await revisionOf(from)) + 1}`;
+  await write(from, { gone: null, b: '1' });
+  await write(to, { a: '1', gone: '1' });
+  await sync({ a: '1', b: '1' }, rev);
+  await replace(to);
+  await write(to, { a: '1', gone: '1' });
+  await sync({ a: '1', b: '1' }, rev);
+});
+
+test('--rev fails after a restore of the source, and leaving it out repairs the destination', async (t) => {
+  const { from, to, start, sync } = await setUp(t, { prefix: 'app/', source: 'etcd' });
+  for (const side of [from, to]) await write(side, { 'app/conf': 'good', 'app/other': '1' });
+  const rev = `--rev=${(await revisionOf(from)) + 1}`;
+  const restore = await backUp(t, from);
+  await write(from, { 'app/conf': 'bad', 'app/other': null });
+  await sync({ 'app/conf': 'bad' }, rev);
+  await restore(['--bump-revision=1000000000', '--mark-compacted']);
+  await start(rev).fails(/leave out --rev/);
+  await sync({ 'app/conf': 'good', 'app/other': '1' });
 });

@@ -2,7 +2,7 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer, text } from 'node:stream/consumers';
@@ -175,7 +175,7 @@ test('lock fails if the lock was lost while its command ran', async () => {
   }
 });
 
-test('an interrupted check deletes its keys, and fails', posix, async () => {
+test('an interrupted check deletes its keys, and dies of the signal', posix, async () => {
   for (const [kind, signal] of [
     ['perf', 'SIGINT'],
     ['datascale', 'SIGTERM'],
@@ -184,9 +184,29 @@ test('an interrupted check deletes its keys, and fails', posix, async () => {
     const { child, ended } = start('check', kind, '--load=m', '--prefix=check/');
     await untilKeys('check/');
     child.kill(signal);
-    deepEqual([(await ended).code, await etcd.count({ prefix: 'check/' })], [1, 0]);
+    await ended;
+    deepEqual([child.signalCode, await etcd.count({ prefix: 'check/' })], [signal.replace('HUP', 'TERM'), 0]);
   }
   equal((await ctl('check', 'perf', '--prefix=')).code, 128);
+});
+
+test('an interrupted import or cp says how far it came, and dies of the signal', posix, async () => {
+  const lines = Array.from({ length: 30_000 }, (_, i) => `${JSON.stringify({ key: `many/${i}`, value: 'v' })}\n`);
+  const interrupt = async ({ child, ended }: ReturnType<typeof start>, prefix: string) => {
+    await untilKeys(prefix);
+    child.kill('SIGINT');
+    match((await ended).err, /context canceled/);
+    equal(child.signalCode, 'SIGINT');
+  };
+  const startImport = () => {
+    const started = start('import');
+    started.child.stdin.on('error', () => {}).end(lines.join(''));
+    return started;
+  };
+  await interrupt(startImport(), 'many/');
+  equal((await startImport().ended).code, 0);
+  await interrupt(start('cp', '--prefix', 'many/', 'copies/'), 'copies/');
+  for (const prefix of ['many/', 'copies/']) await etcd.delete({ prefix });
 });
 
 test('contexts that are added at once are all saved', async () => {
@@ -195,4 +215,22 @@ test('contexts that are added at once are all saved', async () => {
   for (const { code, err } of outcomes) equal(code, 0, err);
   const { out } = await ctl('context', 'list');
   for (const name of names) ok(out.includes(name), name);
+});
+
+test('a snapshot is not written to the file that receives the messages', posix, async () => {
+  const file = join(home, 'mixed.db');
+  const descriptor = openSync(file, 'w');
+  const argv = [binary, `--endpoints=${member.clientUrl}`, 'snapshot', 'save', '/dev/stdout'];
+  const [code] = await once(spawn(process.execPath, argv, { stdio: ['ignore', descriptor, descriptor] }), 'exit');
+  closeSync(descriptor);
+  ok(code !== 0);
+  match(readFileSync(file, 'utf8'), /^Error: .* is also standard error/);
+});
+
+test('make-mirror ignores none of its flags', async () => {
+  const mirror = async (...flags: string[]) => (await ctl('make-mirror', ...flags, member.clientUrl)).err;
+  match(await mirror('--dest-password=x'), /--dest-password needs --dest-user/);
+  match(await mirror('--dest-prefix=a/', '--dest-prefix=b/'), /dest-prefix.*(once|twice|repeated)/);
+  match(await mirror('--rev=-3'), /--rev must not be negative/);
+  match(await mirror('--dest-insecure-transport=false'), /^Warning: .*--dest-insecure-transport=false/);
 });

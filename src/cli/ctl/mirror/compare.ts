@@ -3,11 +3,13 @@ import { type Bytes, compareBytes, concatBytes, equalBytes } from '../../../base
 import type { Caller } from '../../../client/caller.js';
 import { EtcdError } from '../../../client/errors.js';
 import { pagesOf } from '../../../client/kv/pages.js';
-import { EventEventType, type KeyValue, kvService } from '../../../gen/api.js';
+import { EventEventType, type KeyValue, kvService, maintenanceService } from '../../../gen/api.js';
 import { cancellationOf, ResponseWatch } from '../watch/response-watch.js';
 import { emptyDigest, type KeyDigest, toggleKey } from './key-digest.js';
 import { destinationKey, ignoreDenial, keyOf, nameOf, type Route, rangeOf, type Side, sourceKey } from './route.js';
-import type { LastWrites, PastWrite } from './start-plan.js';
+import type { LastWrites, PastWrite, StartState } from './start-plan.js';
+
+type Surplus = StartState['surplus'];
 
 const progressIntervalMs = 100;
 /** Old servers and some proxies never report that a watch has caught up, so this much silence ends the history too. */
@@ -65,11 +67,24 @@ export async function missingPairs(route: Route, pairs: readonly KeyValue[]): Pr
 
 /**
  * Whether a surplus key may be the copy of a key that the source has deleted. A complete history shows this. Once it is
- * compacted, any key that the destination shares with the source suggests an earlier mirror.
+ * compacted, any key that the destination shares with the source suggests an earlier mirror. If the
+ * destination may not be read, it may have any key.
  */
-export async function mayHoldDeleted(watcher: Caller, route: Route, surplus: ReadonlySet<string>, revision: number) {
+export async function mayHoldDeleted(watcher: Caller, route: Route, surplus: Surplus, revision: number) {
   const found = await findDeletion(watcher, route.source, surplus, revision);
-  return found === 'deleted' || (found === 'unknown' && (await holdsCopies(route)));
+  return found === 'deleted' || (found === 'unknown' && (surplus === undefined || (await holdsCopies(route))));
+}
+
+const statusOf = ({ cluster }: Side) => cluster.call(maintenanceService.status, {}).catch(() => undefined);
+
+/** Before 3.5.13, etcd could respond to a progress request with a revision whose events it had not yet sent. */
+export async function reportsExactProgress(source: Side): Promise<boolean> {
+  return ((await statusOf(source))?.version ?? '').localeCompare('3.5.13', 'en', { numeric: true }) >= 0;
+}
+
+export async function spareEntriesOf(side: Side): Promise<number | undefined> {
+  const status = await statusOf(side);
+  return status?.header && status.raftIndex ? Number(status.raftIndex) - status.header.revision : undefined;
 }
 
 /** Whether the destination has any of the source's keys with the same value. */
@@ -79,12 +94,13 @@ async function holdsCopies(route: Route): Promise<boolean> {
   return false;
 }
 
-/** Searches the source's history, up to `revision`, for a deletion of one of the named keys. */
-async function findDeletion(watcher: Caller, source: Side, names: ReadonlySet<string>, revision: number) {
+/** Searches the source's history, up to `revision`, for a deletion of one of the named keys, or else of any key. */
+async function findDeletion(watcher: Caller, source: Side, names: Surplus, revision: number) {
+  const mayRequestProgress = await reportsExactProgress(source);
   const open = (startRevision: number) => new ResponseWatch(watcher, { ...rangeOf(source), startRevision });
   let watch = open(1);
   let isCompacted = false;
-  const progress = setInterval(() => watch.requestProgress(), progressIntervalMs);
+  const progress = setInterval(() => mayRequestProgress && watch.requestProgress(), progressIntervalMs);
   const silence = setTimeout(() => watch.close(), historyTimeoutMs);
   try {
     for (let response = await watch.next(); response !== undefined; response = await watch.next()) {
@@ -97,7 +113,7 @@ async function findDeletion(watcher: Caller, source: Side, names: ReadonlySet<st
         continue;
       }
       if (response.canceled) throw cancellationOf(response);
-      if (events.some(({ type, kv }) => type === EventEventType.DELETE && kv && names.has(nameOf(kv.key))))
+      if (events.some(({ type, kv }) => type === EventEventType.DELETE && kv && (names?.has(nameOf(kv.key)) ?? true)))
         return 'deleted';
       if ((events.at(-1)?.kv?.modRevision ?? header?.revision ?? 0) >= revision)
         return isCompacted ? 'unknown' : 'neverDeleted';

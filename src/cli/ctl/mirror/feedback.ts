@@ -1,53 +1,41 @@
 /**
- * Detects a mirror whose writes would come back to it.
+ * Detects a mirror that writes into its own source. `claim.ts` detects a loop through other mirrors.
  *
  * A proxy with `--namespace` renames keys, so behind a proxy, prefixes alone prove nothing. If both sides show the same
  * keys, the loop is known before the first write. Otherwise, that write shows it.
  */
 import { randomBytes } from 'node:crypto';
 import { equalBytes, noBytes } from '../../../base/bytes.js';
-import type { Caller } from '../../../client/caller.js';
 import { EtcdError } from '../../../client/errors.js';
 import { clusterService, kvService, leaseService } from '../../../gen/api.js';
 import { badArguments } from '../failure.js';
 import { countKeys, covers, ignoreDenial, type Route, rangeOf, type Side } from './route.js';
-import { hasReverseMirror, type Place, RouteLease } from './route-lease.js';
 import { observeClusters } from './start.js';
 
 const probeTtlSeconds = 60;
 
-/** Throws if the destination feeds the source. Returns the lease that shows this mirror to later ones, if it has one. */
-export async function rejectFeedback(route: Route, target: Caller): Promise<RouteLease | undefined> {
+export interface ClusterIds {
+  readonly from: string;
+  readonly to: string;
+}
+
+/** Throws if the destination lies in the source. Returns the clusters' IDs, unless a proxy may rename their keys. */
+export async function rejectFeedback(route: Route): Promise<ClusterIds | undefined> {
   const { source, destination } = await observeClusters(route);
-  const [from, to] = [await placeOf(route.source), await placeOf(route.destination)];
-  const isDirect = from !== undefined && to !== undefined;
+  const isDirect = (await isMember(route.source)) && (await isMember(route.destination));
   const overlaps = covers(route.source, route.destination.prefix) || covers(route.destination, route.source.prefix);
   const mayLoop = overlaps && source.clusterId === destination.clusterId && (await isOneCluster(route));
   if (mayLoop && (isDirect || (await showSameKeys(route))))
     throw badArguments(
       'the destination is the source cluster, and the prefixes overlap, so the mirror would copy its own writes: choose another destination or --dest-prefix',
     );
-  if (!isDirect) return undefined;
-  const lease = new RouteLease(target, from, to);
-  // Hold the lease first, so that two mirrors that start together do not miss each other.
-  await lease.hold();
-  try {
-    if (!(await hasReverseMirror(route.source.cluster, from, to))) return lease;
-    throw badArguments(
-      'a running mirror copies these keys from the destination to the source, so this one would copy its own writes: stop that mirror, or give each direction its own --prefix',
-    );
-  } catch (cause) {
-    await lease.release();
-    throw cause;
-  }
+  return isDirect ? { from: source.clusterId, to: destination.clusterId } : undefined;
 }
 
-/** Returns undefined unless the side is known to be a member. A proxy lists itself as a member without an ID. */
-async function placeOf({ cluster, prefix }: Side): Promise<Place | undefined> {
+/** Whether the side is known to be a member. A proxy lists itself as a member without an ID. */
+async function isMember({ cluster }: Side): Promise<boolean> {
   const list = await cluster.call(clusterService.memberList, {}).catch(() => undefined);
-  if (list === undefined || list.members.every(({ ID }) => ID === 0n)) return undefined;
-  const urls = list.members.flatMap(({ clientURLs }) => clientURLs).sort();
-  return { clusterName: `${list.header?.clusterId} ${urls}`, prefix };
+  return list?.members.some(({ ID }) => ID !== 0n) ?? false;
 }
 
 /** Whether the source's range shows the write that got `revision` at the destination. */

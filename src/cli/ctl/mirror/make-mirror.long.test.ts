@@ -100,7 +100,7 @@ test('the checkpoint of an idle prefix keeps up with compactions', async (t) => 
   await start().until([]);
 });
 
-test('a user who may only write the prefix can mirror and resume', async (t) => {
+test('a user who may only write the prefix can mirror and resume, but not without a checkpoint', async (t) => {
   const { from, to } = await setUp(t, 'app/');
   const home = mkdtempSync(join(tmpdir(), 'quorate-mirror-'));
   t.after(() => rmSync(home, { recursive: true }));
@@ -116,10 +116,20 @@ test('a user who may only write the prefix can mirror and resume', async (t) => 
     const mirror = ctl(`--endpoints=${from.url}`, 'make-mirror', '--prefix=app/', '--dest-user=ada:pw', to.url);
     const errors = text(mirror.stderr);
     t.after(() => mirror.kill('SIGKILL'));
-    while (mirror.exitCode === null && (await root.get(key)) === undefined) await sleep(20);
+    const keys = async () => (await root.list({ prefix: '' })).pairs.map((pair) => pair.key).join();
+    for (const endMs = Date.now() + 30_000; (await keys()) !== key && Date.now() < endMs; ) await sleep(20);
     mirror.kill();
     equal(await errors, '');
-    equal(await root.count({ prefix: '' }), 1);
+    equal(await keys(), key);
+  }
+  rmSync(join(home, 'quorate'), { recursive: true });
+  await from.etcd.delete('app/b');
+  for (const isCompacted of [false, true]) {
+    if (isCompacted) await from.etcd.compact((await from.etcd.put('other', '1')).revision);
+    const mirror = ctl(`--endpoints=${from.url}`, 'make-mirror', '--prefix=app/', '--dest-user=ada:pw', to.url);
+    const timer = setTimeout(() => mirror.kill('SIGKILL'), 15_000);
+    match(await text(mirror.stderr), /no checkpoint.*\n.*--start-over/);
+    clearTimeout(timer);
   }
 });
 

@@ -12,6 +12,7 @@ import { stopOnSignals } from '../../../host/process/signals.js';
 import { dashboardHeader } from '../../../http/dashboard-requests.js';
 import type { Command } from '../../command-tree.js';
 import { bool, int, text, uint } from '../../flags.js';
+import { unusedTlsWarning } from '../../unused-tls.js';
 import { argumentBytes } from '../argument-bytes.js';
 import { openChannel, userAndPassword } from '../connect.js';
 import { badArguments } from '../failure.js';
@@ -19,6 +20,7 @@ import { groups } from '../groups.js';
 import { requestWith } from '../metrics.js';
 import { forecastTimeoutMs, warnOfQuotas } from '../quota-forecast.js';
 import { inSession, type Session } from '../session.js';
+import { Claim } from './claim.js';
 import { rejectFeedback } from './feedback.js';
 import { Mirror } from './mirror.js';
 import { prepareStart } from './start.js';
@@ -52,6 +54,7 @@ export const makeMirrorCommand: Command = {
     const destination = session.onlyArgument('make-mirror takes one destination argument');
     if (session.isOn('no-dest-prefix') && session.text('dest-prefix') !== '')
       throw badArguments('`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one');
+    if (session.number('rev') < 0) throw badArguments('--rev must not be negative');
     const { target, get } = await openTarget(session, destination);
     let source: Channel | undefined;
     try {
@@ -76,13 +79,16 @@ async function runMirror(session: Session, endpoint: string, { source, target, g
   const keepsPrefix = session.text('dest-prefix') === '' && !session.isOn('no-dest-prefix');
   const targetPrefix = keepsPrefix ? prefix : argumentBytes(session.text('dest-prefix'));
   const mirror = new Mirror(session, { source, target, prefix, targetPrefix });
-  const lease = await rejectFeedback(mirror.route, target);
+  const clusterIds = await rejectFeedback(mirror.route);
+  const onWait = () => session.output.err('Warning: waiting for another run of this mirror to stop.\n');
+  const claim = clusterIds && new Claim(mirror.route, clusterIds, { source, target }, onWait);
   const finish = async () => {
-    const steps = Promise.all([mirror.saveProgress(), lease?.release()]);
+    const steps = Promise.all([mirror.saveProgress(), claim?.release()]);
     await Promise.race([steps, sleep(finishTimeoutMs, undefined, { ref: false })]);
   };
   const report = setInterval(() => session.print(`${mirror.total}\n`), reportIntervalMs);
   try {
+    await claim?.take();
     const start = await prepareStart(session, mirror.route, endpoint);
     session.output.becomeLog?.();
     stopOnSignals(silentLogger, finish);
@@ -90,7 +96,7 @@ async function runMirror(session: Session, endpoint: string, { source, target, g
       const writes = () => mirror.initialWrites();
       await warnOfQuotas(session, { under: targetPrefix, writes, target: { cluster: paced(target), get } });
     }
-    await mirror.run(start);
+    await mirror.run(start, claim?.lock);
   } finally {
     clearInterval(report);
     await finish();
@@ -106,6 +112,12 @@ async function openTarget(session: Session, endpoint: string): Promise<Omit<Conn
   const file = (name: string) => session.text(name) || undefined;
   const [cert, key, ca, user] = ['dest-cert', 'dest-key', 'dest-cacert', 'dest-user'].map(file);
   const isPlaintext = session.isOn('dest-insecure-transport') && (cert ?? key ?? ca) === undefined;
+  if (user === undefined && session.text('dest-password') !== '')
+    throw badArguments('--dest-password needs --dest-user');
+  const tlsFlags = ['dest-cacert', 'dest-cert', 'dest-key'].filter(file);
+  if (!session.isOn('dest-insecure-transport')) tlsFlags.push('dest-insecure-transport=false');
+  const warning = unusedTlsWarning([endpoint], tlsFlags);
+  if (warning !== undefined) session.output.err(`Warning: ${warning}\n`);
   const prompt = 'Destination Password: ';
   const login = user && (await userAndPassword(session, user, session.text('dest-password'), prompt));
   try {

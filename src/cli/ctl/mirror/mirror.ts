@@ -6,25 +6,19 @@ import { EtcdError } from '../../../client/errors.js';
 import { pagesOf } from '../../../client/kv/pages.js';
 import { paced } from '../../../client/paced-caller.js';
 import { Backoff } from '../../../client/retry.js';
-import {
-  type Event,
-  EventEventType,
-  type KeyValue,
-  kvService,
-  maintenanceService,
-  type ResponseHeader,
-} from '../../../gen/api.js';
+import { type Event, EventEventType, type KeyValue, kvService, type ResponseHeader } from '../../../gen/api.js';
 import { BatchWriter, type Write } from '../batch-writer.js';
 import { badArguments, exitCode, Failure, goErrorText } from '../failure.js';
 import { pairsUnder } from '../quota-forecast.js';
 import type { Session } from '../session.js';
 import { cancellationOf, ResponseWatch, readAheadBytes } from '../watch/response-watch.js';
-import { missingPairs } from './compare.js';
+import { missingPairs, reportsExactProgress, spareEntriesOf } from './compare.js';
 import { showsWrite } from './feedback.js';
 import { Progress } from './progress.js';
 import { destinationKey, nameOf, type Route, rangeOf } from './route.js';
+import type { RouteLock } from './route-lock.js';
 import type { Start } from './start.js';
-import { isCopied, planChange } from './start-plan.js';
+import { hasLostEntries, isCopied, planChange } from './start-plan.js';
 
 /** Keeps batches small, so that a keepalive ping does not time out behind one on a slow link. */
 const batchBytesMax = 64 << 10;
@@ -42,6 +36,7 @@ export class Mirror {
   total = 0;
   readonly #session: Session;
   readonly #source: Channel;
+  readonly #target: Channel;
   readonly #writer: BatchWriter;
   readonly #txnOpsMax: number;
   #isWatching = false;
@@ -52,6 +47,7 @@ export class Mirror {
   /** Why the mirror was stopped. It explains the errors that follow. */
   #failure: Failure | undefined;
   #progress: Progress | undefined;
+  #lock: RouteLock | undefined;
 
   constructor(session: Session, { source, target, prefix, targetPrefix }: MirrorOptions) {
     this.#session = session;
@@ -61,24 +57,37 @@ export class Mirror {
       destination: { cluster: this.#withRetries(target), prefix: targetPrefix },
     };
     this.#txnOpsMax = Math.max(1, session.number('max-txn-ops'));
-    const writes = this.#withRetries(target, (header) => {
-      this.#writeRevision = header?.revision ?? 0;
+    this.#target = target;
+    const writes = this.#withRetries({
+      call: async (method, request, options) => {
+        await this.#lock?.hold();
+        const response = await target.call(method, request, options);
+        this.#writeRevision = (response as { header?: ResponseHeader }).header?.revision ?? 0;
+        return response;
+      },
     });
     const onWritten = (write: Write) => {
       this.total++;
       this.#progress?.wrote(write, this.#writeRevision);
     };
     this.#writer = new BatchWriter(writes, onWritten, this.#txnOpsMax, batchBytesMax);
-    this.#stopOnReset(source, 'source');
-    this.#stopOnReset(target, 'destination');
+    source.monitor.on('historyReset', ({ detail }) => this.#stopAfterReset('source', detail));
+    target.monitor.on('historyReset', ({ detail }) => this.#stopAfterReset('destination', detail));
   }
 
   /** Closes the channel at once, so that neither a change nor a checkpoint crosses from one history to the other. */
-  #stopOnReset(channel: Channel, side: string): void {
-    channel.monitor.on('historyReset', ({ detail }) => {
-      this.#stop(`the ${side} has been restored or replaced: ${detail}\nRun this command again.`);
-      channel.close();
-    });
+  #stopAfterReset(side: 'source' | 'destination', detail: string): void {
+    this.#stop(`the ${side} has been restored or replaced: ${detail}\nRun this command again.`);
+    (side === 'source' ? this.#source : this.#target).close();
+  }
+
+  /** Detects a restore that has raised and compacted the revision, after which the channel may find no evidence. */
+  async #checkDestination({ state }: Start): Promise<void> {
+    const before = state.destination;
+    if (before.spareEntries === undefined) return;
+    if (!hasLostEntries(before, { spareEntries: await spareEntriesOf(this.route.destination) })) return;
+    this.#stopAfterReset('destination', 'its revision has advanced further than its Raft log');
+    throw this.#failure;
   }
 
   #stop(message: string): void {
@@ -90,14 +99,12 @@ export class Mirror {
    * Once the mirror has started, retries while a cluster is unreachable. As in etcdctl, calls have no deadline. A write
    * with an unknown outcome is not retried: it could land out of order.
    */
-  #withRetries(channel: Channel, onHeader?: (header: ResponseHeader | undefined) => void): Pick<Channel, 'call'> {
+  #withRetries(channel: Pick<Channel, 'call'>): Pick<Channel, 'call'> {
     return paced({
       call: async (method, request, options) => {
         for (const backoff = new Backoff(); ; await backoff.pause()) {
           try {
-            const response = await channel.call(method, request, { ...options, timeoutMs: 0 });
-            onHeader?.((response as { header?: ResponseHeader }).header);
-            return response;
+            return await channel.call(method, request, { ...options, timeoutMs: 0 });
           } catch (cause) {
             const isUnreachable = cause instanceof EtcdError && cause.is('unreachable') && !cause.is('outcomeUnknown');
             if (!isUnreachable || (this.total === 0 && !this.#isWatching)) throw cause;
@@ -113,10 +120,13 @@ export class Mirror {
     for await (const pair of pairsUnder(this.#session.bulkCaller(), this.route.source.prefix)) yield this.#put(pair);
   }
 
-  async run(start: Start): Promise<never> {
+  async run(start: Start, lock: RouteLock | undefined): Promise<never> {
     const { plan, state } = start;
     const range = rangeOf(this.route.source);
-    const progress = new Progress(start);
+    const progress = new Progress(start, () => this.#checkDestination(start));
+    this.#lock = lock;
+    // The check is repeated before the next checkpoint, so an error loses nothing.
+    this.#target.monitor.on('connect', () => void this.#checkDestination(start).catch(() => {}));
     // Save before the first write, so that even an interrupted copy learns of the deletions that follow it.
     if (plan.copyRevision !== undefined) await progress.save();
     this.#progress = progress;
@@ -164,9 +174,12 @@ export class Mirror {
 
   async #follow(watch: ResponseWatch, start: Start, progress: Progress): Promise<never> {
     // The checkpoint of an idle range must advance too, or a compaction would overtake it.
-    const mayRequestProgress = await reportsExactProgress(this.#source);
+    const mayRequestProgress = await reportsExactProgress(this.route.source);
+    let silentTicks = 0;
     const timer = setInterval(() => {
-      if (mayRequestProgress) watch.requestProgress();
+      // Double the pause while there is no response, because etcd's proxy only logs an error for each request.
+      if (mayRequestProgress && Number.isInteger(Math.log2(++silentTicks))) watch.requestProgress();
+      this.#lock?.hold().catch((cause: unknown) => this.#stop(goErrorText(cause)));
       if (!progress.isSaveDue) return;
       progress.save().catch((cause: unknown) => {
         // A write with an unknown outcome can only set the checkpoint back, so the mirror need not end.
@@ -177,6 +190,7 @@ export class Mirror {
     try {
       for (let response = await watch.next(); response !== undefined; response = await watch.next()) {
         if (this.#failure !== undefined) break;
+        silentTicks = 0;
         if (response.canceled) throw cancellationOf(response);
         if (response.events.length === 0) progress.advance(response.header?.revision ?? 0, []);
         await this.#replay(response.events, start, progress);
@@ -215,12 +229,6 @@ export class Mirror {
   #put({ key, value }: KeyValue): Write {
     return { key: destinationKey(this.route, key), put: { value } };
   }
-}
-
-/** Before 3.5.13, etcd could respond to a progress request with a revision whose events it had not yet sent. */
-async function reportsExactProgress(source: Channel): Promise<boolean> {
-  const status = await source.call(maintenanceService.status, {}).catch(() => undefined);
-  return (status?.version ?? '').localeCompare('3.5.13', 'en', { numeric: true }) >= 0;
 }
 
 async function readAhead<Page extends { readonly kvs: readonly KeyValue[] }>(

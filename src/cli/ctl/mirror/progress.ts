@@ -11,6 +11,7 @@ const idleSaveIntervalMs = 30_000;
 
 export class Progress {
   readonly #start: Start;
+  readonly #checkDestination: () => Promise<void>;
   #destination: ClusterState & LastWrites;
   #revision: number;
   #keyDigest: KeyDigest | undefined;
@@ -19,8 +20,10 @@ export class Progress {
   #hasUnsavedChanges = false;
   #saving: Promise<void> | undefined;
 
-  constructor(start: Start) {
+  /** `checkDestination` runs before each save, and throws if the destination has lost what the checkpoint would claim. */
+  constructor(start: Start, checkDestination: () => Promise<void>) {
     this.#start = start;
+    this.#checkDestination = checkDestination;
     const { state } = start;
     this.#destination = { ...(!isDestinationReplaced(state) && state.checkpoint?.destination), ...state.destination };
     this.#revision = this.#savedRevision = start.plan.from.revision;
@@ -69,7 +72,9 @@ export class Progress {
     const { checkpoints, state } = this.#start;
     const source = { ...state.source, revision: this.#revision, keyDigest: this.#keyDigest };
     this.#hasUnsavedChanges = false;
-    await checkpoints.save({ source, destination: this.#destination, firstRevision: state.firstRevision });
+    const destination = this.#destination;
+    await this.#checkDestination();
+    await checkpoints.save({ source, destination, firstRevision: state.firstRevision });
     this.#savedRevision = source.revision;
     this.#savedMs = performance.now();
   }

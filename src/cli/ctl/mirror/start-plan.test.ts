@@ -180,6 +180,13 @@ test('an invalid checkpoint stops only a mirror with surplus keys, and the failu
     ['sourceRestored', { checkpoint: { ...checkpoint, source: { clusterId: 'a', revision: 21 } } }],
     ['sourceRestored', { digestAtCheckpoint: 2 }],
     ['destinationReplaced', { hasLostWrites: true }],
+    [
+      'destinationReplaced',
+      {
+        checkpoint: { ...checkpoint, destination: { clusterId: 'b', revision: 7, spareEntries: 3 } },
+        destination: { clusterId: 'b', revision: 1e9, spareEntries: -1e9 },
+      },
+    ],
     ['destinationReplaced', { checkpoint: { ...checkpoint, destination: { clusterId: 'b', revision: 8 } } }],
     ['destinationReplaced', { checkpoint: { ...checkpoint, destination: { clusterId: 'c', revision: 7 } } }],
   ];
@@ -203,6 +210,9 @@ test('a new --rev replays from that revision, and the same one resumes', () => {
   });
   const again = { ...restart, firstRevision: 5, checkpoint: { ...checkpoint, firstRevision: 5 } };
   deepEqual(planStart(again), copy(checkpoint.source));
-  deepEqual(planStart({ ...again, surplus: new Set(), digestAtCheckpoint: undefined }), copy(restart.source));
+  deepEqual(planStart({ ...again, hasLostWrites: true }), planStart({ ...restart, firstRevision: 5 }));
+  // A restore can look like a compaction, and brings back values that are older than `--rev`.
+  const compacted = { ...again, surplus: new Set<string>(), digestAtCheckpoint: undefined, startsOver: true };
+  deepEqual(planStart(compacted), { kind: 'fail', reason: 'compacted' });
   deepEqual([isCopied(again, 4), isCopied(again, 5)], [false, true]);
 });

@@ -14,6 +14,8 @@ import type { KeyDigest } from './key-digest.js';
 export interface ClusterState {
   readonly clusterId: string;
   readonly revision: number;
+  /** The Raft index minus the revision. Only read at the destination, and unknown if its status may not be read. */
+  readonly spareEntries?: number | undefined;
 }
 
 /** A point in the source's history. */
@@ -77,8 +79,8 @@ export type StartPlan = RunPlan | { readonly kind: 'fail'; readonly reason: Star
 export function planStart(state: StartState): StartPlan {
   const { checkpoint, source, surplus, firstRevision } = state;
   const copy = (from: SourcePoint): RunPlan => ({ kind: 'run', from, copyRevision: source.revision });
-  // The same `--rev` is a restart of the same command. Another one names a new starting point.
-  if (firstRevision > 0 && firstRevision !== checkpoint?.firstRevision)
+  // The same `--rev` into the same destination is a restart. Otherwise it names a new starting point.
+  if (firstRevision > 0 && (firstRevision !== checkpoint?.firstRevision || isDestinationReplaced(state)))
     return { kind: 'run', from: { revision: firstRevision - 1 }, copyRevision: undefined };
   const mayKeepSurplus = surplus?.size === 0 || state.startsOver;
   if (checkpoint === undefined)
@@ -86,7 +88,8 @@ export function planStart(state: StartState): StartPlan {
   const reason = obstacleTo(checkpoint, state);
   if (reason === undefined)
     return copy(surplus?.size === 0 ? source : { ...checkpoint.source, keyDigest: state.digestAtCheckpoint });
-  return mayKeepSurplus ? copy(source) : { kind: 'fail', reason };
+  // With `--rev`, a copy leaves out the older values that a restore brings back. A restore can look like a compaction.
+  return mayKeepSurplus && firstRevision === 0 ? copy(source) : { kind: 'fail', reason };
 }
 
 /** Returns why the source's history since the checkpoint may lack a deletion that the destination needs. */
@@ -102,8 +105,21 @@ function obstacleTo(saved: Checkpoint, state: StartState) {
 
 export function isDestinationReplaced({ checkpoint, destination, hasLostWrites }: StartState): boolean {
   const before = checkpoint?.destination ?? destination;
-  return hasLostWrites || before.clusterId !== destination.clusterId || before.revision > destination.revision;
+  const hasGoneBack = before.revision > destination.revision || hasLostEntries(before, destination);
+  return hasLostWrites || before.clusterId !== destination.clusterId || hasGoneBack;
 }
+
+/** A member reads its index and its revision one after the other, and may apply entries in between. */
+const spareEntriesTolerance = 10_000;
+
+type Entries = Pick<ClusterState, 'spareEntries'>;
+
+/**
+ * Each revision takes a Raft entry, so the number of spare entries never falls in one history. A restore starts the log
+ * anew. This shows even if it has raised the revision and compacted it, so that no write can be looked up.
+ */
+export const hasLostEntries = ({ spareEntries: before }: Entries, { spareEntries: now }: Entries): boolean =>
+  before !== undefined && now !== undefined && now < before - spareEntriesTolerance;
 
 /** Whether the copy includes a key. With `--rev`, the mirror leaves out the keys that have not changed since. */
 export const isCopied = ({ firstRevision }: StartState, modRevision: number): boolean => modRevision >= firstRevision;

@@ -6,7 +6,7 @@ import { kvService, type ResponseHeader } from '../../../gen/api.js';
 import { exitCode, Failure } from '../failure.js';
 import type { Session } from '../session.js';
 import { type CheckpointStore, isCheckpointKey, openCheckpoints } from './checkpoints.js';
-import { digestAt, hasLostWrites, mayHoldDeleted, surplusOf } from './compare.js';
+import { digestAt, hasLostWrites, mayHoldDeleted, spareEntriesOf, surplusOf } from './compare.js';
 import { countKeys, destinationKey, ignoreDenial, keyOf, type Route } from './route.js';
 import { type ClusterState, planStart, type RunPlan, type StartFailure, type StartState } from './start-plan.js';
 
@@ -54,30 +54,37 @@ export async function prepareStart(session: Session, route: Route, endpoint: str
   for (const name of surplus ?? []) if (isCheckpointKey(destinationKey(route, keyOf(name)))) surplus?.delete(name);
   const firstRevision = session.number('rev') > 1 ? session.number('rev') : 0;
   const startsOver = session.isOn('start-over');
-  const hasUnknownKeys = saved.length === 0 && firstRevision === 0 && surplus !== undefined && surplus.size > 0;
+  const mayHaveUnknownKeys = saved.length === 0 && firstRevision === 0 && surplus?.size !== 0;
   const state: StartState = {
     checkpoint: own ?? saved[0],
     digestAtCheckpoint: own && (await digestAt(route.source, own.source.revision)),
     source,
-    destination,
+    destination: { ...destination, spareEntries: await spareEntriesOf(route.destination) },
     hasLostWrites: (await hasLostWrites(route.destination, own?.destination ?? {}).catch(ignoreDenial)) ?? false,
     surplus,
     looksMirrored:
-      hasUnknownKeys && !startsOver && (await mayHoldDeleted(await session.channel(), route, surplus, source.revision)),
+      mayHaveUnknownKeys &&
+      !startsOver &&
+      (await mayHoldDeleted(await session.channel(), route, surplus, source.revision)),
     firstRevision,
     startsOver,
   };
   const plan = planStart(state);
-  if (plan.kind === 'fail') throw new Failure(explain(plan.reason, route, surplus), exitCode.error);
-  if (hasUnknownKeys) warn(`the destination keeps ${countText(surplus.size, 'key')} that the source lacks.`);
+  if (plan.kind === 'fail') throw new Failure(explain(plan.reason, route, state), exitCode.error);
+  if (mayHaveUnknownKeys && surplus !== undefined)
+    warn(`the destination keeps ${countText(surplus.size, 'key')} that the source lacks.`);
   const from = { ...plan.from, keyDigest: plan.from.keyDigest ?? (await digestAt(route.source, plan.from.revision)) };
   return { plan: { ...plan, from }, state, checkpoints, isDestinationEmpty: keyCount === 0 };
 }
 
-function explain(reason: StartFailure, route: Route, surplus: ReadonlySet<string> | undefined): string {
-  const cause = `cannot tell which keys the source has deleted, because ${failureTexts[reason]}`;
+function explain(reason: StartFailure, route: Route, { surplus, firstRevision }: StartState): string {
+  if (firstRevision > 0)
+    return `cannot resume, because ${failureTexts[reason]}\nTo start over with a full copy, leave out --rev.`;
+  const isUnreadable = reason === 'noCheckpoint' && surplus === undefined;
+  const why = isUnreadable ? 'there is no checkpoint, and the destination may not be read' : failureTexts[reason];
+  const cause = `cannot tell which keys the source has deleted, because ${why}`;
   if (surplus === undefined)
-    return `${cause}\nTo start over, delete the mirrored keys at the destination, and pass --start-over once.`;
+    return `${cause}\nTo start over, delete any mirrored keys at the destination, and pass --start-over once.`;
   const listed = [...surplus].slice(0, listedKeysMax).map((name) => visibleText(destinationKey(route, keyOf(name))));
   if (surplus.size > listed.length) listed.push('...');
   return `${cause}

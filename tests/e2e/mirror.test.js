@@ -1,6 +1,6 @@
 // Proves: make-mirror keeps the contract in its manual through kills, restores, lost checkpoints and loops, also with etcd.
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
-import { rmSync, writeFileSync } from 'node:fs';
+import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -449,4 +449,26 @@ test('--rev fails after a restore of the source, and leaving it out repairs the 
   await restore(['--bump-revision=1000000000', '--mark-compacted']);
   await start(rev).fails(/leave out --rev/);
   await sync({ 'app/conf': 'good', 'app/other': '1' });
+});
+
+test('a mirror goes on, with one warning, while it cannot write its checkpoint file', async (t) => {
+  const { from, home, start } = await setUp(t);
+  await write(from, { a: '1' });
+  const mirror = start();
+  const child = await mirror.holds({ a: '1' });
+  renameSync(join(home, 'quorate'), join(home, 'moved'));
+  for (const a of ['2', '3', '4']) {
+    await write(from, { a });
+    await mirror.holds({ a });
+    await sleep(1500);
+  }
+  ok(child.isRunning);
+  equal(child.stderr.match(/^Warning: cannot store the mirror's checkpoint in /gm)?.length, 1);
+});
+
+test('a failed start lists more than a few of the keys that need a decision', async (t) => {
+  const { from, to, start } = await setUp(t);
+  await write(from, { z: '1' }, { z: null });
+  await write(to, Object.fromEntries([...'abcdefghijklmz'].map((key) => [key, '1'])));
+  await start().fails(/\n {2}m\n {2}z\n/);
 });

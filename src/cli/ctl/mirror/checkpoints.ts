@@ -67,15 +67,24 @@ function openFiles(name: string, warn: Warn): CheckpointStore {
     warn(`cannot store the mirror's checkpoint, so a restart may fail: ${errorText(cause)}\n${advice}`);
     return { load: () => [], save: async () => {} };
   }
+  let isFailing = false;
   return {
     load: () =>
       readdirSync(folder)
         .filter((file) => file.endsWith('.json'))
         .map((file) => parseCheckpoint(readFileSync(join(folder, file), 'utf8'), join(folder, file))),
-    save: (checkpoint) =>
-      writeOutput(join(folder, `${checkpoint.source.clusterId}.json`), (file) =>
-        file.write(utf8(`${JSON.stringify(checkpoint)}\n`)),
-      ),
+    async save(checkpoint) {
+      try {
+        const content = utf8(`${JSON.stringify(checkpoint)}\n`);
+        await writeOutput(join(folder, `${checkpoint.source.clusterId}.json`), (file) => file.write(content));
+        isFailing = false;
+      } catch (cause) {
+        // As on a full disk. The checkpoint only lags, so the mirror goes on.
+        if (!isFailing)
+          warn(`cannot store the mirror's checkpoint in ${folder}, so a restart may fail: ${errorText(cause)}`);
+        isFailing = true;
+      }
+    },
   };
 }
 

@@ -17,7 +17,7 @@ export interface Start {
   readonly isDestinationEmpty: boolean;
 }
 
-const listedKeysMax = 10;
+const listedKeysMax = 1000;
 
 const failureTexts: Readonly<Record<StartFailure, string>> = {
   noCheckpoint: 'the destination seems to have been mirrored before, but there is no checkpoint',

@@ -11,7 +11,8 @@ export const helpCommand = (program: string, group?: string): Command => ({
   async run(args, _flags, output, { path }) {
     const root = path[0] as Command;
     const found = findCommand(root, args);
-    if (found.path.length > 1 || found.firstArg === undefined) {
+    const takesArguments = found.path.length > 1 && found.path.at(-1)?.run !== undefined;
+    if (takesArguments || found.firstArg === undefined) {
       output.out(helpText(found.path));
       return 0;
     }

@@ -234,3 +234,9 @@ test('make-mirror ignores none of its flags', async () => {
   match(await mirror('--rev=-3'), /--rev must not be negative/);
   match(await mirror('--dest-insecure-transport=false'), /^Warning: .*--dest-insecure-transport=false/);
 });
+
+test('help for an unknown subcommand fails', async () => {
+  const { code, err } = await utl('help', 'snapshot', 'verify');
+  deepEqual([code, err.split('\n')[0]], [1, 'Unknown help topic [`snapshot` `verify`]']);
+  equal((await utl('help', 'snapshot', 'status', 'a.db')).code, 0);
+});

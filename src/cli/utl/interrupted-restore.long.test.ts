@@ -1,10 +1,13 @@
 // Proves: a restore can be repeated wherever it was cut off, a signal leaves no data behind, and no oddly named directory is made.
 import { deepEqual, equal, match, ok, throws } from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
 import { rejectUnfinished } from '../../disk/data-dir/new-directory.js';
 import { fillDirectory } from '../fixtures/filled-directory.js';
 import { runUtility } from '../fixtures/run-utility.js';
@@ -74,4 +77,33 @@ test('hashkv lets a signal end it while it hashes', { skip: process.platform ===
   const argv = ['--input-type=module', '-e', program, 'hashkv', join(home, 'filled')];
   const { signal, stdout } = spawnSync(process.execPath, argv, { encoding: 'utf8' });
   deepEqual([signal, stdout], ['SIGTERM', '']);
+});
+
+test('an empty --data-dir does not stand for the default', () => {
+  const cwd = mkdtempSync(join(home, 'cwd-'));
+  const binary = fileURLToPath(new URL('../../../bin/quorateutl.js', import.meta.url));
+  for (const words of [
+    ['snapshot', 'restore', file],
+    ['backup', 'restore', cwd],
+  ]) {
+    const { status, stderr } = spawnSync(process.execPath, [binary, ...words, '--data-dir='], {
+      cwd,
+      encoding: 'utf8',
+    });
+    match(stderr, /--data-dir is empty/);
+    deepEqual([status, readdirSync(cwd)], [1, []]);
+  }
+});
+
+test('a signal ends a save that waits for the reader of a pipe', { skip: process.platform === 'win32' }, async () => {
+  const [pipe, folder] = [join(home, 'pipe'), mkdtempSync(join(home, 'tmp-'))];
+  execFileSync('mkfifo', [pipe]);
+  const binary = fileURLToPath(new URL('../../../bin/quorateutl.js', import.meta.url));
+  const argv = [binary, 'snapshot', 'save', pipe, '--data-dir', join(home, 'filled')];
+  const child = spawn(process.execPath, argv, { env: { TMPDIR: folder }, timeout: 30_000, killSignal: 'SIGKILL' });
+  const exited = once(child, 'exit');
+  while (child.exitCode === null && readdirSync(folder).length === 0) await sleep(20);
+  await sleep(2000);
+  child.kill();
+  deepEqual([await exited, readdirSync(folder)], [[null, 'SIGTERM'], []]);
 });

@@ -45,7 +45,11 @@ export function givenBump(flags: FlagValues, given: ReadonlySet<string>): Parsed
 export const bumpText = (bump: number): string =>
   `The revision is raised by ${bump}, and all earlier revisions are compacted.\n`;
 
-export async function restoreTarget(flags: FlagValues): Promise<Parsed<Omit<RestoreOptions, 'file' | 'bumpRevision'>>> {
+export type RestoreTarget = Omit<RestoreOptions, 'file' | 'bumpRevision'>;
+
+export async function restoreTarget(flags: FlagValues, given: ReadonlySet<string>): Promise<Parsed<RestoreTarget>> {
+  if (given.has('data-dir') && stringFlag(flags, 'data-dir') === '')
+    return { ok: false, why: '--data-dir is empty: name a directory, or omit the flag for NAME.etcd' };
   const log = openLogger({ level: 'info', format: 'console', outputs: ['stderr'] });
   const bootstrap = await initialClusterOf(flags, log);
   if (!bootstrap.ok) return bootstrap;

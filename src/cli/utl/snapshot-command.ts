@@ -3,6 +3,7 @@
 import { statSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { errorText } from '../../base/error-text.js';
+import type { Parsed } from '../../base/text/go-text.js';
 import { printBytes } from '../../base/text/go-text.js';
 import { rejectDatabasePlaceholder } from '../../disk/data-dir/go-data-dir.js';
 import { type DatabaseStatus, databaseStatus } from '../../disk/offline/database-status.js';
@@ -10,12 +11,12 @@ import { restoreDirectory } from '../../disk/offline/restore-directory.js';
 import { checkDigest, digestOf } from '../../disk/snapshot/snapshot-digest.js';
 import { bumpStep } from '../../mvcc/revision-bump.js';
 import { BoltError } from '../../wire/bolt/format.js';
-import type { Command, FlagValues, Output } from '../command-tree.js';
+import type { Command, Output } from '../command-tree.js';
 import { bool } from '../flags.js';
 import { isFormat } from '../formats.js';
 import { table } from '../table.js';
 import { exitCode, fail } from './failure.js';
-import { bumpText, givenBump, restoreFlags, restoreTarget } from './restore-flags.js';
+import { bumpText, givenBump, type RestoreTarget, restoreFlags, restoreTarget } from './restore-flags.js';
 import { saveCommand } from './save-command.js';
 
 const statusCommand: Command = {
@@ -71,7 +72,7 @@ const restoreCommand: Command = {
     const bump = givenBump(flags, given);
     if (!bump.ok) return fail(output, exitCode.badArguments, bump.why);
     // The amount is fixed, because members that are restored separately must get the same revision.
-    return restore(file, flags, bump.value ?? bumpStep, output);
+    return restore(file, await restoreTarget(flags, given), bump.value ?? bumpStep, output);
   },
 };
 
@@ -82,8 +83,12 @@ export const snapshotCommand: Command = {
   commands: [restoreCommand, saveCommand, statusCommand],
 };
 
-async function restore(file: string, flags: FlagValues, bumpRevision: number, output: Output): Promise<number> {
-  const target = await restoreTarget(flags);
+async function restore(
+  file: string,
+  target: Parsed<RestoreTarget>,
+  bumpRevision: number,
+  output: Output,
+): Promise<number> {
   if (!target.ok) return fail(output, exitCode.failed, target.why);
   try {
     rejectDatabasePlaceholder(file);

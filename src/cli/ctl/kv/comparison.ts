@@ -14,7 +14,8 @@ const operators: Readonly<Record<string, CompareCompareResult>> = {
   '>': CompareCompareResult.GREATER,
 };
 
-const quoted = '"(?:[^"\\\\]|\\\\.)*"';
+/** Go's two kinds of string. Backquotes have no escapes. */
+const quoted = '"(?:[^"\\\\]|\\\\.)*"|`[^`]*`';
 const comparisonPattern = new RegExp(`^\\s*(?:(${quoted})(?:\\)\\s*(?:(\\S+)(?:\\s+(${quoted}))?)?)?)?`);
 
 export function comparisonOf(line: string): Init<Compare> {
@@ -22,7 +23,9 @@ export function comparisonOf(line: string): Init<Compare> {
   if (open < 0) throw invalidInput(`malformed comparison: ${line}`);
   const target = line.slice(0, open);
   const parts = comparisonPattern.exec(line.slice(open + 1)) ?? [];
-  const [key, value] = [parts[1], parts[3]].map((part) => (part === undefined ? undefined : unquote(part)));
+  const [key, value] = [parts[1], parts[3]].map(
+    (part) => part && (part.startsWith('`') ? part.slice(1, -1) : unquote(part)),
+  );
   const operator = parts[2] ?? '';
   if (key === undefined || value === undefined) {
     const got = `${target}(${quote(key ?? '')}) ${operator} ${quote(value ?? '')}`;

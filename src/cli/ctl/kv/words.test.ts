@@ -41,6 +41,7 @@ test('conditions', () => {
     result: CompareCompareResult.GREATER,
     modRevision: 7,
   });
+  deepEqual(comparisonOf('val(`a"b`) = `\\n`'), comparisonOf('val("a\\"b") = "\\\\n"'));
   equal(comparisonOf('lease("a") = "ffffffffffffffff"').lease, -1n);
   throws(() => comparisonOf('mod("a") > 7'), { message: 'malformed comparison: mod("a") > 7; got mod("a") > ""' });
 });

@@ -43,7 +43,7 @@ It records the restore in the backup location, and does not repeat it for a memb
 async function restoreOnce(invocation: Invocation): Promise<number> {
   const { repository, flags, output, choice } = invocation;
   const request = requestIdOf(invocation);
-  const target = orThrow(await restoreTarget(flags));
+  const target = orThrow(await restoreTarget(flags, invocation.given));
   const { dataDir, own } = target;
   const marker = restoreMarkerIn(dataDir);
   const hasMarker = existsSync(marker) && readFileSync(marker, 'utf8') === request;

@@ -38,7 +38,7 @@ The revision is raised and marked compacted, so that watchers notice the restore
   async (invocation) => {
     const { flags, choice } = invocation;
     const bump = bumpOf(invocation);
-    const target = await restoreTarget(flags);
+    const target = await restoreTarget(flags, invocation.given);
     if (!target.ok) throw new BackupError(target.why);
     const { dataDir, founders } = target.value;
     if (founders.length > 1 && choice.target.kind === 'time' && isRelativeTime(flags.get('time') ?? ''))

@@ -59,7 +59,8 @@ export class ForwardedCall extends RequestCall {
   #isInMessage = false;
   /** True while a message that must be collected waits for its memory. */
   #isWaiting = false;
-  #hasWideWindow = false;
+  /** What has been added to the window of the member's stream. */
+  #extraWindowBytes = 0;
 
   constructor(dispatcher: Dispatcher, settings: CallSettings, client: ClientSide, route: Route, request: Bytes) {
     super(dispatcher, settings, request);
@@ -108,6 +109,12 @@ export class ForwardedCall extends RequestCall {
   }
 
   override message(call: ClientCall, bytes: Bytes, start: number, end: number): void {
+    // A large message can arrive whole while its stream is paused. It must wait for its memory like any other.
+    if (this.isStream && end - start > transitSizes.smallBytes) this.part(call, bytes, start, end);
+    else this.#forward(call, bytes, start, end);
+  }
+
+  #forward(call: ClientCall, bytes: Bytes, start: number, end: number): void {
     if (this.isDone) return;
     this.#selectWinner(call);
     if (this.#failIfTooLarge(end - start)) return;
@@ -147,7 +154,7 @@ export class ForwardedCall extends RequestCall {
     let kept = noBytes;
     // A collected message exists as it arrived, rewritten, and queued.
     if (memory.reserve(3 * lengthBytes, () => queueMicrotask(() => this.#continue(call, kept)))) {
-      call.connection.http2.grantOwed(call, Math.min(call.partBytesLeft, this.#hasResponded ? 0 : extraWindowBytes));
+      if (!this.#hasResponded) this.#grant(call, Math.min(call.partBytesLeft, extraWindowBytes));
       return true;
     }
     kept = part.slice();
@@ -168,12 +175,16 @@ export class ForwardedCall extends RequestCall {
     const { memory } = this.#client;
     const bytes = this.isStream ? extraWindowBytes : Math.min(call.partBytesLeft, extraWindowBytes);
     const isWorthClaim = !this.isStream && bytes > transitSizes.mediumBytes;
-    this.#hasWideWindow = (isWorthClaim || memory.fitsPool(bytes)) && memory.hold(bytes);
-    if (this.#hasWideWindow) call.connection.http2.grantOwed(call, bytes);
+    if ((isWorthClaim || memory.fitsPool(bytes)) && memory.hold(bytes)) this.#grant(call, bytes);
+  }
+
+  #grant(call: ClientCall, bytes: number): void {
+    this.#extraWindowBytes = bytes;
+    if (!call.remoteClosed) call.connection.http2.grantOwed(call, bytes);
   }
 
   #passOn(call: ClientCall, part: Bytes): void {
-    if (!this.#hasWideWindow && !(this.isStream && this.#hasResponded)) this.#widenWindow(call);
+    if (this.#extraWindowBytes === 0 && !(this.isStream && this.#hasResponded)) this.#widenWindow(call);
     if (!this.#isInMessage) this.#client.beginMessage(part.length + call.partBytesLeft);
     this.#hasResponded = true;
     this.#isInMessage = call.partBytesLeft > 0;
@@ -188,7 +199,7 @@ export class ForwardedCall extends RequestCall {
     response.set(part, response.length - call.partBytesLeft - part.length);
     if (call.partBytesLeft > 0) return;
     partialResponses.delete(call);
-    this.message(call, response, 0, response.length);
+    this.#forward(call, response, 0, response.length);
     // Only the copy that is queued for the client lasts.
     if (!this.isStream) this.#client.memory.hold(response.length, true);
   }
@@ -218,7 +229,9 @@ export class ForwardedCall extends RequestCall {
   /** The member goes on until it has used up the stream's window. */
   #pause(call: ClientCall): void {
     call.pause();
-    this.#client.memory.countInput(call.connection.http2.streamWindowBytes);
+    this.#client.memory.countInput(
+      call.connection.http2.streamWindowBytes + (this.isStream ? this.#extraWindowBytes : 0),
+    );
   }
 
   override ended(call: ClientCall, code: GrpcCode, text: string): void {

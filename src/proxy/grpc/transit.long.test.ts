@@ -3,7 +3,10 @@ import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { utf8 } from '../../base/bytes.js';
+import { Channel } from '../../client/channel/channel.js';
 import { connect } from '../../client/index.js';
+import { kvService } from '../../gen/api.js';
 import { occupy, startMemberWithBudget, until } from '../../host/fixtures/budget.js';
 import { startTestedProxy } from '../../host/fixtures/proxy.js';
 import { TransitBudget } from '../../wire/transit/budget.js';
@@ -23,7 +26,7 @@ async function start(t: TestContext) {
   });
   await direct.put('n/k', textOf());
   const lane = transit.responses(1 << 20);
-  return { direct, proxied, transit, lane, claim: occupy(lane) };
+  return { url, direct, proxied, transit, lane, claim: occupy(lane) };
 }
 
 test('a read waits for memory, and then returns what it has read', async (t) => {
@@ -83,4 +86,26 @@ test('watchers beyond a quarter of the memory limit are rejected, until others h
   // The proxy counts its watchers at most once per tick.
   await sleep(300);
   (await watch('c')).close();
+});
+
+test("a stream's message that arrives in one piece waits for its memory too", async (t) => {
+  const { url, direct, transit } = await start(t);
+  await direct.put('n/medium', randomBytes(12_000));
+  const channel = new Channel({ endpoints: url });
+  t.after(() => channel.close());
+  const lane = transit.responses(36_000);
+  const claim = occupy(lane);
+  transit.count(transit.poolBytesMax / 2);
+  const sizes: unknown[] = [];
+  const ended = new Promise((resolve) => {
+    const stream = channel.open(kvService.rangeStream, {
+      message: ({ rangeResponse }) => void sizes.push(rangeResponse?.kvs[0]?.value.length),
+      ended: resolve,
+    });
+    stream.send({ key: utf8('medium') });
+    stream.halfClose();
+  });
+  await until(() => lane.hasWaiting);
+  claim.release();
+  deepEqual([await ended, sizes], [undefined, [12_000]]);
 });

@@ -170,7 +170,7 @@ for (const protocol of Object.keys(protocols) as (keyof typeof protocols)[]) {
     await until(() => transit.usedBytes === 0);
   });
 
-  test(`${protocol}: a stalled sender is refused, so that another one can go on`, async (t) => {
+  test(`${protocol}: a stalled sender lets another one pass, and is refused if others still wait`, async (t) => {
     const { etcd, transit, dial } = await start(t);
     const lane = transit.requests(mib);
     const body = putOf(textOf(1_000_000));
@@ -180,7 +180,11 @@ for (const protocol of Object.keys(protocols) as (keyof typeof protocols)[]) {
     lane.bytesMax = lane.usedBytes;
     const { revision } = await etcd.put('other', textOf(1_000_000), { timeoutMs: 20_000 });
     equal(revision, 2);
-    ok(transit.usedBytes < 10_000, `the member still holds ${transit.usedBytes} bytes`);
+    const holder = { granted() {}, progress: () => undefined, giveWay() {} };
+    const claims = [0, 1].map(() => lane.reserve({}, lane.bytesMax, holder));
+    await until(() => lane.usedBytes === lane.bytesMax && claims[0]?.isGranted === true);
+    for (const claim of claims) claim.release();
+    await until(() => transit.usedBytes < 10_000);
     if (!protocol.startsWith('HTTP/1')) return until(() => stalled.isRefused?.() === true);
     await until(() => stalled.pieces().length > 0);
     const error = { code: 14, message: errors.transitFull.text };

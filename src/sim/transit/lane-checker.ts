@@ -8,6 +8,7 @@ export type LaneKind = 'request' | 'response' | 'event';
 
 /** The contract's times. They are repeated here, so that a change of the budget's own table is noticed. */
 const stalledMs = { request: 2000, response: 5000, event: 2000 };
+const asideLanes = { request: 6, response: 2, event: 0 };
 const slowSenderMs = 10_000;
 /** Ticks are coarse, and a response may be built for a while before it waits for its client. */
 const slackMs = 1000;
@@ -80,7 +81,7 @@ export class LaneChecker {
     for (const { isGranted, isAside, bytes } of this.#claims.keys()) if (isGranted && isAside) asideBytes += bytes;
     // A lower limit takes back nothing from those that have stepped aside.
     this.#highestBytesMax = Math.max(this.#highestBytesMax, bytesMax);
-    const asideBytesMax = this.kind === 'response' ? 2 * this.#highestBytesMax : 0;
+    const asideBytesMax = asideLanes[this.kind] * this.#highestBytesMax;
     const countedBytesMax = mayOverdraw ? 2 * bytesMax + claim.bytes : Math.max(bytesMax, claim.bytes);
     if (asideBytes > asideBytesMax || usedBytes - asideBytes > countedBytesMax)
       this.#violation ??= `bound: a ${this.kind} lane of ${bytesMax} bytes has granted ${usedBytes}`;

@@ -87,11 +87,13 @@ test('a request may wait long behind the other requests of its connection', () =
   const { transit, failures, call, pass } = setUp(1);
   for (const bytes of [largeBytes, 60_000, 60_000, 60_000]) call(bytes);
   pass(1500, 20_000);
-  const other = waitFor(transit.requests(largeBytes));
+  const lane = transit.requests(largeBytes);
+  waitFor(lane);
+  const other = waitFor(lane);
   pass(7000, 20_000);
-  deepEqual([failures, other.state], [[], 'waiting']);
+  deepEqual([failures, other.state, lane.usedBytes > lane.bytesMax], [[], 'waiting', true]);
   pass(2500, 0);
-  ok(other.isGranted);
+  equal(lane.usedBytes, lane.bytesMax);
 });
 
 test('among many TLS connections, the first ones that upload get their full window', () => {
@@ -118,4 +120,15 @@ test('among many TLS connections, the first ones that upload get their full wind
   ok((counts[128] as number) > 10);
   servers[0]?.lost();
   equal(roundTripsOf(servers[129] as (typeof servers)[number]), 2);
+});
+
+test('slow uploads step aside for a request that waits', () => {
+  const { transit, failures, call, pass } = setUp(1);
+  call(1_000_000);
+  pass(100, 200_000);
+  const other = waitFor(transit.requests(1_000_000));
+  pass(1000, 200_000);
+  ok(other.isGranted);
+  pass(6000, 200_000);
+  deepEqual([failures, other.lane.usedBytes], [[], other.bytes]);
 });

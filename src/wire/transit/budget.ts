@@ -44,9 +44,10 @@ const narrowMs = 10_000;
 const tickMsMax = 250;
 
 const patience = {
-  requests: { stalledMs: 2000, slowMs: 10_000, slowFraction: 1 / 2 },
+  // A request that is still arriving has none of the copies that its lane is sized for.
+  requests: { stalledMs: 2000, slowMs: 10_000, slowFraction: 1 / 2, aside: { ms: 500, lanes: 6 } },
   // A reader shows its progress only once for each window, or each buffer of the kernel.
-  responses: { stalledMs: 5000, slowMs: Infinity, slowFraction: 1, asideMs: 1000 },
+  responses: { stalledMs: 5000, slowMs: Infinity, slowFraction: 1, aside: { ms: 1000, lanes: 2 } },
   // Giving way costs a watcher nothing but another read of the store.
   events: { stalledMs: 300, slowMs: 300, slowFraction: 0 },
   slowEvents: { stalledMs: 300, slowMs: 2000, slowFraction: 0 },

@@ -5,7 +5,7 @@ import { Lane } from './lane.js';
 
 /** A lane of 100 bytes. A claim's name begins with the letter of its client. */
 function setUp(slowFraction = 1 / 2, asideMs = Infinity) {
-  const lane = new Lane(100, { stalledMs: 2000, slowMs: 10_000, slowFraction, asideMs });
+  const lane = new Lane(100, { stalledMs: 2000, slowMs: 10_000, slowFraction, aside: { ms: asideMs, lanes: 2 } });
   const clients = new Map<string, object>();
   const log: string[] = [];
   let nowMs = 0;

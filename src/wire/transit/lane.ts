@@ -25,15 +25,15 @@ export interface Patience {
   readonly slowMs: number;
   /** The part of the lane that slow holders may keep, so that the oldest ones finish. */
   readonly slowFraction: number;
-  /** Slow holders that must not give way step aside after this long: they no longer count against the lane. */
-  readonly asideMs?: number;
+  /** Slow holders step aside after `ms`: they no longer count against the lane, until they take `lanes` times its size. */
+  readonly aside?: { readonly ms: number; readonly lanes: number };
 }
 
 export const endlessPatience: Patience = { stalledMs: Infinity, slowMs: Infinity, slowFraction: 1 };
 
 /** A client gets no more while it holds over this many times what is free. So a lone client leaves a quarter. */
 const heldPerFreeMax = 3;
-/** How many times its size a lane may hold through `overdraw`, and again for holders that have stepped aside. */
+/** How many times its size a lane may hold through `overdraw`. */
 const overdraftMax = 2;
 
 export class Claim {
@@ -225,10 +225,11 @@ export class Lane {
   }
 
   #setSlowAside(): void {
-    const { asideMs = Infinity } = this.#patience;
+    const { aside } = this.#patience;
+    if (aside === undefined) return;
     for (const claim of this.#granted) {
-      if (claim.isAside || claim.heldMs < asideMs || this.#asideBytes + claim.bytes > overdraftMax * this.#bytesMax)
-        continue;
+      const isSlow = claim.heldMs >= aside.ms && claim.lastProgress !== undefined;
+      if (claim.isAside || !isSlow || this.#asideBytes + claim.bytes > aside.lanes * this.#bytesMax) continue;
       this.#count(claim, -claim.bytes);
       claim.isAside = true;
       this.#count(claim, claim.bytes);

@@ -13,9 +13,9 @@
 import { mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { API, SignatureKind, SymbolFlags, TypeFlags } from 'typescript/unstable/sync';
+import { API, SignatureKind, SymbolFlags, TypeFlags } from 'typescript/sync';
 
-/** @import { Checker, Symbol as TsSymbol, Type } from 'typescript/unstable/sync' */
+/** @import { Checker, Symbol as TsSymbol, Type } from 'typescript/sync' */
 /** @import { Surface } from './snapshot.js' */
 
 /** @typedef {Map<string, Type[]>} Members The types that each member leads to. An alternative leads to none. */
@@ -48,7 +48,7 @@ export class Declarations {
     const compilerOptions = { module: 'nodenext', lib: ['esnext'], strict: true, types: ['node'], typeRoots };
     writeFileSync(config, JSON.stringify({ compilerOptions, files: [...entries.values()] }));
     this.#api = new API({ cwd: folder });
-    const [project] = this.#api.updateSnapshot({ openProject: config }).getProjects();
+    const [project] = this.#api.createSnapshot({ openProjects: [config] }).getProjects();
     if (project === undefined) throw new Error(`the compiler could not open ${config}`);
     const { program, checker } = project;
     this.#checker = checker;

@@ -119,7 +119,7 @@ async function measure({ port, process: { pid } }) {
     await sleep(stepMs);
   }
   const tookMs = performance.now() - beganMs;
-  for (const deadline = performance.now() + patienceMs; heard < next && performance.now() < deadline; )
+  for (const deadline = performance.now() + patienceMs; heard < next && performance.now() < deadline;)
     await sleep(stepMs);
   const micros = ((cpuSeconds(String(pid)) - cpu) * 1e6) / next;
   const mib = residentMiB(String(pid));

@@ -84,7 +84,7 @@ class Watcher {
     let size = 0;
     stream.on('data', (/** @type {Buffer} */ chunk) => {
       chunks.push(chunk);
-      for (size += chunk.length; size >= 5; ) {
+      for (size += chunk.length; size >= 5;) {
         const length = 5 + Buffer.concat(chunks.slice(0, 5), 5).readUInt32BE(1);
         if (size < length) break;
         const bytes = Buffer.concat(chunks);
@@ -216,7 +216,7 @@ async function measure(program) {
   const isComplete = (/** @type {Watcher} */ { revisions, range, first }) =>
     revisions.join() === history[range]?.filter((at) => at >= first).join();
   const incomplete = async (/** @type {Watcher[]} */ some) => {
-    for (const endMs = Date.now() + catchUpMs; Date.now() < endMs && !some.every(isComplete); ) await sleep(500);
+    for (const endMs = Date.now() + catchUpMs; Date.now() < endMs && !some.every(isComplete);) await sleep(500);
     return some.filter((watcher) => !isComplete(watcher)).length;
   };
   const others = watchers.filter(({ pace }) => pace !== 'prompt');

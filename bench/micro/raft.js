@@ -38,7 +38,7 @@ class Cluster {
   }
 
   settle() {
-    for (let busy = true; busy; ) {
+    for (let busy = true; busy;) {
       busy = false;
       for (const member of this.members) {
         if (member.inbox.length > 0) {

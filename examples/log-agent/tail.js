@@ -15,7 +15,7 @@ const lookEveryMs = 200;
 
 /** Yields `{ lines, position }` for ever: the next lines after `position`, and where they end. */
 export async function* tail(path, position, signal) {
-  for (let at = position; ; ) {
+  for (let at = position; ;) {
     const step = await next(path, at);
     if (step === undefined) await sleep(lookEveryMs, undefined, { signal });
     else if (step.lines.length > 0) yield step;
@@ -49,7 +49,7 @@ const rotation = /^([-._]\d+)*$/;
  * could hide one of them, so this looks until nothing has changed.
  */
 async function filesOf(path) {
-  for (let before; ; ) {
+  for (let before; ;) {
     const files = await listed(path);
     const now = files.map(({ place, file }) => `${place} ${file}`).join();
     if (now === before) return files;

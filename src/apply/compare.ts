@@ -43,7 +43,7 @@ export class Comparer {
   *evaluateRange(compare: Compare, revision: number): Work<boolean> {
     this.#reset(compare);
     const end = toIndexEnd(compare.rangeEnd);
-    for (let next: Bytes | undefined = compare.key; next !== undefined; ) {
+    for (let next: Bytes | undefined = compare.key; next !== undefined;) {
       next = this.#store.visitSome(next, end, revision, this.#visit, this.#budget);
       if (next !== undefined && this.#budget.left <= 0) yield;
     }

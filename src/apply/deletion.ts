@@ -42,7 +42,7 @@ export class Deletion {
       bytes += rangeKvSize(storedBytes);
       return true;
     };
-    for (let next: Bytes | undefined = key; next !== undefined; ) {
+    for (let next: Bytes | undefined = key; next !== undefined;) {
       next = this.#store.visitSome(next, toIndexEnd(rangeEnd), txn.revision, visit, this.#budget);
       if (next !== undefined && this.#budget.left <= 0) yield;
     }
@@ -63,7 +63,7 @@ export class Deletion {
     txn.countDelete();
     const onDeleted =
       body && ((state: KeyState) => this.#writePrevKv(body, this.#store.getStored(state.main, state.sub)));
-    for (let next: Bytes | undefined = key; next !== undefined; ) {
+    for (let next: Bytes | undefined = key; next !== undefined;) {
       next = txn.deleteSome(next, toIndexEnd(rangeEnd), this.#budget, onDeleted);
       if (next !== undefined && this.#budget.left <= 0) yield;
     }

@@ -17,8 +17,7 @@ export interface Login extends Identity {
 }
 
 export type IssueResult =
-  | { readonly ok: true; readonly token: string }
-  | { readonly ok: false; readonly error: ErrorName };
+  { readonly ok: true; readonly token: string } | { readonly ok: false; readonly error: ErrorName };
 
 export interface Tokens {
   /** Returns the random part of a new token. Empty if the tokens need none. */

@@ -64,9 +64,7 @@ export const scheduleOf = (options: BackupOptions): Schedule => ({
 });
 
 export type BackupOptionName =
-  | keyof Schedule
-  | 'to'
-  | `s3.${'endpoint' | 'addressingStyle' | 'sse' | 'sseKmsKeyId' | 'partBytes'}`;
+  keyof Schedule | 'to' | `s3.${'endpoint' | 'addressingStyle' | 'sse' | 'sseKmsKeyId' | 'partBytes'}`;
 
 /** Yields each invalid option, and what is wrong with it. No file is read. */
 export function* validateBackupOptions(options: BackupOptions): Generator<readonly [BackupOptionName, string]> {

@@ -48,7 +48,7 @@ test('a member under load keeps what it has acknowledged in the directory that w
   const files = filesIn(other);
   let acknowledged = 0;
   const write = () => putState(member.clientUrl, `${acknowledged + 1} ${'x'.repeat(100_000)}`);
-  for (; await write().catch(() => false); ) {
+  for (; await write().catch(() => false);) {
     if (++acknowledged !== 7) continue;
     renameSync(dir, aside);
     renameSync(other, dir);

@@ -60,7 +60,7 @@ test('a restarted member has one key index after an installation, and after a re
 
   rmSync(valuesFolderOf(join(home, 'c')), { recursive: true });
   const published = 'published local member to cluster through raft';
-  for (const before = count(published); count(published) === before; ) await sleep(100);
+  for (const before = count(published); count(published) === before;) await sleep(100);
   await untilServed();
   equal(indexes(), 3);
 });

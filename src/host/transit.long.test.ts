@@ -70,7 +70,7 @@ function rawPeer(
       responseHead = bytes.toString('latin1', 0, bytes.indexOf('\r\n\r\n') + 4);
       bytes = bytes.subarray(responseHead.length);
     }
-    for (let piece = next(bytes, responseHead); responseHead !== '' && piece && piece[2] <= bytes.length; ) {
+    for (let piece = next(bytes, responseHead); responseHead !== '' && piece && piece[2] <= bytes.length;) {
       pieces.push(bytes.toString('utf8', piece[0], piece[1]));
       bytes = bytes.subarray(piece[2]);
       piece = next(bytes, responseHead);

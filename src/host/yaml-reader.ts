@@ -133,7 +133,7 @@ function* firstUnindentedLine(text: string): Work<number | undefined> {
  */
 function* withoutCommentsBeforeValues(source: string): Work<string> {
   // Lex again after each fix, because the tokens after such a comment may be wrong.
-  for (let text = source; ; ) {
+  for (let text = source; ;) {
     const gap = yield* firstCommentedGap(withLineFeeds(text));
     if (gap === undefined) return text;
     const blanked = text.slice(gap.start, gap.end).replace(/[ \t]*#.*/g, (comment) => ' '.repeat(comment.length));

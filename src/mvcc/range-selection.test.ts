@@ -64,7 +64,7 @@ function select(store: Store, rangeQuery: RangeQuery, budget: Budget) {
     entriesMost = Math.max(entriesMost, selection.entries.count);
     return true;
   };
-  for (let next: Bytes | undefined = utf8('k'); next !== undefined; ) {
+  for (let next: Bytes | undefined = utf8('k'); next !== undefined;) {
     next = store.index.scan(next, undefined, 0, visit, workSizes.spareEntries);
     run(selection.prune());
   }

@@ -102,7 +102,7 @@ export class WriteTxn {
     const changes = this.#changeCount;
     this.countDelete();
     const unbounded = new Budget();
-    for (let next: Bytes | undefined = key; next !== undefined; ) next = this.deleteSome(next, end, unbounded);
+    for (let next: Bytes | undefined = key; next !== undefined;) next = this.deleteSome(next, end, unbounded);
     return this.#changeCount - changes;
   }
 

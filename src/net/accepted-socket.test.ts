@@ -32,7 +32,7 @@ test('requests over HTTP/1.1', async () => {
     socket.on('data', (text) => {
       received += text;
     });
-    for (let left = all.join(''); left !== ''; ) {
+    for (let left = all.join(''); left !== '';) {
       const length = 1 + random.below(random.oneIn(2) ? 1000 : 30_000);
       socket.write(left.slice(0, length));
       left = left.slice(length);

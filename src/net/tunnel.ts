@@ -25,7 +25,7 @@ async function httpConnect(socket: Socket, proxy: ProxyServer, { host, port }: H
   // Read byte by byte, because any data after the proxy's headers comes from the target server.
   let head = (await readExactly(socket, 5)).toString('latin1');
   if (head !== 'HTTP/') return 'malformed HTTP response';
-  for (let end = ''; !/\n\r?\n$/.test(end); ) {
+  for (let end = ''; !/\n\r?\n$/.test(end);) {
     if (head.length === headBytesMax) return 'the response headers are too long';
     const next = (await readExactly(socket, 1)).toString('latin1');
     head += next;

@@ -175,7 +175,7 @@ export class PrefixUsage implements SizeListener {
   /** Returns the longest scope that contains `key`: the last one that sorts at or before it, or an ancestor of that. */
   #innermost(key: Bytes): PrefixScope | undefined {
     let low = 0;
-    for (let high = this.#scopes.length; low < high; ) {
+    for (let high = this.#scopes.length; low < high;) {
       const middle = (low + high) >>> 1;
       if (compareBytes((this.#scopes[middle] as PrefixScope).prefix, key) <= 0) low = middle + 1;
       else high = middle;

@@ -39,7 +39,7 @@ export function hup(raft: Raft, kind: Campaign): void {
 
 function hasUnappliedConfChange(raft: Raft): boolean {
   const { log } = raft;
-  for (let at = log.applied + 1; at <= log.committed; ) {
+  for (let at = log.applied + 1; at <= log.committed;) {
     const page = log.slice(at, log.committed + 1, log.maxApplyingBytes);
     check(typeof page !== 'string' && page.length > 0, 'committed entries that are not applied can be read');
     if (page.some(({ type }) => type !== entryType.normal)) return true;

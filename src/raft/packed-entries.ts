@@ -42,7 +42,7 @@ export class PackedEntries {
 
   push({ term, type, data }: Entry): void {
     let position = this.#startOf(this.count);
-    for (let copied = 0; copied < data.length; ) {
+    for (let copied = 0; copied < data.length;) {
       if (position === this.#chunks.length * chunkBytes)
         this.#chunks.push(this.#spare.pop() ?? new Uint8Array(chunkBytes));
       const offset = position % chunkBytes;
@@ -60,7 +60,7 @@ export class PackedEntries {
   entryAt(at: number, index: number): Entry {
     const start = this.#startOf(at);
     const data = this.dataBytesAt(at) === 0 ? noBytes : new Uint8Array(this.dataBytesAt(at));
-    for (let copied = 0; copied < data.length; ) {
+    for (let copied = 0; copied < data.length;) {
       const offset = (start + copied) % chunkBytes;
       const length = Math.min(chunkBytes - offset, data.length - copied);
       data.set(this.#chunkAt(start + copied).subarray(offset, offset + length), copied);

@@ -118,7 +118,7 @@ class Group {
    * two of three could give up after the count, and a newcomer would pass with one other.
    */
   async #openIfComplete(entry: WaitQueueEntry, signal: AbortSignal): Promise<number | undefined> {
-    for (let countedRevision = entry.revision; ; ) {
+    for (let countedRevision = entry.revision; ;) {
       const opened = await this.#open(entry, countedRevision, signal);
       if (opened !== undefined) return opened;
       const { keys, revision } = await this.members(signal, Number.POSITIVE_INFINITY);
@@ -150,7 +150,7 @@ class Group {
   }
 
   async #untilOpened(after: number, signal: AbortSignal): Promise<number> {
-    for (let revision = after; ; ) {
+    for (let revision = after; ;) {
       const change = await untilChanged(this.etcd, this.#readyKey, { revision: revision + 1, only: 'put', signal });
       if (change !== undefined) return change.revision;
       const { pairs, ...now } = await retry(() => this.etcd.list(this.#readyKey, { signal }), signal);

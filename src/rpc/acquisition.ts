@@ -254,7 +254,7 @@ export class Acquisition {
       best = { key: key.slice(), main, sub };
       return true;
     };
-    for (let next: Bytes | undefined = prefix; next !== undefined; ) {
+    for (let next: Bytes | undefined = prefix; next !== undefined;) {
       next = store.visitSome(next, end, revision, visit, budget);
       if (next !== undefined && budget.left <= 0) yield;
     }

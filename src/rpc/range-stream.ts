@@ -114,7 +114,7 @@ class RangeStream {
       (caller) => responder.guard.checkRead(caller, key, rangeEnd) ?? responder.checkAuthRevision(caller),
     );
     if (permission === undefined) return undefined;
-    for (let last = false; !last; ) {
+    for (let last = false; !last;) {
       const error = permission.error ?? (yield* this.#read());
       if (error !== undefined) return error;
       const cursor = this.#cursor;
@@ -129,7 +129,7 @@ class RangeStream {
       if (last) this.#writeHeader(chunk);
       const from = chunk.at;
       chunk.reserve(cursor.bodyBytes);
-      for (const end = from + cursor.bodyBytes; !cursor.done; ) {
+      for (const end = from + cursor.bodyBytes; !cursor.done;) {
         chunk.at = cursor.fill(chunk.bytes, chunk.at, end);
         if (cursor.isInvalid) return 'compacted';
         if (!cursor.done) yield;

@@ -109,7 +109,7 @@ function start() {
   };
   const send = (name: string, message: Bytes) => {
     const call = begin(name, message);
-    for (member.sliced(); runTasks(taskQueue, 0) === 0; ) member.sliced();
+    for (member.sliced(); runTasks(taskQueue, 0) === 0;) member.sliced();
     member.sliced();
     equal(call.status?.code, 0, call.status?.text);
     return call;

@@ -74,7 +74,7 @@ export class WatchResponder {
   #sendFragments(outbox: WatchOutbox, watcher: Watcher, batch: EventBatch): void {
     const eventBytesMax = this.#fragmentBytes - watchHeadSize(this.#header, watcher.id, true);
     let start = batch.start;
-    for (let event = 0; event < batch.encodedCount; ) {
+    for (let event = 0; event < batch.encodedCount;) {
       let end = batch.endOf(event++);
       while (event < batch.encodedCount && batch.endOf(event) - start < eventBytesMax) end = batch.endOf(event++);
       const head = this.#startResponse(batch.revision);

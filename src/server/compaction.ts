@@ -22,7 +22,7 @@ export function* compactions({ compactor }: Store, counters: MvccCounters, clock
     counters.lastCompactionSeconds = Math.floor(clock.wallMs() / 1000);
     startedMs = undefined;
   };
-  for (let sleepMs = untilWoken; ; ) {
+  for (let sleepMs = untilWoken; ;) {
     const nowMs: number = yield sleepMs;
     if (compactor.nextStepAtMs <= nowMs || compactor.isBehind) runSlice(nowMs);
     if (compactor.isBehind) sleepMs = 0;

@@ -108,7 +108,7 @@ test('there is no leader for as long as one likes', async () => {
   const late = etcd.put('a', '2');
   // Many elections would have passed. The member's own clock counts them.
   const { raftTerm } = await member.client.maintenance.status();
-  for (let term = raftTerm; term < raftTerm + 40; ) {
+  for (let term = raftTerm; term < raftTerm + 40;) {
     const status = await member.client.maintenance.status();
     equal(status.leaderId, 0n);
     term = status.raftTerm;

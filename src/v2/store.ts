@@ -286,7 +286,7 @@ export class V2Store {
 
   /** Removes the nodes that expire up to this time. Each removal increments the index. */
   *expire(untilMs: number, budget: Budget): Work<void> {
-    for (let { next } = this.#tree.expiries; next !== undefined && next.expiresMs <= untilMs; ) {
+    for (let { next } = this.#tree.expiries; next !== undefined && next.expiresMs <= untilMs;) {
       this.#remove('expire', next, untilMs);
       this.stats.expired++;
       yield* this.#tree.sweep(budget);

@@ -42,7 +42,7 @@ export class Tree {
   /** The node at the longest prefix of `path` that exists. */
   findNearest(path: string): Node {
     let node = this.root;
-    for (let start = 1; start <= path.length; ) {
+    for (let start = 1; start <= path.length;) {
       const end = nameEnd(path, start);
       const child = node.children?.get(path.slice(start, end));
       if (child === undefined) break;
@@ -54,7 +54,7 @@ export class Tree {
 
   /** Adds a node, and any missing directories below `nearest`, its closest existing ancestor. */
   add(node: Node, nearest: Node): void {
-    for (let parent = nearest; parent !== node; ) {
+    for (let parent = nearest; parent !== node;) {
       parent = this.#insertToward(node, parent);
       this.#journal.append(parent);
     }

@@ -138,7 +138,7 @@ export class Compressor {
     let written = this.#written;
     let distance = this.#distance;
     let at = this.#searched;
-    for (const last = Math.min(end - hashedBytes, at + sliceBytes - 1); at <= last; ) {
+    for (const last = Math.min(end - hashedBytes, at + sliceBytes - 1); at <= last;) {
       at = this.#skipLiterals(at, last, written, distance);
       if (at > last) break;
       const hash = hashAt(view, at);

@@ -25,7 +25,7 @@ async function fill({ url }) {
   const value = btoa('v'.repeat(valueBytes));
   let next = 0;
   const write = async () => {
-    for (; next < keys; ) {
+    for (; next < keys;) {
       const from = next;
       next += batch;
       const success = Array.from({ length: batch }, (_, i) => ({

@@ -34,7 +34,7 @@ export function damageLog(member, random) {
   readSync(file, bytes, 0, bytes.length, 0);
   closeSync(file);
   const ends = [];
-  for (let at = 0; at + 8 <= bytes.length && bytes.readUIntLE(at, 6) > 0; ) {
+  for (let at = 0; at + 8 <= bytes.length && bytes.readUIntLE(at, 6) > 0;) {
     const length = bytes.readUIntLE(at, 6);
     ends.push(at + 8 + length);
     at += 8 + Math.ceil(length / 8) * 8;

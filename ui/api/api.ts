@@ -58,7 +58,7 @@ export async function paced<Answer>(write: () => Promise<Answer>, stopped: Abort
 export async function* resultsIn<Result>(response: Response): AsyncGenerator<Result> {
   const reader = response.body?.getReader();
   const decoder = new TextDecoder();
-  for (let rest = ''; reader !== undefined; ) {
+  for (let rest = ''; reader !== undefined;) {
     const { done, value } = await reader.read();
     if (done) return;
     const lines = (rest + decoder.decode(value, { stream: true })).split('\n');

@@ -26,7 +26,7 @@ const gap = /(?:[ \t]|\\\n)*(?:#[^\n]*)?/y;
 export function readScript(typed: string): Script {
   const commands: ShellCommand[] = [];
   let words: string[] = [];
-  for (let [start, at] = [0, 0]; at <= typed.length; ) {
+  for (let [start, at] = [0, 0]; at <= typed.length;) {
     at += matchAt(gap, typed, at)?.[0].length ?? 0;
     const sign = typed[at] ?? '\n';
     if (sign === '\n' || sign === ';') {

@@ -103,7 +103,7 @@ class NodeReader {
 
   #list(): string {
     let text = '[';
-    for (let depth = 1; depth > 0; ) {
+    for (let depth = 1; depth > 0;) {
       const token = this.#next();
       if (token === '[') depth++;
       else if (token === ']') depth--;

@@ -25,7 +25,7 @@ export class Pager {
 async function readUpTo(response: Response, bytesMax: number): Promise<string | undefined> {
   const reader = response.body?.getReader();
   const decoder = new TextDecoder();
-  for (let body = ''; body.length <= bytesMax; ) {
+  for (let body = ''; body.length <= bytesMax;) {
     const chunk = (await reader?.read())?.value;
     if (chunk === undefined) return body;
     body += decoder.decode(chunk, { stream: true });

@@ -56,7 +56,7 @@ export async function* rangeOf(prefix: Uint8Array, revision: number): AsyncItera
   let [key, at]: [Uint8Array, string] = [prefix.length === 0 ? Uint8Array.of(0) : prefix, String(revision)];
   const end = toBase64(rangeEndOfPrefix(prefix));
   const pager = new Pager();
-  for (let isMore = true; isMore; ) {
+  for (let isMore = true; isMore;) {
     const request = { key: toBase64(key), range_end: end, revision: at };
     const body = await pager.read((limit) => range({ ...request, limit: String(limit) }));
     const { header, kvs = [], more = false }: RangeAnswer = JSON.parse(body);

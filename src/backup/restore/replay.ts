@@ -125,7 +125,7 @@ class Replay {
     const file = openSync(path, 'w', 0o600);
     try {
       for await (const piece of this.#repository.readSnapshot(snapshot)) {
-        for (let at = 0; at < piece.length; ) at += writeSync(file, piece, at);
+        for (let at = 0; at < piece.length;) at += writeSync(file, piece, at);
         this.#reportProgress(piece.length);
       }
     } finally {

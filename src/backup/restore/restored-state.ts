@@ -125,7 +125,7 @@ export class RestoredState {
     const pair = new KeyValue();
     // A restore that raises the revision stores an empty key, which no client can read or write.
     const first = prefix.length > 0 ? prefix : Uint8Array.of(0);
-    for (let from: Bytes | undefined = first; from !== undefined; ) {
+    for (let from: Bytes | undefined = first; from !== undefined;) {
       const found: (readonly [main: number, sub: number])[] = [];
       from = store.index
         .scan(from, end, 0, (_key, { main, sub }) => found.push([main, sub]) > 0, scannedKeysMax)

@@ -165,7 +165,7 @@ export class FolderStore implements ObjectStore {
 
   *#namesIn(folder: string, from = ''): Iterable<string> {
     this.#requireRoot();
-    for (let next: string | undefined = from; next !== undefined; ) {
+    for (let next: string | undefined = from; next !== undefined;) {
       const lowest: string = next;
       const names = this.#read(folder, (path) => firstNames(path, lowest)) ?? [];
       next = names.length === namesPerBatch ? names.pop() : undefined;
@@ -261,7 +261,7 @@ async function writeDurably(path: string, pieces: Pieces): Promise<void> {
   try {
     let unsynced = 0;
     for await (const piece of pieces) {
-      for (let at = 0; at < piece.length; ) at += writeSync(file, piece, at);
+      for (let at = 0; at < piece.length;) at += writeSync(file, piece, at);
       unsynced += piece.length;
       if (unsynced < syncEveryBytes) continue;
       syncFileNow(file);

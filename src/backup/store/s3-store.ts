@@ -199,7 +199,7 @@ async function* splitIntoParts(pieces: Pieces, partBytes: number): AsyncIterable
   const part = Buffer.allocUnsafe(partBytes);
   let filled = 0;
   for await (const piece of pieces) {
-    for (let at = 0; at < piece.length; ) {
+    for (let at = 0; at < piece.length;) {
       const taken = piece.subarray(at, at + partBytes - filled);
       part.set(taken, filled);
       filled += taken.length;

@@ -23,7 +23,7 @@ export async function ancestryOf(deps: UploadDeps, position: Position, file: Sto
   const stored = file.first > file.index ? undefined : await deps.repository.readChanges(file).catch(() => undefined);
   let anchor = noAnchor;
   try {
-    for (const reader = deps.readLog(file.anchor.index - 1); reader.index < file.index; ) {
+    for (const reader = deps.readLog(file.anchor.index - 1); reader.index < file.index;) {
       const entries = reader.read(position, file.index, readBytes);
       if (entries.some((entry) => differs(entry, stored?.entries[entry.index - file.first]))) return 'foreign';
       anchor = anchorAfter(anchor, entries);

@@ -116,7 +116,7 @@ export async function removeUnfinished(
 /** Returns a chain and its predecessors, newest first. Stops at any chain that this version may not understand. */
 export async function lineageOf(repository: Repository, chain: string): Promise<NamedChain[]> {
   const lineage: NamedChain[] = [];
-  for (let name = chain; clusterOf(name) === clusterOf(chain) && lineage.every((each) => each.name !== name); ) {
+  for (let name = chain; clusterOf(name) === clusterOf(chain) && lineage.every((each) => each.name !== name);) {
     const info = await repository.info(name);
     if (info !== undefined && info.format > backupFormat) break;
     lineage.push({ name, info });

@@ -50,7 +50,7 @@ export class SerialMap<Value extends object> {
 
   /** Iterates in key order. Entries may be added and deleted during the iteration. */
   *values(): Generator<Value, void, undefined> {
-    for (let at = 0; at < this.#end; ) {
+    for (let at = 0; at < this.#end;) {
       const key = this.#keys[at] as number;
       const value = this.#values[at];
       if (value !== undefined) yield value;
@@ -70,7 +70,7 @@ export class SerialMap<Value extends object> {
 
   #firstAbove(key: number): number {
     let low = 0;
-    for (let high = this.#end; low < high; ) {
+    for (let high = this.#end; low < high;) {
       const middle = (low + high) >>> 1;
       if ((this.#keys[middle] as number) > key) high = middle;
       else low = middle + 1;

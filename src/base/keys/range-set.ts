@@ -21,7 +21,7 @@ export class RangeSet {
     if (intervals.length === 0) return;
     this.#size += intervals.length;
     let added = intervals;
-    for (let last = this.#runs.at(-1); last !== undefined && last.intervals.length <= 2 * added.length; ) {
+    for (let last = this.#runs.at(-1); last !== undefined && last.intervals.length <= 2 * added.length;) {
       added = [...last.intervals, ...added];
       this.#runs.pop();
       last = this.#runs.at(-1);

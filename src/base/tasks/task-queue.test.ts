@@ -9,7 +9,7 @@ import { type Slices, type Task, TaskQueue, untilWoken } from './task-queue.js';
 /** Starts a task that is due at once, and whose every slice is `step`, which returns its rest. */
 function repeat(taskQueue: TaskQueue, step: (nowMs: number) => number): Task {
   function* slices(): Slices {
-    for (let restMs = 0; ; ) restMs = step(yield restMs);
+    for (let restMs = 0; ;) restMs = step(yield restMs);
   }
   return taskQueue.start(slices());
 }

@@ -152,7 +152,7 @@ export function withByteEscapes(bytes: Uint8Array, show: (text: string) => strin
   const text = tryDecodeUtf8(bytes);
   if (text !== undefined) return show(text);
   let shown = '';
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const [length, char] = characterAt(bytes, at);
     shown += char === undefined ? byteEscape(bytes[at] as number) : show(char);
     at += length;

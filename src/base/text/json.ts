@@ -4,14 +4,7 @@
  * JavaScript numbers are exact only up to 2^53. So ids are written from bigint, and parsed into decimal text.
  */
 export type JsonOut =
-  | string
-  | number
-  | boolean
-  | bigint
-  | null
-  | undefined
-  | readonly JsonOut[]
-  | { readonly [key: string]: JsonOut };
+  string | number | boolean | bigint | null | undefined | readonly JsonOut[] | { readonly [key: string]: JsonOut };
 
 const isList = (value: readonly JsonOut[] | { readonly [key: string]: JsonOut }): value is readonly JsonOut[] =>
   Array.isArray(value);

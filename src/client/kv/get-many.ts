@@ -32,7 +32,7 @@ export async function getMany<Read>(
   const remaining = sharedDeadline(options);
   const pairs: (Pair<Read> | undefined)[] = [];
   let { revision = 0 } = options;
-  for (let size = batchSizeMax; ; ) {
+  for (let size = batchSizeMax; ;) {
     const batch = requests.slice(pairs.length, pairs.length + size);
     const success = batch.map((request) => ({ requestRange: { ...request, revision } }));
     let response: TxnResponse;

@@ -21,7 +21,7 @@ export async function* pagesOf(
   let { key, revision = 0 } = request;
   let limit = firstLimit;
   // Retry rate-limit errors after the first page. Otherwise restarting readers could starve each other forever.
-  for (let reader = caller; ; ) {
+  for (let reader = caller; ;) {
     let page: RangeResponse;
     try {
       page = await reader.call(kvService.range, { ...request, key, revision, limit }, options);

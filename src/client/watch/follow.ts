@@ -52,7 +52,7 @@ export async function* follow<Value>(
   // Only the first listing has a time limit.
   let listSignal = signalOf({ signal, timeoutMs }) ?? signal;
   const backoff = new Backoff();
-  for (let listingMs = 0; ; ) {
+  for (let listingMs = 0; ;) {
     try {
       yield { type: 'reset' };
       const startedMs = performance.now();

@@ -212,7 +212,7 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
   }
 
   #retryOverQuota(count: number): void {
-    for (let remaining = count; remaining > 0 && !this.#isClosed; ) {
+    for (let remaining = count; remaining > 0 && !this.#isClosed;) {
       const watcher = this.#untried.pop();
       if (watcher === undefined) return;
       if (this.#ids.has(watcher) || !this.#overQuota.has(watcher)) continue;

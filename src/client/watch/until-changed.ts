@@ -52,7 +52,7 @@ export async function untilDeleted(keys: Namespace, seen: SeenKey, limits?: Abor
   const signal = signalOf(limitsOf(limits));
   checkLimits(limitsOf(limits));
   const { key, createRevision } = seen;
-  for (let { revision } = seen; ; ) {
+  for (let { revision } = seen; ;) {
     if (await untilChanged(keys, key, { revision: revision + 1, only: 'delete', signal })) return;
     const listing = await retry(() => keys.list(key, { signal }), signal);
     if (listing.pairs[0]?.createRevision !== createRevision) return;

@@ -179,9 +179,9 @@ function contentBytesOf(path: string): number {
   const source = new DatabaseFile(path);
   try {
     let bytes = 0;
-    for (const buckets = new BoltFile(source).buckets(); buckets.next(); ) {
+    for (const buckets = new BoltFile(source).buckets(); buckets.next();) {
       if (!buckets.isBucket) continue;
-      for (const cursor = buckets.open(); cursor.next(); ) bytes += cursor.page.valueEnd - cursor.page.keyStart;
+      for (const cursor = buckets.open(); cursor.next();) bytes += cursor.page.valueEnd - cursor.page.keyStart;
     }
     return bytes;
   } finally {

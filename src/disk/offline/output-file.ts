@@ -128,7 +128,7 @@ async function writeStream<T>(path: string, fill: (file: OutputFile) => Promise<
 
 /** Writes at `offset`, or else at the descriptor's own position. */
 async function writeAll(descriptor: number, bytes: Uint8Array, offset?: number): Promise<void> {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const position = offset === undefined ? null : offset + at;
     try {
       at += await new Promise<number>((resolve, reject) =>

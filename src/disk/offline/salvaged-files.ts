@@ -60,7 +60,7 @@ function findBlocks(path: string, lengthMax: number): Pick<ListedFile, 'index' |
       at + blockHeaderBytes > end ? 0 : storedBytesAt(byteView(read(at, blockHeaderBytes)).view, 0);
     const dictionary = dictionaryIn(read(0, 2 * sizeAt(0)));
     const found = { index: new BlockIndex(), length: dictionary ? 2 * sizeAt(0) : 0, rows: 0 };
-    for (const block = new Block(); ; ) {
+    for (const block = new Block(); ;) {
       const bytes = read(found.length, sizeAt(found.length));
       if (!block.openStored(byteView(bytes), 0, bytes.length, dictionary)) return found;
       found.index.add(block.main, block.sub, found.length, found.rows, false);

@@ -59,7 +59,7 @@ export function inheritOwner(path: string, topmost = path, original?: string): v
   if (!isRoot() || owner.uid === 0) return;
   tryChown(() => {
     chownTree(path, owner);
-    for (let at = resolve(path); at !== resolve(topmost); ) {
+    for (let at = resolve(path); at !== resolve(topmost);) {
       at = dirname(at);
       lchownSync(at, owner.uid, owner.gid);
     }

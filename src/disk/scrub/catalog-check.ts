@@ -27,7 +27,7 @@ async function checkFrames(manifest: Manifest, read: ReadFile): Promise<string |
   // Ignore a bad header if the catalog has grown meanwhile, because each commit rewrites the header.
   if (decodeHeader(await read(0, headerBytes))?.salt !== salt && manifest.length === syncedBytes) return damagedAt(0);
   let bytes = noBytes;
-  for (let at = headerBytes; at < syncedBytes; ) {
+  for (let at = headerBytes; at < syncedBytes;) {
     const length = bytes.length < frameHeaderBytes ? frameHeaderBytes : frameBytesOf(bytes);
     if (at + length > syncedBytes) return damagedAt(at);
     if (bytes.length < length) {

@@ -137,7 +137,7 @@ export class StoppedValues implements ExaminedValues {
     for (const name of tryIo(() => this.io.listNow(this.#folder)) ?? []) {
       const path = join(this.#folder, name);
       let dictionary: ByteView | undefined;
-      for (let offset = 0; name.endsWith('.values'); ) {
+      for (let offset = 0; name.endsWith('.values');) {
         const head = tryIo(() => this.#read({ path, offset, end: offset + blockHeaderBytes }));
         const length = head === undefined ? 0 : storedBytesAt(byteView(head).view, 0);
         if (length <= blockHeaderBytes || length > blockBytesLimit) break;

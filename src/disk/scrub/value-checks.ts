@@ -27,7 +27,7 @@ async function checkBlocks(valueFile: ValueFile, read: ReadFile): Promise<string
     if (!isIntact(byteView(bytes), 0, bytes.length)) return `bytes ${offset} to ${end} are damaged`;
   }
   const isWritten = (number: number) => number < index.count && index.offsetOf(number) < writtenBytes;
-  for (let from = 0; isWritten(from); ) {
+  for (let from = 0; isWritten(from);) {
     const start = index.offsetOf(from);
     let to = from + 1;
     while (isWritten(to) && valueFile.endOf(to) - start <= sliceBytes) to++;

@@ -84,7 +84,7 @@ export class ExportedFiles {
   async *#chunksOf({ valueFile, blocks, length }: ValueFileUpdate): AsyncGenerator<Chunk> {
     const { index, path } = valueFile;
     for (this.#checkOpen(); valueFile.writtenBytes < length; this.#checkOpen()) await this.#io.sleep(20);
-    for (let number = 0, offset = 0; number < blocks; ) {
+    for (let number = 0, offset = 0; number < blocks;) {
       const ranges = offset === 0 ? index.dictionaryCopies : [];
       do ranges.push({ offset: index.offsetOf(number), end: valueFile.endOf(number++) });
       while (number < blocks && valueFile.endOf(number) - offset <= this.#io.scaled(chunkBytes));

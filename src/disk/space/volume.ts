@@ -236,7 +236,7 @@ export class Volume implements DiskReserve {
     const { log } = this.#options;
     let hasWaited = false;
     try {
-      for (let cause = first; ; ) {
+      for (let cause = first; ;) {
         this.#recordDiskFullOrThrow(cause);
         if (!release()) {
           if (!this.#mayWait) throw cause;
@@ -267,7 +267,7 @@ export class Volume implements DiskReserve {
   }
 
   retryOptionalWrite(first: unknown, bytes: number, write: () => void): void {
-    for (let cause = first; ; ) {
+    for (let cause = first; ;) {
       this.#recordDiskFullOrThrow(cause);
       const released = Math.min(bytes + overheadBytes, this.#optionalBytes);
       if (released === 0) throw cause;

@@ -74,7 +74,7 @@ function compareName({ bytes }: Page, at: number, name: Bytes): number {
 /** Finds the last page that starts at or before the name, falling back to the first page. */
 function pageFor(pages: readonly Page[], name: Bytes): number {
   let low = 0;
-  for (let high = pages.length - 1; low < high; ) {
+  for (let high = pages.length - 1; low < high;) {
     const middle = (low + high + 1) >>> 1;
     if (compareName(pages[middle] as Page, 0, name) <= 0) low = middle;
     else high = middle - 1;

@@ -122,7 +122,7 @@ export function readManifest(path: string, source: DatabaseSource, onSkip?: Skip
     if (int32At(frame, 4) < 0) length = at;
   }
   const content = { salt, syncedBytes, length, records: new EntryTable(), files: new EntryTable() };
-  for (let at = headerBytes; at < length; ) {
+  for (let at = headerBytes; at < length;) {
     const frame = frameAt(at);
     if (frame !== undefined && applyFrame(frame, at, content)) at += frame.length;
     else if (onSkip === undefined) throw new DamagedFile(path, damagedAt(at));
@@ -148,7 +148,7 @@ function mayBeginFrame(source: DatabaseSource, offset: number): boolean {
 }
 
 function applyFrame(frame: Bytes, offset: number, { records, files }: ManifestContent): boolean {
-  for (let at = frameHeaderBytes; at < frame.length; ) {
+  for (let at = frameHeaderBytes; at < frame.length;) {
     const start = at + entryHeaderBytes;
     const nameEnd = start + int32At(frame, at);
     const length = int32At(frame, at + 4);

@@ -98,7 +98,7 @@ export class ReadAhead {
   async #load(file: CachedFile): Promise<boolean> {
     if (!this.#mayRead(file)) return true;
     return withFile(this.io, file.path, 'read', async (opened) => {
-      for (let at = this.#offsets.get(file) ?? 0, end = file.writtenBytes; at < end && this.#mayRead(file); ) {
+      for (let at = this.#offsets.get(file) ?? 0, end = file.writtenBytes; at < end && this.#mayRead(file);) {
         if (!this.#mayContinue()) return false;
         const [startedMs, length] = [this.io.nowMs(), Math.min(chunkBytes, end - at)];
         await opened.prefetch(at, length);

@@ -121,7 +121,7 @@ class Sampler {
 
   *take(wantedBytes: number, visit: (sample: Bytes) => void): Work<void> {
     let seenBytes = 0;
-    for (let left = wantedBytes; left > 0; ) {
+    for (let left = wantedBytes; left > 0;) {
       // Sample at multiples of the golden ratio, which are evenly spread for any number of samples.
       const chosen = this.#blocks[Math.floor(((++this.#step * 0.618_034) % 1) * this.#blocks.length)];
       if (chosen === undefined) return;

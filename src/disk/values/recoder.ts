@@ -39,7 +39,7 @@ export class Recoder {
     };
     let isDone = false;
     try {
-      for (let piece = await requestPiece({ ...task, pieceBytes: io.scaled(2 << 20) }); piece !== undefined; ) {
+      for (let piece = await requestPiece({ ...task, pieceBytes: io.scaled(2 << 20) }); piece !== undefined;) {
         const next = requestPiece();
         yield piece;
         piece = await next;

@@ -20,7 +20,7 @@ export type RetryWrite = (...args: Parameters<DiskReserve['retryWrite']>) => Pro
 
 /** Blocks that are adjacent in both the slab and the file are written together. */
 function* writesOf(blocks: readonly UnwrittenBlock[]): Generator<{ file: OpenFile; bytes: Bytes; offset: number }> {
-  for (let from = 0; from < blocks.length; ) {
+  for (let from = 0; from < blocks.length;) {
     const first = blocks[from] as UnwrittenBlock;
     let last = first;
     for (from++; from < blocks.length; from++) {

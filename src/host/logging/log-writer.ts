@@ -88,7 +88,7 @@ export class LogWriter implements Sink {
   }
 
   async #append(bytes: Buffer): Promise<void> {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       this.#inFlightBytes = bytes.length - at;
       const { bytesWritten } = await writeBytes(this.#file.fd, bytes, at, this.#inFlightBytes);
       at += bytesWritten;

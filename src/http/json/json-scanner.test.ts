@@ -10,7 +10,7 @@ import { JsonScanner } from './json-scanner.js';
 function scan(json: string, random?: Random): number | string | undefined {
   const bytes = utf8(json);
   const scanner = new JsonScanner();
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const cut = random === undefined ? bytes.length : at + 1 + random.below(bytes.length - at);
     const end = scanner.scan(bytes, at, cut);
     if (scanner.error !== undefined) return scanner.error;

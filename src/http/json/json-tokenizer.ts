@@ -73,7 +73,7 @@ export class JsonTokenizer {
 
   /** Skips the value that begins here. Returns false if a string in it is invalid. */
   skip(): boolean {
-    for (let depth = 0; ; ) {
+    for (let depth = 0; ;) {
       const byte = this.next();
       if (byte === quote) {
         if (!this.readString()) return false;
@@ -123,7 +123,7 @@ export class JsonTokenizer {
     const { bytes } = this;
     const out = this.#unescaped;
     out.reset();
-    for (let from = start, at = start; ; ) {
+    for (let from = start, at = start; ;) {
       const byte = bytes[at];
       if (byte !== quote && byte !== backslash) {
         at++;

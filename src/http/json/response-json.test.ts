@@ -20,7 +20,7 @@ test('agrees with @bufbuild/protobuf, in any parts', () => {
     const bytes = toBinary(type, message);
     const written = [];
     json.begin(schemaOf(type), bytes.length);
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const end = at + 1 + random.below(random.oneIn(2) ? bytes.length - at : Math.min(8, bytes.length - at));
       json.add(bytes, at, end);
       if (random.oneIn(2)) written.push(json.take());

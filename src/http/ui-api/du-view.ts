@@ -31,7 +31,7 @@ export const duView: KeyView = (deps, query, done) => {
 
 function* measure({ store, readable, quotas }: KeyViewDeps, under: Bytes, rows: PrefixAggregator): Work<DiskUsage> {
   for (const { start, end } of intersectRanges(readable, { start: under, end: endOfPrefix(under) })) {
-    for (let at: SizeCursor | undefined = { key: start, until: Infinity }; at !== undefined; ) {
+    for (let at: SizeCursor | undefined = { key: start, until: Infinity }; at !== undefined;) {
       at = store.index.scanSizes(at, end, rows.add, revisionsPerSlice);
       yield;
     }

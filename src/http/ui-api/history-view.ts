@@ -20,7 +20,7 @@ export const historyView: KeyView = ({ store, readable }, query, done) => {
   const compacted = Math.max(0, store.compactedRevision);
   const changes: KeyChange[] = [];
   const state = new KeyState();
-  for (let until = requested || store.revision; until >= compacted; ) {
+  for (let until = requested || store.revision; until >= compacted;) {
     const revision = store.index.changedAt(key, until);
     const isPut = revision > 0 && store.index.findAt(key, revision, state);
     // A compaction that is still running may not have dropped an old deletion yet.

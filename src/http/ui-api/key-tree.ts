@@ -128,7 +128,7 @@ class LimitedScanner {
    * index does not report the deleted keys that it skips.
    */
   scan(start: Bytes, end: Bytes | undefined, visit: KeyVisitor): Bytes | undefined {
-    for (let at = start; ; ) {
+    for (let at = start; ;) {
       const resumeKey = this.index.scan(at, end, this.revision, visit, keysPerScan)?.slice();
       this.left -= resumeKey === undefined ? 1 : keysPerScan;
       if (resumeKey === undefined || this.left <= 0) return resumeKey;

@@ -14,8 +14,7 @@ export interface Pattern {
 }
 
 export type CompileResult =
-  | { readonly ok: true; readonly pattern: Pattern }
-  | { readonly ok: false; readonly error: string };
+  { readonly ok: true; readonly pattern: Pattern } | { readonly ok: false; readonly error: string };
 
 /** Compiling a pattern of this size takes up to 100 ms. */
 const expandedLengthMax = 20_000;

@@ -382,7 +382,7 @@ test('the history of a key has all its puts and deletions that are kept, in page
       expected = expected.slice(0, deletes ? 0 : 1);
     }
     const found: KeyChange[] = [];
-    for (let next: number | undefined = 0; next !== undefined; ) {
+    for (let next: number | undefined = 0; next !== undefined;) {
       const page: KeyHistory = get(1, `/quorate/history?key=a&limit=7&revision=${next}`).json();
       found.push(...page.changes);
       next = page.next;

@@ -29,7 +29,7 @@ function* sizeOf(
     return true;
   };
   for (const { start, end } of intersectRanges(readable, { start: prefix, end: endOfPrefix(prefix) })) {
-    for (let at: Bytes | undefined = start; at !== undefined; ) {
+    for (let at: Bytes | undefined = start; at !== undefined;) {
       at = store.index.scan(at, end, store.indexRevisionOf(revision), add, keysPerSlice)?.slice();
       yield;
     }

@@ -201,7 +201,7 @@ export class PeerLessor implements LeaderLessor {
   }
 
   *#retry(): Slices {
-    for (let sleepMs = untilWoken; ; ) {
+    for (let sleepMs = untilWoken; ;) {
       const nowMs: number = yield sleepMs;
       this.#retryDue(nowMs);
       sleepMs = (this.#queued[0]?.untilMs ?? untilWoken) - nowMs;

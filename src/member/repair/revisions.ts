@@ -78,7 +78,7 @@ export function decodeRevisions(bytes: Bytes): Revisions | undefined {
   const numberAt = (at: number) => uint64Of(bytes.subarray(at, at + 8));
   if (bytes.length < headerBytes || numberAt(0) !== crc32c(bytes.subarray(8)) >>> 0) return undefined;
   const rows: Row[] = [];
-  for (let at = headerBytes; at < bytes.length; ) {
+  for (let at = headerBytes; at < bytes.length;) {
     const start = at + headerBytes;
     if (start > bytes.length || start + numberAt(at + 24) > bytes.length) return undefined;
     const [main, sub, flags] = [numberAt(at), numberAt(at + 8), numberAt(at + 16)];

@@ -51,7 +51,7 @@ for (const [layout, live, deadBetween, deadBytes] of [
     });
     const run = (name: string, step: () => boolean) => {
       let total = 0;
-      for (let isDone = false; !isDone; ) {
+      for (let isDone = false; !isDone;) {
         reads.mock.resetCalls();
         isDone = step();
         const bytes = reads.mock.calls.reduce((sum, { result = 0 }) => sum + result, 0);

@@ -34,7 +34,7 @@ export class LongKeys {
   }
 
   remove(first: number): void {
-    for (let page = first; page !== noPage; ) {
+    for (let page = first; page !== noPage;) {
       const next = this.#next(page);
       this.#pool.free(page);
       page = next;

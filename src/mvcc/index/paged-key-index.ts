@@ -366,7 +366,7 @@ class ScanCursor {
 
   /** Moves to the next key that was alive at `revision` and fills `state`. Returns false at the end. */
   nextAlive(revision: number, history: OlderRevisions): boolean {
-    for (let passed = 0; ; ) {
+    for (let passed = 0; ;) {
       passed += this.#stop - this.#position;
       while (this.#position < this.#stop) {
         this.#entryOffset = this.#leaf.entryAt(this.#position++);

@@ -146,7 +146,7 @@ export function* writeSavedIndex(
   });
   try {
     yield [header];
-    for (let next = 0; next < units.count; ) {
+    for (let next = 0; next < units.count;) {
       while (next < units.count && batches.full.length < 4) batches.add(next++);
       if (batches.hasOverflowed) throw new Error('the key index changes faster than it can be written');
       if (next === units.count) batches.finish();

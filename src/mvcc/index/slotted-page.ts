@@ -340,7 +340,7 @@ export class SlottedPage {
     const shapeAt = (entry + this.shapeAt) >>> 1;
     const shape = halves[shapeAt] as number;
     halves[shapeAt] = shape | (moreTails << 10);
-    for (const tailsEnd = this.tailsAt(entry, shape); to < tailsEnd; ) words[to++] = from[read++] as number;
+    for (const tailsEnd = this.tailsAt(entry, shape); to < tailsEnd;) words[to++] = from[read++] as number;
     for (let tail = longTail; tail <= subTail; tail <<= 1) {
       const had = (tailsOf(shape) & tail) !== 0;
       if (!had && !(moreTails & tail)) continue;

@@ -54,8 +54,7 @@ export type WatchSpec = {
 };
 
 export type WatchResult =
-  | { readonly ok: true; readonly watcher: Watcher }
-  | { readonly ok: false; readonly error: 'watchIdDuplicate' };
+  { readonly ok: true; readonly watcher: Watcher } | { readonly ok: false; readonly error: 'watchIdDuplicate' };
 
 export class WatchHub implements ChangeListener {
   /** Called when a drained stream leaves catch-up work to do. Streams drain after the turn has ended. */

@@ -58,7 +58,7 @@ function parseCrl({ content }: Element): { issuer: string; entries: readonly Ele
 /** Splits DER into its elements. Throws if the last one is incomplete, for example because the file is being written. */
 function elementsOf(bytes: Bytes): readonly Element[] {
   const elements: Element[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const [type = 0, firstLengthByte = 0] = bytes.subarray(at, at + 2);
     const lengthBytes = firstLengthByte < 0x80 ? 0 : firstLengthByte & 0x7f;
     const start = at + 2 + lengthBytes;

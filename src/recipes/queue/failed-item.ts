@@ -99,7 +99,7 @@ export async function* failedItems<Value>(
   const { keys, layout } = context;
   const options = { ...given, signal: signalOf(given) };
   const { from: first, to } = numericRange(layout.failed());
-  for (let from: string | Uint8Array = first; ; ) {
+  for (let from: string | Uint8Array = first; ;) {
     const page = await keys.list({ from, to }, { ...options, limit: pageSize, keysOnly: true });
     for (const { key } of page.pairs.filter((pair) => layout.isOwn(pair.key))) {
       const done = await keys

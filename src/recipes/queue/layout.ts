@@ -229,7 +229,7 @@ export class QueueLayout {
 
   /** Moves due items to `ready`. Stops at those that another worker has already moved. */
   async moveDue(all: readonly Pair[], signal: AbortSignal): Promise<void> {
-    for (let rest = all; rest.length > 0; ) {
+    for (let rest = all; rest.length > 0;) {
       const count = await this.#moveBatch(rest.slice(0, batchSizeOf(rest.map(({ valueBytes }) => valueBytes))), signal);
       if (count === 0) return;
       rest = rest.slice(count);

@@ -141,7 +141,7 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
     const deadline = options.timeoutMs === undefined ? undefined : signalOf(options);
     // Encode all values first, so that nothing is added if one is invalid.
     const all = Array.from(values, (value) => this.#codec.encode(value));
-    for (let added = 0; added < all.length; ) {
+    for (let added = 0; added < all.length;) {
       const progress = added === 0 ? '' : `, after the first ${added} of ${all.length} items were added`;
       const batch = all.slice(added, added + batchSizeOf(all.slice(added, added + batchSizeMax)));
       const addition = { ...placement, values: batch };

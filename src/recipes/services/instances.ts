@@ -74,7 +74,7 @@ export class Instances<Metadata = unknown> extends Roster<Instance<Metadata>> {
     checkUseOptions(options);
     const { retryIf } = options;
     const failed = new Set<Instance<Metadata>>();
-    for (let instance = await this.waitFor(options); ; ) {
+    for (let instance = await this.waitFor(options); ;) {
       try {
         return await runCounted(instance, work);
       } catch (cause) {

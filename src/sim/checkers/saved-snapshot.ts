@@ -23,7 +23,7 @@ export function checkSavedSnapshot(model: Model, applied: number, messages: read
   assert(index >= applied, () => `a saved snapshot is at entry ${index}, and its member had applied ${applied}`);
 
   const found = new Map<string, string>();
-  for (const rows = file.bucket(utf8(buckets.key)); rows?.next(); ) {
+  for (const rows = file.bucket(utf8(buckets.key)); rows?.next();) {
     const kv = fromBinary(KeyValueSchema, rows.value());
     if (rows.key().length > revisionBytes) found.delete(keyText(kv.key));
     else found.set(keyText(kv.key), kvLine(kv));
@@ -37,7 +37,7 @@ export function checkSavedSnapshot(model: Model, applied: number, messages: read
 }
 
 function appliedIndexOf(file: BoltFile): number {
-  for (const meta = file.bucket(utf8(buckets.meta)); meta?.next(); )
+  for (const meta = file.bucket(utf8(buckets.meta)); meta?.next();)
     if (equalBytes(meta.key(), appliedKey)) return uint64Of(meta.value());
   return 0;
 }

@@ -79,7 +79,7 @@ export class ExpectedHistory {
   #checkKey(what: string, index: KeyIndex, key: string, isCompacting: boolean): void {
     const [bytes, changes, state] = [keyBytes(key), this.#byKey.get(key) ?? [], new KeyState()];
     let main = index.changedAt(bytes, Number.MAX_SAFE_INTEGER);
-    for (let at = changes.length - 1; main > 0 || this.#retained.has(changes[at] as Fact); ) {
+    for (let at = changes.length - 1; main > 0 || this.#retained.has(changes[at] as Fact);) {
       const change = changes[at];
       assert(change?.main === main, () => `${what} has ${key} at ${main}, wanted ${change?.main ?? 0}`);
       if (change === undefined) return;

@@ -159,7 +159,7 @@ export class WireConnection {
   #transmit(notBeforeMs: number, bytes: Bytes, arrive: (chunk: Bytes) => void): number {
     const { random, schedule } = this.#deps;
     let dueMs = Math.max(notBeforeMs, schedule.nowMs);
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const rest = bytes.length - at;
       const length = random.oneIn(3) ? 1 + random.below(random.oneIn(2) ? Math.min(rest, 12) : rest) : rest;
       const chunk = bytes.slice(at, at + length);

@@ -145,7 +145,7 @@ export class SimInode {
 
   /** Keeps or loses each sector of a write independently. */
   #tear(random: Random, { bytes, offset }: FileWrite): void {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const stop = Math.min(bytes.length, at + sectorBytes - ((offset + at) % sectorBytes));
       if (random.oneIn(2)) this.durable.write(bytes.subarray(at, stop), offset + at);
       at = stop;

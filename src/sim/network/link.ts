@@ -97,7 +97,7 @@ export class Stream {
     this.#out.reset();
     this.#waitingBytes += bytes.length;
     const dueMs = Math.max(this.#chunks.at(-1)?.dueMs ?? 0, schedule.nowMs + this.#link.latencyMs());
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const rest = bytes.length - at;
       const length = random.oneIn(3) ? 1 + random.below(rest) : rest;
       this.#chunks.push({ bytes: bytes.slice(at, at + length), dueMs });

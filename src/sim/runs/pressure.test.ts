@@ -43,7 +43,7 @@ class Cluster extends MemoryServers {
   }
 
   wait(ms: number): void {
-    for (const untilMs = this.nowMs + ms; this.nowMs < untilMs; ) this.turn();
+    for (const untilMs = this.nowMs + ms; this.nowMs < untilMs;) this.turn();
   }
 
   put(number: number, key: string, token?: string): string | undefined {

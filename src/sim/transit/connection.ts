@@ -44,7 +44,7 @@ class Pipe {
   }
 
   #step(bytesMax: number): void {
-    for (let left = Math.min(bytesMax, this.queuedBytes); left > 0 && !this.isFrozen; ) {
+    for (let left = Math.min(bytesMax, this.queuedBytes); left > 0 && !this.isFrozen;) {
       const chunk = this.#chunks.shift() as Bytes;
       const part = chunk.subarray(0, left);
       if (part.length < chunk.length) this.#chunks.unshift(chunk.subarray(left));

@@ -91,7 +91,7 @@ test('events and output do not depend on how the input is split into chunks', ()
     ok(unsplit.log.lines.length > 15);
     const cut = server();
     const step = random.pick([1, 3, 10, 100]);
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const end = Math.min(bytes.length, at + 1 + random.below(step));
       cut.connection.receive(bytes.slice(at, end), 0);
       at = end;

@@ -227,7 +227,7 @@ export class Sender<S extends Stream> {
   /** Moves the next `length` queued bytes to offset `at` of the output. */
   #takeQueued(stream: S, at: number, length: number): void {
     const { queue } = stream;
-    for (let to = at; to < at + length; ) {
+    for (let to = at; to < at + length;) {
       const chunk = queue[stream.queueHead] as Bytes;
       const take = Math.min(chunk.length - stream.queueOffset, at + length - to);
       copyBytes(this.output.bytes, to, chunk, stream.queueOffset, stream.queueOffset + take);

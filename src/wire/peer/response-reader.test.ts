@@ -9,7 +9,7 @@ import { ResponseReader } from './response-reader.js';
 function read(random: Random, bytes: Bytes) {
   const reader = new ResponseReader();
   const body: number[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const end = Math.min(bytes.length, at + 1 + random.below(random.pick([1, 10, 1000])));
     reader.add(bytes.subarray(at, end));
     while (reader.nextPiece()) body.push(...reader.bytes.subarray(reader.start, reader.end));
@@ -20,7 +20,7 @@ function read(random: Random, bytes: Bytes) {
 
 function chunked(random: Random, body: Bytes): Bytes {
   const parts: Bytes[] = [];
-  for (let at = 0; at < body.length; ) {
+  for (let at = 0; at < body.length;) {
     const size = Math.min(body.length - at, 1 + random.below(300));
     const line = size.toString(16).padStart(random.pick([1, 8]), '0') + random.pick(['', ';name=value', ' ']);
     parts.push(utf8(`${random.oneIn(2) ? line.toUpperCase() : line}\r\n`), body.subarray(at, at + size), utf8('\r\n'));

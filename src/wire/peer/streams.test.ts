@@ -25,7 +25,7 @@ const [local, remote] = [0xa1n as MemberId, 0xb2n as MemberId];
 /** Feeds `bytes` to the decoder in random pieces. Returns all messages up to the first fault. */
 function readInPieces(random: Random, decoder: StreamDecoder, bytes: Bytes): Message[] {
   const messages: Message[] = [];
-  for (let at = 0; at < bytes.length && decoder.error === undefined; ) {
+  for (let at = 0; at < bytes.length && decoder.error === undefined;) {
     const end = Math.min(bytes.length, at + 1 + random.below(random.pick([1, 20, 400, 5000])));
     // As with a socket, the chunk is part of a larger buffer.
     const before = random.below(3);
@@ -248,7 +248,7 @@ test('a snapshot request is a message, followed by the unchanged database', () =
     const reader = new SnapshotPostReader();
     const rest: number[] = [];
     equal(reader.hasPartialInput, false);
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const end = Math.min(bytes.length, at + 1 + random.below(200));
       rest.push(...reader.add(bytes.subarray(at, end)));
       if (end < 8) equal(reader.hasPartialInput, true);

@@ -83,7 +83,7 @@ export class Inspection {
     this.elements = 0;
     this.depth = 1;
     reader.open(bytes, start, end);
-    for (let shape = outermost, seen = 0, level = 0; ; ) {
+    for (let shape = outermost, seen = 0, level = 0; ;) {
       const tag = reader.tag();
       if (tag === 0) {
         if (level-- === 0) return reader.failure;

@@ -18,7 +18,7 @@ export function decodeRawText(bytes: Bytes): string {
   if (!decoded.includes('\ufffd')) return decoded;
   let raw = '';
   let from = 0;
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const length = characterLength(bytes, at);
     if (length === 0) {
       raw += text(bytes.subarray(from, at)) + String.fromCharCode(firstSurrogate + (bytes[at] as number));

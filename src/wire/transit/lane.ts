@@ -260,10 +260,7 @@ export class Lane {
   #grantNewcomers(freedPlaces: number): void {
     const before = this.#freedPlaces;
     this.#freedPlaces += freedPlaces;
-    for (
-      let left = Math.ceil(this.#freedPlaces / 2) - Math.ceil(before / 2);
-      left > 0 && this.#newcomers.length > 0;
-    ) {
+    for (let left = Math.ceil(this.#freedPlaces / 2) - Math.ceil(before / 2); left > 0 && this.#newcomers.length > 0;) {
       const client = this.#newcomers.pop() as object;
       if (!this.#waiting.has(client)) continue;
       if (!this.#grantNextOf(client)) return;

@@ -66,8 +66,7 @@ export interface WalOpenError {
 }
 
 export type WalOpenResult =
-  | { readonly ok: true; readonly wal: OpenedWal }
-  | { readonly ok: false; readonly refusal: WalOpenError };
+  { readonly ok: true; readonly wal: OpenedWal } | { readonly ok: false; readonly refusal: WalOpenError };
 
 export interface OpenOptions {
   readonly disk: Disk;

@@ -236,7 +236,7 @@ function endOfNonZeroWords(view: Int32Array): number {
 
 /** Whether `bytes[start, end)` contains a sector, or the part of one at either end, that is all zeroes. */
 function hasZeroSector(bytes: Bytes, start: number, end: number): boolean {
-  for (let at = start; at < end; ) {
+  for (let at = start; at < end;) {
     const stop = Math.min(at - (at % sectorBytes) + sectorBytes, end);
     if (lastWritten(bytes, at, stop) === at) return true;
     at = stop;

@@ -63,7 +63,7 @@ test('applied requests beyond the limit are read without their data, and raft ge
     encoder.entry(writer, { type: index === 4 ? entryType.confChange : entryType.normal, term: 2, index, data: put });
   const reader = new SegmentReader(crc32c);
   const replay = new WalReplay(undefined, { applied: 5, appliedBytesMax: 2 * put.length });
-  for (reader.open(writer.bytes, writer.at, true); reader.next(); ) ok(replay.take(reader) === undefined);
+  for (reader.open(writer.bytes, writer.at, true); reader.next();) ok(replay.take(reader) === undefined);
   deepEqual(
     replay.entries.map(({ data }) => data.length),
     [5, 5, 0, 5, 0, 5, 5],

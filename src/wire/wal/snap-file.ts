@@ -11,8 +11,7 @@ import type { Snapshot } from '../raftpb/types.js';
 import { type Checksum, hex16 } from './format.js';
 
 export type SnapFile =
-  | { readonly ok: true; readonly snapshot: Snapshot }
-  | { readonly ok: false; readonly text: string };
+  { readonly ok: true; readonly snapshot: Snapshot } | { readonly ok: false; readonly text: string };
 
 export function snapName(term: number, index: number): string {
   return `${hex16(term)}-${hex16(index)}.snap`;

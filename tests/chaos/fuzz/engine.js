@@ -141,7 +141,7 @@ async function shrink(target, input, error, onInput) {
   let smallest = input;
   let runs = target.inPlace ? shrinkRunsMax : 0;
   for (let length = input.length >> 1; length > 0; length >>= 1) {
-    for (let at = 0; at < smallest.length && runs++ < shrinkRunsMax; ) {
+    for (let at = 0; at < smallest.length && runs++ < shrinkRunsMax;) {
       const shorter = concatBytes([smallest.subarray(0, at), smallest.subarray(at + length)]);
       target.repair?.(shorter);
       onInput(shorter);

@@ -19,7 +19,7 @@ export async function supervise({ hangMs = 60_000, ...options }, report) {
   setFlagsFromString('--expose-gc');
   /** @type {string[]} */
   const done = [];
-  for (let isComplete = false; !isComplete; ) {
+  for (let isComplete = false; !isComplete;) {
     const progress = new Int32Array(new SharedArrayBuffer(8));
     const current = new Uint8Array(new SharedArrayBuffer(inputBytesMax));
     const worker = new Worker(new URL('./worker.js', import.meta.url), {

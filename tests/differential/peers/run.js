@@ -76,7 +76,7 @@ const pauseMsMax = 3000;
 /** Watches for the given time how long Go or this process did not respond. */
 async function longestPauseMs(go, ms) {
   let longest = 0;
-  for (const endMs = Date.now() + ms; Date.now() < endMs; ) {
+  for (const endMs = Date.now() + ms; Date.now() < endMs;) {
     const beganMs = Date.now();
     const pongs = () => go.told.filter((line) => line === 'pong').length;
     const before = pongs();

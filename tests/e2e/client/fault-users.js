@@ -88,7 +88,7 @@ export class FaultUsers {
         .commit({ timeoutMs: writeMs })
         .catch(() => {});
       // Two more writes of somebody else, or the end of the lock.
-      for (const until = this.writes + 2; this.writes < until && lock.isHeld && !this.#isOver; ) await sleep(10);
+      for (const until = this.writes + 2; this.writes < until && lock.isHeld && !this.#isOver;) await sleep(10);
       await lock.release({ timeoutMs: writeMs }).catch(() => {});
     }
   }

@@ -99,7 +99,7 @@ function watch(client) {
 
 async function watchUntilRefused(client, keyBytes, step) {
   const { responses, add } = watch(client);
-  for (let n = 0; !responses.at(-1)?.canceled; ) {
+  for (let n = 0; !responses.at(-1)?.canceled;) {
     times(step, () => add({ key: keyOf(n++, keyBytes) }));
     await waitFor('the watchers', () => responses.length === n);
   }

@@ -89,7 +89,7 @@ for (const program of ['quorate', 'etcd'])
           () => true,
           () => false,
         );
-      for (let size = 1_572_864; !(await isAdded(size)); ) size -= 50;
+      for (let size = 1_572_864; !(await isAdded(size));) size -= 50;
       await theirs.add('small');
       equal((await ours.take(soon)).text(), 'small');
       match((await ours.failed().next()).value.error, /request limit/);

@@ -29,7 +29,7 @@ export async function monitorLeaders(cluster, signal) {
   // `electedTerm` is the term that the open election is expected to reach.
   let [term, electedTerm] = [0, 0];
   let [sinceMs, polledMs] = [nowMs(), nowMs()];
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     await sleep(pauseMs);
     isLast = signal.aborted;
     const beganMs = nowMs();

@@ -23,7 +23,7 @@ export class ReceivedSnapshot {
   }
 
   async add(piece: Uint8Array): Promise<void> {
-    for (let at = 0; at < piece.length; ) {
+    for (let at = 0; at < piece.length;) {
       const length = Math.min(piece.length - at, this.#batch.length - this.#bufferedBytes);
       this.#batch.set(piece.subarray(at, at + length), this.#bufferedBytes);
       this.#bufferedBytes += length;

@@ -31,7 +31,7 @@ export async function* childrenOf(read: ReadRange, folder: Folder): AsyncGenerat
   // `window`, the common prefix of the most recent children.
   let window = prefix;
   let previous: Child | undefined;
-  for (let from: Bytes | undefined = prefix.length > 0 ? prefix : Uint8Array.of(0); from !== undefined; ) {
+  for (let from: Bytes | undefined = prefix.length > 0 ? prefix : Uint8Array.of(0); from !== undefined;) {
     const end = endOfPrefix(window);
     const isInWindow = end === undefined || compareBytes(from, end) < 0;
     if (!isInWindow) {

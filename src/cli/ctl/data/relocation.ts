@@ -92,7 +92,7 @@ export function* planOf(job: Relocation): Steps<Plan> {
   const locks = new Map<string, Bytes>();
   const replaced: Plan['replaced'][number][] = [];
   let bytes = 0;
-  for (let next: Cursor | undefined = firstPage(job); next !== undefined; ) {
+  for (let next: Cursor | undefined = firstPage(job); next !== undefined;) {
     const page: Page = yield* readPage(job, next);
     for (const item of page.items) {
       bytes += bytesOf(item);
@@ -158,7 +158,7 @@ export class RelocationRun {
     const job = this.#job;
     for (let pass = 1; ; pass++) {
       [this.#skipped, this.#conflicts] = [[], 0];
-      for (let next: Cursor | undefined = firstPage(job); next !== undefined; ) {
+      for (let next: Cursor | undefined = firstPage(job); next !== undefined;) {
         const page: Page = yield* readPage(job, next);
         yield* this.#write(page.items.filter((item) => this.#triage(item, pass)));
         next = page.next;

@@ -117,7 +117,7 @@ test('a user who may only write the prefix can mirror and resume, but not withou
     const errors = text(mirror.stderr);
     t.after(() => mirror.kill('SIGKILL'));
     const keys = async () => (await root.list({ prefix: '' })).pairs.map((pair) => pair.key).join();
-    for (const endMs = Date.now() + 30_000; (await keys()) !== key && Date.now() < endMs; ) await sleep(20);
+    for (const endMs = Date.now() + 30_000; (await keys()) !== key && Date.now() < endMs;) await sleep(20);
     mirror.kill();
     equal(await errors, '');
     equal(await keys(), key);

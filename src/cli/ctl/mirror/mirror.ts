@@ -235,7 +235,7 @@ async function readAhead<Page extends { readonly kvs: readonly KeyValue[] }>(
   pages: AsyncIterator<Page>,
 ): Promise<Page[]> {
   const read: Page[] = [];
-  for (let bytes = 0; bytes < readAheadBytes; ) {
+  for (let bytes = 0; bytes < readAheadBytes;) {
     const next = await pages.next();
     if (next.done === true) break;
     read.push(next.value);

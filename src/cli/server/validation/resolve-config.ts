@@ -32,8 +32,7 @@ export type Inputs = Runtime & {
   readonly imageDefaults?: ImageDefaults | undefined;
 };
 export type FileContent =
-  | { readonly ok: true; readonly content: string }
-  | { readonly ok: false; readonly why: string };
+  { readonly ok: true; readonly content: string } | { readonly ok: false; readonly why: string };
 
 export type Problem = {
   readonly why: string;

@@ -147,7 +147,7 @@ function endsWithChecksum(path: string): boolean {
     const end = fstatSync(descriptor).size - stored.length;
     const bytes = new Uint8Array(readBufferBytes);
     let found = 0;
-    for (let at = 0; at < end; ) {
+    for (let at = 0; at < end;) {
       const read = readSync(descriptor, bytes, 0, Math.min(bytes.length, end - at), at);
       if (read === 0) break;
       found = checksum(bytes, 0, read, found);

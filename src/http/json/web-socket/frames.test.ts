@@ -54,7 +54,7 @@ test('messages in any frames and chunks', () => {
     const all = concatBytes(frames);
     const sink = new Sink();
     const reader = new FrameReader(sink, 1 << 20);
-    for (let at = 0; at < all.length; ) {
+    for (let at = 0; at < all.length;) {
       const end = Math.min(all.length, at + 1 + random.below(random.oneIn(2) ? 5 : 100_000));
       reader.add(all, at, end);
       at = end;

@@ -28,7 +28,7 @@ function say(socket: JsonCall, code: number, payload: string): void {
 function framesOf(socket: JsonCall): string[] {
   const bytes = concatBytes(socket.written);
   const frames: string[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const short = bytes[at + 1] as number;
     const start = at + (short < 126 ? 2 : short === 126 ? 4 : 10);
     const length = short < 126 ? short : bytes.subarray(at + 2, start).reduce((sum, byte) => sum * 256 + byte, 0);

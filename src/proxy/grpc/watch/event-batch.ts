@@ -55,7 +55,7 @@ export class EventBatch {
   }
 
   *keys(): Iterable<Bytes> {
-    for (const event = new EventCursor(this.bytes); event.next(); ) yield event.key;
+    for (const event = new EventCursor(this.bytes); event.next();) yield event.key;
   }
 
   /** The events from this revision on. */
@@ -95,7 +95,7 @@ export class EventBatch {
   fragments(bytesMax: number): readonly EventBatch[] {
     if (this.bytes.length <= bytesMax) return [this];
     const starts = [0];
-    for (const event = new EventCursor(this.bytes); event.next(); )
+    for (const event = new EventCursor(this.bytes); event.next();)
       if (event.start > 0 && event.end - (starts.at(-1) ?? 0) > bytesMax) starts.push(event.start);
     return starts.map((start, at) => this.#slice(start, starts[at + 1] ?? this.bytes.length));
   }

@@ -214,7 +214,7 @@ const proxyScenarios: readonly ClientScenario[] = [
         const clients = Array.from({ length: logins }, () => script.deployment.client([proxy]).etcd);
         await setQuota(script, { watches: 5 });
         let rejected = 0;
-        for (let key = 0; key < 20; )
+        for (let key = 0; key < 20;)
           for (const etcd of clients) {
             using watch = etcd.watch(`${++key}`);
             await watch.ready;

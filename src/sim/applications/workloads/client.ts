@@ -92,7 +92,7 @@ export const watches: Workload = (run) => {
   });
   let delivered = 0;
   run.start(watcher, async (etcd) => {
-    for (let revision = 1; ; ) {
+    for (let revision = 1; ;) {
       try {
         for await (const change of etcd.watch({ prefix }, { revision })) {
           const { key, main } = run.changes(prefix)[delivered++] ?? {};

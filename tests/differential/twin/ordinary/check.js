@@ -25,7 +25,7 @@ export async function check(pair, place) {
 
 /** Compares all key-values at a revision, page by page. 0 is the newest revision. */
 async function compareKeys(pair, revision) {
-  for (let key = zero; ; ) {
+  for (let key = zero; ;) {
     const page = { key, rangeEnd: zero, limit: BigInt(pageKeys), revision: BigInt(revision) };
     const { kvs, more } = await pair.ask(KV.method.range, page);
     if (!more) return;

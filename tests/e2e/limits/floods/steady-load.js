@@ -93,7 +93,7 @@ export class SteadyLoad {
   /** Whether every call that was made until now is answered in the end. */
   async answered(patienceMs) {
     const last = this.#made;
-    for (const sinceMs = performance.now(); performance.now() - sinceMs < patienceMs; ) {
+    for (const sinceMs = performance.now(); performance.now() - sinceMs < patienceMs;) {
       const [oldest = last] = this.#waiting;
       if (oldest >= last) return true;
       await new Promise((resolve) => setTimeout(resolve, pollMs));

@@ -139,11 +139,11 @@ function readDatabase(path: string) {
   const records = new MemoryValues();
   let contentBytes = 0;
   try {
-    for (const all = new BoltFile(source).buckets(); all.next(); ) {
+    for (const all = new BoltFile(source).buckets(); all.next();) {
       if (!all.isBucket) continue;
       const bucket = text(all.key());
       const isMetadata = bucket !== buckets.key && bucket !== buckets.lease;
-      for (const cursor = all.open(); cursor.next(); ) {
+      for (const cursor = all.open(); cursor.next();) {
         contentBytes += cursor.page.valueEnd - cursor.page.keyStart;
         if (isMetadata) records.setRecord(bucket, cursor.key().slice(), cursor.value().slice());
       }

@@ -19,7 +19,7 @@ around(WatchMethod.prototype, 'open', (proceed, [call], method) => {
   methods.set(call, method);
   proceed();
 });
-around(WatchResponder.prototype, 'events', (proceed, [call]) => {
+around(WatchResponder.prototype, 'events', (proceed, [{ call }]) => {
   const term = Object.hasOwn(call, 'writable') ? undefined : beforeSendWatchResponse.evaluate();
   if (term?.action === 'sleep') holdResponses(call, term.sleepMs);
   proceed();

@@ -154,7 +154,10 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
   #scaleWindows(factor: number): void {
     const { http2 } = this;
     const { streamWindowBytes, connectionWindowBytes } = this.#limits;
-    const bytes = Math.min(streamWindowBytes, Math.max(streamWindowBytesMin, factor * http2.streamWindowBytes));
+    const bytes = Math.min(
+      streamWindowBytes,
+      Math.max(streamWindowBytesMin, Math.ceil(factor * http2.streamWindowBytes)),
+    );
     if (http2.setWindows(bytes, connectionWindowBytes)) for (const call of http2.all()) this.#receiver.lend(call);
   }
 

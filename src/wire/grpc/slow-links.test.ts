@@ -132,3 +132,19 @@ test('slow uploads step aside for a request that waits', () => {
   pass(6000, 200_000);
   deepEqual([failures, other.lane.usedBytes], [[], other.bytes]);
 });
+
+test('large responses are completed after an odd window has been halved', () => {
+  const method: Method = { kind: 'unary', message: (call) => call.reply(new Uint8Array(100_000)) };
+  const host = { pool: new ChunkPool(), nowMs: 0, wake() {} };
+  const server = createGrpcServer(new Map([[path, method]])).connect({ ...host, facts: { peer: '@', secure: false } });
+  const client = new ClientConnection(host, { streamWindowBytes: 65_535, windowsBytesMax: 100_000 });
+  const calls = Array.from({ length: 5 }, () =>
+    client.call(new CallHead(path, 'server'), noBytes, { message() {}, ended() {} }),
+  );
+  for (let trips = 0; trips < 20; trips++) {
+    for (const chunk of client.takeOutput()) server.receive(chunk, 0);
+    server.http2.sender.pump();
+    for (const chunk of server.takeOutput()) client.receive(chunk, 0);
+  }
+  ok(calls.every(({ ended }) => ended));
+});

@@ -142,7 +142,7 @@ export function go(...args) {
     env: { ...process.env, CGO_ENABLED: '0', GOWORK: 'off', GOTMPDIR: goOutput },
     encoding: 'utf8',
   });
-  if (error !== undefined) throw new Error(`this needs Go 1.26 or newer on the PATH: ${error.message}`);
+  if (error !== undefined) throw new Error(`this needs Go 1.27 or newer on the PATH: ${error.message}`);
   if (status !== 0) throw new Error(`go ${args.join(' ')} failed:\n${stdout}${stderr}`);
   return stdout;
 }

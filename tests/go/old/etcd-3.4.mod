@@ -3,7 +3,7 @@
 // Quorate follows the 3.4 that Debian ships. That build has urfave/cli 1.22.9, and the HTTP router of Go before 1.22.
 module quorate.dev/tests
 
-go 1.26
+go 1.27.0
 
 godebug httpmuxgo121=1
 

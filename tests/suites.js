@@ -822,12 +822,12 @@ export const suites = [
     proves: 'the long unit tests pass on Node 24, on which the CI workflow runs the short ones',
   },
   {
-    name: 'node26',
+    name: 'node20',
     args: ['tools/test.js', '--all'],
-    node: 26,
+    node: 20,
     needs: ['git', 'npm'],
     alone: 'time',
-    proves: 'all unit tests pass on Node 26',
+    proves: 'all unit tests pass on Node 20, the oldest that the packages support',
   },
   {
     name: 'cost',

@@ -3,7 +3,7 @@
 #     docker build -f deploy/Dockerfile -t quorate .
 
 # This Node only runs the build. The image gets the one that tools/release/targets.js names.
-FROM node:24-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 RUN apt-get update && apt-get install --yes --no-install-recommends patchelf
 WORKDIR /build
 COPY package.json package-lock.json .npmrc ./

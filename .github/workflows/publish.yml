@@ -26,17 +26,17 @@ jobs:
   build:
     runs-on: ubuntu-24.04
     # The image takes its C library from the system that builds it.
-    container: node:24-bookworm
+    container: node:26-bookworm
     timeout-minutes: 45
     permissions:
       contents: read
       pages: read
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - id: pages
-        uses: actions/configure-pages@v5
+        uses: actions/configure-pages@v6
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: apt-get update && apt-get install --yes patchelf rpm qemu-user-static
       - run: node tools/publish/pages.js
@@ -47,12 +47,12 @@ jobs:
       - run: npm run docs
         env:
           SITE_BASE: ${{ steps.pages.outputs.base_path }}/
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: release
           path: dist/release/
           if-no-files-found: error
-      - uses: actions/upload-pages-artifact@v4
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: dist/site/
           retention-days: 30
@@ -69,15 +69,15 @@ jobs:
     outputs:
       latest: ${{ steps.publish.outputs.latest }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: echo "NPM_REGISTRY=$(npm config get registry)" >>"$GITHUB_ENV"
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
           registry-url: ${{ env.NPM_REGISTRY }}
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@v8
         with:
           name: release
           path: dist/release/
@@ -104,4 +104,4 @@ jobs:
       url: ${{ steps.deploy.outputs.page_url }}
     steps:
       - id: deploy
-        uses: actions/deploy-pages@v4
+        uses: actions/deploy-pages@v5

@@ -1,11 +1,13 @@
 /**
- * Tracks the most recent write that the client has seen in any response, to detect a restore.
+ * Tracks the most recent put that the client has seen in any response, and any later deletion, to detect a restore.
  *
- * A restore that lost any write the client has seen also lost this one. Reading it back therefore detects the restore,
- * even after the cluster's revision has passed the old one.
+ * A restore that lost any write the client has seen also lost one of these. Reading them back therefore detects the
+ * restore, even after the cluster's revision has passed the old one. The deletion alone would not do, because a backup
+ * that predates its key lacks that key too.
  */
 import { type Bytes, equalBytes, noBytes } from '../../base/bytes.js';
 import {
+  type Event,
   type KeyValue,
   kvService,
   PutRequest,
@@ -26,6 +28,7 @@ const copiedBytesMax = 64;
 export class LastWrite {
   #revision = 0;
   #write: Write | undefined = undefined;
+  #deletion: Write | undefined = undefined;
   /** The encoded write request. It is decoded lazily, because it is rarely needed. */
   #request: Bytes = noBytes;
   /** The branch that ran, if the request was a transaction. */
@@ -37,7 +40,14 @@ export class LastWrite {
     if (path === kvService.put.path) this.#recordWrite(revision, request, undefined);
     else if (path === kvService.range.path) this.#recordRange(response as RangeResponse);
     else if (path === kvService.txn.path) this.#recordTxn(revision, request, response as TxnResponse);
-    else if (path === watchService.watch.path) this.#recordPair((response as WatchResponse).events.at(-1)?.kv);
+    else if (path === watchService.watch.path) this.#recordEvents((response as WatchResponse).events);
+  }
+
+  #recordEvents(events: readonly Event[]): void {
+    this.#recordPair(lastPutOf(events));
+    const last = events.at(-1)?.kv;
+    if (last?.version !== 0 || last.modRevision <= (this.#deletion?.modRevision ?? 0)) return;
+    this.#deletion = { key: last.key.slice(), value: noBytes, modRevision: last.modRevision, version: 0 };
   }
 
   #recordWrite(revision: number, request: Bytes, branch: 'success' | 'failure' | undefined): void {
@@ -74,8 +84,13 @@ export class LastWrite {
     };
   }
 
-  /** The most recent write, or undefined if the client has seen none. */
-  get write(): Write | undefined {
+  /** The writes to read back, oldest first. */
+  get writes(): Write[] {
+    const deletion = this.#deletion && this.#deletion.modRevision >= this.#revision ? this.#deletion : undefined;
+    return [this.#put, deletion].filter((write) => write !== undefined);
+  }
+
+  get #put(): Write | undefined {
     if (this.#revision === 0 || this.#write !== undefined) return this.#write;
     const put =
       this.#branch === undefined
@@ -83,6 +98,13 @@ export class LastWrite {
         : decode(TxnRequest, this.#request)[this.#branch].findLast(({ requestPut }) => requestPut)?.requestPut;
     return put && { key: put.key, value: put.value, modRevision: this.#revision, version: 1 };
   }
+}
+
+/** Returns the last put that can be read back, which excludes one whose own revision deletes the key again. */
+export function lastPutOf(events: readonly Event[]): KeyValue | undefined {
+  const isUndone = ({ key, modRevision }: KeyValue, at: number) =>
+    events.some(({ kv }, later) => later > at && kv?.modRevision === modRevision && equalBytes(kv.key, key));
+  return events.findLast(({ kv }, at) => kv !== undefined && kv.version > 0 && !isUndone(kv, at))?.kv;
 }
 
 /** Whether `pair`, read at the revision of `write`, matches that write. */

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { setImmediate as settled, setTimeout as sleep } from 'node:timers/promises';
 import { utf8 } from '../../base/bytes.js';
 import type { Init, Method } from '../../base/message-table.js';
-import { kvService, type ResponseHeader } from '../../gen/api.js';
+import { kvService, type ResponseHeader, watchService } from '../../gen/api.js';
 import { encode } from '../../wire/proto/table-codec.js';
 import { EtcdError } from '../errors.js';
 import { RestoreDetector } from './restore-detector.js';
@@ -94,3 +94,21 @@ test('a check that a rate refuses goes on by itself, and holds no other call bac
   await sleep(100);
   deepEqual(resets, ['its revision has gone back from 10 to 4']);
 });
+
+for (const [what, putRevision, expected] of [
+  ['does not hide the loss of the put before it', 11, ['its revision 11 differs from the write that this client saw']],
+  ['in the revision of its put is no reset', 12, []],
+] as const)
+  test(`a deletion ${what}`, async () => {
+    const { history, resets } = observed({ revision: 99 });
+    const value = utf8('');
+    const events = [
+      { kv: { key, value, modRevision: putRevision, version: 1 } },
+      { kv: { key, value, modRevision: 12, version: 0 } },
+    ];
+    const response = { header: headerOf({ revision: 12 }), events };
+    history.observe({ epoch: 0, seenRevision: 10 }, watchService.watch.path, value, response);
+    history.connected(true);
+    await settled();
+    deepEqual(resets, expected);
+  });

@@ -38,7 +38,7 @@ export interface SentCall {
 /** The client's view of the history, which a check compares with the cluster's. */
 interface HistoryState {
   readonly revision: number;
-  readonly write: Write | undefined;
+  readonly writes: readonly Write[];
   /** The first response with the highest term. */
   readonly term: ResponseHeader | undefined;
 }
@@ -96,7 +96,7 @@ export class RestoreDetector {
   }
 
   #historyState(): HistoryState {
-    return { revision: this.revision, write: this.#lastWrite.write, term: this.#termHeader };
+    return { revision: this.revision, writes: this.#lastWrite.writes, term: this.#termHeader };
   }
 
   #checkSoon(): void {
@@ -128,16 +128,17 @@ export class RestoreDetector {
     this.#host.unblocked();
   }
 
-  async #compare({ revision, write, term }: HistoryState) {
-    const header = await this.#currentHeader(write);
+  async #compare({ revision, writes, term }: HistoryState) {
+    const header = await this.#currentHeader(writes.at(-1));
     let difference: string | undefined;
     if (header === undefined) return { header, difference };
     if (header.revision < revision) difference = regressionText(revision, header.revision);
     // Members may be in different terms, but the term of one member never falls.
     else if (header.memberId === term?.memberId && header.raftTerm < term.raftTerm)
       difference = `its Raft term has gone back from ${term.raftTerm} to ${header.raftTerm}`;
-    else if (write !== undefined && (await this.#hasLost(write)))
-      difference = `its revision ${write.modRevision} differs from the write that this client saw`;
+    for (const write of writes.toReversed())
+      if (difference === undefined && (await this.#hasLost(write)))
+        difference = `its revision ${write.modRevision} differs from the write that this client saw`;
     return { header, difference };
   }
 

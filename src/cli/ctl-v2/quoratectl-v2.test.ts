@@ -80,6 +80,7 @@ test('input that would reach something else, or have no effect, is rejected befo
     ['-o yaml get kept', /Unsupported output format/],
     ['-o yaml ls', /Unsupported output format/],
     ['user add kept:', /already exists/],
+    ['user grant kept --roles kept,reader', /repeat --roles/],
     ['exec-watch a b -- true', /one key/],
   ] as const) {
     const { code, err } = await run(...line.split(' '));
@@ -88,6 +89,8 @@ test('input that would reach something else, or have no effect, is rejected befo
   }
   deepEqual(await state(), before);
   match((await run('user', 'add', 'kept:other')).err, /already existed/);
+  await run('role', 'add', 'a,b');
+  equal(await out('user', 'grant', 'kept', '--roles', 'a,b'), 'User kept updated\n');
 });
 
 test('TLS is not dropped silently', async () => {

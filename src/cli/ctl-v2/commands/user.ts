@@ -79,12 +79,20 @@ const passwdCommand = userCommand('passwd', 'change password for a user', async 
   session.print('Password updated');
 });
 
+/** A comma can be part of a name. But the server also grants a role that does not exist, so a list would do nothing. */
+async function rejectRoleLists(session: Session, roles: readonly string[]): Promise<void> {
+  for (const role of roles.filter((each) => each.includes(',')))
+    if ((await sendAuthRequest(session, 'GET', `roles/${role}`)).status === 404)
+      throw adminFailure(`Role ${role} does not exist: to grant several roles, repeat --roles`);
+}
+
 /** Builds `user grant` or `user revoke`. `name` is also the request field that carries the roles. */
 const rolesCommand = (name: 'grant' | 'revoke', about: string): Command => ({
   ...userCommand(name, about, async (session) => {
     const roles = session.texts('roles');
     if (roles.length === 0) throw adminFailure('No roles specified; please use `--roles`');
     const user = nameOf(session);
+    if (name === 'grant') await rejectRoleLists(session, roles);
     await putUser(session, user, { [name]: roles });
     session.print(`User ${user} updated`);
   }),

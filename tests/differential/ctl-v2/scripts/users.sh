@@ -49,7 +49,10 @@ etcdctl role get reader
 etcdctl user grant ada --roles reader
 etcdctl user grant ada --roles reader
 etcdctl user grant ada --roles writer --roles root
-etcdctl user grant ada --roles reader,writer
+etcdctl user grant ada --roles unknown
+etcdctl user add listed:secret
+[differs: etcdctl grants one role that does not exist] etcdctl user grant listed --roles reader,writer
+etcdctl user remove listed
 etcdctl user grant missing --roles reader
 etcdctl user get ada
 etcdctl user revoke ada

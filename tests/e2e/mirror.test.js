@@ -472,3 +472,72 @@ test('a failed start lists more than a few of the keys that need a decision', as
   await write(to, Object.fromEntries([...'abcdefghijklmz'].map((key) => [key, '1'])));
   await start().fails(/\n {2}m\n {2}z\n/);
 });
+
+test('a running mirror notices a restore of its source after the deletion of a short-lived key', async (t) => {
+  const { from, to } = await setUp(t, { source: 'etcd' });
+  const relay = await Relay.to(from.url);
+  defer(t, () => relay.close());
+  await write(from, { 'app/conf': 'good' });
+  const restore = await backUp(t, from);
+  const mirror = startMirror(t, relay, to, { prefix: 'app/' });
+  await mirror.holds({ 'app/conf': 'good' });
+  await write(from, { 'app/conf': 'bad', 'app/job': '1' });
+  await mirror.holds({ 'app/conf': 'bad', 'app/job': '1' });
+  await write(from, { 'app/job': null });
+  await mirror.holds({ 'app/conf': 'bad' });
+  relay.shut();
+  await restore();
+  await write(from, ...manyWrites('other'));
+  relay.open();
+  await mirror.fails(/the source has been restored or replaced/);
+  await startMirror(t, from, to, { prefix: 'app/' }).holds({ 'app/conf': 'good' });
+});
+
+test('a mirror that was cut off writes nothing if the opposite mirror has started meanwhile', async (t) => {
+  const { from, to } = await setUp(t);
+  const relay = await Relay.to(to.url);
+  defer(t, () => relay.close());
+  await write(from, { 'app/a': '1' });
+  const first = startMirror(t, from, relay, { prefix: 'app/' });
+  await first.holds({ 'app/a': '1' });
+  // Let the checkpoint be saved, so that no write is cut off.
+  await sleep(1500);
+  relay.shut();
+  await write(to, { 'app/b': '1' });
+  const opposite = startMirror(t, to, from, { prefix: 'app/' });
+  await opposite.holds({ 'app/a': '1', 'app/b': '1' });
+  relay.open();
+  await first.fails(/would copy its own writes/);
+  equal(await withClient(to, async (etcd) => (await etcd.get('app/b')).version), 1);
+  await write(to, { 'app/b': '2' });
+  await opposite.holds({ 'app/a': '1', 'app/b': '2' });
+});
+
+test('--rev fails if a restore of the source has undone only a value', async (t) => {
+  const { from, to, start, sync } = await setUp(t, { prefix: 'app/', source: 'etcd' });
+  for (const side of [from, to]) await write(side, { 'app/conf': 'good' });
+  const rev = `--rev=${(await revisionOf(from)) + 1}`;
+  const restore = await backUp(t, from);
+  await write(from, { 'app/conf': 'bad' });
+  const mirror = start(rev);
+  await mirror.holds({ 'app/conf': 'bad' });
+  await sleep(1500);
+  await mirror.child.stop();
+  await restore();
+  await write(from, ...manyWrites('other'));
+  await start(rev).fails(/as after a restore\n.*leave out --rev/);
+  await sync({ 'app/conf': 'good' });
+});
+
+test('--rev fails if the destination has lost the keys that it was seeded with', async (t) => {
+  const { from, to, start, sync } = await setUp(t, { prefix: 'app/' });
+  for (const side of [from, to]) await write(side, { 'app/old': '1' });
+  const rev = `--rev=${(await revisionOf(from)) + 1}`;
+  for (const value of ['1', '2']) {
+    await write(from, { 'app/new': value });
+    await sync({ 'app/new': value, 'app/old': '1' }, rev);
+  }
+  await write(to, { 'app/new': null, 'app/old': null });
+  await start(rev).fails(/has been emptied\n.*leave out --rev/);
+  await sync({ 'app/new': '2', 'app/old': '1' });
+});

@@ -231,6 +231,7 @@ test('make-mirror ignores none of its flags', async () => {
   const mirror = async (...flags: string[]) => (await ctl('make-mirror', ...flags, member.clientUrl)).err;
   match(await mirror('--dest-password=x'), /--dest-password needs --dest-user/);
   match(await mirror('--dest-prefix=a/', '--dest-prefix=b/'), /dest-prefix.*(once|twice|repeated)/);
+  match(await mirror('--dest-cacert=ca.pem'), /^Warning: .* is not encrypted, despite --dest-cacert/);
   match(await mirror('--rev=-3'), /--rev must not be negative/);
   match(await mirror('--dest-insecure-transport=false'), /^Warning: .*--dest-insecure-transport=false/);
 });

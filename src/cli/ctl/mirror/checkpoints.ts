@@ -48,9 +48,9 @@ async function openKeys({ source, destination }: Route, prefix: string): Promise
   const pairs = response.responses[0]?.responseRange?.kvs ?? [];
   return {
     load: () => pairs.map((pair) => parseCheckpoint(text(pair.value), `the destination's key ${text(pair.key)}`)),
-    async save({ source, firstRevision }) {
-      const value = utf8(JSON.stringify({ source, firstRevision }));
-      await destination.cluster.call(kvService.put, { key: utf8(`${prefix}${source.clusterId}`), value });
+    async save(checkpoint) {
+      const value = utf8(JSON.stringify({ ...checkpoint, destination: undefined }));
+      await destination.cluster.call(kvService.put, { key: utf8(`${prefix}${checkpoint.source.clusterId}`), value });
     },
   };
 }

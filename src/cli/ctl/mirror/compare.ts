@@ -75,6 +75,12 @@ export async function mayHoldDeleted(watcher: Caller, route: Route, surplus: Sur
   return found === 'deleted' || (found === 'unknown' && (surplus === undefined || (await holdsCopies(route))));
 }
 
+/** Whether the range has a key that has not changed since before `revision`. */
+export async function hasKeyBefore(side: Side, revision: number): Promise<boolean> {
+  const request = { ...rangeOf(side), maxModRevision: revision - 1, keysOnly: true, limit: 1 };
+  return (await side.cluster.call(kvService.range, request)).kvs.length > 0;
+}
+
 const statusOf = ({ cluster }: Side) => cluster.call(maintenanceService.status, {}).catch(() => undefined);
 
 /** Before 3.5.13, etcd could respond to a progress request with a revision whose events it had not yet sent. */

@@ -88,7 +88,7 @@ async function runMirror(session: Session, endpoint: string, { source, target, g
   };
   const report = setInterval(() => session.print(`${mirror.total}\n`), reportIntervalMs);
   try {
-    await claim?.take();
+    await claim?.hold();
     const start = await prepareStart(session, mirror.route, endpoint);
     session.output.becomeLog?.();
     stopOnSignals(silentLogger, finish);
@@ -96,7 +96,7 @@ async function runMirror(session: Session, endpoint: string, { source, target, g
       const writes = () => mirror.initialWrites();
       await warnOfQuotas(session, { under: targetPrefix, writes, target: { cluster: paced(target), get } });
     }
-    await mirror.run(start, claim?.lock);
+    await mirror.run(start, claim);
   } finally {
     clearInterval(report);
     await finish();

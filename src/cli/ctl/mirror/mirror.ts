@@ -12,11 +12,11 @@ import { badArguments, exitCode, Failure, goErrorText } from '../failure.js';
 import { pairsUnder } from '../quota-forecast.js';
 import type { Session } from '../session.js';
 import { cancellationOf, ResponseWatch, readAheadBytes } from '../watch/response-watch.js';
+import type { Claim } from './claim.js';
 import { missingPairs, reportsExactProgress, spareEntriesOf } from './compare.js';
 import { showsWrite } from './feedback.js';
 import { Progress } from './progress.js';
 import { destinationKey, nameOf, type Route, rangeOf } from './route.js';
-import type { RouteLock } from './route-lock.js';
 import type { Start } from './start.js';
 import { hasLostEntries, isCopied, planChange } from './start-plan.js';
 
@@ -47,7 +47,7 @@ export class Mirror {
   /** Why the mirror was stopped. It explains the errors that follow. */
   #failure: Failure | undefined;
   #progress: Progress | undefined;
-  #lock: RouteLock | undefined;
+  #claim: Claim | undefined;
 
   constructor(session: Session, { source, target, prefix, targetPrefix }: MirrorOptions) {
     this.#session = session;
@@ -60,7 +60,7 @@ export class Mirror {
     this.#target = target;
     const writes = this.#withRetries({
       call: async (method, request, options) => {
-        await this.#lock?.hold();
+        await this.#claim?.hold();
         const response = await target.call(method, request, options);
         this.#writeRevision = (response as { header?: ResponseHeader }).header?.revision ?? 0;
         return response;
@@ -120,11 +120,11 @@ export class Mirror {
     for await (const pair of pairsUnder(this.#session.bulkCaller(), this.route.source.prefix)) yield this.#put(pair);
   }
 
-  async run(start: Start, lock: RouteLock | undefined): Promise<never> {
+  async run(start: Start, claim: Claim | undefined): Promise<never> {
     const { plan, state } = start;
     const range = rangeOf(this.route.source);
     const progress = new Progress(start, () => this.#checkDestination(start));
-    this.#lock = lock;
+    this.#claim = claim;
     // The check is repeated before the next checkpoint, so an error loses nothing.
     this.#target.monitor.on('connect', () => void this.#checkDestination(start).catch(() => {}));
     // Save before the first write, so that even an interrupted copy learns of the deletions that follow it.
@@ -157,6 +157,7 @@ export class Mirror {
   /** Writes the pairs that the destination lacks, so that a restart rewrites nothing, but repairs what has been lost. */
   async #copyPage(page: readonly KeyValue[], { state, isDestinationEmpty }: Start): Promise<void> {
     const pairs = page.filter(({ modRevision }) => isCopied(state, modRevision));
+    for (const pair of pairs) this.#progress?.read(pair);
     for (const pair of isDestinationEmpty ? pairs : await missingPairs(this.route, pairs))
       await (this.#mayFeedItself ? this.#send([this.#put(pair)]) : this.#writer.add(this.#put(pair)));
   }
@@ -179,7 +180,7 @@ export class Mirror {
     const timer = setInterval(() => {
       // Double the pause while there is no response, because etcd's proxy only logs an error for each request.
       if (mayRequestProgress && Number.isInteger(Math.log2(++silentTicks))) watch.requestProgress();
-      this.#lock?.hold().catch((cause: unknown) => this.#stop(goErrorText(cause)));
+      this.#claim?.hold().catch((cause: unknown) => this.#stop(goErrorText(cause)));
       if (!progress.isSaveDue) return;
       progress.save().catch((cause: unknown) => {
         // A write with an unknown outcome can only set the checkpoint back, so the mirror need not end.

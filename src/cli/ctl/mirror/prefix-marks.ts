@@ -34,6 +34,8 @@ export class PrefixMarks {
   readonly #cluster: Caller;
   readonly #renewer: Renewer;
   readonly #waiters = new Map<bigint, RenewalWaiter>();
+  /** Until when each mark is known to have existed without a gap since `hold`. */
+  readonly #heldUntilMs = new Map<bigint, number>();
   #timer: NodeJS.Timeout | undefined;
 
   constructor(cluster: Caller, topic: string, prefix: Bytes) {
@@ -42,13 +44,26 @@ export class PrefixMarks {
     for (const id of marksOf(nameOf(prefix)).map((mark) => leaseIdOf(topic, mark)))
       this.#waiters.set(id, {
         isCanceled: false,
-        renewed: ({ TTL }) => void (TTL > 0 || this.#grant(id)),
+        renewed: ({ TTL }, sentMs) => {
+          if (this.#has(id)) this.#heldUntilMs.set(id, TTL > 0 ? sentMs + ttlSeconds * 1000 : 0);
+          if (TTL <= 0) void this.#grant(id);
+        },
         failed() {},
       });
   }
 
+  #has(id: bigint): boolean {
+    return performance.now() < (this.#heldUntilMs.get(id) ?? 0);
+  }
+
+  /** False if another mirror may have missed a mark since the last `hold`. */
+  get isHeld(): boolean {
+    return this.#heldUntilMs.size > 0 && [...this.#waiters.keys()].every((id) => this.#has(id));
+  }
+
   async hold(): Promise<void> {
-    this.#timer = setInterval(() => this.#renew(), renewalIntervalMs(ttlSeconds));
+    this.#timer ??= setInterval(() => this.#renew(), renewalIntervalMs(ttlSeconds));
+    for (const id of this.#waiters.keys()) this.#heldUntilMs.set(id, performance.now() + ttlSeconds * 1000);
     await Promise.all([...this.#waiters.keys()].map((id) => this.#grant(id)));
     this.#renew();
   }

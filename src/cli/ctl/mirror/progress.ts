@@ -1,10 +1,11 @@
 /** Saves a running mirror's checkpoint. The checkpoint may lag behind the destination, but is never ahead of it. */
-import { type Event, EventEventType } from '../../../gen/api.js';
+import { lastPutOf } from '../../../client/channel/last-write.js';
+import { type Event, EventEventType, type KeyValue } from '../../../gen/api.js';
 import type { Write } from '../batch-writer.js';
 import { type KeyDigest, toggleKey } from './key-digest.js';
 import { nameOf } from './route.js';
 import type { Start } from './start.js';
-import { type ClusterState, isDestinationReplaced, type LastWrites } from './start-plan.js';
+import { type ClusterState, isDestinationReplaced, type LastWrites, type PastWrite } from './start-plan.js';
 
 /** How often the revision is saved while only keys outside the mirrored range change. */
 const idleSaveIntervalMs = 30_000;
@@ -15,6 +16,7 @@ export class Progress {
   #destination: ClusterState & LastWrites;
   #revision: number;
   #keyDigest: KeyDigest | undefined;
+  #lastSourcePut: PastWrite | undefined;
   #savedRevision: number;
   #savedMs = 0;
   #hasUnsavedChanges = false;
@@ -28,6 +30,14 @@ export class Progress {
     this.#destination = { ...(!isDestinationReplaced(state) && state.checkpoint?.destination), ...state.destination };
     this.#revision = this.#savedRevision = start.plan.from.revision;
     this.#keyDigest = start.plan.from.keyDigest;
+    this.#lastSourcePut = start.origin.lastSourcePut;
+  }
+
+  /** Records a pair of the source that is mirrored. Without `--rev`, a restart compares all values anyway. */
+  read(pair: KeyValue | undefined): void {
+    if (this.#start.state.firstRevision === 0 || pair === undefined) return;
+    if (pair.modRevision > (this.#lastSourcePut?.revision ?? 0))
+      this.#lastSourcePut = { name: nameOf(pair.key), revision: pair.modRevision };
   }
 
   /** Records a write, with the revision that the destination reported for it. */
@@ -42,6 +52,7 @@ export class Progress {
   advance(revision: number, events: readonly Event[]): void {
     this.#revision = Math.max(this.#revision, revision);
     this.#hasUnsavedChanges ||= events.length > 0;
+    this.read(lastPutOf(events));
     for (const { type, kv } of events) {
       const addsOrRemovesKey = kv !== undefined && (type === EventEventType.DELETE || kv.version === 1);
       if (addsOrRemovesKey && this.#keyDigest !== undefined) this.#keyDigest = toggleKey(this.#keyDigest, kv.key);
@@ -69,12 +80,18 @@ export class Progress {
   }
 
   async #write(): Promise<void> {
-    const { checkpoints, state } = this.#start;
+    const { checkpoints, state, origin } = this.#start;
     const source = { ...state.source, revision: this.#revision, keyDigest: this.#keyDigest };
     this.#hasUnsavedChanges = false;
-    const destination = this.#destination;
+    const [destination, lastSourcePut] = [this.#destination, this.#lastSourcePut];
     await this.#checkDestination();
-    await checkpoints.save({ source, destination, firstRevision: state.firstRevision });
+    await checkpoints.save({
+      source,
+      destination,
+      firstRevision: state.firstRevision,
+      isSeeded: origin.isSeeded,
+      lastSourcePut,
+    });
     this.#savedRevision = source.revision;
     this.#savedMs = performance.now();
   }

@@ -52,6 +52,8 @@ function observe(from: Cluster, to: Cluster, checkpoint: Checkpoint | undefined,
     source: from.state,
     destination: to.state,
     hasLostWrites: false,
+    hasLostSourcePut: false,
+    lacksOlderKeys: false,
     surplus: canRead ? new Set(surplus) : undefined,
     looksMirrored: canRead && (holdsCopies || surplus.some((name) => from.hasDeleted(name, from.compacted))),
     firstRevision: 0,
@@ -165,6 +167,8 @@ const restart: StartState = {
   source: { clusterId: 'a', revision: 20 },
   destination: { clusterId: 'b', revision: 7 },
   hasLostWrites: false,
+  hasLostSourcePut: false,
+  lacksOlderKeys: false,
   surplus: new Set(['k']),
   looksMirrored: false,
   firstRevision: 0,
@@ -211,6 +215,11 @@ test('a new --rev replays from that revision, and the same one resumes', () => {
   const again = { ...restart, firstRevision: 5, checkpoint: { ...checkpoint, firstRevision: 5 } };
   deepEqual(planStart(again), copy(checkpoint.source));
   deepEqual(planStart({ ...again, hasLostWrites: true }), planStart({ ...restart, firstRevision: 5 }));
+  deepEqual(planStart({ ...again, hasLostSourcePut: true }), { kind: 'fail', reason: 'sourceRestored' });
+  const empty = { ...again, lacksOlderKeys: true };
+  deepEqual(planStart(empty), copy(checkpoint.source));
+  const seeded = { ...again.checkpoint, isSeeded: true };
+  deepEqual(planStart({ ...empty, checkpoint: seeded }), { kind: 'fail', reason: 'emptied' });
   // A restore can look like a compaction, and brings back values that are older than `--rev`.
   const compacted = { ...again, surplus: new Set<string>(), digestAtCheckpoint: undefined, startsOver: true };
   deepEqual(planStart(compacted), { kind: 'fail', reason: 'compacted' });

@@ -25,7 +25,7 @@ export interface SourcePoint {
   readonly keyDigest?: KeyDigest | undefined;
 }
 
-/** A write to the destination, with the revision that it got there. */
+/** A write to a cluster, with the revision that it got there. */
 export interface PastWrite {
   readonly name: string;
   readonly revision: number;
@@ -44,6 +44,10 @@ export interface Checkpoint {
   readonly destination?: ClusterState & LastWrites;
   /** The `--rev` with which the mirror began, or 0. */
   readonly firstRevision: number;
+  /** With `--rev`: whether the destination had keys at the beginning, which may stand in for the older ones. */
+  readonly isSeeded?: boolean | undefined;
+  /** With `--rev`: the source's latest put that was mirrored. The key digest does not show an undone value. */
+  readonly lastSourcePut?: PastWrite | undefined;
 }
 
 export interface StartState {
@@ -55,6 +59,10 @@ export interface StartState {
   readonly destination: ClusterState;
   /** Whether the destination lacks one of the last writes that the checkpoint names. */
   readonly hasLostWrites: boolean;
+  /** Whether the source lacks the checkpoint's `lastSourcePut`. */
+  readonly hasLostSourcePut: boolean;
+  /** Whether the destination is empty, although the source has keys that `--rev` leaves out. */
+  readonly lacksOlderKeys: boolean;
   /** The names that the surplus keys would have at the source, or undefined if the user may not read the destination. */
   readonly surplus: ReadonlySet<string> | undefined;
   /** Whether there are signs that an earlier mirror has left a surplus key. Only needed without a checkpoint. */
@@ -64,7 +72,13 @@ export interface StartState {
   readonly startsOver: boolean;
 }
 
-export type StartFailure = 'noCheckpoint' | 'compacted' | 'otherSource' | 'sourceRestored' | 'destinationReplaced';
+export type StartFailure =
+  | 'noCheckpoint'
+  | 'compacted'
+  | 'otherSource'
+  | 'sourceRestored'
+  | 'destinationReplaced'
+  | 'emptied';
 
 export interface RunPlan {
   readonly kind: 'run';
@@ -79,6 +93,8 @@ export type StartPlan = RunPlan | { readonly kind: 'fail'; readonly reason: Star
 export function planStart(state: StartState): StartPlan {
   const { checkpoint, source, surplus, firstRevision } = state;
   const copy = (from: SourcePoint): RunPlan => ({ kind: 'run', from, copyRevision: source.revision });
+  if (firstRevision === checkpoint?.firstRevision && checkpoint.isSeeded && state.lacksOlderKeys)
+    return { kind: 'fail', reason: 'emptied' };
   // The same `--rev` into the same destination is a restart. Otherwise it names a new starting point.
   if (firstRevision > 0 && (firstRevision !== checkpoint?.firstRevision || isDestinationReplaced(state)))
     return { kind: 'run', from: { revision: firstRevision - 1 }, copyRevision: undefined };
@@ -96,7 +112,7 @@ export function planStart(state: StartState): StartPlan {
 function obstacleTo(saved: Checkpoint, state: StartState) {
   const { source, digestAtCheckpoint } = state;
   if (saved.source.clusterId !== source.clusterId) return 'otherSource';
-  if (saved.source.revision > source.revision) return 'sourceRestored';
+  if (saved.source.revision > source.revision || state.hasLostSourcePut) return 'sourceRestored';
   if (isDestinationReplaced(state)) return 'destinationReplaced';
   if (digestAtCheckpoint === undefined) return 'compacted';
   // etcd's restore keeps the cluster ID, and reuses revisions.

@@ -6,15 +6,24 @@ import { kvService, type ResponseHeader } from '../../../gen/api.js';
 import { exitCode, Failure } from '../failure.js';
 import type { Session } from '../session.js';
 import { type CheckpointStore, isCheckpointKey, openCheckpoints } from './checkpoints.js';
-import { digestAt, hasLostWrites, mayHoldDeleted, spareEntriesOf, surplusOf } from './compare.js';
+import { digestAt, hasKeyBefore, hasLostWrites, mayHoldDeleted, spareEntriesOf, surplusOf } from './compare.js';
 import { countKeys, destinationKey, ignoreDenial, keyOf, type Route } from './route.js';
-import { type ClusterState, planStart, type RunPlan, type StartFailure, type StartState } from './start-plan.js';
+import {
+  type Checkpoint,
+  type ClusterState,
+  planStart,
+  type RunPlan,
+  type StartFailure,
+  type StartState,
+} from './start-plan.js';
 
 export interface Start {
   readonly plan: RunPlan;
   readonly state: StartState;
   readonly checkpoints: CheckpointStore;
   readonly isDestinationEmpty: boolean;
+  /** What the checkpoints of this run begin with. */
+  readonly origin: Pick<Checkpoint, 'isSeeded' | 'lastSourcePut'>;
 }
 
 const listedKeysMax = 1000;
@@ -25,6 +34,7 @@ const failureTexts: Readonly<Record<StartFailure, string>> = {
   otherSource: 'the checkpoint is that of another source, or the source has been restored',
   sourceRestored: "the source's history does not match the checkpoint, as after a restore",
   destinationReplaced: 'the destination is now another cluster, or has been restored',
+  emptied: 'the destination has been emptied',
 };
 
 const clusterStateOf = (header: ResponseHeader | undefined): ClusterState => ({
@@ -61,6 +71,8 @@ export async function prepareStart(session: Session, route: Route, endpoint: str
     source,
     destination: { ...destination, spareEntries: await spareEntriesOf(route.destination) },
     hasLostWrites: (await hasLostWrites(route.destination, own?.destination ?? {}).catch(ignoreDenial)) ?? false,
+    hasLostSourcePut: await hasLostWrites(route.source, { lastPut: own?.lastSourcePut }),
+    lacksOlderKeys: firstRevision > 0 && keyCount === 0 && (await hasKeyBefore(route.source, firstRevision)),
     surplus,
     looksMirrored:
       mayHaveUnknownKeys &&
@@ -74,7 +86,8 @@ export async function prepareStart(session: Session, route: Route, endpoint: str
   if (mayHaveUnknownKeys && surplus !== undefined)
     warn(`the destination keeps ${countText(surplus.size, 'key')} that the source lacks.`);
   const from = { ...plan.from, keyDigest: plan.from.keyDigest ?? (await digestAt(route.source, plan.from.revision)) };
-  return { plan: { ...plan, from }, state, checkpoints, isDestinationEmpty: keyCount === 0 };
+  const origin = plan.copyRevision === undefined ? { isSeeded: (keyCount ?? 0) > 0 } : (firstRevision > 0 && own) || {};
+  return { plan: { ...plan, from }, state, checkpoints, isDestinationEmpty: keyCount === 0, origin };
 }
 
 function explain(reason: StartFailure, route: Route, { surplus, firstRevision }: StartState): string {

@@ -228,7 +228,8 @@ test('the demo does not write to another cluster on its port, and resumes when i
 
 test('the demo starts although a client has written first', async (context) => {
   const port = await freePorts(6);
-  const dev = new Dev([`--base-port=${port}`, '--demo', ...quick]);
+  // The demo waits for all members, so the cluster must form without the third.
+  const dev = new Dev([`--base-port=${port}`, '--demo', ...quick, '--allow-absent-members']);
   context.after(() => dev.child.kill('SIGKILL'));
   dev.type('stop 3');
   await dev.until(/m1 │ .*ready to serve/);

@@ -58,9 +58,9 @@ test('a token, and the members that use it', async () => {
 
 test('flags for a shell, and what is refused', async () => {
   await using service = await startMember();
-  const access = [`--endpoints=${service.clientUrl}`, '--user=it', "--password=isn't", '--insecure-transport=false'];
+  const access = [`--endpoints=${service.clientUrl}`, '--user=it', "--password=isn't", '--dial-timeout=9s'];
   const { out } = await run('new', ...access);
-  match(out, / --discovery-insecure-transport=false --discovery-user=it '--discovery-password=isn'\\''t'\n$/);
+  match(out, / --discovery-dial-timeout=9s --discovery-user=it '--discovery-password=isn'\\''t'\n$/);
   deepEqual(await run('new', '--size=0'), { code: 1, out: '', err: 'Error: invalid cluster size 0\n' });
   equal((await run('status')).err, 'Error: discovery status takes one argument: the token\n');
   match(

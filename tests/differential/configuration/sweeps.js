@@ -9,6 +9,7 @@ import { anyOption, environmentName, optionNames } from '../../../dist/cli/serve
 /** Options that etcd does not have, or no more. */
 const own = new Set([
   ...Object.keys({ ...backup, ...recovery, ...replacement, ...proxy }),
+  'allowAbsentMembers',
   'discovery',
   'discoveryProxy',
   'reserveBytes',

@@ -47,7 +47,6 @@ export const commandLines = [
   'snapshots',
   's',
   'd',
-  'help snapshot nosuch',
   'help snapshot status',
   'version -w json',
   'snapshot nosuch --help',
@@ -117,4 +116,4 @@ export const commandLines = [
 ];
 
 /** etcdutl ignores the argument and succeeds, whereas quorateutl rejects it. */
-export const linesWithExtraArgument = ['version x', 'defrag more --data-dir go.etcd'];
+export const linesWithExtraArgument = ['version x', 'defrag more --data-dir go.etcd', 'help snapshot nosuch'];

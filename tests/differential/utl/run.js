@@ -108,7 +108,7 @@ async function compare(directories) {
   for (const line of linesWithExtraArgument) {
     const [expected, found] = [theirs(line.split(' '), folders[0]), await ours.run(line.split(' '))];
     deepEqual([expected.status, found.status, found.out], [0, 1, ''], line);
-    match(found.err, /^Error: .*arg/);
+    match(found.err, line.startsWith('help') ? /^Unknown help topic/ : /^Error: .*arg/);
   }
   ours.stop();
   console.log(`${commandLines.length} command lines, ${different} of them with another result`);

@@ -117,7 +117,8 @@ async function devRows(checkout) {
   const { commands } = await load(checkout, 'cli/dev/commands');
   const named = [...devHelp.matchAll(/^ {2}(--[\w-]+)(?: '(.*)')?$/gm)];
   const flags = named.filter(
-    ([, flag, value]) => parseDevArguments(value === undefined ? [flag] : [flag, value]).kind === 'run',
+    // An empty default cannot be passed.
+    ([, flag, value]) => parseDevArguments(value === undefined ? [flag] : [flag, value || 'x']).kind === 'run',
   );
   const levels = logsShown.map((/** @type {string} */ level) => `--logs=${level}`);
   return [

@@ -7,12 +7,11 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/kubernetes"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/serializer"
 	"k8s.io/apimachinery/pkg/runtime/serializer/protobuf"
-	"k8s.io/apiserver/pkg/apis/example"
-	examplev1 "k8s.io/apiserver/pkg/apis/example/v1"
 	"k8s.io/apiserver/pkg/storage"
 	"k8s.io/apiserver/pkg/storage/etcd3"
 	benchmarks "k8s.io/apiserver/pkg/storage/testing"
@@ -38,16 +37,15 @@ func BenchmarkList(b *testing.B) {
 func openStore(b *testing.B) storage.Interface {
 	scheme := runtime.NewScheme()
 	metav1.AddToGroupVersion(scheme, metav1.SchemeGroupVersion)
-	must(b, example.AddToScheme(scheme))
-	must(b, examplev1.AddToScheme(scheme))
+	must(b, corev1.AddToScheme(scheme))
 	format := protobuf.NewSerializer(scheme, scheme)
-	codec := serializer.NewCodecFactory(scheme).CodecForVersions(format, format, examplev1.SchemeGroupVersion, runtime.InternalGroupVersioner)
+	codec := serializer.NewCodecFactory(scheme).CodecForVersions(format, format, corev1.SchemeGroupVersion, corev1.SchemeGroupVersion)
 	client, err := kubernetes.New(clientv3.Config{Endpoints: []string{*endpoint}})
 	must(b, err)
 	var versions storage.APIObjectVersioner
 	store, err := etcd3.New(client, etcd3.NewCompactor(client.Client, 0, clock.RealClock{}, nil), codec,
-		func() runtime.Object { return &example.Pod{} }, func() runtime.Object { return &example.PodList{} },
-		"/registry", "/pods/", example.Resource("pods"), identity.NewEncryptCheckTransformer(),
+		func() runtime.Object { return &corev1.Pod{} }, func() runtime.Object { return &corev1.PodList{} },
+		nil, "/registry", "/pods/", corev1.Resource("pods"), identity.NewEncryptCheckTransformer(),
 		etcd3.NewDefaultLeaseManagerConfig(), etcd3.NewDefaultDecoder(codec, versions), versions)
 	must(b, err)
 	return store

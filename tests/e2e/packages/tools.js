@@ -58,7 +58,7 @@ export const runtimes = {
   'Node 26': () => node('26.15.1'),
   Bun: () => [installed(`@oven/bun-${platform}-${arch.replace('arm64', 'aarch64')}`, '1.5.0', 'bin/bun'), 'run'],
   Deno: () => [
-    installed(`@deno/${platform}-${arch}${platform === 'linux' ? '-glibc' : ''}`, '2.9.6', 'deno'),
+    installed(`@deno/${platform}-${arch}${platform === 'linux' ? '-glibc' : ''}`, '2.9.10', 'deno'),
     'run',
     '--allow-all',
   ],
@@ -71,11 +71,11 @@ const script = (name, version, file) => () => [runtimes['Node 24']()[0], install
 export const tools = {
   npm10: script('npm', '10.9.4', 'bin/npm-cli.js'),
   npm12: script('npm', '12.2.3', 'bin/npm-cli.js'),
-  pnpm: script('pnpm', '12.30.1', 'bin/pnpm.mjs'),
+  pnpm: script('pnpm', '12.31.0', 'bin/pnpm.mjs'),
   yarn: script('@yarnpkg/cli-dist', '4.19.0', 'bin/yarn.js'),
   yarnClassic: script('yarn', '1.22.22', 'bin/yarn.js'),
   publint: script('publint', '0.3.25', 'src/cli.js'),
-  attw: script('@arethetypeswrong/cli', '0.18.5', 'dist/index.js'),
+  attw: script('@arethetypeswrong/cli', '0.18.6', 'dist/index.js'),
   vitest: script('vitest', '5.1.2', 'vitest.mjs'),
   jest: script('jest', '30.5.2', 'bin/jest.js'),
 };

@@ -73,12 +73,7 @@ export interface StartState {
 }
 
 export type StartFailure =
-  | 'noCheckpoint'
-  | 'compacted'
-  | 'otherSource'
-  | 'sourceRestored'
-  | 'destinationReplaced'
-  | 'emptied';
+  'noCheckpoint' | 'compacted' | 'otherSource' | 'sourceRestored' | 'destinationReplaced' | 'emptied';
 
 export interface RunPlan {
   readonly kind: 'run';

@@ -134,18 +134,8 @@ export class RangeCursor implements PinnedReader {
   /** About how much memory the window takes, or may take before the plan is complete. */
   get windowBytes(): number {
     if (this.isPlanned) return entryBytes * this.#window.count + this.#staged.bytes.length;
-    const { keys, bytes } = this.#windowLimits;
+    const { keys, bytes } = this.isShortOfMemory ? shortWindow : { keys: workSizes.windowKeys, bytes: windowBytesMax };
     return entryBytes * keys + (this.#query.valueSource === valueSource.fromIndex ? bytes : 0);
-  }
-
-  get #windowLimits(): typeof shortWindow {
-    return this.isShortOfMemory ? shortWindow : { keys: workSizes.windowKeys, bytes: windowBytesMax };
-  }
-
-  get #isWindowFull(): boolean {
-    const { count } = this.#window;
-    if (this.isShortOfMemory && (count === shortWindow.keys || this.#staged.at > shortWindow.bytes)) return true;
-    return count === workSizes.windowKeys || this.#staged.at > windowBytesMax;
   }
 
   invalidate(): void {
@@ -322,7 +312,9 @@ export class RangeCursor implements PinnedReader {
 
   /** Adds a key to the window. Returns false when the window is full; the key then begins the next one. */
   #addToWindow(key: Bytes, state: KeyState): boolean {
-    if (!this.#isDetaching && this.#isWindowFull) {
+    const keysMax = this.isShortOfMemory ? shortWindow.keys : workSizes.windowKeys;
+    const bytesMax = this.isShortOfMemory ? shortWindow.bytes : windowBytesMax;
+    if (!this.#isDetaching && (this.#window.count === keysMax || this.#staged.at > bytesMax)) {
       this.#nextWindowKey = key.slice();
       return false;
     }

@@ -258,9 +258,11 @@ export class Listener {
     const http2Socket = new Http2Socket<ServerCall>(socket, this.#turn, this.nowMs, () =>
       this.#sockets.delete(http2Socket),
     );
+    const link = new SocketLink(socket);
+    link.receiveQueue.input = 'reserved';
     const machine = grpc.connect({
       facts: connectionInfoOf(socket),
-      link: new SocketLink(socket),
+      link,
       pool: this.#pool,
       nowMs: acceptedMs,
       wake: () => this.#turn.markDirty(http2Socket),

@@ -3,15 +3,19 @@
  *
  * 1. The sockets share 1/32 of the limit for unsent bytes. Bytes in flight are not limited, so a distant client is
  *    served as fast as before. While each share exceeds what the kernel would take anyway, nothing is set or measured.
- * 2. That alone is no bound, because the kernel takes up to 64 KiB more from each socket, and also queues what we do
- *    not read. So the queues are measured. Above a quarter of the limit, the connections that have moved no byte for
+ * 2. They share a quarter of the limit for input that nothing else bounds: see `ReceiveQueue`.
+ * 3. That alone is no bound, because the kernel takes up to 64 KiB more in each direction.
+ *    So the queues are measured. Above a quarter of the limit, the connections that have moved no byte for
  *    longest are reset.
  */
+import { initialQueueBytes, ReceiveQueue } from './receive-queue.js';
 import { type SocketOptions, socketOptions } from './socket-options.js';
 import { alignedDelayMs } from './wake-ups.js';
 
 const unsentShare = 1 / 32;
 const unsentBytesMin = 4096;
+const receivedShare = 1 / 4;
+const receivedBytesMin = 8192;
 /** Linux's default maximum for a send buffer. */
 const kernelBytesMax = 4 << 20;
 /** While the queues exceed `share` of the limit, a connection may stall for `stallMs`. Slow readers pause too. */
@@ -52,6 +56,7 @@ export class SocketBuffers {
   readonly #sockets = new Set<Usage>();
   /** The limit that the last check gave to all sockets. */
   #unsentBytesMax = 0;
+  #receivedBytesMax = Number.POSITIVE_INFINITY;
   #sampleOffset = 0;
   #timer: NodeJS.Timeout | undefined;
 
@@ -64,6 +69,9 @@ export class SocketBuffers {
     this.#sockets.add(usage);
     socket.once('close', () => this.#sockets.delete(usage));
     this.#limitUnsent(usage, this.#shareBytes());
+    ReceiveQueue.of(socket).shareBytes = this.#receivedBytesMax;
+    // A crowd arrives faster than the checks come.
+    this.#limitReceived(Math.min(this.#receivedBytesMax, this.#receivedShareBytes()));
     this.#scheduleCheck();
   }
 
@@ -72,6 +80,7 @@ export class SocketBuffers {
     const shareBytes = this.#shareBytes();
     if (shareBytes !== this.#unsentBytesMax) for (const usage of this.#sockets) this.#limitUnsent(usage, shareBytes);
     this.#unsentBytesMax = shareBytes;
+    this.#limitReceived(this.#receivedShareBytes());
     const options = shareBytes > 0 ? this.#options() : undefined;
     if (options !== undefined && this.#estimateBytes(options) > watchedShare * this.#deps.limitBytes())
       this.#resetStalled(options);
@@ -91,6 +100,18 @@ export class SocketBuffers {
   #shareBytes(): number {
     const bytes = (unsentShare * this.#deps.limitBytes()) / this.#sockets.size;
     return bytes >= kernelBytesMax ? 0 : Math.max(unsentBytesMin, 2 ** Math.floor(Math.log2(bytes)));
+  }
+
+  #receivedShareBytes(): number {
+    const bytes = (receivedShare * this.#deps.limitBytes()) / this.#sockets.size;
+    if (bytes >= initialQueueBytes) return Number.POSITIVE_INFINITY;
+    return Math.max(receivedBytesMin, 2 ** Math.floor(Math.log2(bytes)));
+  }
+
+  #limitReceived(bytes: number): void {
+    if (bytes === this.#receivedBytesMax) return;
+    this.#receivedBytesMax = bytes;
+    for (const { socket } of this.#sockets) ReceiveQueue.of(socket).shareBytes = bytes;
   }
 
   #limitUnsent(usage: Usage, bytes: number): void {

@@ -4,7 +4,7 @@ import { loadKoffi } from '../disk/os/native-packages.js';
 export interface SocketOptions {
   /** Makes the kernel reject writes while this much is unsent. Bytes in flight do not count. 0 restores the default. */
   limitUnsent(socket: object, bytes: number): void;
-  /** Keeps the receive queue within this much memory. The kernel would otherwise enlarge it, up to megabytes. */
+  /** Keeps the receive queue within this much memory. After `Infinity`, the kernel sizes it again. */
   limitReceived(socket: object, bytes: number): void;
   /** The memory of the socket's send and receive queues. */
   queuedBytes(socket: object): number;
@@ -20,6 +20,7 @@ type Option = readonly [level: number, name: number];
 const tcpNotsentLowat: Option = [6, 25];
 const tcpInfo: Option = [6, 11];
 const soRcvbuf: Option = [1, 8];
+const soBufLock: Option = [1, 72];
 const soLinger: Option = [1, 13];
 const soMeminfo: Option = [1, 55];
 /** Offsets in the results of `SO_MEMINFO` and `TCP_INFO`. */
@@ -61,8 +62,11 @@ function socketOptionsOf(libc: ReturnType<ReturnType<typeof loadKoffi>['load']>)
   };
   return {
     limitUnsent: (socket, bytes) => set(socket, tcpNotsentLowat, bytes),
-    // The kernel doubles this value.
-    limitReceived: (socket, bytes) => set(socket, soRcvbuf, bytes / 2),
+    limitReceived(socket, bytes) {
+      // The kernel doubles this value. Before Linux 5.14, it cannot be unlocked, and stays as it is set here.
+      set(socket, soRcvbuf, Math.min(bytes / 2, 128 << 10));
+      if (bytes === Number.POSITIVE_INFINITY) set(socket, soBufLock, 0);
+    },
     queuedBytes(socket) {
       const info = get(socket, soMeminfo);
       return info.readUInt32LE(offsets.rmemAlloc) + info.readUInt32LE(offsets.wmemQueued);

@@ -56,9 +56,9 @@ export class Http1Connection implements Flushable, ExchangeConnection {
   isClosing = false;
   readonly responseHeads: ResponseHeadCache;
   readonly account: Account | undefined;
+  readonly link: SocketLink;
   readonly #deps: Http1Deps;
   readonly #output: Http1Output;
-  readonly #link: SocketLink;
   readonly #info: ConnectionInfo;
   #exchange: Http1Exchange | undefined;
   #phase: Phase = 'request';
@@ -88,8 +88,8 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     this.responseHeads = deps.responseHeads;
     this.#info = info;
     this.#sinceMs = deps.nowMs;
-    this.#link = new SocketLink(socket);
-    this.account = deps.transit && new Account(deps.transit, info.secure, this.#link);
+    this.link = new SocketLink(socket);
+    this.account = deps.transit && new Account(deps.transit, info.secure, this.link);
     const limits = this.account?.sendLimits ?? { outputBytesMax: Number.POSITIVE_INFINITY };
     this.#output = new Http1Output(socket, deps.turn.memory, limits, () => this.#onWritten());
     // A client may half-close after its request and still read the response.
@@ -115,14 +115,6 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     const pausedBytes = exchange?.isHeld === true ? pausedSocketBytes : 0;
     const requestBytes = exchange === undefined ? 0 : callBytes + this.#headBytes + exchange.requestBytes + pausedBytes;
     this.account?.update(requestBytes + this.#input.length + this.#output.queuedBytes);
-  }
-
-  get hasClientLeft(): boolean {
-    return this.#link.hasPeerClosed;
-  }
-
-  limitInput(): void {
-    this.#link.limitInput(pausedSocketBytes);
   }
 
   get readProgress(): number | undefined {
@@ -331,6 +323,7 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     this.#unreadMemory = exchange.usedMemory;
     if (exchange.isLast || this.isClosing) return this.#finish();
     if (!exchange.isReceived) return this.#updatePause();
+    if (exchange.usedMemory !== undefined) this.link.receiveQueue.input = 'open';
     this.#exchange = undefined;
     this.#setPhase('request');
     if (exchange.isPaused || exchange.usedMemory !== undefined) this.#updatePause();

@@ -17,6 +17,7 @@ import type { RequestHead } from '../../wire/http1/request-head.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { type Account, transitSizes } from '../../wire/transit/budget.js';
 import { CallMemory, type CallTransport, unlimitedMemory } from '../../wire/transit/call-memory.js';
+import type { SocketLink } from '../socket-link.js';
 import type { CachedHead } from './cached-head.js';
 import type { ResponseHeadCache } from './response-head.js';
 
@@ -30,10 +31,7 @@ export interface ExchangeConnection {
   updateAccount(): void;
   /** Reads on at the end of this turn. */
   resumeLater(): void;
-  /** Bounds what the kernel queues of a request that has to wait, or whose body is discarded. HTTP/1 has no window. */
-  limitInput(): void;
-  /** Whether the client has closed its side, even if that has not been read yet. */
-  readonly hasClientLeft: boolean;
+  readonly link: SocketLink;
   /** No further request will be served on the connection. */
   readonly isClosing: boolean;
   readonly responseHeads: ResponseHeadCache;
@@ -136,9 +134,11 @@ export class Http1Exchange extends Exchange implements CallTransport {
     if (this.usedMemory !== undefined) account.uploadedBytes += Math.max(0, bufferedBytes - this.requestBytes);
     this.requestBytes = bufferedBytes;
     if (expectedBytes === 0) this.usedMemory?.requestDone();
-    if (expectedBytes === 0 || this.memory.expect(expectedBytes)) return true;
+    if (expectedBytes === 0) return true;
+    const isInvited = this.memory.expect(expectedBytes);
+    connection.link.receiveQueue.input = isInvited ? 'reserved' : 'held';
+    if (isInvited) return true;
     this.#wasHeld = true;
-    connection.limitInput();
     connection.updateAccount();
     if (account.admitsLarge()) return true;
     account.budget.decisions?.record('transitFull');
@@ -147,6 +147,7 @@ export class Http1Exchange extends Exchange implements CallTransport {
   }
 
   invite(): void {
+    this.#connection.link.receiveQueue.input = 'reserved';
     this.#connection.resumeLater();
   }
 
@@ -161,6 +162,7 @@ export class Http1Exchange extends Exchange implements CallTransport {
     else {
       // The rest of the body is discarded as it arrives, because many clients read nothing before they have sent it.
       this.discardsBody = true;
+      this.#connection.link.receiveQueue.input = 'held';
       this.respond(transitFullResponse);
       this.receiver.canceled?.(true);
       this.receiver = pendingReceiver;
@@ -230,7 +232,7 @@ export class Http1Exchange extends Exchange implements CallTransport {
     const isComplete = this.#chunks === undefined ? this.#bytesLeft === 0 : this.#chunks.isComplete;
     if (!isComplete || this.isUpgraded || this.isReceived) return;
     // A paused socket hides that its client has given up. The write would then overwrite that client's newer ones.
-    if (this.#wasHeld && !this.ended && this.#connection.hasClientLeft) this.giveWay();
+    if (this.#wasHeld && !this.ended && this.#connection.link.hasPeerClosed) this.giveWay();
     this.isReceived = true;
     if (this.ended) this.#connection.responded();
     else this.receiver.received?.();

@@ -57,6 +57,7 @@ const fixed = {
     crowds: [crowd('watchers', 150, { stall: 'socket' }), crowd('puts', 60, { connections: 1, valueBytes: 5e4 })],
   },
   'json-puts': { crowds: [crowd('puts', 300, { valueBytes: 1e6, isJson: true })] },
+  'json-crowd': { crowds: [crowd('puts', 3000, { valueBytes: 130_000, isJson: true, stall: 'sending' })] },
   'json-lists': { crowds: [crowd('gets', 800, { valueBytes: 36_000, width: 11, isJson: true, stall: 'socket' })] },
   'proxy-json-watchers': {
     proxy: 'plain',

@@ -267,10 +267,9 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     exchange.completeIfReceived();
   }
 
+  /** Waits for the turn's end. TLS reports a write at once, so a fast reader would otherwise keep the thread to itself. */
   #onWritten(): void {
-    if (this.socket.writableLength > 0) return;
-    this.flush();
-    this.#deps.turn.begin();
+    if (this.socket.writableLength === 0) this.#markDirty();
   }
 
   #onDrain(): void {

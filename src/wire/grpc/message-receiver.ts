@@ -142,7 +142,9 @@ export class MessageReceiver<S extends MessageStream> {
   #buffer(stream: S, bytes: Bytes, start: number, end: number): void {
     if (start === end) return;
     stream.inbox ??= new Inbox(this.pool);
-    stream.inbox.add(bytes, start, end, stream.loanBytes > 0 ? Infinity : this.growth);
+    // Thousands of streams may be waiting with their windows used up, so room beyond the window would add up.
+    const spareBytes = Math.min((this.growth - 1) * (stream.inbox.length + end - start), stream.receiveWindow);
+    stream.inbox.add(bytes, start, end, stream.loanBytes > 0 ? Infinity : spareBytes);
     this.heldBytes += end - start;
   }
 

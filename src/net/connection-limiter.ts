@@ -160,6 +160,8 @@ export interface ConnectionBudget {
   readonly memoryLimitBytes?: (() => number) | undefined;
   /** Returns the current memory budget for connections. Default: unlimited. */
   readonly memoryBytes?: (() => number) | undefined;
+  /** Raises what a connection counts as. */
+  readonly connectionBytesMin?: number;
   /** Whether clients may use TLS. */
   readonly isSecure?: boolean;
   readonly counters: ClientCounters;
@@ -189,7 +191,7 @@ export function createLimiters(budget: ConnectionBudget) {
   }
   const descriptors = () => (limit === 0 ? Number.POSITIVE_INFINITY : Math.max(0, limit - reserved - files()));
   const budgetBytes = memoryBytes ?? (() => Number.POSITIVE_INFINITY);
-  const bytesPerConnection = connectionBytes[isSecure ? 'secure' : 'plain'];
+  const bytesPerConnection = Math.max(connectionBytes[isSecure ? 'secure' : 'plain'], budget.connectionBytesMin ?? 0);
   const maxByMemory = () => Math.floor(budgetBytes() / bytesPerConnection);
   const slots = () => Math.min(descriptors(), maxByMemory());
   const clientsMax = (): number => {
@@ -227,5 +229,6 @@ export function createLimiters(budget: ConnectionBudget) {
     lastMaxByMemory = maxByMemory();
     if (lastMaxByMemory < before) for (const port of [clients, others]) port.shed(before - lastMaxByMemory);
   };
-  return { clients, others, enforceMemoryLimit };
+  const clientBytes = () => clients.count * bytesPerConnection + clients.secureHttp1Count * secureHttp1Bytes;
+  return { clients, others, enforceMemoryLimit, clientBytes };
 }

@@ -31,6 +31,7 @@ import { SecureDialing } from '../../net/tls/secure-dialing.js';
 import type { TlsSettings } from '../../net/tls/tls-settings.js';
 import { GrpcProxy } from '../../proxy/grpc/grpc-proxy.js';
 import { upstreamLimits } from '../../proxy/grpc/upstream.js';
+import { WatcherMemory } from '../../proxy/grpc/watch/watcher-memory.js';
 import { OwnAddress } from '../../proxy/tcp/own-address.js';
 import type { FlagValues, Output } from '../command-tree.js';
 import { defaultLogSettings } from '../server/settings/log-settings.js';
@@ -59,12 +60,16 @@ async function run(settings: GrpcProxySettings, log: Logger): Promise<void> {
   const { listenAddr, metricsAddr, upstreamTls, advertised, clientLimits, hasPprof } = settings;
   const listenTls = listenTlsOf(settings, log);
   const memoryLimitBytes = trackMemoryLimit();
-  const { clients: connections } = createLimiters({
+  const connectionBytes = trackConnectionBytes();
+  const watchers: WatcherMemory = new WatcherMemory(memoryLimitBytes, () => clientBytes());
+  const { clients: connections, clientBytes } = createLimiters({
     limit: fdLimit(),
     files: () => 0,
     memoryLimitBytes,
-    memoryBytes: trackConnectionBytes(),
+    memoryBytes: () => connectionBytes() - watchers.borrowedBytes,
     isSecure: listenTls !== undefined,
+    // The proxy's other budgets leave no slack for the output that every connection may hold.
+    connectionBytesMin: 32 << 10,
     counters: new ClientCounters(),
     log,
     nowMs: () => performance.now(),
@@ -77,6 +82,7 @@ async function run(settings: GrpcProxySettings, log: Logger): Promise<void> {
   const proxy = new GrpcProxy({
     ...settings,
     memoryLimitBytes,
+    watchers,
     channel,
     dialing: new SecureDialing(upstreamTls ?? {}, log),
     limits: {

@@ -22,6 +22,7 @@ import { Span } from './span.js';
 import type { Upstream } from './upstream.js';
 import { budgetOf } from './watch/memory-budget.js';
 import { WatchProxy } from './watch/watch-method.js';
+import { WatcherMemory } from './watch/watcher-memory.js';
 
 export interface ServiceOptions extends Upstream {
   /** The address advertised to clients. If empty, clients get the members' addresses. */
@@ -32,6 +33,7 @@ export interface ServiceOptions extends Upstream {
   readonly isOrdered?: boolean;
   /** The present memory limit of the process. Default: none. */
   readonly memoryLimitBytes?: () => number;
+  readonly watchers?: WatcherMemory;
   /** The memory for events that clients may still need. By default, it follows the memory limit. */
   readonly windowBytesMax?: number;
 }
@@ -48,6 +50,7 @@ export function proxyServices(options: ServiceOptions, registration: Registratio
   const { channel, namespace: prefix, isOrdered = false, windowBytesMax, advertised } = options;
   const namespace = prefix === '' ? undefined : new Namespace(utf8(prefix));
   const { memoryLimitBytes = () => Number.POSITIVE_INFINITY } = options;
+  const { watchers = new WatcherMemory(memoryLimitBytes) } = options;
   const cache = new RangeCache();
   // Invalidate the cache, so that a client that has seen an event cannot read the older value.
   const invalidateKeys = (keys: Iterable<Bytes>) => {
@@ -63,10 +66,9 @@ export function proxyServices(options: ServiceOptions, registration: Registratio
     nowMs: () => performance.now(),
     defer: (callback: () => void) => void setImmediate(callback),
     budgetBytes: () => windowBytesMax ?? budgetOf(memoryLimitBytes()),
-    watcherBytesMax: () => memoryLimitBytes() / 4,
     changed: invalidateKeys,
   };
-  const watch = new WatchProxy({ shared: channel, replays: replayChannel }, deps, namespace);
+  const watch = new WatchProxy({ shared: channel, replays: replayChannel }, deps, namespace, watchers);
   channel.monitor.on('historyReset', () => {
     onRestore();
     // Close the replay channel, or it would report the same restore again.

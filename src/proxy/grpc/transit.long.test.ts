@@ -83,8 +83,8 @@ test('watchers beyond a quarter of the memory limit are rejected, until others h
   await rejects(watch('c'), /too many watchers/);
   for (const each of [first, second]) each.close();
   await until(() => proxy.watches.watchers === 0);
-  // The proxy counts its watchers at most once per tick.
-  await sleep(300);
+  // The proxy counts its watchers twice a second.
+  await sleep(1000);
   (await watch('c')).close();
 });
 

@@ -67,6 +67,13 @@ const fixed = {
       crowd('puts', 300, { connections: 1, valueBytes: 9e5 }),
     ],
   },
+  'proxy-crowds': {
+    proxy: 'plain',
+    crowds: [
+      crowd('replays', 7000, { connections: 1500, valueBytes: 3000, width: 7, stall: 'slow' }),
+      crowd('puts', 7500, { connections: 1300, valueBytes: 20_000, stall: 'sending' }),
+    ],
+  },
   'proxy-replays': {
     proxy: 'plain',
     crowds: [crowd('replays', 3000, { connections: 12, valueBytes: 54_000, width: 2, stall: 'socket' })],

@@ -66,6 +66,7 @@ func (c *crowd) prepareReplays(history *ledger, from int64) {
 
 func (c *crowd) awaitSubscribers(all []subscriber) {
 	c.meter.offer(len(all))
+	c.subscribers = all
 	c.unended = func() (behind int) {
 		newest := map[*ledger]int64{}
 		for _, s := range all {
@@ -73,7 +74,7 @@ func (c *crowd) awaitSubscribers(all []subscriber) {
 			if _, isKnown := newest[l]; !isKnown {
 				newest[l] = l.newestAcknowledged()
 			}
-			if l.reached(s.position) < newest[l] {
+			if l.reached(s.position) < newest[l] && !s.stream.isRefused.Load() {
 				behind++
 			}
 		}

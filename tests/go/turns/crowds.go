@@ -40,6 +40,8 @@ type crowd struct {
 	clients  []*client
 	rejected int
 	meter    *meter
+	// subscribers is empty unless the crowd watches.
+	subscribers []subscriber
 	// begin starts the calls, and unended counts those that are left. A watcher has ended when it has every event.
 	begin   func()
 	unended func() int
@@ -121,6 +123,12 @@ func (c *crowd) tally() tally {
 	result.Unended = c.unended()
 	if c.Kind == "watchers" || c.Kind == "replays" {
 		result.Done = result.Offered - int64(result.Unended)
+	}
+	for _, s := range c.subscribers {
+		if s.stream.isRefused.Load() {
+			result.Rejected++
+			result.Done--
+		}
 	}
 	if c.Stall != "" && isStalling() {
 		result.Unended = 0

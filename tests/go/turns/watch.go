@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"encoding/binary"
 	"errors"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -30,6 +32,9 @@ type watchStream struct {
 	onEvents   func(response []transaction, sent time.Duration)
 	onEvent    func(key []byte)
 	onProgress func(revision int64)
+
+	// isRefused is set while the server has no room for the stream or its watcher.
+	isRefused atomic.Bool
 
 	mutex    sync.Mutex
 	call     *call
@@ -91,8 +96,13 @@ func (s *watchStream) open() {
 	}
 }
 
+func (s *watchStream) fail(err error) {
+	s.isRefused.Store(strings.Contains(err.Error(), "too many watchers"))
+	s.meter.fail(err)
+}
+
 func (s *watchStream) reopen(err error) {
-	s.meter.fail(cmp.Or(err, errors.New("a watch stream ended")))
+	s.fail(cmp.Or(err, errors.New("a watch stream ended")))
 	time.AfterFunc(200*time.Millisecond, func() {
 		s.mutex.Lock()
 		defer s.mutex.Unlock()
@@ -135,9 +145,10 @@ func (s *watchStream) receive(message []byte) {
 			s.onProgress(revisionOf(message))
 		}
 	case head[canceledField] != 0 && (w != nil || head[createdField] != 0):
-		s.meter.fail(errors.New("a watch was canceled: " + string(fieldOf(message, 6).bytes)))
+		s.fail(errors.New("a watch was canceled: " + string(fieldOf(message, 6).bytes)))
 	case w == nil:
 	case head[createdField] != 0:
+		s.isRefused.Store(false)
 		select {
 		case w.created <- true:
 		default:

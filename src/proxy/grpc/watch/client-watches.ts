@@ -23,8 +23,8 @@ const queuedRequestsMax = 1_000;
 /** The watch ID in responses that concern no watcher, or the whole stream. */
 const noWatch = -1;
 
-/** The memory of a stream and of a watcher, each with its upstream counterpart, as measured. */
-export const streamBytes = 4096;
+/** The memory of a stream and of a watcher, each with its upstream counterpart. That includes a replay's window. */
+export const streamBytes = 8192;
 export const watcherBytesOf = ({ key, rangeEnd }: Pick<Span, 'key' | 'rangeEnd'>): number =>
   1024 + 4 * (key.length + rangeEnd.length);
 

@@ -18,8 +18,6 @@ export interface WatchDeps {
   /** Calls `callback` in the next turn. */
   defer(callback: () => void): void;
   budgetBytes(): number;
-  /** The limit on the memory of the streams and their watchers. Default: none. */
-  watcherBytesMax?(): number;
   /** Called with the keys of events, before clients are sent the events. */
   changed(keys: Iterable<Bytes>): void;
 }

@@ -11,6 +11,10 @@ import { ClientWatches, streamBytes, watcherBytesOf } from './client-watches.js'
 import { Scheduler, type WatchDeps } from './scheduler.js';
 import { WatchCaller } from './watch-caller.js';
 import { WatchGroup } from './watch-group.js';
+import { WatcherMemory } from './watcher-memory.js';
+
+/** How often the memory of the watchers is counted. */
+const countMs = 500;
 
 export interface WatchStats {
   /** The number of client watches. */
@@ -31,11 +35,11 @@ export class WatchProxy implements Method {
   readonly #scheduler: Scheduler;
   readonly #groups: PerTokenPool<WatchGroup>;
   readonly #request = new WatchRequest();
-  /** The memory of the streams and their watchers. It includes those that have ended since the last count. */
-  #watcherBytes = 0;
-  #mayRecount = true;
+  readonly #memory: WatcherMemory;
+  #countedMs = 0;
 
-  constructor(callers: WatchGroup['callers'], deps: WatchDeps, namespace?: Namespace) {
+  constructor(callers: WatchGroup['callers'], deps: WatchDeps, namespace?: Namespace, memory = new WatcherMemory()) {
+    this.#memory = memory;
     this.#scheduler = new Scheduler(deps);
     this.#groups = new PerTokenPool(new WatchCaller(callers.shared, namespace), (shared, token) => {
       const replays = new TokenCaller(new WatchCaller(callers.replays, namespace), token);
@@ -44,20 +48,15 @@ export class WatchProxy implements Method {
   }
 
   open(call: Call): void {
-    if (this.#admit(streamBytes)) call.state = new ClientWatches(call, this.#groups.of(tokenOf(call)));
+    if (this.#memory.admit(streamBytes)) call.state = new ClientWatches(call, this.#groups.of(tokenOf(call)));
     else call.fail(errors.tooManyWatchers.code, errors.tooManyWatchers.text);
   }
 
-  #admit(bytes: number): boolean {
-    const bytesMax = this.#scheduler.deps.watcherBytesMax?.() ?? Number.POSITIVE_INFINITY;
-    if (this.#watcherBytes + bytes > bytesMax && this.#mayRecount) {
-      this.#mayRecount = false;
-      this.#watcherBytes = 0;
-      for (const { clients } of this.#groups.all()) for (const each of clients) this.#watcherBytes += each.memoryBytes;
-    }
-    if (this.#watcherBytes + bytes > bytesMax) return false;
-    this.#watcherBytes += bytes;
-    return true;
+  #count(nowMs: number): void {
+    this.#countedMs = nowMs;
+    let bytes = 0;
+    for (const { clients } of this.#groups.all()) for (const each of clients) bytes += each.memoryBytes;
+    this.#memory.usedBytes = bytes;
   }
 
   message(call: Call, bytes: Bytes, start: number, end: number): void {
@@ -66,7 +65,7 @@ export class WatchProxy implements Method {
     const failure = this.#request.decode(bytes, start, end);
     if (failure !== decodeFailure.none) return client.fail(streamDecodeError(failure));
     const { union } = this.#request;
-    if (union.kind === 'create') client.create(union, this.#admit(watcherBytesOf(union)));
+    if (union.kind === 'create') client.create(union, this.#memory.admit(watcherBytesOf(union)));
     else if (union.kind === 'cancel') client.cancel(union.watchId);
     else if (union.kind === 'progress') client.requestProgress();
   }
@@ -85,7 +84,7 @@ export class WatchProxy implements Method {
   }
 
   tick(nowMs: number): void {
-    this.#mayRecount = true;
+    if (nowMs - this.#countedMs >= countMs) this.#count(nowMs);
     this.#groups.tick(nowMs);
     const isAnyWaiting = [...this.#groups.all()].some(({ waiting }) => waiting.size > 0);
     this.#scheduler.tick(nowMs, isAnyWaiting);

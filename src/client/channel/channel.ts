@@ -120,9 +120,10 @@ export class Channel implements Caller, Disposable {
    * Returns a channel with the same options, and with connections of its own. It prefers `endpoint` while that is
    * healthy. It shares this channel's TLS state, so it presents the same certificate and trusts the same servers.
    */
-  fork(endpoint: string, limits: Partial<ClientLimits>): Channel {
+  fork(endpoint: string | undefined, limits: Partial<ClientLimits>): Channel {
     const { srv, syncIntervalMs, ...options } = this.#options;
-    return new Channel({ ...options, endpoints: this.endpoints, prefer: [endpoint] }, limits, this.#tls);
+    const prefer = endpoint === undefined ? {} : { prefer: [endpoint] };
+    return new Channel({ ...options, endpoints: this.endpoints, ...prefer }, limits, this.#tls);
   }
 
   /** Replaces the endpoint list. Open streams are not affected. */

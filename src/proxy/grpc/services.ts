@@ -61,7 +61,7 @@ export function proxyServices(options: ServiceOptions, registration: Registratio
     cache.clear();
     watch.restored();
   };
-  const replayChannel = new SideChannel(channel, onRestore);
+  const replayChannel = new SideChannel(channel, { onRestore });
   const deps = {
     nowMs: () => performance.now(),
     defer: (callback: () => void) => void setImmediate(callback),
@@ -76,13 +76,20 @@ export function proxyServices(options: ServiceOptions, registration: Registratio
   });
   const renewalChannel = new SideChannel(channel);
   const keepAlive = new KeepAliveProxy(renewalChannel);
+  const leaseUpstream: Upstream = {
+    ...options,
+    get channel() {
+      return renewalChannel.channel;
+    },
+  };
   const methods = new Map<string, Method>();
   for (const method of forwardedMethods) {
     const { path } = method;
     const mapping =
       namespace && keyedMethods.test(path) ? new NamespaceMapping(method.desc, namespace, memoryLimitBytes) : undefined;
     const settled = cacheClearingMethods.test(path) ? () => cache.clear() : undefined;
-    if (!isKvPath(path)) methods.set(path, new Forwarding(method, options, { mapping, settled }));
+    const upstream = /\/Lease(Grant|Revoke)$/.test(path) ? leaseUpstream : options;
+    if (!isKvPath(path)) methods.set(path, new Forwarding(method, upstream, { mapping, settled }));
     else
       methods.set(
         path,

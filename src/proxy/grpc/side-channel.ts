@@ -1,9 +1,13 @@
 /**
- * Another connection to the member that the main channel uses. Another member may not know a client's token. If that
- * member fails, the streams here fail over independently, because an idle main channel would not notice.
+ * Streams on connections of their own, beside the main channel.
  *
- * Replays have one, because they run at their clients' pace and would use up what a member allows one connection. Lease
- * renewals have another, because the responses to thousands of forwarded calls can keep a connection busy for seconds.
+ * Replays run at their clients' pace, and would use up what a member allows one connection. They go to the member that
+ * the main channel uses, because another one may not know a client's token. If that member fails, they fail over
+ * independently, because an idle main channel would not notice.
+ *
+ * Lease renewals would queue for seconds behind the responses to thousands of forwarded calls. They choose their member
+ * themselves, because following the main channel would cost a new connection just when members are slow.
+ * Grants and revocations go with them, so that the connection is open before a lease's first renewal is due.
  */
 import type { Init, Method } from '../../base/message-table.js';
 import type { Caller, CallOptions, Stream, StreamEvents } from '../../client/caller.js';
@@ -14,14 +18,14 @@ const limits = { streamWindowBytes: 65_535, loanBytesMax: 8 << 20, windowsBytesM
 
 export class SideChannel implements Caller {
   readonly #main: Channel;
-  readonly #onRestore: () => void;
+  readonly #replays: { onRestore(): void } | undefined;
   /** Forks of the main channel, keyed by preferred endpoint. */
-  readonly #forks = new Map<string, Channel>();
+  readonly #forks = new Map<string | undefined, Channel>();
 
-  /** `onRestore` is called when a stream shows that the cluster has been restored from a backup. */
-  constructor(main: Channel, onRestore = () => {}) {
+  /** Pass `replays` for those. `onRestore` is called when one shows that the cluster has been restored from a backup. */
+  constructor(main: Channel, replays?: { onRestore(): void }) {
     this.#main = main;
-    this.#onRestore = onRestore;
+    this.#replays = replays;
   }
 
   call<Request, Response>(
@@ -37,17 +41,23 @@ export class SideChannel implements Caller {
     events: StreamEvents<Response>,
     options?: CallOptions,
   ): Stream<Request> {
-    const endpoint = this.#main.currentEndpoint ?? this.#main.endpoints[0];
-    if (endpoint === undefined) return this.#main.open(method, events, options);
+    return this.channel.open(method, events, options);
+  }
+
+  /** The channel for the next call. */
+  get channel(): Channel {
+    const replays = this.#replays;
+    const endpoint = replays && this.#main.currentEndpoint;
+    if (this.#main.endpoints.length === 0 || (replays && endpoint === undefined)) return this.#main;
     let fork = this.#forks.get(endpoint);
     if (fork === undefined) {
       fork = this.#main.fork(endpoint, limits);
-      fork.monitor.on('historyReset', this.#onRestore);
+      if (replays !== undefined) fork.monitor.on('historyReset', replays.onRestore);
       this.#forks.set(endpoint, fork);
     }
     // The main channel follows the member list and DNS.
     fork.useEndpoints(this.#main.endpoints);
-    return fork.open(method, events, options);
+    return fork;
   }
 
   /** Closes all forks. The next stream opens a new one, which has no record of earlier revisions. */

@@ -100,7 +100,6 @@ export const suites = [
     name: 'simulator-transit',
     args: ['tools/sim-transit.js', '--planted', '--seed', '{seed}', '--seeds', '40'],
     needs: [],
-    release: true,
     proves: 'a small budget for bytes in transit keeps its contract in 40 runs, and each planted mistake is found',
   },
   {

@@ -1,7 +1,10 @@
 /** A method that is forwarded to the cluster. It takes one request, and returns one message or a stream. */
 import type { DescMethod } from '@bufbuild/protobuf';
 import type { Bytes } from '../../base/bytes.js';
+import { canHedge } from '../../client/channel/retry-policy.js';
+import { errors } from '../../wire/errors.js';
 import { type Call, grpcCode, type Method } from '../../wire/grpc/service.js';
+import { transitSizes } from '../../wire/transit/budget.js';
 import { ForwardedCall, type Route } from './forwarded-call.js';
 import { callOptionsOf, type Upstream } from './upstream.js';
 
@@ -39,6 +42,9 @@ export class Forwarding implements Method {
       return call.fail(grpcCode.resourceExhausted, text);
     }
     const request = bytes.slice(start, end);
+    // A read may wait long at its member, behind slow readers. In the lane, it would keep writes waiting too.
+    if (request.length > transitSizes.smallBytes && canHedge(this.#path, request) && !call.memory.leaveLane())
+      return call.fail(errors.transitFull.code, errors.transitFull.text);
     const sent = this.#route.mapping?.request(request) ?? request;
     if (sent instanceof Uint8Array) this.#begin(call, sent);
     else call.fail(sent.code, sent.text);

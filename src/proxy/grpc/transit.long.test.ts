@@ -109,3 +109,16 @@ test("a stream's message that arrives in one piece waits for its memory too", as
   claim.release();
   deepEqual([await ended, sizes], [undefined, [12_000]]);
 });
+
+test('a large read that waits holds nothing in the lane for requests', async (t) => {
+  const { proxied, transit, lane, claim } = await start(t);
+  const gets = Array.from({ length: 100 }, (_, at) => proxied.at(`${at}`.padEnd(1000)).get());
+  const read = proxied
+    .txn()
+    .then(proxied.at('k').get(), ...gets)
+    .commit();
+  await until(() => lane.hasWaiting);
+  equal(transit.requests(100_000).usedBytes, 0);
+  claim.release();
+  await read;
+});

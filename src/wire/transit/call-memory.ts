@@ -11,6 +11,8 @@ export interface ResponseMemory {
    * write may overdraw the budget, because its client cannot ask for it again. So may one that has had its turn.
    */
   hold(bytes: number, isWrite?: boolean): boolean;
+  /** Moves the request out of its lane. Returns false if the pool has no room for it. */
+  leaveLane(): boolean;
   /** Counts input that has arrived for the response and waits elsewhere, as in a proxy's connection to a member. */
   countInput(bytes: number): void;
   /** Like `hold`, but after false the call waits for its turn. `granted` must only arrange work, such as waking a task. */

@@ -1,7 +1,7 @@
 // Proves: the built dashboard works in a real browser against a real member, under its content security policy.
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { closePage, openBrowser, openPage } from '../harness/browser.js';
+import { closePage, openBrowser, openPage, type } from '../harness/browser.js';
 import { startMember } from '../harness/member.js';
 import { defer } from '../harness/scope.js';
 
@@ -47,7 +47,7 @@ test('a key that a client puts appears, and an edit of it reaches the store', as
     await page.getByRole('button', { name: 'Edit' }).click();
     const editor = page.getByRole('textbox', { name: 'Value' });
     equal(await editor.inputValue(), 'hello');
-    await editor.fill('grüß dich');
+    await type(editor, 'grüß dich');
     await page.getByRole('button', { name: 'Save' }).click();
     await editor.waitFor({ state: 'detached' });
     equal((await etcd.get('greeting', noLimit))?.text(), 'grüß dich');
@@ -77,7 +77,7 @@ test('characters that would reverse text are shown as escapes, and survive an ed
 
 test('the console runs commands of quoratectl', async () => {
   await visit('console', async (page) => {
-    await page.getByRole('textbox').fill('put typed/key 1\nls typed');
+    await type(page.getByRole('textbox'), 'put typed/key 1\nls typed');
     await page.keyboard.press('Enter');
     await page
       .getByRole('log')

@@ -2,9 +2,10 @@
 /** Starts the system's Chromium, which `playwright-core` drives, and opens pages that record what goes wrong in them. */
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { chromium } from 'playwright-core';
 
-/** @import { Browser, BrowserContextOptions, Page } from 'playwright-core' */
+/** @import { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core' */
 
 const flags = [
   '--headless',
@@ -102,6 +103,43 @@ function recordProblems(page, origin) {
     if (!request.url().startsWith(origin) && !request.url().startsWith('data:')) faults.push(`asked ${request.url()}`);
   });
   return { faults, consoleErrors };
+}
+
+/**
+ * Opens a second tab of the same browser. Like a duplicated tab, it starts with a copy of the first one's login.
+ *
+ * @param {Page} page
+ */
+export async function duplicateTab(page) {
+  const storage = await page.evaluate('JSON.stringify(sessionStorage)');
+  const tab = await page.context().newPage();
+  await tab.goto(new URL('settings.json', page.url()).href);
+  await tab.evaluate(`Object.assign(sessionStorage, ${storage}) && 0`);
+  await tab.goto(page.url());
+  return tab;
+}
+
+/** Waits as a person who reads the screen. The page polls and redraws meanwhile. */
+export const read = (seconds = 1.5) => sleep(seconds * 1000);
+
+/**
+ * Replaces the text of a field key by key, as a person does, and fails if the page loses any of it. Use `fill` only for
+ * text that a person would paste.
+ *
+ * @param {Locator} field
+ * @param {string} text
+ * @param {number} [keyMs] The time between two keys.
+ */
+export async function type(field, text, keyMs = 15) {
+  await field.press('ControlOrMeta+a');
+  await field.press('Delete');
+  const { keyboard } = field.page();
+  for (const [at, line] of text.split('\n').entries()) {
+    if (at > 0) await keyboard.press('Shift+Enter');
+    await keyboard.type(line, { delay: keyMs });
+  }
+  const found = await field.inputValue();
+  if (found !== text) throw new Error(`typed ${JSON.stringify(text)}, but the field has ${JSON.stringify(found)}`);
 }
 
 /**

@@ -1,7 +1,11 @@
 /** Sends API requests. They go only to the member that serves this page. */
 import { dashboardHeader } from '../../src/http/dashboard-requests';
-import { mustLogIn, token, user, wantsLogin } from '../app/session';
-import { ApiError } from './errors';
+import type { Cluster } from '../../src/http/ui-api/views';
+import { checkAccess, mustLogIn, startLogin, token, wantsLogin } from '../app/session';
+import { t } from '../app/texts';
+import { canChange, isChange, offersChanges } from './can-change';
+import { ApiError, isDenial } from './errors';
+import { endPauses } from './pause';
 
 /** The API's base URL. It is relative to `.../ui/`, because a proxy may add a path prefix. */
 const base = new URL('../', location.href.replace(/[?#].*/, ''));
@@ -11,7 +15,19 @@ export async function fetchJson<Answer>(path: string, body?: unknown, signal?: A
   return (await response.json()) as Answer;
 }
 
+export async function readSettings(signal?: AbortSignal): Promise<void> {
+  offersChanges.value = (await fetchJson<{ canChange: boolean }>('ui/settings.json', undefined, signal)).canChange;
+}
+
+/** Asks before each change, because the member may have restarted without `--ui=on` since the last poll. */
+async function requireChanges(signal: AbortSignal | undefined): Promise<void> {
+  await readSettings(signal);
+  if (!canChange.value) throw new ApiError('the dashboard is read-only: the member was started without --ui=on');
+}
+
 export async function send(path: string, body?: unknown, signal?: AbortSignal, more = {}): Promise<Response> {
+  const changes = isChange(path, body);
+  if (changes) await requireChanges(signal);
   const sent = token.value;
   const response = await fetch(new URL(path, base), {
     method: body === undefined ? 'GET' : 'POST',
@@ -21,6 +37,10 @@ export async function send(path: string, body?: unknown, signal?: AbortSignal, m
     credentials: 'same-origin',
     cache: 'no-store',
     signal: signal ?? null,
+  }).catch((cause) => {
+    signal?.throwIfAborted();
+    const text = changes ? 'The member did not respond. It may have made the change.' : 'The member did not respond.';
+    throw new Error(t(text), { cause });
   });
   if (response.ok) return response;
   const reason = reasonIn(await response.text());
@@ -31,7 +51,7 @@ export async function send(path: string, body?: unknown, signal?: AbortSignal, m
   // The user may have logged in since this request was sent.
   const isOld = sent !== token.value;
   // Any user may view the cluster, so a denial means that the certificate matches no user.
-  const isStranger = path.startsWith('quorate/cluster') && reason.includes('permission denied');
+  const isStranger = path.startsWith('quorate/cluster') && isDenial(reason);
   const isEnded = /invalid auth token|user name is empty|revision of auth store is old/.test(reason);
   // Most endpoints reject a login made without a quorum. That does not mean it has expired.
   const isLimited = sent.startsWith('local-') && !path.startsWith('quorate/cluster');
@@ -99,14 +119,10 @@ async function tokenFor(account: { readonly name: string; readonly password: str
 }
 
 export async function logIn(name: string, password: string): Promise<void> {
-  const found = await tokenFor({ name, password });
-  const isOther = user.value === '' ? wantsLogin.value : user.value !== name;
-  // The next user must not be able to cancel the reload for the sake of a draft, and then read it.
-  if (isOther && user.value !== '') addEventListener('beforeunload', (event) => event.stopImmediatePropagation(), true);
-  token.value = found;
-  user.value = name;
-  // Reload to clear the previous user's data.
-  if (isOther) location.reload();
+  startLogin(name, await tokenFor({ name, password }));
+  // The form covers the page until it is known that this user may see it.
+  checkAccess((await fetchJson<Cluster>('quorate/cluster?seconds=0&minutes=0')).access);
   mustLogIn.value = false;
   wantsLogin.value = false;
+  endPauses();
 }

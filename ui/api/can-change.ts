@@ -1,14 +1,17 @@
-import { signal } from '@preact/signals';
-import { fetchJson } from './api';
+/** Whether the dashboard offers changes (`--ui=on`). A restart of the member can change that. */
+import { computed, signal } from '@preact/signals';
 
-/** Whether the dashboard offers changes (`--ui=on`). It stays read-only until the member confirms this. */
-export const canChange = signal(false);
+export const offersChanges = signal<boolean | undefined>(undefined);
+/** False until the member has confirmed it. */
+export const canChange = computed(() => offersChanges.value === true);
 /** True once the member has said that it offers none. */
-export const isReadOnly = signal(false);
-void fetchJson<{ canChange: boolean }>('ui/settings.json').then(
-  (settings) => {
-    canChange.value = settings.canChange;
-    isReadOnly.value = !settings.canChange;
-  },
-  () => undefined,
-);
+export const isReadOnly = computed(() => offersChanges.value === false);
+
+const reads = /\/(range|watch|timetolive|leases|list|get|status|hashkv|snapshot|authenticate(-locally)?)$/;
+
+/** Whether a request may change the cluster. A method that is not known to read counts as a change. */
+export function isChange(path: string, body: unknown): boolean {
+  if (!path.startsWith('v3/') || reads.test(path)) return false;
+  if (path === 'v3/kv/txn') return /"request_?(put|delete_?range)":/i.test(JSON.stringify(body));
+  return path !== 'v3/maintenance/alarm' || Boolean((body as { action?: unknown }).action);
+}

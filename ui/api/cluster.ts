@@ -1,12 +1,13 @@
 /** The state of the cluster, polled once a second. */
 import { computed, signal } from '@preact/signals';
 import type { Cluster, Member } from '../../src/http/ui-api/views';
-import { mustLogIn } from '../app/session';
+import { checkAccess, mustLogIn } from '../app/session';
 import { mayBecomeSlow } from '../live/syncs';
 import { newestSecond, newSeconds, record } from '../live/time-series';
-import { fetchJson } from './api';
+import { fetchJson, readSettings } from './api';
 import { ApiError } from './errors';
 import { leaderAmong, shortenNames, viewsOf } from './membership';
+import { endPauses, pauseFor } from './pause';
 
 /** The latest cluster state, with members sorted by name. */
 export const cluster = signal<Cluster | undefined>(undefined);
@@ -63,7 +64,8 @@ async function poll(): Promise<void> {
   const beganMs = Date.now();
   const silence = setTimeout(() => noteLoss(beganMs, ''), silenceMs);
   try {
-    const found = await fetchCluster();
+    const [found] = await Promise.all([fetchCluster(), readSettings()]);
+    checkAccess(found.access);
     for (const { id, view } of found.members) if (view !== null) record(id, view);
     newestSecond.value = commonEnd(found);
     const members = found.members
@@ -71,6 +73,7 @@ async function poll(): Promise<void> {
       .toSorted((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
     shortenNames(members);
     cluster.value = { ...found, members };
+    if (connectionLoss.value !== undefined || isPaused.value) endPauses();
     connectionLoss.value = undefined;
   } catch (cause) {
     if (mustLogIn.value) return;
@@ -95,6 +98,6 @@ export async function startPolling(): Promise<void> {
     if (isDue) await poll();
     isPaused.value = !isDue;
     const restMs = needsQuickPoll() ? 0 : pollMs - (performance.now() - began);
-    await new Promise((resolve) => setTimeout(resolve, Math.max(quickPollMs, restMs)));
+    await pauseFor(Math.max(quickPollMs, restMs));
   }
 }

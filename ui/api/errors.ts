@@ -5,3 +5,5 @@ export class ApiError extends Error {}
 
 /** Formats an error for display. */
 export const errorMessage = (cause: unknown): string => (cause instanceof Error ? cause.message : String(cause));
+
+export const isDenial = (reason: string): boolean => reason.includes('permission denied');

@@ -1,13 +1,17 @@
 /** A hook that polls while the page is visible. */
 import { useEffect, useState } from 'preact/hooks';
-import { errorMessage } from './errors';
+import { errorMessage, isDenial } from './errors';
+import { pauseFor } from './pause';
 
 const pauseMs = 3000;
 /** The pause between polls, as a multiple of the response time, so that expensive requests are made less often. */
 const pauseFactor = 10;
 const pauseMsMax = 20_000;
 
-/** Polls `read`, and restarts when `subject` changes. `refresh` polls immediately. */
+/**
+ * Polls `read`, and restarts when `subject` changes. `refresh` polls immediately, and so does a return to the tab or of
+ * the member. `error` is that of the latest poll, and `Refusal` shows it. The last data stays, unless access is denied.
+ */
 export function usePolled<T>(read: () => Promise<T>, subject = '') {
   const [data, setData] = useState<T | undefined>(undefined);
   const [error, setError] = useState('');
@@ -19,11 +23,17 @@ export function usePolled<T>(read: () => Promise<T>, subject = '') {
       setData(answer);
       setError('');
     };
-    const poll = async () => {
+    const fail = (cause: unknown) => {
       if (isOver) return;
-      const beganMs = performance.now();
-      if (!document.hidden) await read().then(take, (cause) => setError(errorMessage(cause)));
-      setTimeout(poll, Math.min(pauseMsMax, pauseMs + pauseFactor * (performance.now() - beganMs)));
+      if (isDenial(errorMessage(cause))) setData(undefined);
+      setError(errorMessage(cause));
+    };
+    const poll = async () => {
+      while (!isOver) {
+        const beganMs = performance.now();
+        if (!document.hidden) await read().then(take, fail);
+        await pauseFor(Math.min(pauseMsMax, pauseMs + pauseFactor * (performance.now() - beganMs)));
+      }
     };
     void poll();
     return () => {

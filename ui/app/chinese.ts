@@ -1,5 +1,9 @@
 /** The Chinese translations. The English text is the key, so the compiler reports a missing translation. */
 export const chinese = {
+  'The member did not respond.': '成员没有响应。',
+  'The member did not respond. It may have made the change.': '成员没有响应，更改可能已经生效。',
+  'Showing the first {shown} of {all}.': '仅显示前 {shown} 项，共 {all} 项。',
+  'You have lost a permission, so this tab was cleared.': '你失去了一项权限，因此本标签页已被清空。',
   'Members up': '在线成员',
   'of {n}': '共 {n}',
   'No data is lost while a member is down, but the cluster tolerates one failure fewer.':

@@ -4,8 +4,8 @@ import { useState } from 'preact/hooks';
 import { Dialog } from '../components/dialog';
 import { updateFilter } from '../keys/filter';
 import { pages } from './pages';
+import { areShortcutsOn, changeTheme, toggleShortcuts } from './preferences';
 import { navigate } from './route';
-import { areShortcutsOn, changeTheme, toggleShortcuts } from './session';
 import { t } from './texts';
 
 export const overlay = signal<'find' | 'shortcuts' | undefined>(undefined);

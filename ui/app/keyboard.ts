@@ -1,8 +1,9 @@
 /** Global keyboard shortcuts. Single-key shortcuts are ignored while the user types. */
 import { overlay } from './command-palette';
 import { pages } from './pages';
+import { areShortcutsOn, changeTheme } from './preferences';
 import { navigate } from './route';
-import { areShortcutsOn, changeTheme, mustLogIn } from './session';
+import { mustLogIn } from './session';
 
 /** The timeout for the second key of a `g` shortcut. */
 const letterMs = 1500;

@@ -14,7 +14,7 @@ import { onKeyDown } from './keyboard';
 import { Login } from './login';
 import { pages } from './pages';
 import { linkTo, route } from './route';
-import { mustLogIn, wantsLogin } from './session';
+import { mustLogIn, reloadCause, wantsLogin } from './session';
 import { Sidebar } from './sidebar';
 import { loadTranslations, t } from './texts';
 import { IfAvailable } from './unavailable';
@@ -33,6 +33,7 @@ function App() {
         <Sidebar />
       </div>
       <main tabIndex={-1} inert={isAsked} data-old={connectionLoss.value !== undefined}>
+        <ReloadNotice />
         <Notice isLive={page?.id === 'live'} />
         {page !== undefined && (
           <IfAvailable page={page}>
@@ -44,6 +45,18 @@ function App() {
       <ConfirmationDialog />
       {isAsked && <Login />}
     </>
+  );
+}
+
+function ReloadNotice() {
+  if (reloadCause.value === '') return null;
+  return (
+    <div class="notice" data-severity="warn" role="status">
+      <b>{t('You have lost a permission, so this tab was cleared.')}</b>
+      <button type="button" onClick={() => (reloadCause.value = '')}>
+        {t('Close')}
+      </button>
+    </div>
   );
 }
 

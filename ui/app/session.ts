@@ -1,30 +1,13 @@
 /**
- * The current login and display preferences. The token is only ever sent in the headers of the dashboard's own
- * requests.
+ * The current login. The token is only ever sent in the headers of the dashboard's own requests.
+ *
+ * Invariant: all that a tab holds was loaded with permissions that its user still has. A logout, another user's login
+ * or a lost permission reloads the tab, so no page needs to clear its own state.
  */
-import { effect, signal } from '@preact/signals';
-import { language } from './texts';
-
-/** A signal that persists in browser storage, unless storage is blocked, as in some private windows. */
-function storedSignal(storage: () => Storage, name: string) {
-  const read = () => {
-    try {
-      return storage().getItem(name) ?? '';
-    } catch {
-      return '';
-    }
-  };
-  const value = signal(read());
-  effect(() => {
-    try {
-      if (value.value === '') storage().removeItem(name);
-      else storage().setItem(name, value.value);
-    } catch {
-      // Without storage, the value lasts until the page is reloaded.
-    }
-  });
-  return value;
-}
+import { signal } from '@preact/signals';
+import type { Access } from '../../src/http/ui-api/views';
+import { losesAccess } from './lost-access';
+import { stored, storedSignal } from './storage';
 
 // The token is stored per tab, and is discarded when the tab closes.
 export const token = storedSignal(() => sessionStorage, 'quorate.token');
@@ -38,39 +21,64 @@ export function askForLogin(): void {
   wantsLogin.value = true;
 }
 
-const theme = storedSignal(() => localStorage, 'quorate.theme');
-const systemIsLight = matchMedia('(prefers-color-scheme: light)');
-export const isLight = signal(false);
-const decide = () => {
-  isLight.value = theme.value === '' ? systemIsLight.matches : theme.value === 'light';
-};
-effect(decide);
-systemIsLight.addEventListener('change', decide);
-effect(() => {
-  document.documentElement.dataset.theme = isLight.value ? 'light' : 'dark';
-});
+/** Why this tab was last reloaded, until the user dismisses that. */
+export const reloadCause = storedSignal(() => sessionStorage, 'quorate.reloaded');
 
-export function changeTheme(): void {
-  theme.value = isLight.value ? 'dark' : 'light';
-}
-
-const storedLanguage = storedSignal(() => localStorage, 'quorate.language');
-language.value = storedLanguage.value || (navigator.language.startsWith('zh') ? 'zh' : 'en');
-effect(() => {
-  storedLanguage.value = language.value;
-  document.documentElement.lang = language.value;
-});
-
-/** Logs out, and reloads to clear the user's data. */
-export function logOut(): void {
-  token.value = '';
-  user.value = '';
+function reload(): void {
+  // Nobody may cancel the reload for the sake of a draft, and then read it.
+  addEventListener('beforeunload', (event) => event.stopImmediatePropagation(), true);
+  document.body.style.display = 'none';
   location.reload();
 }
 
-/** Whether single-key shortcuts are enabled. Speech input and other assistive tools can trigger them by accident. */
-const letters = storedSignal(() => localStorage, 'quorate.letters');
-export const areShortcutsOn = (): boolean => letters.value !== 'off';
-export function toggleShortcuts(isOn: boolean): void {
-  letters.value = isOn ? '' : 'off';
+/**
+ * All tabs share a session, written `ID USER`, and each records the one in which it got its token. A logout or another
+ * user's login ends it. A stored ID, unlike a message, also reaches a tab that was suspended or closed at that time.
+ */
+const sessionName = 'quorate.session';
+const ownSession = storedSignal(() => sessionStorage, sessionName);
+const sharedSession = () => stored(() => localStorage, sessionName);
+
+function shareSession(session: string): void {
+  storedSignal(() => localStorage, sessionName).value = session;
+  ownSession.value = sharedSession();
+}
+
+/** Discards the token if another tab has ended its session. Returns whether it did. */
+function dropEndedLogin(): boolean {
+  if (token.value === '' || ownSession.value === sharedSession()) return false;
+  token.value = '';
+  user.value = '';
+  return true;
+}
+dropEndedLogin();
+for (const event of ['storage', 'pageshow', 'visibilitychange'])
+  addEventListener(event, () => dropEndedLogin() && reload());
+
+export function startLogin(name: string, newToken: string): void {
+  const isJoining = sharedSession().replace(/^\S* /, '') === name;
+  shareSession(isJoining ? sharedSession() : `${crypto.getRandomValues(new Uint32Array(1))} ${name}`);
+  token.value = newToken;
+  user.value = name;
+}
+
+export function logOut(): void {
+  shareSession('');
+  token.value = '';
+  user.value = '';
+  reload();
+}
+
+/** The permissions with which this tab may have loaded data. */
+let held: Access | undefined;
+
+/** Reloads the tab if it may hold data that `access` does not cover. */
+export function checkAccess(access: Access): void {
+  // A login without a quorum opens no page with data, so a draft can wait for the same user's next login.
+  if (access.login === 'local' && access.user === held?.user) return;
+  if (held !== undefined && losesAccess(held, access)) {
+    reloadCause.value = held.user === access.user ? 'permissions' : '';
+    reload();
+  }
+  held = access;
 }

@@ -5,8 +5,9 @@ import { status } from '../live/facts';
 import { overlay } from './command-palette';
 import { Logo } from './logo';
 import { pages } from './pages';
+import { changeTheme } from './preferences';
 import { linkTo, route } from './route';
-import { askForLogin, changeTheme, logOut, token } from './session';
+import { askForLogin, logOut, token } from './session';
 import { language, loadTranslations, t } from './texts';
 
 export function Sidebar() {

@@ -3,7 +3,7 @@ import { signal } from '@preact/signals';
 import { fillTemplate } from '../../src/diagnosis/advice';
 import type { chinese } from './chinese';
 
-/** The display language. `session.ts` initializes it and persists the user's choice. */
+/** The display language. `preferences.ts` initializes it and persists the user's choice. */
 export const language = signal('en');
 
 export type Text = keyof typeof chinese;

@@ -6,7 +6,7 @@ import type { Access } from '../../src/http/ui-api/views';
 import { typedKey } from '../api/bytes';
 import { type Connection, connectionOf, isOnThisMachine, withConnection, withoutConnection } from './connection';
 
-const open: Access = { user: '', isRoot: true, login: 'none', needsCertificate: false, servesGrpc: true };
+const open: Access = { user: '', isRoot: true, login: 'none', readable: [], needsCertificate: false, servesGrpc: true };
 const page = { origin: 'https://localhost:8443', pathname: '/ui/' };
 const line = (command: string, connection: Connection) =>
   withConnection(command, connection)

@@ -3,8 +3,8 @@ import { useState } from 'preact/hooks';
 import type { MemberReports, Setting } from '../../src/http/ui-api/views';
 import { useMemberReports } from '../api/member-reports';
 import { t } from '../app/texts';
+import { Refusal } from '../components/list-notes';
 import { MemberName } from '../components/member-link';
-import { Refusal } from '../slow/slow';
 
 /** Options that are expected to differ between members. */
 const own = /^(name|data-dir|wal-dir|.*-urls|.*(cert|key|ca)-file|initial-cluster-state)$/;
@@ -40,7 +40,7 @@ export function Configuration() {
         </div>
         <span class="quiet">{t('Options are set at startup.')}</span>
       </header>
-      {refusal !== '' && <Refusal reason={refusal} />}
+      <Refusal reason={refusal} />
       {reporting.length > 0 && (
         <div class="scroll">
           <table class="sheet settings">

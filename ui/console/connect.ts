@@ -7,47 +7,45 @@ import { badArguments } from '../../src/cli/ctl/failure';
 import type { Session } from '../../src/cli/ctl/session';
 import type { Caller } from '../../src/client/caller';
 import { EtcdError } from '../../src/client/errors';
-import { AlarmRequestAlarmAction } from '../../src/gen/api';
 import { grpcCode } from '../../src/wire/grpc/service';
 import { fetchJson } from '../api/api';
-import { canChange } from '../api/can-change';
 import { errorMessage } from '../api/errors';
 import { type Json, jsonOf, messageIn } from '../api/gateway-json';
 import { running } from './node-shims';
 
 const prefix = '/etcdserverpb.';
-/** The gateway path of each method, and whether the method writes. */
-const paths: Readonly<Record<string, readonly [path: string, changes?: 'changes']>> = {
-  'KV/Range': ['kv/range'],
-  'KV/Put': ['kv/put', 'changes'],
-  'KV/DeleteRange': ['kv/deleterange', 'changes'],
-  'KV/Txn': ['kv/txn', 'changes'],
-  'KV/Compact': ['kv/compaction', 'changes'],
-  'Lease/LeaseGrant': ['lease/grant', 'changes'],
-  'Lease/LeaseRevoke': ['lease/revoke', 'changes'],
-  'Lease/LeaseTimeToLive': ['lease/timetolive'],
-  'Lease/LeaseLeases': ['lease/leases'],
-  'Cluster/MemberAdd': ['cluster/member/add', 'changes'],
-  'Cluster/MemberRemove': ['cluster/member/remove', 'changes'],
-  'Cluster/MemberUpdate': ['cluster/member/update', 'changes'],
-  'Cluster/MemberPromote': ['cluster/member/promote', 'changes'],
-  'Cluster/MemberList': ['cluster/member/list'],
-  'Maintenance/Status': ['maintenance/status'],
-  'Maintenance/HashKV': ['maintenance/hashkv'],
-  'Maintenance/Alarm': ['maintenance/alarm', 'changes'],
-  'Auth/UserAdd': ['auth/user/add', 'changes'],
-  'Auth/UserGet': ['auth/user/get'],
-  'Auth/UserList': ['auth/user/list'],
-  'Auth/UserDelete': ['auth/user/delete', 'changes'],
-  'Auth/UserChangePassword': ['auth/user/changepw', 'changes'],
-  'Auth/UserGrantRole': ['auth/user/grant', 'changes'],
-  'Auth/UserRevokeRole': ['auth/user/revoke', 'changes'],
-  'Auth/RoleAdd': ['auth/role/add', 'changes'],
-  'Auth/RoleGet': ['auth/role/get'],
-  'Auth/RoleList': ['auth/role/list'],
-  'Auth/RoleDelete': ['auth/role/delete', 'changes'],
-  'Auth/RoleGrantPermission': ['auth/role/grant', 'changes'],
-  'Auth/RoleRevokePermission': ['auth/role/revoke', 'changes'],
+/** The gateway path of each method. */
+const paths: Readonly<Record<string, string>> = {
+  'KV/Range': 'kv/range',
+  'KV/Put': 'kv/put',
+  'KV/DeleteRange': 'kv/deleterange',
+  'KV/Txn': 'kv/txn',
+  'KV/Compact': 'kv/compaction',
+  'Lease/LeaseGrant': 'lease/grant',
+  'Lease/LeaseRevoke': 'lease/revoke',
+  'Lease/LeaseTimeToLive': 'lease/timetolive',
+  'Lease/LeaseLeases': 'lease/leases',
+  'Cluster/MemberAdd': 'cluster/member/add',
+  'Cluster/MemberRemove': 'cluster/member/remove',
+  'Cluster/MemberUpdate': 'cluster/member/update',
+  'Cluster/MemberPromote': 'cluster/member/promote',
+  'Cluster/MemberList': 'cluster/member/list',
+  'Maintenance/Status': 'maintenance/status',
+  'Maintenance/HashKV': 'maintenance/hashkv',
+  'Maintenance/Alarm': 'maintenance/alarm',
+  'Auth/UserAdd': 'auth/user/add',
+  'Auth/UserGet': 'auth/user/get',
+  'Auth/UserList': 'auth/user/list',
+  'Auth/UserDelete': 'auth/user/delete',
+  'Auth/UserChangePassword': 'auth/user/changepw',
+  'Auth/UserGrantRole': 'auth/user/grant',
+  'Auth/UserRevokeRole': 'auth/user/revoke',
+  'Auth/RoleAdd': 'auth/role/add',
+  'Auth/RoleGet': 'auth/role/get',
+  'Auth/RoleList': 'auth/role/list',
+  'Auth/RoleDelete': 'auth/role/delete',
+  'Auth/RoleGrantPermission': 'auth/role/grant',
+  'Auth/RoleRevokePermission': 'auth/role/revoke',
 };
 
 /** The console can reach only the member that serves the dashboard. */
@@ -57,14 +55,9 @@ class GatewayCaller implements Caller {
   readonly endpoints = [ownEndpoint];
 
   async call<Request, Response>(method: Method<Request, Response>, request: Init<Request>): Promise<Response> {
-    const [path, changes] = paths[method.path.replace(prefix, '')] ?? [];
+    const path = paths[method.path.replace(prefix, '')];
     if (path === undefined)
       throw new EtcdError(grpcCode.unimplemented, 'this command is not available in the browser: use quoratectl');
-    if (changes && !isQuestion(request as Json) && !canChange.value)
-      throw new EtcdError(
-        grpcCode.permissionDenied,
-        'the dashboard is read-only: the member was started without --ui=on',
-      );
     try {
       return messageIn(
         method.response,
@@ -103,9 +96,6 @@ export async function openChannel(session: Session): Promise<Caller> {
 export const identityOf = () => Promise.resolve({});
 
 export const contextSettings = (): ReadonlyMap<string, string> => new Map();
-
-/** Whether an alarm request only reads. The same method also disarms alarms. */
-const isQuestion = (request: Json): boolean => request.action === AlarmRequestAlarmAction.GET;
 
 /** The browser cannot query DNS. `openChannel` rejects `--discovery-srv`. */
 export const usesDiscovery = (): boolean => false;

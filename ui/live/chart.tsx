@@ -2,7 +2,7 @@
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 import uPlot from 'uplot';
 import type { Row } from '../../src/http/ui-api/views';
-import { isLight } from '../app/session';
+import { isLight } from '../app/preferences';
 import { t } from '../app/texts';
 import { type Annotation, annotations, cursorIndex, firstDrawn, niceTop } from './chart-data';
 import { type Label, placeLabels } from './chart-labels';

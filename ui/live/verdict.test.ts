@@ -58,7 +58,14 @@ function assess(members: readonly Member[], rest: Partial<Cluster> = {}, leaderl
   const last = newestSecond.value + 2 * secondsShown;
   newestSecond.value = last;
   for (const { id, view } of members) if (view !== null) record(id, { ...view, seconds: { ...view.seconds, last } });
-  const access = { user: '', isRoot: true, login: 'none', needsCertificate: false, servesGrpc: true } as const;
+  const access = {
+    user: '',
+    isRoot: true,
+    login: 'none',
+    readable: [],
+    needsCertificate: false,
+    servesGrpc: true,
+  } as const;
   const cluster = {
     access,
     clusterId: 'c',

@@ -4,6 +4,7 @@ import type { SlowRequest } from '../../src/http/ui-api/views';
 import { useMemberReports } from '../api/member-reports';
 import { t } from '../app/texts';
 import { clock, ms, withMs } from '../components/format';
+import { Refusal } from '../components/list-notes';
 import { MemberName } from '../components/member-link';
 
 export function Slow() {
@@ -18,7 +19,7 @@ export function Slow() {
         <h1>{t('Slow requests')}</h1>
         <span class="quiet">{t('Recent requests that took longer than 100 ms, newest first')}</span>
       </header>
-      {refusal !== '' && <Refusal reason={refusal} />}
+      <Refusal reason={refusal} />
       {refusal === '' && rows.length === 0 && <p class="empty">{t('No slow requests since the members started.')}</p>}
       {rows.length > 0 && (
         <div class="scroll">
@@ -57,13 +58,6 @@ export function Slow() {
     </div>
   );
 }
-
-export const Refusal = ({ reason }: { reason: string }) => (
-  <div class="empty">
-    <p>{reason.includes('permission denied') ? t('Viewing this requires the root role.') : t('The request failed.')}</p>
-    <code>{reason}</code>
-  </div>
-);
 
 /** Describes a request: its keys, then its counts and sizes. */
 const aboutOf = ({ details }: SlowRequest): string => {

@@ -6,7 +6,7 @@ import { fromBase64, percentEncoded } from '../api/bytes';
 import { usePolled } from '../api/polled';
 import { t } from '../app/texts';
 import { size, whole } from '../components/format';
-import { Refusal } from '../slow/slow';
+import { Refusal } from '../components/list-notes';
 import { Quotas } from './quotas';
 
 const barWidth = 240;
@@ -29,7 +29,7 @@ export function SizesByPrefix({ showsQuotas }: { showsQuotas: boolean }) {
           </button>
         )}
       </header>
-      {error !== '' && <Refusal reason={error} />}
+      <Refusal reason={error} />
       <div class="scroll">
         <table class="sheet">
           <thead>

@@ -7,7 +7,7 @@ import { cluster } from '../api/cluster';
 import { useMemberReports } from '../api/member-reports';
 import { t } from '../app/texts';
 import { rate, size, whole } from '../components/format';
-import { Refusal } from '../slow/slow';
+import { Refusal } from '../components/list-notes';
 import { Quotas } from './quotas';
 import { SizesByPrefix } from './sizes';
 
@@ -37,7 +37,7 @@ export function Usage() {
         <h1>{t('Usage')}</h1>
         <span class="quiet">{t('The busiest clients and prefixes of the last ten seconds')}</span>
       </header>
-      {refusal !== '' && <Refusal reason={refusal} />}
+      <Refusal reason={refusal} />
       {uncounted.length > 0 && (
         <p class="quiet">
           {t('Not included: clients connected to {names}.', { names: visibleText(uncounted.join(', ')) })}

@@ -8,6 +8,7 @@ import { linkTo } from '../app/route';
 import { t } from '../app/texts';
 import { Command } from '../components/command';
 import { clock, rate, whole } from '../components/format';
+import { TextInput } from '../components/text-input';
 import { changesOf } from '../keys/changes';
 import { FieldChanges } from '../keys/field-changes';
 import { labelOf, recognize } from '../keys/kubernetes';
@@ -17,13 +18,15 @@ import { type Change, changes, refusal, seen, watch } from './stream';
 /** The list as it was when the user pressed Pause. */
 const paused = signal<{ readonly shown: readonly Change[]; readonly seen: number } | undefined>(undefined);
 
+const [typedPrefix, typedFrom] = [signal(''), signal('')];
+
 function toggle(): void {
   paused.value = paused.value === undefined ? { shown: changes.value, seen: seen.value } : undefined;
 }
 
 export function Watch() {
-  const [prefix, setPrefix] = useState('');
-  const [from, setFrom] = useState('');
+  const [prefix, setPrefix] = useState(typedPrefix.peek());
+  const [from, setFrom] = useState(typedFrom.peek());
   const [chosen, setChosen] = useState<Change | undefined>(undefined);
   const revision = Number(from.replace(/\D/g, ''));
   useEffect(() => {
@@ -54,27 +57,28 @@ export function Watch() {
         <button type="button" class="main" onClick={toggle}>
           {paused.value === undefined ? t('Pause') : t('Resume')} <kbd>Space</kbd>
         </button>
-        <input
+        <TextInput
           type="search"
           spellcheck={false}
           placeholder={t('Key prefix')}
           aria-label={t('Key prefix')}
-          value={prefix}
+          text={typedPrefix}
           onChange={(event) => setPrefix(event.currentTarget.value)}
         />
-        <input
-          type="text"
+        <TextInput
           inputMode="numeric"
           placeholder={t('from revision: now')}
           aria-label={t('From revision')}
-          value={from}
+          text={typedFrom}
           onChange={(event) => setFrom(event.currentTarget.value)}
         />
         <Command text={watchCommand(typedKey(prefix), revision)} />
       </div>
       <div class="two">
         <div class="tail" role="log" aria-live="off" aria-label={t('Changes')}>
-          {refusal.value !== '' && <Refusal text={refusal.value} onFrom={setFrom} />}
+          {refusal.value !== '' && (
+            <Refusal text={refusal.value} onFrom={(oldest) => setFrom((typedFrom.value = oldest))} />
+          )}
           {shown.length === 0 && refusal.value === '' && (
             <p class="empty quiet">
               {prefix === ''

@@ -1,4 +1,5 @@
 /** Authenticates and authorizes requests under `/quorate/`. */
+import { base64Encode } from '@bufbuild/protobuf/wire';
 import type { Caller } from '../../auth/caller.js';
 import type { Guard } from '../../auth/guard.js';
 import type { KeyRange } from '../../auth/key-range.js';
@@ -78,13 +79,14 @@ const authError = (error: ErrorName) => errorResponse(error === 'permissionDenie
 export function accessOf(
   { guard, settings }: { readonly guard: Guard; readonly settings: readonly Setting[] },
   { secure, commonName }: HttpRequest,
-  { caller, login }: Omit<AuthorizedCaller, 'readable'>,
+  { caller, login, readable }: AuthorizedCaller,
 ): Access {
   const isSet = (flag: string) => !/^(""|\[\]|)$/.test(settings.find((each) => each.flag === flag)?.value ?? '');
   return {
     user: guard.allowsAll ? '' : caller.username,
     isRoot: guard.checkRoot(caller) === undefined,
     login,
+    readable: readable.map(({ start, end }) => ({ start: base64Encode(start), end: end ? base64Encode(end) : null })),
     needsCertificate: secure && (commonName !== undefined || isSet('trusted-ca-file')),
     servesGrpc: !isSet('listen-client-http-urls'),
   };

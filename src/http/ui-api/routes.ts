@@ -93,8 +93,8 @@ export function viewRoutes(deps: ViewDeps, sources: ViewSources, rules: AccessRu
   return [
     [
       '/quorate/cluster',
-      forReaders((request, respond, { caller, login }) => {
-        const access = jsonText(accessOf({ guard, settings }, request, { caller, login }));
+      forReaders((request, respond, authorized) => {
+        const access = jsonText(accessOf({ guard, settings }, request, authorized));
         clusterViews.get(request.query, (json) => respond(viewResponse(`{"access":${access},${json.slice(1)}`)));
       }),
     ],

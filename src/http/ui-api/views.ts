@@ -148,6 +148,8 @@ export type Access = {
   readonly isRoot: boolean;
   /** `local` means that only this member has checked the password, so the token gives no access to keys. */
   readonly login: 'none' | 'token' | 'certificate' | 'local';
+  /** The sorted, disjoint key ranges that the caller may read, in base64. Only the last may have no end. */
+  readonly readable: readonly { readonly start: string; readonly end: string | null }[];
   /** Whether clients must present a certificate. */
   readonly needsCertificate: boolean;
   /** False if this port serves only HTTP, in which case `quoratectl` needs a different port. */

@@ -1,6 +1,7 @@
 /** Somebody without a mouse. Everything is reached with `Tab`, and the focus must never be lost. */
 import { deepEqual, match } from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { type } from '../../harness/browser.js';
 import { seriousFaults } from './audits.js';
 
 /** More than any page has controls. */
@@ -30,8 +31,7 @@ export class Operator {
   async type(field, text) {
     await this.reach(field);
     if (await field.evaluate((element) => element.tagName === 'SELECT')) return this.#choose(field, text);
-    await this.page.keyboard.press('Control+a');
-    await this.page.keyboard.insertText(text);
+    await type(field, text);
   }
 
   async #choose(list, value) {

@@ -1,7 +1,7 @@
 /** What every visit of the page needs: a login, a question that is answered, a picture. */
 import { deepEqual } from 'node:assert/strict';
 import { join } from 'node:path';
-import { closePage, openPage } from '../../harness/browser.js';
+import { closePage, openPage, type } from '../../harness/browser.js';
 
 export const base64 = (text) => Buffer.from(text).toString('base64');
 export const limitsKey = 'config/payments/limits';
@@ -15,9 +15,10 @@ export async function putLimits({ root }) {
 }
 
 export async function logIn(page, name) {
-  await page.getByLabel('Name').fill(name);
-  await page.getByLabel('Password').fill(name);
+  await type(page.getByLabel('Name'), name);
+  await type(page.getByLabel('Password'), name);
   await page.getByRole('button', { name: 'Log in' }).click();
+  await page.getByRole('dialog', { name: 'Log in' }).waitFor({ state: 'detached' });
   await page.getByRole('navigation').waitFor();
 }
 
@@ -40,7 +41,7 @@ export async function confirm(page, button, fields = {}) {
   for (const [label, value] of Object.entries(fields)) {
     const field = dialog.getByLabel(label, { exact: true });
     if ((await field.evaluate((element) => element.tagName)) === 'SELECT') await field.selectOption(value);
-    else await field.fill(value);
+    else await type(field, value);
   }
   await dialog.locator('button[type=submit]').click();
   await dialog.waitFor({ state: 'detached' });

@@ -17,7 +17,7 @@ const inBrowser = {
   enforce: 'pre',
   resolveId(source, importer = '') {
     const file = importer.includes('/src/cli/')
-      ? /\/(connect|learner-limit|quorate-api)\.js$/.exec(source)?.[1]
+      ? /\/(connect|keep-alive|learner-limit|quorate-api|stdin)\.js$/.exec(source)?.[1]
       : undefined;
     const own = source.startsWith('node:') ? 'node-shims' : file;
     return own && join(import.meta.dirname, 'console', `${own}.ts`);

@@ -17,6 +17,10 @@ export const connectionLoss = signal<{ readonly sinceMs: number; readonly reason
 /** True while the tab is hidden or waits for a login, and until the next poll has ended. */
 export const isPaused = signal(false);
 
+/** The last member that this tab has seen removed. */
+export const removedId = signal('');
+export const isRemoved = computed(() => removedId.value === cluster.value?.seenFrom);
+
 export const leader = computed(() => leaderAmong(cluster.value?.members ?? []));
 
 export const ownMember = computed(() => cluster.value?.members.find(({ id }) => id === cluster.value?.seenFrom));
@@ -53,8 +57,11 @@ async function fetchCluster(): Promise<Cluster> {
   return isAll ? found : fetchJson<Cluster>('quorate/cluster');
 }
 
-/** A frozen member or a lost network fails no request, so silence for this long counts as a loss too. */
-const silenceMs = 5000;
+/**
+ * A frozen member or a lost network fails no request, so silence counts as a loss too. The settings need no other
+ * member, and so get less time.
+ */
+const silenceMs = { settings: 1500, cluster: 5000 };
 
 function noteLoss(sinceMs: number, reason: string): void {
   connectionLoss.value = { sinceMs: connectionLoss.value?.sinceMs ?? sinceMs, reason };
@@ -62,10 +69,15 @@ function noteLoss(sinceMs: number, reason: string): void {
 
 async function poll(): Promise<void> {
   const beganMs = Date.now();
-  const silence = setTimeout(() => noteLoss(beganMs, ''), silenceMs);
+  const lossAfter = (ms: number) => setTimeout(() => noteLoss(beganMs, ''), ms);
+  let silence = lossAfter(silenceMs.settings);
   try {
-    const [found] = await Promise.all([fetchCluster(), readSettings()]);
+    await readSettings();
+    clearTimeout(silence);
+    silence = lossAfter(silenceMs.cluster);
+    const found = await fetchCluster();
     checkAccess(found.access);
+    if (!found.members.some(({ id }) => id === found.seenFrom)) removedId.value = found.seenFrom;
     for (const { id, view } of found.members) if (view !== null) record(id, view);
     newestSecond.value = commonEnd(found);
     const members = found.members
@@ -96,7 +108,7 @@ export async function startPolling(): Promise<void> {
     const began = performance.now();
     const isDue = !document.hidden && !mustLogIn.value;
     if (isDue) await poll();
-    isPaused.value = !isDue;
+    isPaused.value = !isDue || document.hidden;
     const restMs = needsQuickPoll() ? 0 : pollMs - (performance.now() - began);
     await pauseFor(Math.max(quickPollMs, restMs));
   }

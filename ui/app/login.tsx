@@ -21,7 +21,7 @@ export function Login() {
           {t('Log in as an etcd user. The permissions of that user determine what you can see and change.')}
         </p>
         <label>
-          {t('Name')}
+          {t('User name')}
           <input type="text" name="name" autocomplete="username" required ref={takeFocus} defaultValue={user.value} />
         </label>
         <label>

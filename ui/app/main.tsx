@@ -5,16 +5,15 @@ import '../style/index.css';
 import { visibleText } from '../../src/base/text/visible-text';
 import { cluster, connectionLoss, isPaused, startPolling } from '../api/cluster';
 import { ConfirmationDialog } from '../components/confirmation';
-import { clock } from '../components/format';
-import { dashboardUrlOf, MemberLink } from '../components/member-link';
-import { status, verdict } from '../live/facts';
+import { status } from '../live/facts';
 import { Overlay } from './command-palette';
 import { keepFocus } from './focus';
 import { onKeyDown } from './keyboard';
 import { Login } from './login';
+import { Notices } from './notices';
 import { pages } from './pages';
-import { linkTo, route } from './route';
-import { mustLogIn, reloadCause, wantsLogin } from './session';
+import { route } from './route';
+import { mustLogIn, wantsLogin } from './session';
 import { Sidebar } from './sidebar';
 import { loadTranslations, t } from './texts';
 import { IfAvailable } from './unavailable';
@@ -33,8 +32,7 @@ function App() {
         <Sidebar />
       </div>
       <main tabIndex={-1} inert={isAsked} data-old={connectionLoss.value !== undefined}>
-        <ReloadNotice />
-        <Notice isLive={page?.id === 'live'} />
+        <Notices page={page} />
         {page !== undefined && (
           <IfAvailable page={page}>
             <page.Content />
@@ -45,55 +43,6 @@ function App() {
       <ConfirmationDialog />
       {isAsked && <Login />}
     </>
-  );
-}
-
-function ReloadNotice() {
-  if (reloadCause.value === '') return null;
-  return (
-    <div class="notice" data-severity="warn" role="status">
-      <b>{t('You have lost a permission, so this tab was cleared.')}</b>
-      <button type="button" onClick={() => (reloadCause.value = '')}>
-        {t('Close')}
-      </button>
-    </div>
-  );
-}
-
-/** The problem banner above each page. The overview page shows the details instead. */
-function Notice({ isLive }: { isLive: boolean }) {
-  if (connectionLoss.value !== undefined) {
-    const { sinceMs, reason } = connectionLoss.value;
-    return (
-      <div class="notice" data-severity="bad" role="alert">
-        <b>{t('This member has not responded since {time}.', { time: clock(sinceMs / 1000) })}</b>
-        <span>{reason === '' ? t('The data shown is out of date. Retrying.') : reason}</span>
-        <OtherDashboards />
-      </div>
-    );
-  }
-  const found = verdict.value;
-  if (isLive || found === undefined || found.severity === 'ok') return null;
-  return (
-    <div class="notice" data-severity={found.severity} role="status">
-      <b>{found.title}</b>
-      <a href={linkTo('live')}>{t('What to do')}</a>
-    </div>
-  );
-}
-
-/** Links only: the user decides to go there, and logs in again, because a login stays with its origin. */
-function OtherDashboards() {
-  const { members = [], seenFrom } = cluster.value ?? {};
-  const others = members.filter((member) => member.id !== seenFrom && dashboardUrlOf(member) !== undefined);
-  if (others.length === 0) return null;
-  return (
-    <span class="others">
-      {t('Open the dashboard of another member:')}
-      {others.map((member) => (
-        <MemberLink key={member.id} member={member} hash={linkTo(route.value.page)} />
-      ))}
-    </span>
   );
 }
 

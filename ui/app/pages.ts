@@ -24,6 +24,8 @@ export interface Page {
    * `login` requires a login confirmed by a quorum, if authentication is enabled. `quorum` also requires a quorum now.
    */
   readonly needs?: 'login' | 'quorum';
+  /** Whether a read-only dashboard omits buttons here without the page saying so itself. */
+  readonly hasActions?: boolean;
   name(): string;
   count?(): string;
 }
@@ -39,6 +41,7 @@ export const pages: readonly Page[] = [
     id: 'leases',
     letter: 'e',
     Content: Leases,
+    hasActions: true,
     needs: 'quorum',
     name: () => t('Leases and locks'),
     count: () => ofOwn('leases'),
@@ -47,11 +50,12 @@ export const pages: readonly Page[] = [
     id: 'members',
     letter: 'm',
     Content: Members,
+    hasActions: true,
     name: () => t('Members'),
     count: () => counted(cluster.value?.members.length),
   },
-  { id: 'users', letter: 'u', Content: Users, needs: 'quorum', name: () => t('Users and roles') },
-  { id: 'maintenance', letter: 't', Content: Maintenance, name: () => t('Maintenance') },
+  { id: 'users', letter: 'u', Content: Users, hasActions: true, needs: 'quorum', name: () => t('Users and roles') },
+  { id: 'maintenance', letter: 't', Content: Maintenance, hasActions: true, name: () => t('Maintenance') },
   { id: 'usage', letter: 'a', Content: Usage, needs: 'login', name: () => t('Usage') },
   { id: 'slow', letter: 's', Content: Slow, needs: 'login', name: () => t('Slow requests') },
   { id: 'configuration', letter: 'c', Content: Configuration, needs: 'login', name: () => t('Configuration') },

@@ -1,4 +1,5 @@
 /** The sidebar: cluster status, navigation and the current user. */
+import { useEffect, useRef } from 'preact/hooks';
 import { cluster, connectionLoss, ownMember } from '../api/cluster';
 import { nameOf } from '../api/membership';
 import { status } from '../live/facts';
@@ -10,8 +11,16 @@ import { linkTo, route } from './route';
 import { askForLogin, logOut, token } from './session';
 import { language, loadTranslations, t } from './texts';
 
+/** On a phone, the links scroll sideways. */
+function centerCurrent(nav: HTMLElement | null): void {
+  const [bar, link] = [nav, nav?.querySelector('[aria-current]')].map((each) => each?.getBoundingClientRect());
+  if (bar && link) nav?.scrollBy(link.x + link.width / 2 - (bar.x + bar.width / 2), 0);
+}
+
 export function Sidebar() {
   const { user = '', login } = cluster.value?.access ?? {};
+  const nav = useRef<HTMLElement>(null);
+  useEffect(() => centerCurrent(nav.current), [route.value.page]);
   return (
     <>
       <a class="brand" href={linkTo('live')}>
@@ -30,7 +39,7 @@ export function Sidebar() {
       >
         {t('Find')} <kbd>Ctrl K</kbd>
       </button>
-      <nav aria-label={t('Pages')}>
+      <nav ref={nav} aria-label={t('Pages')}>
         {pages.map(({ id, name, count }) => (
           <a key={id} href={linkTo(id)} aria-current={route.value.page === id ? 'page' : undefined}>
             {name()} <span>{count?.()}</span>

@@ -1,5 +1,7 @@
 /** What a list says when it is not the whole truth. */
+import type { MemberReports } from '../../src/http/ui-api/views';
 import { isDenial } from '../api/errors';
+import { nameOf } from '../api/membership';
 import { t } from '../app/texts';
 import { whole } from './format';
 
@@ -12,8 +14,16 @@ export const Refusal = ({ reason }: { reason: string }) =>
     </div>
   );
 
-/** Says that a list is cut short, if it is. */
-export const CutShort = ({ shown, all }: { shown: number; all: number }) =>
-  shown >= all ? null : (
-    <p class="quiet cut-short">{t('Showing the first {shown} of {all}.', { shown: whole(shown), all: whole(all) })}</p>
-  );
+/** Says that a list is cut short, if it is. `mayHaveMore` means that the member may have cut `all` short too. */
+export function CutShort({ shown, all, mayHaveMore = false }: { shown: number; all: number; mayHaveMore?: boolean }) {
+  if (shown >= all) return null;
+  const text = mayHaveMore ? 'Showing only the first {shown}.' : 'Showing the first {shown} of {all}.';
+  return <p class="quiet cut-short">{t(text, { shown: whole(shown), all: whole(all) })}</p>;
+}
+
+/** Names the members whose report is missing from a list. */
+export function Unreported({ members }: { members: MemberReports<unknown>['members'] }) {
+  const names = members.filter(({ told }) => told === null).map(nameOf);
+  if (names.length === 0) return null;
+  return <p class="quiet cut-short">{t('No report from {names}.', { names: names.join(', ') })}</p>;
+}

@@ -1,17 +1,21 @@
 /** The configuration page: the members' options side by side, each with its source. */
+import { signal } from '@preact/signals';
 import { useState } from 'preact/hooks';
 import type { MemberReports, Setting } from '../../src/http/ui-api/views';
 import { useMemberReports } from '../api/member-reports';
 import { t } from '../app/texts';
-import { Refusal } from '../components/list-notes';
+import { Refusal, Unreported } from '../components/list-notes';
 import { MemberName } from '../components/member-link';
+import { TextInput } from '../components/text-input';
 
 /** Options that are expected to differ between members. */
 const own = /^(name|data-dir|wal-dir|.*-urls|.*(cert|key|ca)-file|initial-cluster-state)$/;
 
+const search = signal('');
+
 export function Configuration() {
   const { members = [], refusal } = useMemberReports<Setting>('configuration');
-  const [text, setText] = useState('');
+  const text = search.value;
   const [isAll, setIsAll] = useState(false);
   const reporting = members.filter(({ told }) => told !== null && told.length > 0);
   const rows = rowsOf(reporting).filter(
@@ -23,13 +27,7 @@ export function Configuration() {
     <div class="page">
       <header>
         <h1>{t('Configuration')}</h1>
-        <input
-          type="search"
-          aria-label={t('Search options')}
-          placeholder={t('Search options')}
-          value={text}
-          onInput={(event) => setText(event.currentTarget.value)}
-        />
+        <TextInput type="search" aria-label={t('Search options')} placeholder={t('Search options')} text={search} />
         <div class="pair">
           <button type="button" aria-pressed={!isAll} onClick={() => setIsAll(false)}>
             {t('non-default')}
@@ -41,6 +39,7 @@ export function Configuration() {
         <span class="quiet">{t('Options are set at startup.')}</span>
       </header>
       <Refusal reason={refusal} />
+      <Unreported members={members} />
       {reporting.length > 0 && (
         <div class="scroll">
           <table class="sheet settings">

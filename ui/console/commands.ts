@@ -14,11 +14,13 @@ import { compactionCommand } from '../../src/cli/ctl/kv/compaction';
 import { delCommand } from '../../src/cli/ctl/kv/del';
 import { getCommand } from '../../src/cli/ctl/kv/get';
 import { putCommand } from '../../src/cli/ctl/kv/put';
+import { txnCommand } from '../../src/cli/ctl/kv/txn';
 import { leaseCommand } from '../../src/cli/ctl/lease/lease';
 import { helpCommand } from '../../src/cli/help-command';
 import { t } from '../app/texts';
 import { ownEndpoint } from './connect';
 import { running } from './node-shims';
+import { setInput } from './stdin';
 
 const commands: Command = {
   use: 'quoratectl',
@@ -30,6 +32,7 @@ const commands: Command = {
     lsCommand,
     putCommand,
     delCommand,
+    txnCommand,
     compactionCommand,
     leaseCommand,
     locksCommand,
@@ -44,13 +47,21 @@ const commands: Command = {
 
 export { readScript } from './shell';
 
-export const run = (words: readonly string[], print: (text: string) => void, stopped: AbortSignal): Promise<number> => {
+interface Terminal {
+  /** The command's here-document, if it has one. */
+  readonly input: string | undefined;
+  readonly stopped: AbortSignal;
+  print(text: string): void;
+}
+
+export const run = (words: readonly string[], { input, stopped, print }: Terminal): Promise<number> => {
   const { path, firstArg: stray } = findCommand(commands, words);
   if (path.length === 1 && stray !== undefined)
     throw new Error(
       t('The console does not offer "{name}". Use quoratectl in a shell, or type "help".', { name: stray }),
     );
   running.stopped = stopped;
+  setInput(input);
   const decoder = new TextDecoder();
   const out = (text: string | Uint8Array) => print(typeof text === 'string' ? text : decoder.decode(text));
   return runCommand(commands, words, { out, err: out });

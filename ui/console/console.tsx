@@ -6,6 +6,7 @@ import { errorMessage } from '../api/errors';
 import { takeFocus } from '../app/focus';
 import { t } from '../app/texts';
 import { withoutConnection } from '../components/connection';
+import { whole } from '../components/format';
 
 /** The transcript is truncated to this length, to keep the page responsive. */
 const lettersMax = 200_000;
@@ -13,9 +14,12 @@ const rowsMax = 8;
 
 /** The console's input and output. It survives navigation. */
 const transcript = signal('');
+const isCut = signal(false);
+const typing = signal('');
 const typedLines: string[] = [];
 
 const print = (text: string): void => {
+  isCut.value ||= transcript.value.length + text.length > lettersMax;
   transcript.value = (transcript.value + text).slice(-lettersMax);
 };
 
@@ -35,7 +39,7 @@ async function runAll(typed: string, stopped: AbortSignal): Promise<void> {
   if (!script.ok) {
     echo(typed);
     const { sign } = script;
-    const isOpen = `'"\\`.includes(sign);
+    const isOpen = `'"\\`.includes(sign) || sign.startsWith('<<');
     throw new Error(
       t(
         isOpen
@@ -45,10 +49,11 @@ async function runAll(typed: string, stopped: AbortSignal): Promise<void> {
       ),
     );
   }
-  for (const [at, { text, words }] of script.commands.entries()) {
+  for (const [at, { text, words, input }] of script.commands.entries()) {
     echo(text);
     const first = program.test(text) ? words.findIndex((word) => program.test(word)) + 1 : 0;
-    const code = await run(withoutConnection(words.slice(first), connection.value), print, stopped);
+    const code = await run(withoutConnection(words.slice(first), connection.value), { input, print, stopped });
+    stopped.throwIfAborted();
     if (code !== 0 && at < script.commands.length - 1) throw new Error(t('The remaining commands were not run.'));
   }
 }
@@ -61,7 +66,10 @@ async function start(typed: string): Promise<void> {
 }
 
 export function Console() {
-  const [line, setLine] = useState('');
+  const line = typing.value;
+  const setLine = (text: string) => {
+    typing.value = text;
+  };
   const [at, setAt] = useState(0);
   const output = useRef<HTMLPreElement>(null);
   useEffect(() => void output.current?.scrollTo(0, output.current.scrollHeight), [transcript.value]);
@@ -93,6 +101,11 @@ export function Console() {
       <header>
         <h1>{t('Console')}</h1>
         <span class="quiet">{t('Run quoratectl commands with your permissions. Try "help".')}</span>
+        {isCut.value && (
+          <span class="warn" role="status">
+            ▲ {t('Showing only the last {n} characters.', { n: whole(lettersMax) })}
+          </span>
+        )}
       </header>
       {/* It scrolls, so the keyboard must reach it. */}
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: see above. */}

@@ -21,17 +21,7 @@ const Buffer = {
   },
 };
 
-Object.assign(globalThis, {
-  Buffer,
-  process: {
-    env: {},
-    stdin: {
-      [Symbol.asyncIterator]() {
-        throw missing('standard input is not available in the browser: pass the value as an argument');
-      },
-    },
-  },
-});
+Object.assign(globalThis, { Buffer, process: { env: {}, stdin: {} } });
 
 // `vite.config.js` aliases Node's modules to this file.
 export function readFileSync(): never {

@@ -29,3 +29,13 @@ test('what only a shell can do is refused', () => {
   for (const [line, sign] of Object.entries({ 'get a | jq': '|', 'del "$KEY"': '$', 'put a "b': '"' }))
     deepEqual(readScript(line), { ok: false, sign });
 });
+
+test('a here-document is the input of its command', () => {
+  const script = readScript("txn <<'EOF'\n\nput a $b\nEOF2\n\nEOF\nget a");
+  deepEqual(script.ok && script.commands.map(({ words, input }) => [words, input]), [
+    [['txn'], '\nput a $b\nEOF2\n\n'],
+    [['get', 'a'], undefined],
+  ]);
+  deepEqual(readScript('txn <<EOF\nput a $b\nEOF'), { ok: false, sign: '$' });
+  deepEqual(readScript('txn <<EOF\nput a b'), { ok: false, sign: '<<EOF' });
+});

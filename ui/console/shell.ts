@@ -9,11 +9,13 @@ export interface ShellCommand {
   /** The command as it was typed. */
   readonly text: string;
   readonly words: readonly string[];
+  /** The text of its here-document. */
+  readonly input?: string;
 }
 
 export type Script =
   | { readonly ok: true; readonly commands: readonly ShellCommand[] }
-  /** `sign` is a quote that is not closed, or a character that needs a shell. */
+  /** `sign` is a quote or here-document that is not closed, or a character that needs a shell. */
   | { readonly ok: false; readonly sign: string };
 
 /**
@@ -22,6 +24,9 @@ export type Script =
 const piece = /'([^']*)'|"((?:[^"\\]|\\.)*)"|\$'((?:[^'\\]|\\.)*)'|\\(.)|([^ \t\n'"\\$`|&;<>()]+)/sy;
 /** Between words: spaces, line ends that are escaped, and a comment. */
 const gap = /(?:[ \t]|\\\n)*(?:#[^\n]*)?/y;
+
+/** `<<EOF` or `<<'EOF'`, at the end of a line. */
+const hereDocument = /<<[ \t]*(['"]?)(\w+)\1[ \t]*(?:\n|$)/y;
 
 export function readScript(typed: string): Script {
   const commands: ShellCommand[] = [];
@@ -34,6 +39,14 @@ export function readScript(typed: string): Script {
       [words, start] = [[], ++at];
       continue;
     }
+    const opening = words.length > 0 ? matchAt(hereDocument, typed, at) : null;
+    if (opening !== null) {
+      const document = documentAfter(opening);
+      if ('sign' in document) return { ok: false, sign: document.sign };
+      commands.push({ text: typed.slice(start, document.end).trim(), words, input: document.input });
+      [words, start, at] = [[], document.end, document.end];
+      continue;
+    }
     const word = wordAt(typed, at);
     if (word === undefined) return { ok: false, sign: '$' };
     if (word.end === at) return { ok: false, sign };
@@ -41,6 +54,16 @@ export function readScript(typed: string): Script {
     at = word.end;
   }
   return { ok: true, commands };
+}
+
+/** Reads the lines of a here-document. A shell would expand its text, unless the delimiter is quoted. */
+function documentAfter({ 0: opening, 1: quote, 2: delimiter, index, input: typed }: RegExpExecArray) {
+  const start = index + opening.length;
+  const found = matchAt(new RegExp(`((?:[^\\n]*\\n)*?)${delimiter}(?:\\n|$)`, 'y'), typed, start);
+  if (found === null) return { sign: `<<${delimiter}` };
+  const [all, input = ''] = found;
+  const [sign] = (quote === '' && /[$`]|\\[\\\n]/.exec(input)) || [];
+  return sign === undefined ? { input, end: start + all.length } : { sign };
 }
 
 /** Parses one word. Returns undefined if a shell would expand part of it. */

@@ -4,6 +4,7 @@ import { fetchJson } from '../api/api';
 import { usePolled } from '../api/polled';
 import { type Text, t } from '../app/texts';
 import { duration } from '../components/format';
+import { CutShort } from '../components/list-notes';
 import { newestSecond } from '../live/time-series';
 
 const shownMax = 12;
@@ -36,6 +37,7 @@ export function Events() {
           ))}
         </tbody>
       </table>
+      <CutShort shown={shownMax} all={events.length} mayHaveMore />
     </section>
   );
 }

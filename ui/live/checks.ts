@@ -7,15 +7,17 @@ import { oldRevisionsOf } from '../../src/diagnosis/space';
 import { type ClusterState, namesOf } from '../../src/diagnosis/state';
 import { thresholds } from '../../src/diagnosis/thresholds';
 import { isReplica, quotaUsedBytesOf } from '../../src/diagnosis/vitals';
-import type { Cluster, Member, Row } from '../../src/http/ui-api/views';
-import { fullestOf, nameOf } from '../api/membership';
+import type { Cluster, Member, Row, View } from '../../src/http/ui-api/views';
+import { fullestOf, nameOf, viewsOf } from '../api/membership';
 import { t } from '../app/texts';
 import { duration, short, size, whole, withMs } from '../components/format';
-import { rowOf } from './time-series';
+import { recordedSeconds, rowOf } from './time-series';
 import type { Assessment } from './verdict';
 
 export interface Check {
   readonly name: string;
+  /** The time that a count covers. */
+  readonly period?: string;
   readonly value: string;
   readonly limit: string;
   readonly isBad: boolean;
@@ -50,7 +52,7 @@ export function checksOf(cluster: Cluster, leader: Member | undefined, assessmen
   );
   const fullest = fullestOf(members);
   const used = fullest?.quotaBytes ? (quotaUsedBytesOf(fullest) / fullest.quotaBytes) * 100 : 0;
-  const free = fullest ? (1 - fullest.inUseBytes / Math.max(1, fullest.sizeBytes)) * 100 : 0;
+  const period = duration(recordedSeconds());
   return [
     ...presenceChecks(state),
     {
@@ -62,7 +64,8 @@ export function checksOf(cluster: Cluster, leader: Member | undefined, assessmen
       command: 'quoratectl endpoint status --cluster -w table',
     },
     {
-      name: t('Leader changes, 10 min'),
+      name: t('Leader changes'),
+      period,
       value: String(state.leaderChanges),
       limit: String(thresholds.leaderChanges),
       isBad: fails('leaderChanges'),
@@ -109,7 +112,8 @@ export function checksOf(cluster: Cluster, leader: Member | undefined, assessmen
       about: t('The network round trip plus the disk sync of a follower.'),
     },
     {
-      name: t('Failed writes, 10 min'),
+      name: t('Failed writes'),
+      period,
       value: whole(state.failedWrites ?? 0),
       limit: String(thresholds.failedWrites),
       isBad: fails('failedWrites'),
@@ -126,19 +130,26 @@ export function checksOf(cluster: Cluster, leader: Member | undefined, assessmen
       about: t('Once the quota is reached, all writes are rejected.'),
       command: shellCommand('quoratectl compaction', fullest?.revision ?? 'REVISION'),
     },
-    {
-      name: t('Reclaimable space'),
-      value: `${free.toFixed(0)} %`,
-      limit: percent(thresholds.unusedShare),
-      isBad: fails('unusedSpace'),
-      about: t('Defragmentation would return {size} to the file system.', {
-        size: size(fullest ? fullest.sizeBytes - fullest.inUseBytes : 0),
-      }),
-      command: 'quoratectl defrag --cluster',
-    },
+    reclaimableCheck(viewsOf(members), fails),
     ...resourceChecks(state, fails),
     ...backupChecks(state, fails),
   ];
+}
+
+/** Shows the worst member. The limit does not apply to small files, so it is shown only beside a large one. */
+function reclaimableCheck(views: readonly View[], fails: Fails): Check {
+  const shareOf = ({ sizeBytes, inUseBytes }: View) => (sizeBytes - inUseBytes) / Math.max(1, sizeBytes);
+  const large = views.filter(({ sizeBytes }) => sizeBytes > thresholds.unusedFileBytes);
+  const [worst] = (large.length > 0 ? large : views).toSorted((a, b) => shareOf(b) - shareOf(a));
+  const unused = size(worst ? worst.sizeBytes - worst.inUseBytes : 0);
+  return {
+    name: t('Reclaimable space'),
+    value: worst && large.length > 0 ? `${percent(shareOf(worst))} %` : unused,
+    limit: large.length > 0 ? percent(thresholds.unusedShare) : '',
+    isBad: fails('unusedSpace'),
+    about: t('Defragmentation would return {size} to the file system.', { size: unused }),
+    command: 'quoratectl defrag --cluster',
+  };
 }
 
 /** Learners and replicas are counted apart, because they are no part of a quorum. */

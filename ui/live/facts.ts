@@ -1,6 +1,6 @@
 /** The current health verdict, shared by all pages. */
 import { computed } from '@preact/signals';
-import { cluster, connectionLoss, leader } from '../api/cluster';
+import { cluster, connectionLoss, isPaused, isRemoved, leader } from '../api/cluster';
 import { t } from '../app/texts';
 import { lacksQuorum } from './findings/quorum';
 import { lastOf, newestSecond } from './time-series';
@@ -8,9 +8,10 @@ import { type Assessment, verdictOf } from './verdict';
 
 let ledAtMs = Date.now();
 
-/** Undefined until the first metrics arrive, and while this member does not respond. */
+/** Undefined unless the metrics are current. */
 export const verdict = computed<Assessment | undefined>(() => {
   if (cluster.value === undefined || newestSecond.value === 0 || connectionLoss.value !== undefined) return undefined;
+  if (isPaused.value) return undefined;
   if (leader.value !== undefined) ledAtMs = Date.now();
   return verdictOf({
     cluster: cluster.value,
@@ -22,7 +23,9 @@ export const verdict = computed<Assessment | undefined>(() => {
 
 /** The state in a word or two, for the sidebar and the title of the tab. */
 export const status = computed(() =>
-  connectionLoss.value === undefined ? verdict.value : { short: t('not responding'), severity: 'bad' },
+  connectionLoss.value === undefined
+    ? verdict.value
+    : { short: t(isRemoved.value ? 'member removed' : 'not responding'), severity: isRemoved.value ? 'warn' : 'bad' },
 );
 
 export const hasQuorum = computed(

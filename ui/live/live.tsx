@@ -1,7 +1,7 @@
 /** The overview page: the verdict, the remedy, the timeline of a write and the charts. */
 import { useState } from 'preact/hooks';
 import { canManage } from '../api/access';
-import { cluster, connectionLoss, leader } from '../api/cluster';
+import { cluster, connectionLoss, isRemoved, leader } from '../api/cluster';
 import { Logo } from '../app/logo';
 import { linkTo } from '../app/route';
 import { t } from '../app/texts';
@@ -68,7 +68,9 @@ function Disconnected() {
         <Logo size={64} isPlain />
         <div>
           <h1>{t('The state of the cluster is unknown.')}</h1>
-          <p>{t('The other members may still be serving. This page resumes when its member responds.')}</p>
+          {!isRemoved.value && (
+            <p>{t('The other members may still be serving. This page resumes when its member responds.')}</p>
+          )}
         </div>
       </header>
       <div class="live">
@@ -165,13 +167,13 @@ function Checks({ found, isUnhealthy }: { found: readonly Check[]; isUnhealthy: 
           <span class="quiet">{t('value and limit')}</span>
         )}
       </div>
-      {shown.map(({ name, value, limit, isBad, about, command }) => (
+      {shown.map(({ name, period, value, limit, isBad, about, command }) => (
         <details key={name} data-bad={isBad}>
           <summary>
             <span class="sign" role="img" aria-label={isBad ? t('failing') : t('passing')}>
               {isBad ? '■' : '✓'}
             </span>
-            <span>{name}</span>
+            <span>{period === undefined ? name : t('{name}, {period}', { name, period })}</span>
             <b>{value}</b>
             <small>{limit}</small>
           </summary>

@@ -3,11 +3,11 @@
 import { groupedBy } from '../../src/diagnosis/groups';
 import type { ClusterState, MemberState } from '../../src/diagnosis/state';
 import type { Expirations } from '../../src/diagnosis/vitals';
-import type { Cluster, Member, Row } from '../../src/http/ui-api/views';
+import type { Cluster, Member } from '../../src/http/ui-api/views';
 import { fullNameOf, nameOf, viewsOf } from '../api/membership';
 import { isLocal, isOnThisMachine } from '../components/connection';
 import { slowSyncOf } from './syncs';
-import { newestSecond, rowOf } from './time-series';
+import { newestSecond, recordedIds, rowOf } from './time-series';
 
 /**
  * Each member's last reported expiry times. They are kept because an expired certificate may be why it stopped
@@ -32,14 +32,18 @@ export function stateOf(cluster: Cluster, leader: Member | undefined): ClusterSt
       compared === null
         ? undefined
         : { groups: groupedBy(Object.keys(compared.hashes), (id) => compared.hashes[id]), unknown: [] },
-    leaderChanges: total((id) => turnsOn(rowOf(id, 'leads'))),
+    leaderChanges: leaderChanges(),
     failedWrites: total((id) => rowOf(id, 'failures').reduce<number>((all, count) => all + (count ?? 0), 0)),
     downgradeTo: views.find((view) => view.downgradeTo !== undefined)?.downgradeTo,
     keptVersion: views.find((view) => view.keptVersion !== undefined)?.keptVersion,
   };
 }
 
-const turnsOn = (row: Row): number => row.filter((value, at) => value === 1 && row[at - 1] === 0).length;
+/** Counts terms that any member saw with a leader, because a leader that restarts loses its own samples. */
+function leaderChanges(): number {
+  const terms = new Set(recordedIds().flatMap((id) => rowOf(id, 'leaderTerm').filter((term) => term !== null)));
+  return Math.max(0, terms.size - 1);
+}
 
 function memberState(member: Member, leader: Member | undefined, isBeside: boolean): MemberState {
   const { id, name, isLearner, clientUrls, peerUrls, state, view, repair } = member;

@@ -40,6 +40,18 @@ export function lastOf(id: string, metric: MetricName) {
 /** Every member that has ever sent samples, including those that are down or have been removed since. */
 export const recordedIds = (): readonly string[] => [...timeSeries.keys()];
 
+/** How far the samples reach back. That is less than ten minutes if all members have restarted since. */
+export const recordedSeconds = (): number =>
+  Math.max(
+    0,
+    ...recordedIds().map(
+      (id) =>
+        rowOf(id, 'term')
+          .toReversed()
+          .findLastIndex((term) => term !== null) + 1,
+    ),
+  );
+
 export const minutesOf = (id: string): Row => timeSeries.get(id)?.minutes ?? [];
 
 /**

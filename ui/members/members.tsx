@@ -1,27 +1,23 @@
 /** The members page: one column per member for easy comparison, and membership actions. */
 
-import { useState } from 'preact/hooks';
 import { shellCommand } from '../../src/base/text/shell-word';
 import { visibleText } from '../../src/base/text/visible-text';
-import { checkLearnerLimit, limitForNewMember, unknownLimitNames } from '../../src/cluster/replica-limit';
 import { type ThreadUse, threadUseOf } from '../../src/diagnosis/vitals';
 import type { Member } from '../../src/http/ui-api/views';
-import { canManage } from '../api/access';
+import { canManage, isRoot } from '../api/access';
 import { fetchJson } from '../api/api';
-import { cluster, leader } from '../api/cluster';
+import { cluster, leader, removedId } from '../api/cluster';
 import { decimalOf } from '../api/ids';
 import { followingRoleOf, fullNameOf, nameOf, quorumOf, votersAmong } from '../api/membership';
 import { t } from '../app/texts';
-import { Command } from '../components/command';
 import { type Confirmation, showConfirmation } from '../components/confirmation';
 import { size, whole, withMs } from '../components/format';
 import { dashboardUrlOf, MemberLink, MemberName } from '../components/member-link';
-import { useSubmission } from '../components/submission';
 import { Events } from '../events/events';
 import { isSilent } from '../live/findings/presentation';
 import { lagText } from '../live/findings/speed';
 import { lastOf } from '../live/time-series';
-import { defaultClientUrlOf, isMemberUrl, isMoreOpen, listenUrlOf } from './new-member-urls';
+import { Adding } from './adding';
 
 type Fact = readonly [name: string, value: (member: Member) => string, isCode?: boolean];
 
@@ -142,6 +138,9 @@ export function Members() {
           )}
         </p>
       )}
+      {cluster.value !== undefined && !isRoot.value && (
+        <p class="quiet">{t('Changing the members requires the root role.')}</p>
+      )}
       {canManage.value && <Adding />}
       <Events />
     </div>
@@ -173,11 +172,20 @@ function actionsFor(member: Member): readonly Confirmation[] {
     });
   found.push({
     title: t('Remove {name} from the cluster?', { name: visibleText(fullNameOf(member)) }),
-    consequence: `${afterRemoval(member)} ${t('{name} will shut down, and its data directory cannot be reused.', { name })}`,
+    consequence: [
+      afterRemoval(member),
+      t('{name} will shut down, and its data directory cannot be reused.', { name }),
+      ...(id === cluster.value?.seenFrom
+        ? [t('It serves this page, so you will have to continue on another member.')]
+        : []),
+    ].join(' '),
     command: shellCommand('quoratectl member remove', id),
     label: t('Remove {name}', { name }),
     isDanger: true,
-    run: () => fetchJson('v3/cluster/member/remove', { ID: decimalOf(id) }),
+    async run() {
+      await fetchJson('v3/cluster/member/remove', { ID: decimalOf(id) });
+      removedId.value = id;
+    },
   });
   return found;
 }
@@ -191,122 +199,4 @@ function afterRemoval({ id, isLearner }: Member): string {
   if (spare < 0) return t('Too few of the other members are responding. Writes will stop immediately.');
   if (spare === 0) return t('Voting members left: {n}. One more failure will stop writes.', { n: rest.length });
   return t('Voting members left: {n}, of which {spare} can fail.', { n: rest.length, spare });
-}
-
-function checkUrl(url: string, taken: readonly string[]): void {
-  if (!isMemberUrl(url)) throw new Error(t('{url} must have the form http://HOST:PORT or https://HOST:PORT.', { url }));
-  if (taken.includes(url)) throw new Error(t('{url} is already in use.', { url }));
-}
-
-function Adding() {
-  const [name, setName] = useState('');
-  const [url, setUrl] = useState('http://');
-  const [typedClientUrl, setClientUrl] = useState('');
-  const peerUrls = cluster.value?.members.flatMap((each) => each.peerUrls) ?? [];
-  const clientUrls = cluster.value?.members.flatMap((each) => each.clientUrls) ?? [];
-  const defaultClientUrl = defaultClientUrlOf(url, clientUrls);
-  const clientUrl = typedClientUrl || defaultClientUrl;
-  const [added, setAdded] = useState('');
-  const [unchecked, setUnchecked] = useState('');
-  const [exposedUrls, setExposedUrls] = useState<readonly string[]>([]);
-  const { refusal, submit } = useSubmission(async () => {
-    checkUrl(url, [...peerUrls, ...clientUrls]);
-    checkUrl(clientUrl, [...peerUrls, ...clientUrls, url]);
-    const others = (cluster.value?.members ?? []).flatMap((each) =>
-      each.peerUrls.map((peerUrl) => `${each.name}=${peerUrl}`),
-    );
-    const limits = (cluster.value?.members ?? []).map((each) => ({
-      ...each,
-      learnersMax: each.view?.vitals?.learnersMax,
-    }));
-    const fault = checkLearnerLimit(limits);
-    if (fault !== undefined) throw new Error(visibleText(fault));
-    const learnersMax = limitForNewMember(limits) ?? 1;
-    await fetchJson('v3/cluster/member/add', { peerURLs: [url], isLearner: true });
-    setUnchecked(limits.some(({ isLearner }) => isLearner) ? visibleText(unknownLimitNames(limits).join(', ')) : '');
-    setExposedUrls([
-      ...(isMoreOpen(url, peerUrls) ? [url] : []),
-      ...(isMoreOpen(clientUrl, clientUrls) ? [clientUrl] : []),
-    ]);
-    // The cluster does not list this URL until the member has started, so `checkUrl` would accept it again.
-    setClientUrl('');
-    setAdded(
-      shellCommand('quorate', {
-        name,
-        'initial-advertise-peer-urls': url,
-        'listen-peer-urls': listenUrlOf(url),
-        'advertise-client-urls': clientUrl,
-        'listen-client-urls': listenUrlOf(clientUrl),
-        'initial-cluster-state': 'existing',
-        'initial-cluster': [...others, `${name}=${url}`].join(','),
-        ...(learnersMax > 1 && { 'max-learners': learnersMax }),
-      }),
-    );
-  });
-  return (
-    <section class="adding">
-      <h2>{t('Add a member')}</h2>
-      <p class="quiet">{t('It joins as a learner: it receives all data, but does not vote until you promote it.')}</p>
-      <form class="filters" onSubmit={submit}>
-        <input
-          type="text"
-          required
-          aria-label={t('Name')}
-          placeholder={t('Name')}
-          value={name}
-          onInput={(event) => setName(event.currentTarget.value)}
-        />
-        <input
-          type="url"
-          required
-          class="mono"
-          size={30}
-          aria-label={t('Peer URL')}
-          value={url}
-          onInput={(event) => setUrl(event.currentTarget.value)}
-        />
-        <input
-          type="url"
-          required={defaultClientUrl === ''}
-          class="mono"
-          size={30}
-          aria-label={t('Client URL')}
-          placeholder={defaultClientUrl || t('Client URL')}
-          value={typedClientUrl}
-          onInput={(event) => setClientUrl(event.currentTarget.value)}
-        />
-        <button type="submit">{t('Add as learner')}</button>
-      </form>
-      {name !== '' && (
-        <Command text={shellCommand('quoratectl member add', name, { learner: true, 'peer-urls': url })} />
-      )}
-      {refusal !== '' && (
-        <p class="bad" role="alert">
-          {refusal}
-        </p>
-      )}
-      {added !== '' && (
-        <>
-          <p role="status">{t('Member added. Start it on its host:')}</p>
-          {exposedUrls.map((url) => (
-            <p key={url} class="bad" role="alert">
-              {t('{url} is more open than the URLs that the members advertise. Check this before you start it.', {
-                url,
-              })}
-            </p>
-          ))}
-          <Command text={added} />
-          {added.includes('//IP:') && <p>{t('Replace IP with the address on which it should listen.')}</p>}
-          {[added, ...peerUrls, ...clientUrls].some((text) => text.includes('https:')) && (
-            <p>{t('Add the TLS flags of the other members, with its own certificate.')}</p>
-          )}
-          {unchecked !== '' && (
-            <p role="alert">
-              {t('The --max-learners of {names} is unknown. All members need the same limit.', { names: unchecked })}
-            </p>
-          )}
-        </>
-      )}
-    </section>
-  );
 }

@@ -4,7 +4,7 @@ import type { SlowRequest } from '../../src/http/ui-api/views';
 import { useMemberReports } from '../api/member-reports';
 import { t } from '../app/texts';
 import { clock, ms, withMs } from '../components/format';
-import { Refusal } from '../components/list-notes';
+import { Refusal, Unreported } from '../components/list-notes';
 import { MemberName } from '../components/member-link';
 
 export function Slow() {
@@ -20,7 +20,10 @@ export function Slow() {
         <span class="quiet">{t('Recent requests that took longer than 100 ms, newest first')}</span>
       </header>
       <Refusal reason={refusal} />
-      {refusal === '' && rows.length === 0 && <p class="empty">{t('No slow requests since the members started.')}</p>}
+      <Unreported members={members} />
+      {refusal === '' && members.length > 0 && rows.length === 0 && (
+        <p class="empty">{t('No slow requests since the members started.')}</p>
+      )}
       {rows.length > 0 && (
         <div class="scroll">
           <table class="sheet slow">

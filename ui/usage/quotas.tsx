@@ -3,6 +3,7 @@ import { visibleText } from '../../src/base/text/visible-text';
 import type { LimitName, QuotaRow } from '../../src/diagnosis/quotas';
 import { t } from '../app/texts';
 import { size, whole } from '../components/format';
+import { CutShort } from '../components/list-notes';
 
 const barWidth = 240;
 const rowsMax = 20;
@@ -59,6 +60,7 @@ export function Quotas({ rows }: { rows: readonly QuotaRow[] }) {
           </tbody>
         </table>
       </div>
+      <CutShort shown={rowsMax} all={rows.length} mayHaveMore />
     </section>
   );
 }

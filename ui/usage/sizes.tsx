@@ -16,7 +16,9 @@ export function SizesByPrefix({ showsQuotas }: { showsQuotas: boolean }) {
   const [opened, setOpened] = useState<DiskUsage['prefixes']>([]);
   const current = opened.at(-1);
   const under = percentEncoded(fromBase64(current?.prefixBase64 ?? ''));
-  const { data, error } = usePolled(() => fetchJson<DiskUsage>(`quorate/du?limit=20&under=${under}`), under);
+  const read = async () => ({ ...(await fetchJson<DiskUsage>(`quorate/du?limit=20&under=${under}`)), under });
+  const { data: latest, error } = usePolled(read, under);
+  const data = latest?.under === under ? latest : undefined;
   const totalBytes = Math.max(1, (data?.total.liveBytes ?? 0) + (data?.total.historyBytes ?? 0));
   return (
     <section>

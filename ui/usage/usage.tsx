@@ -7,7 +7,7 @@ import { cluster } from '../api/cluster';
 import { useMemberReports } from '../api/member-reports';
 import { t } from '../app/texts';
 import { rate, size, whole } from '../components/format';
-import { Refusal } from '../components/list-notes';
+import { CutShort, Refusal } from '../components/list-notes';
 import { Quotas } from './quotas';
 import { SizesByPrefix } from './sizes';
 
@@ -43,7 +43,7 @@ export function Usage() {
           {t('Not included: clients connected to {names}.', { names: visibleText(uncounted.join(', ')) })}
         </p>
       )}
-      {refusal === '' && clients.length === 0 && <p class="quiet">{t('No client is active.')}</p>}
+      {refusal === '' && members.length > 0 && clients.length === 0 && <p class="quiet">{t('No client is active.')}</p>}
       <RateTable rows={clients} columns={ofClients} />
       <RateTable rows={prefixes} columns={[[t('Prefix'), ({ name }) => name || t('(no folder)')], ...requests]} />
       {hasQuotas && refusal === '' && <ClusterQuotas />}
@@ -81,6 +81,7 @@ function RateTable({ rows, columns }: { rows: readonly Rates[]; columns: readonl
           ))}
         </tbody>
       </table>
+      <CutShort shown={rowsMax} all={rows.length} mayHaveMore />
     </div>
   );
 }

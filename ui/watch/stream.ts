@@ -1,10 +1,13 @@
-/** A watch over a streaming request. It resumes from its last revision if the connection is lost. */
+/** A watch over a streaming request. It resumes from its last revision after any error but a compaction or a denial. */
 
 import { signal } from '@preact/signals';
 import { rangeEndOfPrefix } from '../../src/base/keys/range-ends';
 import { resultsIn, send } from '../api/api';
 import { fromBase64, shownKey, toBase64 } from '../api/bytes';
-import { ApiError } from '../api/errors';
+import { errorMessage, isDenial } from '../api/errors';
+import { pauseFor } from '../api/pause';
+import { mustLogIn } from '../app/session';
+import { ChangeRates } from './change-rates';
 
 export interface Change {
   readonly kind: 'PUT' | 'DEL';
@@ -12,7 +15,8 @@ export interface Change {
   readonly value: Uint8Array;
   readonly before: Uint8Array | undefined;
   readonly revision: number;
-  readonly seenMs: number;
+  /** When it arrived. Undefined if it was replayed, because it then happened at an unknown earlier time. */
+  readonly seenMs: number | undefined;
   /** A unique sequence number. */
   readonly number: number;
 }
@@ -23,9 +27,16 @@ interface KeyValue {
   readonly mod_revision?: string;
 }
 
+interface WatchEvent {
+  readonly type?: string;
+  readonly kv: KeyValue;
+  readonly prev_kv?: KeyValue;
+}
+
 interface Result {
   readonly header?: { readonly revision?: string };
-  readonly events?: readonly { readonly type?: string; readonly kv: KeyValue; readonly prev_kv?: KeyValue }[];
+  readonly created?: boolean;
+  readonly events?: readonly WatchEvent[];
   readonly compact_revision?: string;
   readonly cancel_reason?: string;
 }
@@ -37,16 +48,25 @@ const drawMs = 250;
 
 /** Newest first. */
 export const changes = signal<readonly Change[]>([]);
-export const refusal = signal('');
-/** The number of changes since the page was opened. */
+/** The number of changes since the watch began. */
 export const seen = signal(0);
+export const rates = signal(new ChangeRates(0));
+
+export type WatchState =
+  | { readonly is: 'opening' | 'open' }
+  | { readonly is: 'interrupted' | 'denied'; readonly reason: string }
+  | { readonly is: 'compacted'; readonly oldest: number };
+export const state = signal<WatchState>({ is: 'opening' });
 
 let pending: Change[] = [];
 
 function add(found: readonly Change[]): void {
   if (pending.length === 0) setTimeout(draw, drawMs);
   // Avoid spreading: one deletion can produce a million events, which would overflow the stack.
-  for (const change of found) pending.push(change);
+  for (const change of found) {
+    pending.push(change);
+    if (change.seenMs !== undefined) rates.value.count(change.key, performance.now());
+  }
 }
 
 function draw(): void {
@@ -60,50 +80,61 @@ export function watch(prefix: Uint8Array, revision: number): () => void {
   const abort = new AbortController();
   pending = [];
   changes.value = [];
-  refusal.value = '';
+  seen.value = 0;
+  state.value = { is: 'opening' };
   void listen(prefix, revision, abort.signal);
   return () => abort.abort();
 }
 
 async function listen(prefix: Uint8Array, first: number, signal: AbortSignal): Promise<void> {
-  let revision = first;
-  while (!signal.aborted) {
-    try {
-      const request = {
-        key: toBase64(prefix.length === 0 ? new Uint8Array(1) : prefix),
-        range_end: toBase64(rangeEndOfPrefix(prefix)),
-        start_revision: String(revision),
-        prev_kv: true,
-      };
-      const response = await send('v3/watch', { create_request: request }, signal);
-      for await (const result of resultsIn<Result>(response)) {
-        if (result.compact_revision !== undefined) throw new ApiError(`compacted ${result.compact_revision}`);
-        if (result.cancel_reason) throw new ApiError(result.cancel_reason);
-        const found = (result.events ?? []).map(changeOf);
-        revision ||= Number(result.header?.revision ?? -1) + 1;
-        revision = Math.max(revision, (found.at(-1)?.revision ?? -1) + 1);
-        if (found.length > 0) add(found);
-      }
-    } catch (cause) {
-      if (cause instanceof ApiError) {
-        refusal.value = cause.message;
-        return;
-      }
-    }
-    await new Promise((resolve) => setTimeout(resolve, retryMs));
+  const next = { revision: first };
+  for (; !signal.aborted; await pauseFor(retryMs)) {
+    if (mustLogIn.value) continue;
+    const end = await follow(prefix, next, signal).catch((cause) => endedBy(errorMessage(cause)));
+    if (signal.aborted) return;
+    state.value = end;
+    if (end.is !== 'interrupted') return;
   }
+}
+
+const endedBy = (reason: string): WatchState => ({ is: isDenial(reason) ? 'denied' : 'interrupted', reason });
+
+/** Reads one stream to its end, and advances `next` past each change. */
+async function follow(prefix: Uint8Array, next: { revision: number }, signal: AbortSignal): Promise<WatchState> {
+  const request = {
+    key: toBase64(prefix.length === 0 ? new Uint8Array(1) : prefix),
+    range_end: toBase64(rangeEndOfPrefix(prefix)),
+    start_revision: String(next.revision),
+    prev_kv: true,
+  };
+  let openedAt = 0;
+  for await (const result of resultsIn<Result>(await send('v3/watch', { create_request: request }, signal))) {
+    if (result.compact_revision !== undefined) return { is: 'compacted', oldest: Number(result.compact_revision) };
+    if (result.cancel_reason) return endedBy(result.cancel_reason);
+    if (result.created) {
+      openedAt = Number(result.header?.revision ?? 0);
+      next.revision ||= openedAt + 1;
+      rates.value = new ChangeRates(performance.now());
+      state.value = { is: 'open' };
+    }
+    const found = (result.events ?? []).map((event) => changeOf(event, openedAt));
+    next.revision = Math.max(next.revision, (found.at(-1)?.revision ?? -1) + 1);
+    if (found.length > 0) add(found);
+  }
+  return endedBy('');
 }
 
 let lastNumber = 0;
 
-function changeOf({ type, kv, prev_kv: before }: { type?: string; kv: KeyValue; prev_kv?: KeyValue }): Change {
+function changeOf({ type, kv, prev_kv: before }: WatchEvent, openedAt: number): Change {
+  const revision = Number(kv.mod_revision ?? 0);
   return {
     kind: type === 'DELETE' ? 'DEL' : 'PUT',
     key: shownKey(fromBase64(kv.key)),
     value: fromBase64(kv.value ?? ''),
     before: before === undefined ? undefined : fromBase64(before.value ?? ''),
-    revision: Number(kv.mod_revision ?? 0),
-    seenMs: Date.now(),
+    revision,
+    seenMs: revision > openedAt ? Date.now() : undefined,
     number: ++lastNumber,
   };
 }

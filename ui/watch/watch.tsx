@@ -8,12 +8,13 @@ import { linkTo } from '../app/route';
 import { t } from '../app/texts';
 import { Command } from '../components/command';
 import { clock, rate, whole } from '../components/format';
+import { CutShort } from '../components/list-notes';
 import { TextInput } from '../components/text-input';
 import { changesOf } from '../keys/changes';
 import { FieldChanges } from '../keys/field-changes';
 import { labelOf, recognize } from '../keys/kubernetes';
 import { RevealButton } from '../keys/object';
-import { type Change, changes, refusal, seen, watch } from './stream';
+import { type Change, changes, rates, seen, state, watch } from './stream';
 
 /** The list as it was when the user pressed Pause. */
 const paused = signal<{ readonly shown: readonly Change[]; readonly seen: number } | undefined>(undefined);
@@ -28,10 +29,10 @@ export function Watch() {
   const [prefix, setPrefix] = useState(typedPrefix.peek());
   const [from, setFrom] = useState(typedFrom.peek());
   const [chosen, setChosen] = useState<Change | undefined>(undefined);
-  const revision = Number(from.replace(/\D/g, ''));
+  const revision = revisionIn(from);
   useEffect(() => {
     paused.value = undefined;
-    return watch(typedKey(prefix), revision);
+    return watch(typedKey(prefix), revision ?? 0);
   }, [prefix, revision]);
   useEffect(() => {
     const onKeyDown = (event: KeyboardEvent) => {
@@ -44,13 +45,21 @@ export function Watch() {
     return () => removeEventListener('keydown', onKeyDown);
   }, []);
   const shown = paused.value?.shown ?? changes.value;
-  const waiting = paused.value === undefined ? 0 : seen.value - paused.value.seen;
+  const count = paused.value?.seen ?? seen.value;
+  const startAt = (oldest: number) => {
+    typedFrom.value = String(oldest);
+    setFrom(typedFrom.value);
+  };
   return (
     <div class="page watch">
       <header>
         <h1>{t('Watch')}</h1>
         <span class="quiet">
-          {paused.value === undefined ? t('Newest first.') : t('Paused. New changes: {n}.', { n: whole(waiting) })}
+          {paused.value === undefined
+            ? t('Newest first.')
+            : t('Paused. New changes: {n}.', { n: whole(seen.value - count) })}
+          {shown.length < count &&
+            ` ${t('Showing the newest {shown} of {all}.', { shown: shown.length, all: whole(count) })}`}
         </span>
       </header>
       <div class="filters">
@@ -72,14 +81,15 @@ export function Watch() {
           text={typedFrom}
           onChange={(event) => setFrom(event.currentTarget.value)}
         />
-        <Command text={watchCommand(typedKey(prefix), revision)} />
+        <Command text={watchCommand(typedKey(prefix), revision ?? 0)} />
       </div>
       <div class="two">
         <div class="tail" role="log" aria-live="off" aria-label={t('Changes')}>
-          {refusal.value !== '' && (
-            <Refusal text={refusal.value} onFrom={(oldest) => setFrom((typedFrom.value = oldest))} />
+          {revision === undefined && (
+            <p class="empty bad">{t('{text} is not a revision. Watching from now.', { text: from })}</p>
           )}
-          {shown.length === 0 && refusal.value === '' && (
+          <Trouble onFrom={startAt} />
+          {shown.length === 0 && state.value.is === 'open' && (
             <p class="empty quiet">
               {prefix === ''
                 ? t('No changes yet. Still watching.')
@@ -93,7 +103,7 @@ export function Watch() {
               aria-pressed={change === chosen}
               onClick={() => setChosen(change)}
             >
-              <span>{clock(change.seenMs / 1000)}</span>
+              <span>{change.seenMs === undefined ? '–' : clock(change.seenMs / 1000)}</span>
               <span>{change.revision}</span>
               <b>{change.kind}</b>
               <span>{change.key}</span>
@@ -102,7 +112,7 @@ export function Watch() {
           ))}
         </div>
         <div class="beside">
-          <Busiest found={changes.value} />
+          <Busiest />
           <h2>{t('Details')}</h2>
           {chosen === undefined ? (
             <p class="quiet">{t('Select a change to compare the old and new values.')}</p>
@@ -115,60 +125,67 @@ export function Watch() {
   );
 }
 
+/** Accepts a revision as the dashboard shows it, with commas. Returns 0 for an empty text. */
+function revisionIn(text: string): number | undefined {
+  const digits = text.replace(/[,\s]/g, '');
+  return /^\d{0,15}$/.test(digits) ? Number(digits) : undefined;
+}
+
 function briefOf({ key, value }: Change): string {
   const found = recognize(key, value);
   if (found !== undefined) return labelOf(found);
   return textOf(value)?.slice(0, 200) ?? t('{n} bytes', { n: value.length });
 }
 
-/** Shows a watch error. If the start revision was compacted, it offers to watch from a later one. */
-function Refusal({ text, onFrom }: { text: string; onFrom: (revision: string) => void }) {
-  const [, oldest] = /^compacted (\d+)/.exec(text) ?? [];
-  if (oldest === undefined)
+/** Says why no changes arrive. If the start revision was compacted, it offers to watch from a later one. */
+function Trouble({ onFrom }: { onFrom: (revision: number) => void }) {
+  const found = state.value;
+  if (found.is === 'compacted')
     return (
-      <p class="empty bad">
-        {t('The watch ended.')} <code>{text}</code>
-      </p>
+      <div class="empty">
+        <p>{t('Changes before revision {n} have been compacted.', { n: whole(found.oldest) })}</p>
+        <button type="button" onClick={() => onFrom(found.oldest)}>
+          {t('Start at the oldest revision')}
+        </button>
+      </div>
     );
+  if (!('reason' in found)) return null;
   return (
-    <div class="empty">
-      <p>{t('Changes before revision {n} have been compacted.', { n: whole(Number(oldest)) })}</p>
-      <button type="button" onClick={() => onFrom(oldest)}>
-        {t('Start at the oldest revision')}
-      </button>
-    </div>
+    <p class="empty bad">
+      {found.is === 'denied' ? t('The watch ended.') : t('The watch was interrupted. It will resume where it stopped.')}{' '}
+      <code>{found.reason}</code>
+    </p>
   );
 }
 
-const busyMs = 10_000;
 const foldersMax = 6;
 
 /** The folders with the most changes in the last ten seconds. */
-function Busiest({ found }: { found: readonly Change[] }) {
-  const now = Date.now();
-  // The window is shorter if the page was just opened, or if older changes were dropped.
-  const spanMs = Math.min(busyMs, now - (found.at(-1)?.seenMs ?? now));
-  const counts = new Map<string, number>();
-  for (const { key, seenMs } of found) {
-    if (seenMs < now - spanMs) continue;
-    const folder = /^.[^/]*\/?/.exec(key)?.[0] ?? key;
-    counts.set(folder, (counts.get(folder) ?? 0) + 1);
-  }
-  const most = [...counts].toSorted(([, a], [, b]) => b - a).slice(0, foldersMax);
+function Busiest() {
+  // The rates fall while no change arrives to cause a redraw.
+  const [, setTick] = useState(0);
+  useEffect(() => {
+    const timer = setInterval(() => setTick((tick) => tick + 1), 1000);
+    return () => clearInterval(timer);
+  }, []);
+  const isOpen = state.value.is === 'open';
+  const all = isOpen ? rates.value.busiest(performance.now()) : [];
+  const most = all.slice(0, foldersMax);
   const top = most[0]?.[1] ?? 1;
   return (
     <section>
       <h2>{t('Changes per second')}</h2>
       <ul class="bars">
-        {most.map(([folder, count]) => (
+        {most.map(([folder, perSecond]) => (
           <li key={folder}>
             <code class="cut">{folder}</code>
-            <meter value={count / top} />
-            <span>{rate(count / Math.max(1, spanMs / 1000))}</span>
+            <meter value={perSecond / top} />
+            <span>{rate(perSecond)}</span>
           </li>
         ))}
       </ul>
-      {most.length === 0 && <p class="quiet">0</p>}
+      {most.length === 0 && <p class="quiet">{isOpen ? 0 : '–'}</p>}
+      <CutShort shown={most.length} all={all.length} />
     </section>
   );
 }

@@ -7,7 +7,7 @@ import { type MetricName, metricNames } from './views.js';
 
 /** These metrics keep their maximum, so that short spikes stay visible. */
 const maxMetrics = new Set<MetricName>(['writeP99', 'readP99', 'syncP99', 'commitP99', 'leads']);
-const lastValueMetrics = new Set<MetricName>(['sizeBytes', 'revision', 'compacted', 'term']);
+const lastValueMetrics = new Set<MetricName>(['sizeBytes', 'revision', 'compacted', 'term', 'leaderTerm']);
 
 export class Downsampler {
   readonly periodSeconds: number;

@@ -4,7 +4,7 @@
  * only records each request's duration in `RecentTimes`.
  */
 
-import type { MemberId } from '../../base/ids.js';
+import { type MemberId, noMember } from '../../base/ids.js';
 import type { DiskCounters } from '../../base/metrics/counters.js';
 import type { DurationSummary } from '../../base/metrics/recent-times.js';
 import { Downsampler } from './downsampler.js';
@@ -80,6 +80,7 @@ export class Recorder {
       revision: state.revision,
       compacted: Math.max(0, state.compactedRevision),
       term: member.term,
+      leaderTerm: member.leader === noMember ? Number.NaN : member.term,
       leads: member.isLeader ? 1 : 0,
     };
   }

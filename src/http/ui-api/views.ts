@@ -24,6 +24,8 @@ export const metricNames = [
   'revision',
   'compacted',
   'term',
+  // The term, while this member knows a leader.
+  'leaderTerm',
   // 1 while this member is the leader.
   'leads',
 ] as const;

@@ -6,7 +6,7 @@
  */
 import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { openPage } from '../../harness/browser.js';
+import { openPage, type } from '../../harness/browser.js';
 import { waitFor } from '../../harness/wait.js';
 import { seriousFaults } from './audits.js';
 import { clientOf } from './cluster.js';
@@ -128,18 +128,24 @@ export const demos = {
   async 'in the demo, a new member needs URLs of its own, and gets a warning if they are more open'({ browser, demo }) {
     const opened = await openPage(browser, `${demo.url}/ui/#/members`);
     const { page } = opened;
+    let isAdded = false;
     await changeCluster(page, ({ members }) => {
       for (const member of members) {
         member.clientUrls.push(`https://${member.name}.example:2379`);
         member.peerUrls = [`http://${member.name}.example:2380`];
       }
+      const learner = { id: '4', name: '', isLearner: true, state: 'silent', view: null, clientUrls: [] };
+      if (isAdded) members.push({ ...learner, peerUrls: ['http://m4.example:2380'] });
     });
-    await page.route('**/v3/cluster/member/add', (route) => route.fulfill({ json: {} }));
+    await page.route('**/v3/cluster/member/add', (route) => {
+      isAdded = true;
+      return route.fulfill({ json: {} });
+    });
     await page.getByText('https://m1.example:2379').waitFor();
-    await page.getByLabel('Name').fill('m4');
-    await page.getByLabel('Peer URL').fill('http://m4.example:2380');
     const add = async (clientUrl) => {
-      await page.getByLabel('Client URL').fill(clientUrl);
+      await type(page.getByLabel('Name'), 'm4');
+      await type(page.getByLabel('Peer URL'), 'http://m4.example:2380');
+      await type(page.getByLabel('Client URL'), clientUrl);
       await page.getByRole('button', { name: 'Add as learner' }).click();
     };
     const invalid = ['http://localhost', 'localhost:2379', 'http://127.0.0.1:2379/'].map((url) => [url, 'must have']);
@@ -153,6 +159,8 @@ export const demos = {
     await page.getByText('--listen-client-urls=http://IP:2379').waitFor();
     await page.getByText('http://m4.example:2379 is more open').waitFor();
     equal(await page.getByLabel('Client URL').inputValue(), '');
+    isAdded = false;
+    await page.getByText('m4 was added. Start it').waitFor({ state: 'detached' });
     await add('https://m4.example:2379');
     await page.getByText(/--listen-peer-urls=http:\/\/IP:2380 .*--listen-client-urls=https:\/\/IP:2379 /).waitFor();
     for (const hint of ['Add the TLS flags', 'Replace IP']) await page.getByText(hint).waitFor();

@@ -1,0 +1,78 @@
+/** The banners above a page. */
+import { isReadOnly } from '../api/can-change';
+import { cluster, connectionLoss, isRemoved } from '../api/cluster';
+import { clock } from '../components/format';
+import { dashboardUrlOf, MemberLink } from '../components/member-link';
+import { verdict } from '../live/facts';
+import type { Page } from './pages';
+import { linkTo, route } from './route';
+import { reloadCause } from './session';
+import { t } from './texts';
+
+export function Notices({ page }: { page: Page | undefined }) {
+  return (
+    <>
+      <ReloadNotice />
+      <ProblemNotice isLive={page?.id === 'live'} />
+      {page?.hasActions && isReadOnly.value && (
+        <p class="notice quiet read-only">{t('Read-only. To make changes here, start the member with --ui=on.')}</p>
+      )}
+    </>
+  );
+}
+
+function ReloadNotice() {
+  if (reloadCause.value === '') return null;
+  return (
+    <div class="notice" data-severity="warn" role="status">
+      <b>{t('You have lost a permission, so this tab was cleared.')}</b>
+      <button type="button" onClick={() => (reloadCause.value = '')}>
+        {t('Close')}
+      </button>
+    </div>
+  );
+}
+
+/** The problem banner above each page. The overview page shows the details instead. */
+function ProblemNotice({ isLive }: { isLive: boolean }) {
+  if (isRemoved.value)
+    return (
+      <div class="notice" data-severity="warn" role="status">
+        <b>{t('This member was removed from the cluster, so this page no longer updates.')}</b>
+        <OtherDashboards />
+      </div>
+    );
+  if (connectionLoss.value !== undefined) {
+    const { sinceMs, reason } = connectionLoss.value;
+    return (
+      <div class="notice" data-severity="bad" role="alert">
+        <b>{t('This member has not responded since {time}.', { time: clock(sinceMs / 1000) })}</b>
+        <span>{reason === '' ? t('The data shown is out of date. Retrying.') : reason}</span>
+        <OtherDashboards />
+      </div>
+    );
+  }
+  const found = verdict.value;
+  if (isLive || found === undefined || found.severity === 'ok') return null;
+  return (
+    <div class="notice" data-severity={found.severity} role="status">
+      <b>{found.title}</b>
+      <a href={linkTo('live')}>{t('What to do')}</a>
+    </div>
+  );
+}
+
+/** Links only: the user decides to go there, and logs in again, because a login stays with its origin. */
+function OtherDashboards() {
+  const { members = [], seenFrom } = cluster.value ?? {};
+  const others = members.filter((member) => member.id !== seenFrom && dashboardUrlOf(member) !== undefined);
+  if (others.length === 0) return null;
+  return (
+    <span class="others">
+      {t('Open the dashboard of another member:')}
+      {others.map((member) => (
+        <MemberLink key={member.id} member={member} hash={linkTo(route.value.page)} />
+      ))}
+    </span>
+  );
+}

@@ -14,7 +14,9 @@ import { DeferredRanges } from './deferred-ranges.js';
 import { LargeResponse, type ResponseSlices, untilWritable } from './large-response.js';
 import { reject, rejectTooLarge } from './responder.js';
 
-const piecesPerSlice = 2;
+/** A slice sends this much, and each step counts as at least `stepBytesMin`. A step that only plans takes half a slice. */
+const sliceBytes = 128 << 10;
+const stepBytesMin = 2 << 10;
 /** The memory of a range that has not been read yet. */
 const deferredBytes = 512;
 
@@ -44,13 +46,17 @@ function* sendPieces(call: Call, pieces: Piece[], store: Store, lostError: Error
   const deferred = pieces.filter(isDeferred);
   const ranges = deferred.length === 0 ? undefined : new DeferredRanges(store, deferred);
   try {
-    for (let next = 0, count = 0; ; count++) {
-      if (count % piecesPerSlice === 0 || !call.writable) yield* untilWritable(call);
+    for (let next = 0, leftBytes = 0; ;) {
+      if (leftBytes <= 0 || !call.writable) {
+        yield* untilWritable(call);
+        leftBytes = sliceBytes;
+      }
       if (ranges?.isLost === true) return lostError;
       const piece = pieces[next];
       if (piece === undefined) return void call.end();
       if (ranges !== undefined) ranges.progress++;
       const part = isDeferred(piece) ? ranges?.next(piece, call.roomBytes) : piece;
+      leftBytes -= part?.length === 0 ? sliceBytes / 2 : Math.max(stepBytesMin, part?.length ?? 0);
       if (part === undefined || part === piece) delete pieces[next++];
       if (part !== undefined && part.length > 0) call.sendPart(part);
     }

@@ -74,7 +74,10 @@ func (s *watchStream) watchJSON(w *watcher) {
 	for ; ; time.Sleep(time.Second) {
 		from := max(w.from, s.ledger.reached(w.position)+1)
 		request := map[string]any{"key": []byte(s.prefix), "range_end": endOf(s.prefix), "start_revision": from}
+		hasResponded := false
 		err := s.client.post("watch", map[string]any{"create_request": request}, func(body io.Reader) error {
+			hasResponded = true
+			s.isRefused.Store(false)
 			for lines := bufio.NewReaderSize(body, 16<<10); ; {
 				line, err := lines.ReadBytes('\n')
 				if err != nil {
@@ -84,6 +87,8 @@ func (s *watchStream) watchJSON(w *watcher) {
 			}
 		})
 		s.meter.fail(cmp.Or(err, errClosed))
+		// A server that has too many connections closes a new one without a response.
+		s.isRefused.Store(!hasResponded)
 	}
 }
 

@@ -69,7 +69,7 @@ async function run(settings: GrpcProxySettings, log: Logger): Promise<void> {
     memoryBytes: () => connectionBytes() - watchers.borrowedBytes,
     isSecure: listenTls !== undefined,
     // The proxy's other budgets leave no slack for the output that every connection may hold.
-    connectionBytesMin: 32 << 10,
+    connectionBytesMin: (listenTls === undefined ? 32 : 128) << 10,
     counters: new ClientCounters(),
     log,
     nowMs: () => performance.now(),

@@ -6,7 +6,7 @@ import type { Bytes } from '../../base/bytes.js';
 import type { Call, Method } from '../../wire/grpc/service.js';
 
 /** Requests up to this size never wait. */
-const smallBytes = 1024;
+const smallBytes = 256;
 const turnMsMax = 5;
 
 export class PacedMethod implements Method {

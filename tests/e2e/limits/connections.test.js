@@ -199,7 +199,7 @@ const proxies = {
   'gRPC proxy': {
     scheme: 'https',
     open: protocols.gRPC,
-    admitted: 971,
+    admitted: 728,
     args: (address, member, tls) => [
       'grpc-proxy',
       'start',

@@ -29,18 +29,8 @@ export function leaseId(word: string, what = 'bad lease ID arg'): bigint {
   return id;
 }
 
-export function memberId(word: string): bigint {
-  const id = parse(word, 16, uint64);
-  if (typeof id === 'string') throw badArguments(`bad member ID arg (${id}), expecting ID in Hex`);
-  return id;
-}
-
-/** Parses the member ID for `move-leader`, which prints the parse error without a prefix. */
-export function transfereeId(word: string): bigint {
-  const id = parse(word, 16, uint64);
-  if (typeof id === 'string') throw badArguments(id);
-  return id;
-}
+/** Parses a hexadecimal member ID, or returns Go's error message. Commands use `resolveMemberId`, which takes names too. */
+export const parseMemberId = (word: string): bigint | string => parse(word, 16, uint64);
 
 export function revisionOf(word: string): number {
   const revision = parse(word, 10, int64);

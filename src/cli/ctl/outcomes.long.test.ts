@@ -241,3 +241,16 @@ test('help for an unknown subcommand fails', async () => {
   deepEqual([code, err.split('\n')[0]], [1, 'Unknown help topic [`snapshot` `verify`]']);
   equal((await utl('help', 'snapshot', 'status', 'a.db')).code, 0);
 });
+
+test('commands take the name of a member, and an empty one never means a member that has not started', async () => {
+  const listed = async () => (await ctl('member', 'list')).out.trimEnd().split('\n');
+  const [id = '', , name = '', peerUrls = ''] = (await listed())[0]?.split(', ') ?? [];
+  match((await ctl('member', 'update', name, `--peer-urls=${peerUrls}`)).out, new RegExp(`^Member +${id} updated`));
+  equal((await ctl('move-leader', name)).out, `Leadership transferred from ${id} to ${id}\n`);
+  match((await ctl('member', 'promote', name)).err, /can only promote a learner/);
+  const added = await ctl('member', 'add', 'unstarted', '--learner', '--peer-urls=http://127.0.0.1:1');
+  equal((await ctl('member', 'remove', '')).code, 128);
+  match((await ctl('member', 'remove', 'unstarted')).err, /no member is named "unstarted"/);
+  equal((await listed()).length, 2);
+  equal((await ctl('member', 'remove', added.out.split(/ +/)[1] ?? '')).code, 0);
+});

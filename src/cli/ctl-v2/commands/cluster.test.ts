@@ -11,7 +11,13 @@ import { run as runCtl } from '../quoratectl-v2.js';
 const unreachable = 'http://127.0.0.1:1';
 let url = '';
 
-const server = createServer(({ url: path = '' }, response) => {
+const changes: string[] = [];
+
+const server = createServer(({ url: path = '', method }, response) => {
+  if (method !== 'GET') {
+    changes.push(`${method} ${path}`);
+    return void response.writeHead(204).end();
+  }
   const member = (id: string, ...clientURLs: string[]) => ({
     id,
     name: clientURLs.length === 0 ? '' : `name-${id}`,
@@ -64,4 +70,11 @@ test('their health', async () => {
     'cluster is degraded',
     '',
   ]);
+});
+
+test('a name stands for its member, unless it is empty', async () => {
+  equal((await run('member', 'remove', 'name-b')).out, 'Removed member b from cluster\n');
+  equal((await run('member', 'update', 'name-c', 'http://c:1')).code, 0);
+  equal((await run('member', 'remove', '')).code, 1);
+  deepEqual(changes, ['DELETE /v2/members/b', 'PUT /v2/members/c']);
 });

@@ -1,9 +1,9 @@
 /** `member`: shows and changes the members of the cluster. */
 
 import { quote } from '../../../base/text/go-text.js';
-import { shellCommand } from '../../../base/text/shell-word.js';
 import { limitForNewMember } from '../../../cluster/replica-limit.js';
 import { parseSamples, totalOf, vitalsOf } from '../../../diagnosis/vitals.js';
+import { chooseMember } from '../../member-choice.js';
 import { exchange } from '../client/exchange.js';
 import { addMember, leaderOf, listMembers, type Member, removeMember, updateMember } from '../client/members.js';
 import type { Command, Group } from '../command-line/command.js';
@@ -75,12 +75,11 @@ async function maxLearnersOf(session: Session, members: readonly Member[]): Prom
 
 const about = 'remove an existing member from the etcd cluster';
 const removeCommand = memberCommand('remove', about, '<memberID>', async (session) => {
-  const id = onlyArgument(session, 'Provide a single member ID');
+  const word = onlyArgument(session, 'Provide a single member ID');
   const cluster = await session.cluster();
   const signal = session.timeoutSignal();
   const members = await listMembers(cluster, signal);
-  const byName = members.find(({ name }) => name === id);
-  if (byName !== undefined) session.output.err(useIdHint(byName));
+  const id = idOf(members, word);
   if (!members.some((member) => member.id === id))
     throw adminFailure(`Couldn't find a member in the cluster with an ID of ${id}.`);
   await removeMember(cluster, id, signal).catch((cause: unknown) => {
@@ -90,20 +89,27 @@ const removeCommand = memberCommand('remove', about, '<memberID>', async (sessio
   session.print(`Removed member ${id} from cluster`);
 });
 
-const useIdHint = ({ name, id }: Member): string =>
-  `Found a member named ${name}; if this is correct, please use its ID, eg:\n\t${shellCommand('etcdctl member remove', id)}\n`;
+/** Returns the ID of the member that `word` means, or else `word` itself. */
+function idOf(members: readonly Member[], word: string): string {
+  const choice = chooseMember(members, { word, id: word });
+  if (choice.by === 'severalNames') throw adminFailure(choice.error);
+  return choice.by === 'nothing' ? word : choice.member.id;
+}
 
 const updateCommand = memberCommand(
   'update',
   'update an existing member in the etcd cluster',
   '<memberID> <peerURLs>',
   async (session) => {
-    const [id, urls, ...others] = session.args;
-    if (id === undefined || urls === undefined || others.length > 0)
+    const [word, urls, ...others] = session.args;
+    if (word === undefined || urls === undefined || others.length > 0)
       throw adminFailure(
         'Provide an ID and a list of comma separated peerURL (0xabcd http://example.com,http://example1.com)',
       );
-    await updateMember(await session.cluster(), id, urls.split(','), session.timeoutSignal());
+    const cluster = await session.cluster();
+    const signal = session.timeoutSignal();
+    const id = idOf(await listMembers(cluster, signal), word);
+    await updateMember(cluster, id, urls.split(','), signal);
     session.print(`Updated member with ID ${id} in cluster`);
   },
 );

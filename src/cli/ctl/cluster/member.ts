@@ -20,11 +20,11 @@ import { consistencyFlag, isSerializable } from '../consistency.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 import { field, headerFields, idField, textField } from '../fields.js';
 import { groups } from '../groups.js';
-import { memberId } from '../ids.js';
 import { messageJson } from '../message-json.js';
 import { messageFormats, type Printable } from '../printable.js';
 import { inSession, type Session } from '../session.js';
 import { maxLearnersSetting, requireLearnerSlot } from './learner-check.js';
+import { resolveMemberId } from './member-argument.js';
 
 /** Formats an ID padded to 16 characters, as etcdctl does. */
 const paddedId = (id = 0n): string => idToHex(id).padStart(16);
@@ -89,9 +89,10 @@ type Change = 'memberRemove' | 'memberUpdate' | 'memberPromote';
 const changeCommand = (command: Omit<Command, 'run'>, method: Change, verb: string): Command => ({
   ...command,
   run: inSession(async (session) => {
-    const ID = memberId(session.onlyArgument('member ID is not provided'));
-    const request = method === 'memberUpdate' ? { ID, peerURLs: peerUrlsOf(session) } : { ID };
-    const response = await session.call(clusterService[method], request);
+    const word = session.onlyArgument('member ID is not provided');
+    const change = method === 'memberUpdate' && { peerURLs: peerUrlsOf(session) };
+    const ID = await resolveMemberId(session, word);
+    const response = await session.call(clusterService[method], { ID, ...change });
     session.show({
       simple: () => `Member ${paddedId(ID)} ${verb} cluster ${paddedId(response.header?.clusterId)}\n`,
       ...memberFormats(clusterService[method].response, response, session.isHex),

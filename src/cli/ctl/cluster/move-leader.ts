@@ -5,9 +5,9 @@ import type { Command } from '../../command-tree.js';
 import { endpointsOf } from '../connect.js';
 import { badArguments } from '../failure.js';
 import { groups } from '../groups.js';
-import { transfereeId } from '../ids.js';
 import { messageFormats } from '../printable.js';
 import { inSession } from '../session.js';
+import { resolveMemberId } from './member-argument.js';
 
 export const moveLeaderCommand: Command = {
   use: 'move-leader <transferee-member-id>',
@@ -15,8 +15,8 @@ export const moveLeaderCommand: Command = {
   group: groups.maintenance,
   flags: [],
   run: inSession(async (session) => {
-    const targetID = transfereeId(session.onlyArgument('move-leader command needs 1 argument'));
-    session.configure();
+    const word = session.onlyArgument('move-leader command needs 1 argument');
+    const targetID = await resolveMemberId(session, word, { errorText: (parseError) => parseError });
     const endpoints = await endpointsOf(session);
     // The transfer request must go to the leader.
     for (const endpoint of endpoints) {

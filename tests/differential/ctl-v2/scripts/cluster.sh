@@ -12,13 +12,13 @@ etcdctl member add n2 http://127.0.0.1
 etcdctl member add n2 http://127.0.0.1:1/path
 etcdctl member add n2 http://127.0.0.1:2380
 etcdctl member remove
-[differs: no link to a page that has moved] etcdctl member remove default
 etcdctl member remove 1234
 etcdctl member remove xyz
 etcdctl member update
 etcdctl member update b71f75320dc06a6c
 etcdctl member update 1234 http://127.0.0.1:1
 etcdctl member update xyz http://127.0.0.1:1
+[differs: a name stands for its member] etcdctl member update default http://127.0.0.1:2380
 etcdctl member update 1234 foo
 etcdctl cluster-health
 [differs: etcdctl ignores arguments] etcdctl cluster-health x

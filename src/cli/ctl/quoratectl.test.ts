@@ -175,6 +175,16 @@ test('exported keys can be imported, and bytes stay as they are', async () => {
   match((await type('', 'import', file)).out, /line 1 is not UTF-8/);
 });
 
+test('import says how many of the keys that it overwrites lose their lease', async () => {
+  const lease = /lease (\w+)/.exec(await out('lease', 'grant', '600'))?.[1];
+  await out('put', 'detached/a', 'old', `--lease=${lease}`);
+  const file = join(home, 'detached.jsonl');
+  writeFileSync(file, '{"key":"detached/a","value":"1"}\n{"key":"detached/b","value":"1"}\n');
+  equal((await run('import', file, '--keep-existing')).err, '');
+  match((await run('import', file)).err, /removed the lease of 1 key,/);
+  equal((await run('import', file)).err, '');
+});
+
 test('history and diff tell what has changed', async () => {
   await out('put', 'story/a', 'one');
   const revision = Number(/"Revision" : (\d+)/.exec(await out('get', 'story/a', '-w', 'fields'))?.[1]);

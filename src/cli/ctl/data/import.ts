@@ -2,10 +2,11 @@
 
 import { createReadStream, statSync } from 'node:fs';
 import { Readable } from 'node:stream';
-import { noBytes } from '../../../base/bytes.js';
+import { type Bytes, noBytes } from '../../../base/bytes.js';
 import { countText } from '../../../base/text/count-text.js';
 import { visibleText } from '../../../base/text/visible-text.js';
 import { EtcdError } from '../../../client/errors.js';
+import { kvService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { bool } from '../../flags.js';
 import { BatchWriter } from '../batch-writer.js';
@@ -16,6 +17,7 @@ import { warnOfQuotas } from '../quota-forecast.js';
 import { inSession, type Session } from '../session.js';
 import { readChunks } from '../stdin.js';
 import { batchesOf, InvalidRecord, PairReader, type ParsedPair } from './pair-file.js';
+import { lookUp, runSteps } from './relocation.js';
 import { textLines } from './text-lines.js';
 
 export const importCommand: Command = {
@@ -87,14 +89,27 @@ async function* pairsIn(input: Readable): AsyncIterable<ParsedPair> {
   }
 }
 
+/** The keys that have a lease, which a put removes. A user who may only write cannot find out. */
+async function leasedAmong(session: Session, keys: readonly Bytes[], signal: AbortSignal): Promise<Set<Bytes>> {
+  try {
+    const stored = await runSteps(lookUp(keys), (txn) => session.bulkCaller(signal).call(kvService.txn, txn));
+    return new Set(keys.filter((_, at) => (stored[at]?.lease ?? 0n) !== 0n));
+  } catch (cause) {
+    if (cause instanceof EtcdError && cause.is('permissionDenied')) return new Set();
+    throw cause;
+  }
+}
+
 /** Writes the pairs in order. Prints how many were written, even after a failure or an interrupt. */
 async function writeAll(session: Session, pairs: AsyncIterable<ParsedPair>): Promise<void> {
   await session.channel();
   const signal = cancelSignal();
   const modRevision = session.isOn('keep-existing') ? 0 : undefined;
-  const counts = { put: 0, kept: 0, leased: 0 };
+  const counts = { put: 0, kept: 0, leased: 0, detached: 0 };
   let pending: ParsedPair[] = [];
-  const writer = new BatchWriter(session.bulkCaller(signal), (_, outcome) => {
+  let detaching = new Set<Bytes>();
+  const writer = new BatchWriter(session.bulkCaller(signal), ({ key }, outcome) => {
+    if (detaching.has(key)) counts.detached++;
     counts[outcome === 'written' ? 'put' : 'kept']++;
     pending.shift();
   });
@@ -103,6 +118,12 @@ async function writeAll(session: Session, pairs: AsyncIterable<ParsedPair>): Pro
       pending = batch.filter(({ hasLease }) => !hasLease || session.isOn('with-leased'));
       counts.leased += batch.length - pending.length;
       signal.throwIfAborted();
+      if (modRevision === undefined)
+        detaching = await leasedAmong(
+          session,
+          pending.map(({ key }) => key),
+          signal,
+        );
       await writer.send(pending.map(({ key, value }) => ({ key, modRevision, put: { value } })));
     }
   } catch (cause) {
@@ -114,6 +135,10 @@ async function writeAll(session: Session, pairs: AsyncIterable<ParsedPair>): Pro
       : '';
     throw withNote(cause, `The import stopped at key ${visibleText(next.key)}.${caveat} It is safe to run it again.`);
   } finally {
+    if (counts.detached > 0)
+      session.output.err(
+        `Warning: overwriting removed the lease of ${countText(counts.detached, 'key')}, which will no longer expire.\n`,
+      );
     const skipped = [counts.kept && `${counts.kept} already existed`, counts.leased && `${counts.leased} had a lease`]
       .filter(Boolean)
       .join(', ');

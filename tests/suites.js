@@ -1132,6 +1132,12 @@ export const suites = [
     proves: 'the dashboard names a read replica, and does not offer to promote it',
   },
   {
+    name: 'dashboard-changes',
+    args: nodeTest('tests/browser/changes.test.js'),
+    needs: ['chromium'],
+    proves: 'a change in the dashboard does what its dialog said, while other clients write',
+  },
+  {
     name: 'dashboard-commands',
     args: nodeTest('tests/browser/printed-commands.test.js'),
     needs: ['chromium', 'jq'],

@@ -229,7 +229,7 @@ test('a rename shows what it would overwrite, and does not overwrite what has ch
   await dialog.getByLabel('Destination').fill('copy/');
   await press('Preview');
   await dialog.getByText('Keys: 1, in one transaction. Keys to overwrite: 1.').waitFor();
-  await dialog.getByRole('listitem').getByText(`copy/${long}`).waitFor();
+  await dialog.getByRole('listitem').getByText(`overwrites copy/${long}`).waitFor();
   await inspect(page, 'rename', faults);
   await etcd.put(`copy/${long}`, 'newer');
   await press('Overwrite');

@@ -85,11 +85,14 @@ test('keys', async () => {
   await runDialog('Restore this value…', 'jq');
   equal(await textOf(key), 'one');
   await runDialog('TTL…', 'lease grant 600', { 'Seconds from now': '600' });
-  await runDialog('TTL…', '--ignore-value');
+  await runDialog('Make permanent…', '--ignore-value');
   await runDialog('Export…', 'export app/');
   await runDialog('Copy or rename…', / cp .* copy$/, { Destination: 'copy' });
   await runDialog('Copy or rename…', ' mv copy moved', { Action: 'move', Source: 'copy', Destination: 'moved' });
   equal(await textOf('moved'), 'one');
+  await etcd.put('old folder/a', '');
+  await runDialog('Delete folder…', ' del --prefix ', { Folder: 'old folder' });
+  equal(await textOf('old folder/a'), undefined);
   await runDialog('Delete…', ' del ');
   equal(await textOf(key), undefined);
   await runDialog('Import…', ' import ');

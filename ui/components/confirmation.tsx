@@ -1,10 +1,10 @@
 /** The confirmation dialog for a change. It shows the consequences and the equivalent command. */
 import { signal } from '@preact/signals';
-import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { t } from '../app/texts';
+import { type Action, type Effect, shownItems, useAction } from './action';
 import { Command } from './command';
 import { Dialog } from './dialog';
-import { useSubmission } from './submission';
 
 export interface Field {
   readonly name: string;
@@ -14,10 +14,11 @@ export interface Field {
   readonly isOptional?: boolean;
   readonly value?: string;
   readonly placeholder?: string;
+  /** An option with an empty value is a prompt, which cannot be submitted. */
   readonly options?: readonly (readonly [value: string, shown: string])[];
 }
 
-export interface Confirmation {
+export interface Confirmation extends Action {
   readonly title: string;
   /** Explains the effect: what is lost, who is affected, and whether it can be undone. */
   readonly consequence: string;
@@ -28,27 +29,6 @@ export interface Confirmation {
   readonly isDanger?: boolean;
   /** The form's input fields. */
   readonly fields?: readonly Field[];
-  /** Performs the action, and throws if it fails. A string result is shown to the user, and so is a `Review`. */
-  run(form: FormData, running: Operation): Promise<unknown>;
-}
-
-/** A second step: what the action would do, and how to carry it out. Editing the form discards it. */
-export interface Review {
-  readonly text: string;
-  readonly items: readonly string[];
-  readonly label: string;
-  readonly isDanger: boolean;
-  run(running: Operation): Promise<string>;
-}
-
-const isReview = (result: unknown): result is Review =>
-  typeof result === 'object' && result !== null && 'run' in result;
-
-export interface Operation {
-  /** Aborts when the user presses Stop or closes the dialog. */
-  readonly stopped: AbortSignal;
-  /** Shows progress, and enables the Stop button. */
-  setProgress(progress: string): void;
 }
 
 export const textIn = (form: FormData, name: string): string => String(form.get(name) ?? '');
@@ -57,8 +37,6 @@ const current = signal<Confirmation | undefined>(undefined);
 const close = () => {
   current.value = undefined;
 };
-// Close the dialog when the user navigates away.
-addEventListener('hashchange', close);
 
 /** Opens the confirmation dialog. */
 export function showConfirmation(confirmation: Confirmation): void {
@@ -67,54 +45,38 @@ export function showConfirmation(confirmation: Confirmation): void {
 
 export const ConfirmationDialog = () => current.value && <ConfirmationForm {...current.value} />;
 
-/** Tracks the progress and the outcome of a dialog's action. */
-function useAction(run: Confirmation['run']) {
-  const [done, setDone] = useState('');
-  const [progress, setProgress] = useState('');
-  const [review, setReview] = useState<Review | undefined>(undefined);
-  const edits = useRef(0);
-  const edited = () => {
-    edits.current++;
-    setReview(undefined);
-  };
-  const stopping = useRef<AbortController | undefined>(undefined);
-  const stop = () => stopping.current?.abort();
-  useEffect(() => stop, []);
-  const submission = useSubmission(async (form) => {
-    if (done !== '') return close();
-    stopping.current = new AbortController();
-    const stopped = stopping.current.signal;
-    const [running, editsBefore] = [{ stopped, setProgress }, edits.current];
-    try {
-      const result = await (review?.run(running).finally(() => setReview(undefined)) ?? run(form, running));
-      if (typeof result === 'string') setDone(result);
-      else if (isReview(result)) setReview(edits.current === editsBefore ? result : undefined);
-      else if (!stopped.aborted) close();
-    } catch (cause) {
-      if (!(cause instanceof DOMException && stopped.aborted)) throw cause;
-      setDone(t('Stopped.'));
-    } finally {
-      setProgress('');
-    }
-  });
-  return { ...submission, done, progress, stop, review, edited };
+/** Listens on the window while `isOn`. */
+function useListener(type: 'hashchange' | 'beforeunload', isOn: boolean, listener: (event: Event) => void): void {
+  useLayoutEffect(() => {
+    if (!isOn) return;
+    addEventListener(type, listener);
+    return () => removeEventListener(type, listener);
+  }, [isOn]);
 }
 
-function ConfirmationForm({ title, consequence, command, label, isDanger = false, fields = [], run }: Confirmation) {
-  const { refusal, isSending, submit, done, progress, stop, review, edited } = useAction(run);
+function ConfirmationForm(confirmation: Confirmation) {
+  const { title, consequence, command, label, isDanger = false, fields = [] } = confirmation;
   const form = useRef<HTMLFormElement>(null);
   const [filled, setFilled] = useState(new FormData());
+  const [isEdited, setIsEdited] = useState(false);
   const readForm = () => setFilled(new FormData(form.current ?? undefined));
   useLayoutEffect(readForm, []);
+  const action = useAction(confirmation, filled, close);
+  const { effect, review, status, progress, refusal, isSending, isOver, canStop } = action;
+  // A stray click or Back must not end a job, or discard typed text.
+  const mayDiscard = !isSending && (isOver || !isEdited);
+  useListener('hashchange', mayDiscard, close);
+  useListener('beforeunload', progress !== '', (event) => event.preventDefault());
   return (
-    <Dialog name={title} onClose={close}>
+    <Dialog name={title} closedBy={isSending ? 'none' : mayDiscard && !isOver ? 'any' : 'closerequest'} onClose={close}>
       <form
         class="inside"
         ref={form}
-        onSubmit={submit}
+        onSubmit={action.submit}
         onInput={() => {
           readForm();
-          edited();
+          setIsEdited(true);
+          action.edited();
         }}
       >
         <h2>{title}</h2>
@@ -123,30 +85,30 @@ function ConfirmationForm({ title, consequence, command, label, isDanger = false
           <FormField key={field.name} field={field} />
         ))}
         <Command text={typeof command === 'string' ? command : command(filled)} />
-        {review !== undefined && (
-          <div class="review" role="status">
-            <p data-danger={review.isDanger}>{review.text}</p>
-            <ul class="mono">
-              {review.items.map((item) => (
-                <li key={item}>{item}</li>
-              ))}
-            </ul>
-          </div>
-        )}
+        {effect !== undefined && effect.text !== '' && <Affected effect={effect} isDanger={review?.isDanger} />}
         {refusal !== '' && (
           <p class="bad" role="alert">
             {t('The request failed.')} <code>{refusal}</code>
           </p>
         )}
         {progress !== '' && <p class="quiet">{progress}</p>}
-        {done !== '' && <p role="status">{done}</p>}
+        {status !== '' && <p role="status">{status}</p>}
         <div class="ends">
           {/* Focus the non-destructive button, unless the dialog has input fields. */}
-          <button type="button" autofocus={fields.length === 0} onClick={progress === '' ? close : stop}>
-            {progress !== '' ? t('Stop') : done === '' ? t('Cancel') : t('Close')}
+          <button
+            type="button"
+            autofocus={fields.length === 0}
+            // A double click on Stop must not close the dialog before it says what was done.
+            onClick={({ detail }) => detail < 2 && (canStop ? action.stop() : close())}
+          >
+            {canStop ? t('Stop') : isOver || isSending ? t('Close') : t('Cancel')}
           </button>
-          {done === '' && (
-            <button type="submit" class={(review?.isDanger ?? isDanger) ? 'danger' : 'main'} aria-disabled={isSending}>
+          {!isOver && (
+            <button
+              type="submit"
+              class={(review?.isDanger ?? isDanger) ? 'danger' : 'main'}
+              aria-disabled={isSending || action.isReading}
+            >
               {review?.label ?? label}
             </button>
           )}
@@ -156,6 +118,17 @@ function ConfirmationForm({ title, consequence, command, label, isDanger = false
   );
 }
 
+const Affected = ({ effect, isDanger }: { effect: Effect; isDanger: boolean | undefined }) => (
+  <div class="review" role="status">
+    <p data-danger={isDanger}>{effect.text}</p>
+    <ul class="mono">
+      {shownItems(effect).map((item, at) => (
+        <li key={at}>{item}</li>
+      ))}
+    </ul>
+  </div>
+);
+
 function FormField({ field }: { field: Field }) {
   const { name, label, isSecret = false, isFile = false, isOptional = false, value, placeholder, options } = field;
   const id = `field-${name}`;
@@ -163,7 +136,7 @@ function FormField({ field }: { field: Field }) {
     <div class="field">
       <label for={id}>{label}</label>
       {options !== undefined ? (
-        <select id={id} name={name}>
+        <select id={id} name={name} required>
           {options.map(([value, shown]) => (
             <option key={value} value={value}>
               {shown}

@@ -3,6 +3,7 @@
 import { shellCommand } from '../../src/base/text/shell-word';
 import { fetchJson } from '../api/api';
 import { shownKey } from '../api/bytes';
+import { hexOf } from '../api/ids';
 import { t } from '../app/texts';
 import { type Confirmation, textIn } from '../components/confirmation';
 import { whole } from '../components/format';
@@ -49,25 +50,36 @@ export function ttlDialog(now: Version): Confirmation {
       .replace(/^0+(?=\d)/, '');
   return {
     title: t('Set a TTL for {name}', { name }),
-    consequence: t(
-      'The key is moved to a new lease that is not renewed. Leave the field empty to make the key permanent.',
-    ),
+    consequence: `${t('The key is moved to a new lease that is not renewed, and is deleted when that expires.')} ${leaving(now)}`,
     command(form) {
-      const lease = ` --lease=$(${shellCommand('quoratectl lease grant', secondsIn(form))} | cut -d' ' -f2)`;
-      return shellCommand(`quoratectl put --ignore-value${secondsIn(form) === '' ? '' : lease}`, now.key);
+      const lease = `$(${shellCommand('quoratectl lease grant', secondsIn(form))} | cut -d' ' -f2)`;
+      return shellCommand(`quoratectl put --ignore-value --lease=${lease}`, now.key);
     },
     label: t('Set TTL'),
-    fields: [{ name: 'seconds', label: t('Seconds from now'), isOptional: true }],
+    fields: [{ name: 'seconds', label: t('Seconds from now') }],
     async run(form) {
       const TTL = secondsIn(form);
-      if (!/^([1-9]\d*)?$/.test(TTL)) throw new Error(t('{text} is not a number of seconds.', { text: TTL }));
-      const { ID } = TTL === '' ? { ID: '0' } : await fetchJson<{ ID: string }>('v3/lease/grant', { TTL });
-      const done = await attach(now.key, ID, now.revision);
-      if (!done.ok && ID !== '0') await fetchJson('v3/lease/revoke', { ID });
+      if (!/^[1-9]\d*$/.test(TTL)) throw new Error(t('{text} is not a number of seconds.', { text: `"${TTL}"` }));
+      const { ID } = await fetchJson<{ ID: string }>('v3/lease/grant', { TTL });
+      const done = await attach(now, ID);
+      if (!done.ok) await fetchJson('v3/lease/revoke', { ID });
       await show(done);
     },
   };
 }
+
+export function permanentDialog(now: Version): Confirmation {
+  return {
+    title: t('Make {name} permanent?', { name: shownKey(now.key) }),
+    consequence: leaving(now),
+    command: shellCommand('quoratectl put --ignore-value', now.key),
+    label: t('Make permanent'),
+    run: async () => show(await attach(now, '0')),
+  };
+}
+
+const leaving = ({ lease }: Version): string =>
+  lease === '0' ? '' : t('It leaves lease {id}, so it stays when the owner of that lease stops.', { id: hexOf(lease) });
 
 async function show({ ok }: WriteResult): Promise<void> {
   if (!ok) throw new Error(t('The key was modified by someone else. Your change was not saved.'));

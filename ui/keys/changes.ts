@@ -1,47 +1,75 @@
-/** Diffs two versions of a value: JSON by field, and other text by line. */
+/** Diffs two versions of a value: JSON by field, other text by line, and binary data by byte. */
 import { equalBytes } from '../../src/base/bytes';
 import type { FieldChange } from '../../src/kubernetes/stored';
 import { shownKey, textOf } from '../api/bytes';
 import { t } from '../app/texts';
 import { isJson, linesOf } from './json';
 import { labelOf, objectChanges, objectFields, recognize } from './kubernetes';
+import { diffLines } from './line-diff';
 import { isDeletion, type Version } from './store';
 
-/** Splits a value into named fields. For plain text, the line itself is the name. */
-function fieldsOf(key: string, value: Uint8Array): ReadonlyMap<string, string> {
+export interface ValueChange extends FieldChange {
+  /** In plain text, the line's index: in the new value, or in the old one if it was removed. */
+  readonly line?: number;
+}
+
+type Fields = ReadonlyMap<string, string>;
+
+/** The differences. A value is undefined before the key was created, and after it was deleted. */
+export function changesOf(
+  key: string,
+  old: Uint8Array | undefined,
+  fresh: Uint8Array | undefined,
+): readonly ValueChange[] {
+  const [a, b] = [old && recognize(key, old), fresh && recognize(key, fresh)];
+  if (a?.state === 'object' && b?.state === 'object') return objectChanges(key, a, b);
+  if (a !== undefined || b !== undefined)
+    return fieldChanges(old && safeFields(key, old), fresh && safeFields(key, fresh));
+  const [before, after] = [old && textOf(old), fresh && textOf(fresh)];
+  if ((old && before === undefined) || (fresh && after === undefined)) return byteChanges(old, fresh);
+  if (![before, after].every((text) => text === undefined || isJson(text))) return lineChanges(before, after);
+  const fields = fieldChanges(jsonFields(before), jsonFields(after));
+  // Only the order or the layout may have changed.
+  return fields.length > 0 ? fields : lineChanges(before, after);
+}
+
+const fieldChanges = (before: Fields | undefined, after: Fields | undefined): readonly FieldChange[] =>
+  [...new Set([...(after?.keys() ?? []), ...(before?.keys() ?? [])])]
+    .map((path) => ({ path, was: before?.get(path), is: after?.get(path) }))
+    .filter(({ was, is }) => was !== is);
+
+/** The fields of a Kubernetes object. Any other value of such a key may hold a secret, so it is only described. */
+function safeFields(key: string, value: Uint8Array): Fields {
   const found = recognize(key, value);
   if (found?.state === 'object') return objectFields(key, found);
-  if (found !== undefined) return new Map([['', `${labelOf(found)}, ${value.length} B`]]);
-  const text = textOf(value);
-  if (text === undefined) return new Map([['', `${value.length} B`]]);
-  if (!isJson(text)) return new Map(text.split('\n').map((line) => plainField(line)));
+  return new Map([['', found === undefined ? `${value.length} B` : `${labelOf(found)}, ${value.length} B`]]);
+}
+
+function jsonFields(json = ''): Fields {
   const fields = new Map<string, string>();
-  for (const { path, tokens } of linesOf(text)) {
-    const own = tokens.filter(({ kind, text: word }) => kind !== 'name' && word !== ',' && word !== ': ');
+  for (const { path, tokens } of linesOf(json)) {
+    const own = tokens.filter(({ kind, text }) => kind !== 'name' && text !== ',' && text !== ': ');
     const value = own.map((token) => token.text).join('');
     if (path !== undefined && value !== '{' && value !== '[') fields.set(path, value);
   }
   return fields;
 }
 
-/** Parses a line of the form `name: value` or `name = value`, as most configuration formats use. */
-export function plainField(line: string): readonly [name: string, value: string] {
-  const [, name, value] = /^(\s*[\w.-]+)\s*[:=]\s*(.+)$/.exec(line) ?? [];
-  return name === undefined || value === undefined ? [line, ''] : [name, value];
-}
+const lineChanges = (before: string | undefined, after: string | undefined): readonly ValueChange[] =>
+  diffLines(before, after).changes;
 
-/** The fields that differ. A value is undefined before the key was created, and after it was deleted. */
-export function changesOf(
-  key: string,
-  old: Uint8Array | undefined,
-  fresh: Uint8Array | undefined,
-): readonly FieldChange[] {
-  const [a, b] = [old && recognize(key, old), fresh && recognize(key, fresh)];
-  if (a?.state === 'object' && b?.state === 'object') return objectChanges(key, a, b);
-  const [before, after] = [old && fieldsOf(key, old), fresh && fieldsOf(key, fresh)];
-  return [...new Set([...(after?.keys() ?? []), ...(before?.keys() ?? [])])]
-    .map((path) => ({ path, was: before?.get(path), is: after?.get(path) }))
-    .filter(({ was, is }) => was !== is);
+const bytesShown = 8;
+
+/** Shows each value from the first byte that differs. */
+function byteChanges(old: Uint8Array | undefined, fresh: Uint8Array | undefined): readonly FieldChange[] {
+  if (old && fresh && equalBytes(old, fresh)) return [];
+  let at = 0;
+  while (old?.[at] !== undefined && old[at] === fresh?.[at]) at++;
+  const excerpt = (value: Uint8Array) => {
+    const hex = Array.from(value.subarray(at, at + bytesShown), (byte) => byte.toString(16).padStart(2, '0'));
+    return [...hex, ...(value.length > at + bytesShown ? ['…'] : []), `(${value.length} B)`].join(' ');
+  };
+  return [{ path: t('from byte {n}', { n: at }), was: old && excerpt(old), is: fresh && excerpt(fresh) }];
 }
 
 const partsShown = 3;
@@ -66,24 +94,45 @@ export function summary(now: Version, old: Version | undefined): string {
   return parts.slice(0, partsShown).join(', ') + (rest > 0 ? `, ${t('{n} more', { n: rest })}` : '');
 }
 
-/** A field as text. Lines of plain text have no value. */
+/** A field as text. A line of plain text may have no name. */
 export const fieldText = (name: string, value: string): string =>
-  value === '' || name === '' ? name || value : `${name}: ${value}`;
+  name === '' ? value || t('(empty line)') : `${name}: ${value}`;
 
 export interface Change {
   readonly was: string | undefined;
   readonly revision: number;
 }
 
-/** Finds each field's most recent change. The known versions are ordered newest first. */
+/** The name under which `lastChanges` lists a line of plain text. */
+export const lineName = (index: number): string => `#${index}`;
+
+/** Finds the most recent change of each field or line. The known versions are ordered newest first. */
 export function lastChanges(versions: readonly Version[]): ReadonlyMap<string, Change> {
   const found = new Map<string, Change>();
-  for (const [at, version] of versions.entries()) {
+  /** Where each line of the newest version is in the version at hand. Undefined while they are the same. */
+  let places: readonly (number | undefined)[] | undefined;
+  for (const [at, { key, value, revision }] of versions.entries()) {
     const older = versions[at + 1];
     if (older === undefined || isDeletion(older)) break;
-    for (const { path, was, is } of changesOf(shownKey(version.key), older.value, version.value))
-      if (is !== undefined && !found.has(path))
-        found.set(path, { was: was && brief(was) === was ? was : undefined, revision: version.revision });
+    const record = (name: string, was: string | undefined) =>
+      found.has(name) || found.set(name, { was: was && brief(was) === was ? was : undefined, revision });
+    const [before, after] = [older.value, value].map((each) => plainTextOf(shownKey(key), each));
+    if (before === undefined || after === undefined) {
+      if (places !== undefined || before !== after) break;
+      for (const { path, was, is, line } of changesOf(shownKey(key), older.value, value))
+        if (is !== undefined && line === undefined) record(path, was);
+      continue;
+    }
+    const { origins, replaced } = diffLines(before, after);
+    places = (places ?? origins.map((_, line) => line)).map((place, line) => {
+      if (place !== undefined && origins[place] === undefined) record(lineName(line), replaced.get(place));
+      return place === undefined ? undefined : origins[place];
+    });
   }
   return found;
+}
+
+function plainTextOf(key: string, value: Uint8Array): string | undefined {
+  const text = recognize(key, value) === undefined ? textOf(value) : undefined;
+  return text === undefined || isJson(text) ? undefined : text;
 }

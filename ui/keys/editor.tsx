@@ -2,7 +2,7 @@
  * Edits a value or creates a key. A save succeeds only if the key is still at the revision that was read. On a
  * conflict, the changes are merged if possible, and otherwise the user decides. Typed text is never lost.
  */
-import { useState } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import { shellCommand } from '../../src/base/text/shell-word';
 import { bytesOf, shownKey, textOf, typedKey } from '../api/bytes';
 import { cluster } from '../api/cluster';
@@ -11,9 +11,10 @@ import { t } from '../app/texts';
 import { Command } from '../components/command';
 import { whole } from '../components/format';
 import { useSubmission } from '../components/submission';
-import { drafts, newKeyDraft } from './drafts';
-import { compact, faultOf, isJson, prettyPrint } from './json';
+import { type Draft, drafts, isUnresolved, mergedText, newKeyDraft } from './drafts';
+import { faultOf, isJson } from './json';
 import { isHidden } from './kubernetes';
+import { asStored, editable, hasMixedLineEnds, indentedLike } from './layout';
 import { mergeLines } from './line-merge';
 import { type Merge, merged } from './merge';
 import { MergeNotice } from './merge-notice';
@@ -30,56 +31,53 @@ export interface EditorProps {
   readonly onClose: () => void;
 }
 
-/** The editor's initial text, with JSON pretty-printed and line endings normalized as in a text area. */
-const editable = (value: Uint8Array): string => {
-  const text = textOf(value) ?? '';
-  return isJson(text) ? prettyPrint(text) : text.replace(/\r\n?/g, '\n');
-};
+const storedText = (version: Version | undefined): string => (version && textOf(version.value)) ?? '';
+
+function firstDraft(id: string, newest: Version | undefined, folder: string): Draft {
+  const begun = drafts.get(id);
+  if (newest !== undefined) return begun ?? { name: id, text: editable(storedText(newest)), version: newest };
+  // A draft of a new key must not reopen as an edit of the key that it once collided with.
+  return { name: begun?.name ?? folder, text: begun?.text ?? '', version: undefined };
+}
 
 export function Editor({ version: newest, folder = '', onSaved, onClose }: EditorProps) {
   const id = newest === undefined ? newKeyDraft : shownKey(newest.key);
-  const [begun] = useState(drafts.get(id));
-  const [version, setVersion] = useState(begun?.version ?? newest);
-  const [name, setName] = useState(folder);
-  const [text, setText] = useState(begun?.text ?? (version === undefined ? '' : editable(version.value)));
-  const write = (typed: string, over = version) => {
-    setText(typed);
-    // A draft of a new key must not reopen as an edit of the key that it once collided with.
-    drafts.set(id, { text: typed, version: newest && over });
+  const [draft, setDraft] = useState(() => firstDraft(id, newest, folder));
+  const latest = useRef(draft);
+  const update = (changed: Partial<Draft>) => {
+    latest.current = { ...latest.current, ...changed };
+    drafts.set(id, latest.current);
+    setDraft(latest.current);
   };
   const close = () => {
     drafts.delete(id);
     onClose();
   };
-  /** The version that someone else saved meanwhile. The next save overwrites it. */
-  const [theirs, setTheirs] = useState<Version | undefined>(undefined);
-  const [isGone, setIsGone] = useState(false);
-  /** The merge of both changes. It is discarded when the user types again. */
-  const [merge, setMerge] = useState<(Merge & { readonly typed: string }) | undefined>(undefined);
-  /** The user's text from before they switched to the other version. */
-  const [earlier, setEarlier] = useState<string | undefined>(undefined);
-  const wasJson = version !== undefined && isJson(textOf(version.value) ?? '');
-  const fault = wasJson || /^\s*[{[]/.test(text) ? faultOf(text) : undefined;
+  const { name, text, version, merging, earlier, isPlain = false } = draft;
+  const isGone = draft.theirs === 'deleted';
+  const theirs = draft.theirs === 'deleted' ? undefined : draft.theirs;
+  const wasJson = isJson(storedText(version));
+  const fault = !isPlain && (wasJson || /^\s*[{[]/.test(text)) ? faultOf(text) : undefined;
   const isFull = cluster.value?.alarms.some(({ alarm }) => alarm === 'NOSPACE') === true;
-  const isBlocked = isFull || (fault !== undefined && wasJson);
+  const mustChoose = isUnresolved(merging);
+  const isBlocked = isFull || mustChoose || (fault !== undefined && wasJson);
   const over = isGone ? 0 : ((theirs ?? version)?.revision ?? 0);
 
   const { refusal, isSending, submit } = useSubmission(async () => {
     if (isBlocked) return;
     const key = version?.key ?? typedKey(name);
-    const done = await put(key, bytesOf(asBefore(text, version)), over);
+    const done = await put(key, bytesOf(asStored(text, storedText(version))), over);
     if (done.ok) {
       drafts.delete(id);
       return onSaved(key);
     }
-    setTheirs(done.theirs);
-    setIsGone(done.theirs === undefined);
-    const found = version && done.theirs && mergeOf(version, text, done.theirs);
-    if (found === undefined) return setMerge(undefined);
+    // The user may have typed on while the request was under way.
+    const typed = latest.current.text;
+    const merge = version && done.theirs && mergeOf(version, typed, done.theirs);
+    if (merge === undefined) return update({ theirs: done.theirs ?? 'deleted', merging: undefined });
+    const fresh = { merge, typed, choices: new Map() };
     // The text is now based on their version.
-    setVersion(done.theirs);
-    setMerge({ ...found, typed: text });
-    write(found.text(new Set()), done.theirs);
+    update({ theirs: done.theirs, version: done.theirs, merging: fresh, text: mergedText(fresh) });
   });
 
   return (
@@ -93,25 +91,17 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
             required
             ref={takeFocus}
             spellcheck={false}
-            onInput={(event) => {
-              setName(event.currentTarget.value);
-              // The conflict applied to the previous key name.
-              setTheirs(undefined);
-              setIsGone(false);
-            }}
+            // A conflict applied to the previous name.
+            onInput={(event) => update({ name: event.currentTarget.value, theirs: undefined })}
           />
         </label>
       )}
-      {merge !== undefined && (
+      {merging !== undefined && (
         <MergeNotice
-          key={theirs?.revision}
-          merge={merge}
+          merging={merging}
           revision={theirs?.revision ?? 0}
-          onText={(joint) => write(joint)}
-          onUndo={() => {
-            write(merge.typed);
-            setMerge(undefined);
-          }}
+          onChoose={(chosen) => update({ merging: chosen, text: mergedText(chosen) })}
+          onUndo={() => update({ merging: undefined, text: merging.typed })}
         />
       )}
       {theirs !== undefined && theirs !== version && (
@@ -131,11 +121,7 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
           <button
             type="button"
             hidden={isHidden(shownKey(theirs.key), theirs.value)}
-            onClick={() => {
-              setEarlier(text);
-              setVersion(theirs);
-              write(editable(theirs.value), theirs);
-            }}
+            onClick={() => update({ earlier: text, version: theirs, text: editable(storedText(theirs)) })}
           >
             {t('Edit their value')}
           </button>
@@ -147,7 +133,7 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
           <ValueText value={bytesOf(earlier)} changes={new Map()} />
         </div>
       )}
-      {hasMixedLineEnds(version) && (
+      {hasMixedLineEnds(storedText(version)) && (
         <p class="theirs">{t('This value has mixed line endings. Saving converts them all to LF.')}</p>
       )}
       {isGone && (
@@ -162,10 +148,9 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
         spellcheck={false}
         ref={newest === undefined ? null : takeFocus}
         value={text}
-        onInput={(event) => {
-          write(event.currentTarget.value);
-          setMerge(undefined);
-        }}
+        // A choice rewrites the text, so the conflicts are resolved before any more is typed.
+        readOnly={mustChoose}
+        onInput={(event) => update({ text: event.currentTarget.value, merging: undefined })}
         onKeyDown={(event) => {
           if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) event.currentTarget.form?.requestSubmit();
         }}
@@ -175,11 +160,23 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
         <span class="quiet">{t('overwrites unconditionally')}</span>
       </div>
       <div class="under">
-        <span class={fault === undefined ? 'quiet grow' : 'bad grow'} role="status">
+        <span class={fault === undefined && !mustChoose ? 'quiet grow' : 'bad grow'} role="status">
           {isFull
             ? t('Cannot save: the database is out of space.')
-            : refusal || (fault === undefined ? savedHow(over) : `${t('Invalid JSON:')} ${fault}`)}
+            : mustChoose
+              ? t('Choose a side for each conflict first.')
+              : refusal || (fault === undefined ? savedHow(over) : `${t('Invalid JSON:')} ${fault}`)}
         </span>
+        {wasJson && (isPlain || fault !== undefined) && (
+          <label>
+            <input
+              type="checkbox"
+              checked={isPlain}
+              onChange={(event) => update({ isPlain: event.currentTarget.checked })}
+            />{' '}
+            {t('Plain text')}
+          </label>
+        )}
         <button type="button" onClick={close}>
           {t('Cancel')}
         </button>
@@ -198,22 +195,10 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
 /** Merges both changes. Returns undefined if they cannot be merged. */
 function mergeOf(base: Version, mine: string, theirs: Version): Merge | undefined {
   if (textOf(theirs.value) === undefined) return undefined;
-  const before = editable(base.value);
-  return (isJson(before) ? merged : mergeLines)(before, mine, editable(theirs.value));
-}
-
-const storedText = (version: Version | undefined): string => (version && textOf(version.value)) ?? '';
-
-function hasMixedLineEnds(version: Version | undefined): boolean {
-  const text = storedText(version);
-  return text.includes('\r') && /[\r\n]/.test(text.replaceAll('\r\n', ''));
-}
-
-/** Restores the value's original formatting: single-line JSON and line endings. */
-function asBefore(text: string, version: Version | undefined): string {
-  const before = storedText(version);
-  if (isJson(before) && isJson(text) && compact(before) === before) return compact(text);
-  return before.includes('\r\n') && !hasMixedLineEnds(version) ? text.replaceAll('\n', '\r\n') : text;
+  const [before, other] = [editable(storedText(base)), editable(storedText(theirs))];
+  if (!isJson(before)) return mergeLines(before, mine, other);
+  const merge = merged(before, mine, other);
+  return merge && { ...merge, text: (fromThem) => indentedLike(merge.text(fromThem), other) };
 }
 
 const putCommand = (key: string, over: number): string =>

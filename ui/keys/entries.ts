@@ -6,7 +6,7 @@ import { computed, effect, signal } from '@preact/signals';
 import { fetchJson } from '../api/api';
 import { fromBase64, percentEncoded, shownKey } from '../api/bytes';
 import { errorMessage } from '../api/errors';
-import { isSearch, type KeyFilter, keyFilter, queryFor } from './filter';
+import { type KeyFilter, keyFilter, queryFor } from './filter';
 import { type Entry, type Folder, foldersAbove, rowsOf, top } from './tree-rows';
 
 interface Answer {
@@ -32,15 +32,19 @@ effect(() => {
   loading = new Set();
 });
 
-async function read(about: KeyFilter, name: string, from: Uint8Array | undefined, limit: number): Promise<Folder> {
-  const start = from === undefined ? '' : `&from=${percentEncoded(from)}`;
-  const query = queryFor(about, name === top ? undefined : open.value.get(name));
-  const answer = await fetchJson<Answer>(`quorate/keys?${query}&limit=${limit}${start}`);
+/** Reads a page of entries. `query` selects them. */
+export async function readEntries(query: string, limit: number): Promise<Folder> {
+  const answer = await fetchJson<Answer>(`quorate/keys?${query}&limit=${limit}`);
   const entries = answer.entries.map(({ key, ...facts }) => {
     const own = fromBase64(key);
     return { bytes: own, key: shownKey(own), ...facts };
   });
   return { entries, keys: answer.keys, next: answer.next === undefined ? undefined : fromBase64(answer.next) };
+}
+
+function read(about: KeyFilter, name: string, from: Uint8Array | undefined, limit: number): Promise<Folder> {
+  const start = from === undefined ? '' : `&from=${percentEncoded(from)}`;
+  return readEntries(queryFor(about, name === top ? undefined : open.value.get(name)) + start, limit);
 }
 
 /** Loads a folder's next page, or its first if none is loaded. */
@@ -76,17 +80,30 @@ export function reveal(bytes: Uint8Array): void {
   for (const folder of foldersAbove(bytes)) toggle({ key: shownKey(folder), bytes: folder }, true);
 }
 
-/** Reloads the visible folders, except for long folders, search results and past revisions. */
+/** Reads a folder from its start, as far as it was loaded. */
+async function readAgain(about: KeyFilter, name: string, count: number): Promise<Folder> {
+  let folder = await read(about, name, undefined, Math.min(entriesMax, Math.max(pageEntries, count)));
+  while (folder.next !== undefined && folder.entries.length < count) {
+    const page = await read(about, name, folder.next, Math.min(entriesMax, count - folder.entries.length));
+    folder = { ...page, entries: [...folder.entries, ...page.entries] };
+  }
+  return folder;
+}
+
+/** Reloads the expanded folders, or the results of the search. A past revision never changes. */
 export async function refresh(): Promise<void> {
   const about = keyFilter.value;
-  if (isSearch(about) || about.revision !== 0) return;
+  if (about.revision !== 0) return;
   for (const [name, { entries }] of folders.value) {
-    if (entries.length > entriesMax || loading.has(name) || (name !== top && !open.value.has(name))) continue;
+    if (loading.has(name) || (name !== top && !open.value.has(name))) continue;
     try {
-      const fresh = await read(about, name, undefined, Math.max(pageEntries, entries.length));
+      const fresh = await readAgain(about, name, entries.length);
       // Another page may have loaded meanwhile, or the filter may have changed.
-      if (folders.value.get(name)?.entries === entries) folders.value = new Map(folders.value).set(name, fresh);
-    } catch {
+      if (folders.value.get(name)?.entries !== entries) continue;
+      folders.value = new Map(folders.value).set(name, fresh);
+      refusal.value = '';
+    } catch (cause) {
+      if (keyFilter.value === about) refusal.value = errorMessage(cause);
       return;
     }
   }

@@ -22,14 +22,19 @@ export function exportDialog(folder: string, revision: number): Confirmation {
     fields: [{ name: 'prefix', label: t('Key prefix'), value: folder, isOptional: true }],
     async run(form, { stopped, setProgress }) {
       const parts: Blob[] = [];
-      let keys = 0;
+      let [keys, leased] = [0, 0];
       for await (const page of rangeOf(typedKey(textIn(form, 'prefix')), revision)) {
         stopped.throwIfAborted();
         parts.push(new Blob([page.map(pairLine).join('')]));
         keys += page.length;
+        leased += page.filter(({ lease }) => lease !== '0').length;
         setProgress(t('{n} keys', { n: whole(keys) }));
       }
+      if (keys === 0) throw new Error(t('No key has this prefix.'));
       download(parts, 'keys.jsonl');
+      const exported = t('Keys exported to keys.jsonl: {n}.', { n: whole(keys) });
+      if (leased === 0) return exported;
+      return `${exported} ${t('An import skips those that have a lease: {n}.', { n: whole(leased) })}`;
     },
   };
 }

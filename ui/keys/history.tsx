@@ -3,12 +3,12 @@
 import { t } from '../app/texts';
 import { whole } from '../components/format';
 import { summary } from './changes';
-import { type OpenKey, readOlder, shownRevision } from './open-key';
+import { type OpenKey, readOlder, shownPast } from './open-key';
 import { timeAgoOf } from './value-text';
 
 export function History({ opened: { versions, end, refusal } }: { opened: OpenKey }) {
   const [now] = versions;
-  const chosen = shownRevision.value ?? now?.revision;
+  const chosen = (shownPast.value?.[0] ?? now)?.revision;
   const oldest = versions.at(-1);
   // A summary needs the previous version, so hold back the oldest one while more may be loaded.
   const described = end === 'more' || end === 'reading' ? versions.slice(0, -1) : versions;
@@ -22,7 +22,7 @@ export function History({ opened: { versions, end, refusal } }: { opened: OpenKe
               type="button"
               aria-pressed={version.revision === chosen}
               onClick={() => {
-                shownRevision.value = at === 0 ? undefined : version.revision;
+                shownPast.value = at === 0 ? undefined : versions.slice(at);
               }}
             >
               <code>{summary(version, versions[at + 1])}</code>

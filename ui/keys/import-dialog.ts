@@ -1,13 +1,8 @@
 /** The dialog that imports a file of keys. */
 
 import { shellCommand } from '../../src/base/text/shell-word';
-import { paced } from '../api/api';
 import { t } from '../app/texts';
 import type { Confirmation } from '../components/confirmation';
-import { refresh } from './entries';
-import { Import } from './import';
-import { pairsIn } from './key-file';
-import { putAll } from './store';
 
 /** The file is decoded into one string, and V8 limits strings to just under 512 MiB. */
 const fileBytesMax = 511 << 20;
@@ -18,7 +13,7 @@ export function importDialog(): Confirmation {
     title: t('Import keys'),
     consequence: t('Imports an export file or the output of "etcdctl get -w json". Keys that had a lease are skipped.'),
     command: (form) => shellCommand('quoratectl import', { 'keep-existing': keepsExisting(form) }, 'keys.jsonl'),
-    label: t('Import'),
+    label: t('Preview'),
     fields: [
       { name: 'file', label: t('File'), isFile: true },
       {
@@ -33,14 +28,8 @@ export function importDialog(): Confirmation {
     async run(form, running) {
       const file = form.get('file') as File;
       if (file.size > fileBytesMax) throw new Error(t('The file is too large for a browser. Use "quoratectl import".'));
-      const pairs = pairsIn(new Uint8Array(await file.arrayBuffer()));
-      if (pairs.length > 0 && pairs.every(({ value }) => value.length === 0))
-        throw new Error(
-          t('The file has no values. To store empty values, use "quoratectl import --allow-empty-values".'),
-        );
-      return new Import(pairs, (batch) => paced(() => putAll(batch, keepsExisting(form)), running.stopped), running)
-        .run()
-        .finally(refresh);
+      const { reviewOf } = await import('./import-review');
+      return reviewOf(new Uint8Array(await file.arrayBuffer()), keepsExisting(form), running);
     },
   };
 }

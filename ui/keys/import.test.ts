@@ -1,10 +1,11 @@
 // Proves: an import writes keys in order, retries transient failures, and always reports its progress.
-import { deepEqual, equal, rejects } from 'node:assert/strict';
+import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { bytesOf, shownKey } from '../api/bytes';
 import { ApiError } from '../api/errors';
 import { Import } from './import';
+import { planToKeep, planToOverwrite } from './import-plan';
 
 const numbered = (count: number) => Array.from({ length: count }, (_, i) => `k${i}`);
 
@@ -14,7 +15,7 @@ function importOf(keys: readonly string[], before: (batch: readonly string[]) =>
   const batches: number[] = [];
   const progress: string[] = [];
   const job = new Import(
-    keys.map((key) => ({ key: bytesOf(key), value: bytesOf(''), hasLease: key === 'leased' })),
+    planToKeep(keys.map((key) => ({ key: bytesOf(key), value: bytesOf(''), hasLease: key === 'leased' }))),
     async (pairs) => {
       const [batch, size] = [pairs.map(({ key }) => shownKey(key)), stored.size];
       batches.push(batch.length);
@@ -98,4 +99,32 @@ test('a transaction that timed out is reported as possibly written', async (t) =
     throw new ApiError('etcdserver: request timed out');
   });
   await rejects(withoutPauses(t, job.run), /Imported 0 of 2 keys. The next 2 may also have been written./);
+});
+
+test('keys that a retry finds written are not said to have existed', async (t) => {
+  const failures = [new TypeError('Failed to fetch')];
+  const job = importOf(['exists'], () => {
+    if (failures.length > 0) throw failures.shift();
+  });
+  match(await withoutPauses(t, job.run), /^Imported 0 of 1 keys. A response was lost, so 1 more may have/);
+});
+
+test('an overwrite is conditional on the revisions that its plan has seen', async () => {
+  const stored = new Map([
+    ['other', { value: bytesOf('old'), modRevision: 5, lease: 0n }],
+    ['same', { value: bytesOf('new'), modRevision: 6, lease: 0n }],
+    ['expires', { value: bytesOf('new'), modRevision: 7, lease: 9n }],
+  ]);
+  const pair = (key: string, value = 'new') => ({ key: bytesOf(key), value: bytesOf(value), hasLease: false });
+  const file = [pair('fresh', 'first'), pair('other'), pair('same'), pair('expires'), pair('fresh')];
+  const plan = await planToOverwrite(file, async (keys) => keys.map((key) => stored.get(shownKey(key))));
+  deepEqual(
+    plan.puts.map(({ key, value, revision, losesLease }) => [shownKey(key), shownKey(value), revision, losesLease]),
+    [
+      ['fresh', 'new', 0, false],
+      ['other', 'new', 5, false],
+      ['expires', 'new', 7, true],
+    ],
+  );
+  equal(plan.same, 1);
 });

@@ -10,7 +10,7 @@ export interface Token {
 export interface LineOfJson {
   readonly indent: number;
   readonly tokens: readonly Token[];
-  /** The field's path, such as `review.above`. Undefined for a line with only a closing bracket. */
+  /** The field's path, such as `review.above`, with a number if it repeats. Undefined for a closing bracket. */
   readonly path: string | undefined;
 }
 
@@ -63,6 +63,7 @@ export function linesOf(text: string): readonly LineOfJson[] {
   const levels: Level[] = [];
   let tokens: Token[] = [];
   let path: string | undefined = '';
+  const uses = new Map<string, number>();
   const end = (indent: number) => {
     if (tokens.length > 0) lines.push({ indent, tokens, path });
     [tokens, path] = [[], undefined];
@@ -76,7 +77,10 @@ export function linesOf(text: string): readonly LineOfJson[] {
       levels.pop();
     } else if (tokens.length === 0 && level !== undefined && word !== ',') {
       const name = level.isList ? String(level.count++) : JSON.parse(word);
-      path = level.path === '' ? name : `${level.path}.${name}`;
+      const full = level.path === '' ? name : `${level.path}.${name}`;
+      const use = (uses.get(full) ?? 0) + 1;
+      uses.set(full, use);
+      path = use === 1 ? full : `${full} (${use})`;
     }
     const isName = all[at + 1] === ':' && word.startsWith('"');
     const kind = isName ? 'name' : word.startsWith('"') ? 'string' : /^[{}[\],:]$/.test(word) ? 'sign' : 'literal';

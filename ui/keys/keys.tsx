@@ -6,6 +6,7 @@ import { navigate, route } from '../app/route';
 import { t } from '../app/texts';
 import { showConfirmation } from '../components/confirmation';
 import { hasQuorum } from '../live/facts';
+import { deleteFolderDialog } from './delete-folder';
 import { drafts, newKeyDraft } from './drafts';
 import { Editor } from './editor';
 import { refresh, reveal } from './entries';
@@ -20,27 +21,20 @@ import { Search } from './search';
 import { Tree } from './tree';
 import { Value } from './value';
 
-/** The tree's refresh interval. It does not refresh while the pointer is over it. */
-const refreshMs = 4000;
-
 export function Keys() {
   const { param: path } = route.value;
   const { revision } = keyFilter.value;
   const [isNew, setIsNew] = useState(drafts.has(newKeyDraft));
+  /** The folder that was selected after the open key, which stays open. */
+  const [chosenFolder, chooseFolder] = useState<string | undefined>(undefined);
   useEffect(() => {
+    chooseFolder(undefined);
     if (path !== '') reveal(typedKey(path));
   }, [path]);
   useEffect(() => {
     if (path !== '') void openAt(typedKey(path), revision);
   }, [path, revision]);
-  useEffect(() => {
-    const timer = setInterval(() => {
-      const isAimedAt = document.querySelector('.tree:hover, .tree:focus-visible') !== null;
-      if (!document.hidden && !isAimedAt) void refresh();
-    }, refreshMs);
-    return () => clearInterval(timer);
-  }, []);
-  const folder = path.replace(/[^/]*$/, '');
+  const folder = chosenFolder ?? path.replace(/[^/]*$/, '');
   const opened = path === '' ? undefined : openKey.value;
   return (
     <div class="keys" data-past={revision !== 0}>
@@ -49,28 +43,43 @@ export function Keys() {
         <Search />
         {isReadOnly.value && <span class="quiet">{t('Read-only. To edit keys, start the member with --ui=on.')}</span>}
         {!hasQuorum.value && <span class="old">▲ {t('No quorum: data may be stale')}</span>}
-        <button type="button" class="plain" onClick={() => showConfirmation(exportDialog(folder, revision))}>
-          {t('Export…')}
-        </button>
-        {canChange.value && hasQuorum.value && revision === 0 && (
-          <>
-            <button type="button" class="plain" onClick={() => showConfirmation(importDialog())}>
-              {t('Import…')}
-            </button>
-            <button type="button" class="plain" onClick={() => showConfirmation(relocateDialog(path))}>
-              {t('Copy or rename…')}
-            </button>
-            <button type="button" onClick={() => setIsNew(true)}>
-              {t('New key…')}
-            </button>
-          </>
-        )}
+        <div class="acts">
+          <button type="button" class="plain" onClick={() => showConfirmation(exportDialog(folder, revision))}>
+            {t('Export…')}
+          </button>
+          {canChange.value && hasQuorum.value && revision === 0 && (
+            <>
+              <button type="button" class="plain" onClick={() => showConfirmation(importDialog())}>
+                {t('Import…')}
+              </button>
+              <button
+                type="button"
+                class="plain"
+                onClick={() => showConfirmation(relocateDialog(chosenFolder ?? path, chosenFolder !== undefined))}
+              >
+                {t('Copy or rename…')}
+              </button>
+              <button
+                type="button"
+                class="plain"
+                onClick={() => showConfirmation(deleteFolderDialog(chosenFolder ?? ''))}
+              >
+                {t('Delete folder…')}
+              </button>
+              <button type="button" onClick={() => setIsNew(true)}>
+                {t('New key…')}
+              </button>
+            </>
+          )}
+        </div>
       </header>
       <RevisionSlider versions={opened?.versions ?? []} />
       <div class="three">
         <Tree
-          chosen={path}
-          onChoose={({ key }) => {
+          chosen={chosenFolder ?? path}
+          onChoose={({ key, keys }) => {
+            chooseFolder(keys === undefined ? undefined : key);
+            if (keys !== undefined) return;
             setIsNew(false);
             navigate('keys', key);
           }}

@@ -1,26 +1,21 @@
 /** Reports a merge, and lets the user resolve its conflicts. */
-import { useState } from 'preact/hooks';
 import { t } from '../app/texts';
 import { whole } from '../components/format';
-import type { Conflict, Merge } from './merge';
+import type { Merging } from './drafts';
+import type { Conflict } from './merge';
 
 export interface MergeNoticeProps {
-  readonly merge: Merge;
+  readonly merging: Merging;
   /** The revision of the other writer's value. */
   readonly revision: number;
-  readonly onText: (text: string) => void;
+  readonly onChoose: (merging: Merging) => void;
   readonly onUndo: () => void;
 }
 
-export function MergeNotice({ merge, revision, onText, onUndo }: MergeNoticeProps) {
-  const [fromThem, setFromThem] = useState<ReadonlySet<string>>(new Set());
-  const choose = (name: string, isTheirs: boolean) => {
-    const chosen = new Set(fromThem);
-    if (isTheirs) chosen.add(name);
-    else chosen.delete(name);
-    setFromThem(chosen);
-    onText(merge.text(chosen));
-  };
+export function MergeNotice({ merging, revision, onChoose, onUndo }: MergeNoticeProps) {
+  const { merge, choices } = merging;
+  const choose = (name: string, isTheirs: boolean) =>
+    onChoose({ ...merging, choices: new Map(choices).set(name, isTheirs) });
   return (
     <div class="theirs" role="alert">
       <b>
@@ -29,7 +24,7 @@ export function MergeNotice({ merge, revision, onText, onUndo }: MergeNoticeProp
         })}
       </b>
       {merge.conflicts.map((conflict) => (
-        <Choice key={conflict.name} conflict={conflict} isTheirs={fromThem.has(conflict.name)} onChoose={choose} />
+        <Choice key={conflict.name} conflict={conflict} isTheirs={choices.get(conflict.name)} onChoose={choose} />
       ))}
       <button type="button" onClick={onUndo}>
         {t('Keep only my version')}
@@ -40,7 +35,8 @@ export function MergeNotice({ merge, revision, onText, onUndo }: MergeNoticeProp
 
 interface ChoiceProps {
   readonly conflict: Conflict;
-  readonly isTheirs: boolean;
+  /** Undefined until the user has chosen. */
+  readonly isTheirs: boolean | undefined;
   readonly onChoose: (name: string, isTheirs: boolean) => void;
 }
 

@@ -16,18 +16,18 @@ export interface OpenKey {
 }
 
 export const openKey = signal<OpenKey | undefined>(undefined);
-/** The revision of the older version that the user has selected. */
-export const shownRevision = signal<number | undefined>(undefined);
+/** The older version that the user has selected, and those before it. Later writes can push them out of `openKey`. */
+export const shownPast = signal<readonly Version[] | undefined>(undefined);
 
 export async function openAt(key: Uint8Array, revision = 0): Promise<void> {
   openKey.value = { key, revision, versions: [], end: 'reading', refusal: '' };
-  shownRevision.value = undefined;
+  shownPast.value = undefined;
   await reread(key);
 }
 
 /** Shows the open key's latest version after a write. */
 export async function showNewest(): Promise<void> {
-  shownRevision.value = undefined;
+  shownPast.value = undefined;
   if (openKey.value !== undefined) await reread(openKey.value.key);
 }
 
@@ -40,12 +40,23 @@ export async function reread(key: Uint8Array): Promise<void> {
     if (opened?.key !== key) return;
     if (now === undefined) openKey.value = { ...opened, versions: [], end: 'all', refusal: '' };
     else if (now.revision !== opened.versions[0]?.revision) {
-      openKey.value = { ...opened, versions: [now], end: 'reading', refusal: '' };
-      await readOlder();
+      if (opened.versions.length === 0) openKey.value = { ...opened, versions: [now], end: 'reading', refusal: '' };
+      const past = await historyOf(key, now.revision - 1, readAtOnce);
+      const known = openKey.value;
+      // A concurrent read may have found a later version.
+      if (known?.key !== key || (known.versions[0]?.revision ?? 0) > now.revision) return;
+      openKey.value = { ...known, ...joined({ ...past, versions: [now, ...past.versions] }, known), refusal: '' };
     } else if (opened.refusal !== '') openKey.value = { ...opened, refusal: '' };
   } catch (cause) {
     recordError(key, cause);
   }
+}
+
+/** Appends the older versions that were already loaded, unless that would leave a gap. */
+function joined(fresh: HistoryPage, known: OpenKey): Pick<OpenKey, 'versions' | 'end'> {
+  const at = known.versions.findIndex(({ revision }) => revision === fresh.versions.at(-1)?.revision);
+  const older = at < 0 || fresh.end === 'all' ? [] : known.versions.slice(at + 1);
+  return older.length === 0 ? fresh : { versions: [...fresh.versions, ...older], end: known.end };
 }
 
 export async function readOlder(): Promise<void> {
@@ -55,7 +66,12 @@ export async function readOlder(): Promise<void> {
   try {
     const past = await historyOf(oldest.key, oldest.revision - 1, readAtOnce);
     if (openKey.value?.key === opened.key && openKey.value.versions.at(-1) === oldest)
-      openKey.value = { ...opened, versions: [...opened.versions, ...past.versions], end: past.end, refusal: '' };
+      openKey.value = {
+        ...opened,
+        versions: [...openKey.value.versions, ...past.versions],
+        end: past.end,
+        refusal: '',
+      };
   } catch (cause) {
     recordError(opened.key, cause);
   }

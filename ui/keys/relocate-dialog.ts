@@ -13,8 +13,8 @@ const jobIn = (form: FormData): Relocation => ({
   isPrefix: form.get('scope') === 'prefix',
 });
 
-/** `from` is the selected key, as it is shown. It may be empty. */
-export function relocateDialog(from: string): Confirmation {
+/** `from` is the selected key or folder, as it is shown. It may be empty. */
+export function relocateDialog(from: string, isFolder: boolean): Confirmation {
   const scopes = [
     ['key', t('this key')],
     ['prefix', t('all keys with this prefix')],
@@ -37,7 +37,7 @@ export function relocateDialog(from: string): Confirmation {
         ],
       },
       { name: 'from', label: t('Source'), value: from },
-      { name: 'scope', label: t('Scope'), options: from === '' ? scopes.toReversed() : scopes },
+      { name: 'scope', label: t('Scope'), options: from === '' || isFolder ? scopes.toReversed() : scopes },
       { name: 'to', label: t('Destination'), value: from },
     ],
     run: async (form, running) => (await import('./relocate')).reviewOf(jobIn(form), running, () => void refresh()),

@@ -1,6 +1,6 @@
 /** Copies or renames through the gateway, with the decisions of `quoratectl cp` and `mv`. It is loaded on first use. */
-import type { Init } from '../../src/base/message-table';
 import {
+  destinationOf,
   type Plan,
   planOf,
   type Relocation,
@@ -8,28 +8,27 @@ import {
   runSteps,
   validateRelocation,
 } from '../../src/cli/ctl/data/relocation';
-import { TxnRequest, TxnResponse } from '../../src/gen/api';
-import { fetchJson, paced } from '../api/api';
 import { shownKey } from '../api/bytes';
 import { errorMessage } from '../api/errors';
-import { type Json, jsonOf, messageIn } from '../api/gateway-json';
 import { t } from '../app/texts';
-import type { Operation, Review } from '../components/confirmation';
+import type { Operation, Review } from '../components/action';
 import { whole } from '../components/format';
+import { outlineOf } from './outline';
+import { txnSender } from './txn-sender';
 
-const keysShown = 20;
+const replacedShown = 10;
 const locksShown = 3;
 
-const send = async (txn: Init<TxnRequest>): Promise<TxnResponse> =>
-  messageIn(TxnResponse, await fetchJson<Json>('v3/kv/txn', jsonOf(TxnRequest, txn)));
+/** Lists the old and the new names. A folder stands for its keys. */
+async function namesOf(job: Relocation): Promise<readonly string[]> {
+  const line = (key: Uint8Array) => `${shownKey(key)} → ${shownKey(destinationOf(job, key))}`;
+  return job.isPrefix ? outlineOf(job.from, line) : [line(job.from)];
+}
 
 /** Makes the plan. The user reviews it before anything is written. */
 export async function reviewOf(job: Relocation, { stopped }: Operation, onChanged: () => void): Promise<Review> {
   if (validateRelocation(job) !== undefined) throw new Error(t('The source and the destination must not overlap.'));
-  const plan = await runSteps(planOf(job), async (txn) => {
-    stopped.throwIfAborted();
-    return paced(() => send(txn), stopped);
-  });
+  const plan = await runSteps(planOf(job), txnSender(stopped));
   if (plan.keys === 0) throw new Error(t('No such key exists.'));
   const { keys, replaced, fitsOneTxn, locks } = plan;
   const how = fitsOneTxn
@@ -42,31 +41,37 @@ export async function reviewOf(job: Relocation, { stopped }: Operation, onChange
     'Some keys belong to locks or elections: {names}. A waiter would take over while the holder goes on working.',
     { names },
   );
+  const renamed = await namesOf(job);
   return {
     text: `${how} ${loss}${locks.length > 0 ? ` ${warning}` : ''}`,
     items: [
-      ...replaced.slice(0, keysShown).map(({ key }) => shownKey(key)),
-      ...(replaced.length > keysShown ? [t('and {n} more', { n: whole(replaced.length - keysShown) })] : []),
+      ...renamed,
+      ...replaced.slice(0, replacedShown).map(({ key }) => t('overwrites {key}', { key: shownKey(key) })),
+      ...(replaced.length > replacedShown ? [t('and {n} more', { n: whole(replaced.length - replacedShown) })] : []),
     ],
     label: replaced.length > 0 ? t('Overwrite') : job.kind === 'copy' ? t('Copy') : t('Rename'),
     isDanger: replaced.length + locks.length > 0,
-    run: (running) => carryOut(job, plan, running).finally(onChanged),
+    async run(running) {
+      if ((await namesOf(job)).join('\n') !== renamed.join('\n'))
+        throw new Error(t('Other clients are changing these keys. Nothing was changed.'));
+      return carryOut(job, plan, running).finally(onChanged);
+    },
   };
 }
 
 async function carryOut(job: Relocation, plan: Plan, { stopped, setProgress }: Operation): Promise<string> {
   const run = new RelocationRun(job, plan);
   const done = () => t('Keys done: {n}.', { n: whole(run.done) });
+  const send = txnSender(stopped);
+  const partly = () => t('Keys done: {n} of {all}.', { n: whole(run.done), all: whole(plan.keys) });
   // The user has agreed to one transaction if the plan promised that.
-  const outcome = await runSteps(run.steps(plan.fitsOneTxn), async (txn) => {
-    stopped.throwIfAborted();
+  const outcome = await runSteps(run.steps(plan.fitsOneTxn), (txn) => {
     setProgress(`${whole(run.done)} / ${whole(plan.keys)}`);
-    return paced(() => send(txn), stopped);
+    return send(txn);
   }).catch((cause: unknown) => {
-    throw new Error(
-      `${stopped.aborted ? t('Stopped.') : errorMessage(cause)} ${done()} ${t('You can safely do it again.')}`,
-    );
+    if (!stopped.aborted) throw new Error(`${errorMessage(cause)}. ${partly()} ${t('You can safely do it again.')}`);
   });
+  if (outcome === undefined) return `${t('Stopped.')} ${partly()} ${t('You can safely do it again.')}`;
   if (outcome.kind === 'rejected')
     throw new Error(
       outcome.reason === 'tooLarge'

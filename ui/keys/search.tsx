@@ -42,7 +42,7 @@ export function Search() {
           </button>
         ))}
       </div>
-      <span class="quiet grow" role="status">
+      <span class="quiet grow found" role="status">
         {found()}
       </span>
     </>

@@ -1,8 +1,11 @@
 /** The key tree. Only the visible rows are rendered, and the arrow keys navigate it. */
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { isRoot } from '../api/access';
+import { usePolled } from '../api/polled';
 import { t } from '../app/texts';
 import { short, size } from '../components/format';
-import { loadMore, refusal, rows, toggle } from './entries';
+import { loadMore, refresh, refusal, rows, toggle } from './entries';
+import { keyFilter } from './filter';
 import { measure, sizeOf } from './sizes';
 import type { Entry, TreeRow } from './tree-rows';
 
@@ -12,11 +15,15 @@ const rowHeight = 24;
 const overscan = 12;
 /** The next page of a folder is read this many rows before it comes into view. */
 const ahead = 100;
+/** The rows stay in place for this long after the pointer has moved over them, so that a click hits its target. */
+const aimingMs = 1000;
 
 export function Tree({ chosen, onChoose }: { chosen: string; onChoose: (entry: Entry) => void }) {
   const box = useRef<HTMLDivElement>(null);
   const [view, setView] = useState({ top: 0, high: 800 });
   const [active, setActive] = useState('');
+  const aimedMs = useRef(-Infinity);
+  usePolled(async () => performance.now() - aimedMs.current > aimingMs && refresh());
   const all = rows.value;
   const at = useMemo(
     () =>
@@ -58,8 +65,8 @@ export function Tree({ chosen, onChoose }: { chosen: string; onChoose: (entry: E
   const press = (row: TreeRow | undefined) => {
     if (row?.kind !== 'entry') return;
     setActive(row.entry.key);
-    if (row.entry.keys === undefined) onChoose(row.entry);
-    else toggle(row.entry);
+    onChoose(row.entry);
+    if (row.entry.keys !== undefined) toggle(row.entry);
   };
   const onKeyDown = (event: KeyboardEvent) => {
     const row = all[at];
@@ -93,6 +100,9 @@ export function Tree({ chosen, onChoose }: { chosen: string; onChoose: (entry: E
         ref={box}
         aria-activedescendant={`row-${at}`}
         onKeyDown={onKeyDown}
+        onPointerMove={() => {
+          aimedMs.current = performance.now();
+        }}
       >
         <div style={{ height: `${all.length * rowHeight}px` }}>
           {shown.map((row, i) => (
@@ -109,13 +119,18 @@ export function Tree({ chosen, onChoose }: { chosen: string; onChoose: (entry: E
         </div>
         {all.length === 0 && (
           <div class="empty" role="treeitem" id="row-0" tabIndex={-1}>
-            {t('There are no keys here that you have permission to read.')}
+            {emptyText()}
           </div>
         )}
         {refusal.value !== '' && <p class="empty bad">{refusal.value}</p>}
       </div>
     </div>
   );
+}
+
+function emptyText(): string {
+  if (!isRoot.value) return t('There are no keys here that you have permission to read.');
+  return keyFilter.value.text === '' ? t('There are no keys.') : t('No key matches the search.');
 }
 
 interface RowProps {

@@ -3,7 +3,7 @@ import { textOf } from '../api/bytes';
 import { t } from '../app/texts';
 import { duration, whole } from '../components/format';
 import { newestSecond, timeOf } from '../live/time-series';
-import { type Change, plainField } from './changes';
+import { type Change, lineName } from './changes';
 import { Hex } from './hex';
 import { isJson, linesOf, type Token } from './json';
 
@@ -70,5 +70,5 @@ function shownLines(text: string): readonly ShownLine[] {
   if (isJson(text)) return linesOf(text).map(({ tokens, indent, path }) => ({ tokens, indent, name: path }));
   return text
     .split('\n')
-    .map((line) => ({ tokens: [{ kind: 'string', text: line }], indent: 0, name: plainField(line)[0] }));
+    .map((line, at) => ({ tokens: [{ kind: 'string', text: line }], indent: 0, name: lineName(at) }));
 }

@@ -11,13 +11,13 @@ import { showConfirmation } from '../components/confirmation';
 import { duration, size, whole } from '../components/format';
 import { leaseOf, secondsLeft } from '../leases/store';
 import { hasQuorum } from '../live/facts';
-import { deleteDialog, restoreDialog, ttlDialog } from './actions';
+import { deleteDialog, permanentDialog, restoreDialog, ttlDialog } from './actions';
 import { lastChanges } from './changes';
 import { drafts } from './drafts';
 import { Editor } from './editor';
 import { isHidden, recognize } from './kubernetes';
 import { ObjectValue } from './object';
-import { type OpenKey, reread, showNewest, shownRevision } from './open-key';
+import { type OpenKey, reread, showNewest, shownPast } from './open-key';
 import { isDeletion, type Version } from './store';
 import { timeAgoOf, ValueText } from './value-text';
 
@@ -35,15 +35,13 @@ export function Value({ opened, onGone }: { opened: OpenKey; onGone: () => void 
   }, [key, isEditing]);
 
   const now = versions[0];
-  const at = versions.findIndex(({ revision }) => revision === shownRevision.value);
-  const shown = versions[Math.max(0, at)];
+  const [shown, ...older] = shownPast.value ?? versions;
   if (now === undefined || shown === undefined)
     return <Missing name={name} isReading={end === 'reading'} refusal={refusal} isPast={revision !== 0} />;
   const isPast = shown !== now || revision !== 0;
   const found = recognize(name, shown.value);
   const text = isDeletion(shown) || isHidden(name, shown.value) ? undefined : textOf(shown.value);
-  const older = versions.slice(Math.max(0, at) + 1);
-  const restorable = isDeletion(shown) ? versions[versions.indexOf(shown) + 1] : isPast ? shown : undefined;
+  const restorable = isDeletion(shown) ? older[0] : isPast ? shown : undefined;
   const mayChange = canChange.value && hasQuorum.value && revision === 0;
   return (
     <section class="value" data-past={isPast}>
@@ -62,6 +60,11 @@ export function Value({ opened, onGone }: { opened: OpenKey; onGone: () => void 
               <button type="button" class="plain" onClick={() => showConfirmation(ttlDialog(now))}>
                 TTL…
               </button>
+              {now.lease !== '0' && (
+                <button type="button" class="plain" onClick={() => showConfirmation(permanentDialog(now))}>
+                  {t('Make permanent…')}
+                </button>
+              )}
               <button type="button" class="plain" onClick={() => showConfirmation(deleteDialog(now, onGone))}>
                 {t('Delete…')}
               </button>

@@ -1,12 +1,9 @@
 /** The leases page, with the holders and waiters of locks. */
 import { Fragment } from 'preact';
 import { useState } from 'preact/hooks';
-import { shellCommand } from '../../src/base/text/shell-word';
 import { visibleText } from '../../src/base/text/visible-text';
-import { fetchJson } from '../api/api';
 import { shownKey } from '../api/bytes';
 import { canChange } from '../api/can-change';
-import { decimalOf } from '../api/ids';
 import { usePolled } from '../api/polled';
 import { linkTo } from '../app/route';
 import { t } from '../app/texts';
@@ -15,7 +12,8 @@ import { showConfirmation } from '../components/confirmation';
 import { whole } from '../components/format';
 import { agoOf } from '../keys/value-text';
 import type { Contender, Coordination, Service, WaitList } from './locks';
-import { type Lease, type LeaseList, leaseOf, leasesMax, readLeases, secondsLeft } from './store';
+import { type Revocation, revokeDialog } from './revoke-dialog';
+import { type Lease, type LeaseList, leasesMax, readLeases, secondsLeft } from './store';
 
 /** How many keys are listed per lease. The rest are shown as a count. */
 const keysShown = 3;
@@ -24,33 +22,18 @@ const keysShown = 3;
 const readCoordination = async () => (await import('./locks')).readCoordination();
 
 /** Opens the dialog that revokes a lease. */
-type End = (lease: {
-  readonly id: string;
-  readonly name: string;
-  readonly consequence: string;
-  /** Throws if `consequence` is no longer true. */
-  readonly recheck?: () => Promise<void>;
-}) => void;
+type End = (revocation: Revocation) => void;
 
 export function Leases() {
   const [part, setPart] = useState('');
   const [progress, setProgress] = useState<readonly [done: number, all: number]>([0, 0]);
   const read = async () => ({ ...(await readLeases(part, (done, count) => setProgress([done, count]))), part });
   const [all, locks] = [usePolled(read, part), usePolled(readCoordination)];
-  const end: End = ({ id, name, consequence, recheck }) =>
-    showConfirmation({
-      title: t('Revoke the lease of {name}?', { name }),
-      consequence,
-      command: shellCommand('quoratectl lease revoke', id),
-      label: t('Revoke lease'),
-      isDanger: true,
-      async run() {
-        await recheck?.();
-        await fetchJson('v3/lease/revoke', { ID: decimalOf(id) });
-        all.refresh();
-        locks.refresh();
-      },
-    });
+  const refresh = () => {
+    all.refresh();
+    locks.refresh();
+  };
+  const end: End = (revocation) => showConfirmation(revokeDialog(revocation, refresh));
   const { lists = [], services = [], clients, isAll = true } = locks.data ?? {};
   const refusal = all.error || locks.error;
   return (
@@ -115,30 +98,6 @@ function WaitListRow({ list: { name, holders, waiting, more, items, behind }, cl
     const { user = '', address = '' } = clients?.get(lease) ?? {};
     return visibleText([user, address].filter(Boolean).join(' @ '));
   };
-  const consequence = t(
-    'The lock passes to the next waiter without the consent of its holder. If the holder is still running, both may briefly do the same work.',
-  );
-  // One lease can carry several locks, and other keys.
-  const release = async ({ lease, key }: Contender) => {
-    const readKeys = () =>
-      leaseOf(decimalOf(lease), true).then(
-        ({ keys = [] }) => keys.map(shownKey).sort(),
-        () => undefined,
-      );
-    const keys = await readKeys();
-    const recheck = async () => {
-      const isSame =
-        JSON.stringify(await readKeys()) === JSON.stringify(keys) && keys?.includes(shownKey(key)) !== false;
-      if (!isSame) throw new Error(t('The keys of this lease have changed, so it was not revoked.'));
-    };
-    const others = keys?.filter((each) => each !== shownKey(key));
-    const loss =
-      others?.length === 0
-        ? ''
-        : ` ${t('Other keys of this lease that will be deleted: {n}.', { n: others?.length ?? '?' })}`;
-    const named = others?.slice(0, keysShown).join(', ') ?? '';
-    end({ id: lease, name: visibleText(name), consequence: `${consequence}${loss} ${named}`.trimEnd(), recheck });
-  };
   return (
     <tr>
       <th scope="row" class="mono">
@@ -176,7 +135,7 @@ function WaitListRow({ list: { name, holders, waiting, more, items, behind }, cl
           items === undefined &&
           holders.map((holder) => (
             <div key={holder.since}>
-              <button type="button" class="plain" onClick={() => void release(holder)}>
+              <button type="button" class="plain" onClick={() => end({ id: holder.lease, lock: { name, holder } })}>
                 {t('Release')}
                 {holders.length > 1 && ` ${holder.lease}`}…
               </button>
@@ -222,14 +181,19 @@ const Who = ({ contender: { who, since } }: { contender: Contender }) => (
   </>
 );
 
-function All({ found: { total, leases }, isFiltered, end }: { found: LeaseList; isFiltered: boolean; end: End }) {
+function headingOf({ total, compared, leases }: LeaseList): string {
+  const counts = { n: leases.length, compared: whole(compared), total: whole(total) };
+  if (total <= leasesMax) return t('Leases by time remaining');
+  return compared === total
+    ? t('The {n} of {total} leases that expire first', counts)
+    : t('The {n} that expire first in a sample of {compared} of {total} leases', counts);
+}
+
+function All({ found, isFiltered, end }: { found: LeaseList; isFiltered: boolean; end: End }) {
+  const { total, leases } = found;
   return (
     <section>
-      <h2>
-        {total > leasesMax
-          ? t('{n} of {total} leases, by time remaining', { n: leasesMax, total: whole(total) })
-          : t('Leases by time remaining')}
-      </h2>
+      <h2>{headingOf(found)}</h2>
       {total === 0 && !isFiltered && (
         <div class="empty">
           <p>{t('There are no leases. Keys attached to a lease are deleted when it expires. To grant one:')}</p>
@@ -250,7 +214,6 @@ function All({ found: { total, leases }, isFiltered, end }: { found: LeaseList; 
 function LeaseRow({ lease, end }: { lease: Lease; end: End }) {
   const { id, granted, keys } = lease;
   const left = secondsLeft(lease);
-  const consequence = t('Attached keys that will be deleted: {n}.', { n: keys?.length ?? '?' });
   return (
     <tr>
       <th scope="row" class="mono">
@@ -269,7 +232,7 @@ function LeaseRow({ lease, end }: { lease: Lease; end: End }) {
       <td class="number">{t('{n} of {all} s', { n: left, all: granted })}</td>
       <td class="number">
         {canChange.value && (
-          <button type="button" class="plain" onClick={() => end({ id, name: id, consequence })}>
+          <button type="button" class="plain" onClick={() => end({ id })}>
             {t('Revoke')}…
           </button>
         )}

@@ -132,6 +132,13 @@ async function withValue(pair: LeasedPair): Promise<LeasedPair> {
   return { ...pair, value: fromBase64(kvs?.[0]?.value ?? '') };
 }
 
+/** False once the contender has left, even if it has come back with the same key and now waits. */
+export async function isStillThere({ key, since }: Contender): Promise<boolean> {
+  const request = { key: toBase64(key), keys_only: true };
+  const { kvs } = await fetchJson<{ kvs?: { create_revision: string }[] }>('v3/kv/range', request);
+  return Number(kvs?.[0]?.create_revision) === since;
+}
+
 function contenderOf({ pair, kind = 'lock', state }: Partial<LockState<LeasedPair>> & { pair: LeasedPair }): Contender {
   const lease = hexOf(String(pair.lease));
   // Never show a Kubernetes object as a name, because it may be a Secret.

@@ -1,7 +1,7 @@
 /** Loads leases, with their keys and remaining TTLs. */
 import { fetchJson } from '../api/api';
 import { fromBase64 } from '../api/bytes';
-import { hexOf } from '../api/ids';
+import { decimalOf, hexOf } from '../api/ids';
 import { newestSecond } from '../live/time-series';
 import { inParallel } from './in-parallel';
 
@@ -18,11 +18,15 @@ export interface Lease {
 
 export interface LeaseList {
   readonly total: number;
+  /** How many leases had their TTL read. */
+  readonly compared: number;
+  /** Those of them that expire first. */
   readonly leases: readonly Lease[];
 }
 
-/** Details are loaded for at most this many leases. The rest are only counted. */
 export const leasesMax = 50;
+/** Each TTL takes a request, so further leases are only counted. */
+const comparedMax = 1000;
 
 interface TimeToLive {
   readonly TTL?: string;
@@ -34,13 +38,20 @@ interface TimeToLive {
 export async function readLeases(part: string, progress: (done: number, all: number) => void): Promise<LeaseList> {
   const { leases = [] } = await fetchJson<{ leases?: { ID: string }[] }>('v3/lease/leases', {});
   const wanted = leases.filter(({ ID }) => hexOf(ID).padStart(16, '0').includes(part.trim().toLowerCase()));
-  const shown = wanted.slice(0, leasesMax);
+  const ids = wanted.slice(0, comparedMax).map(({ ID }) => ID);
   // A user who cannot read the keys can still see the TTL.
-  const read = ({ ID }: { ID: string }) => leaseOf(ID, true).catch(() => leaseOf(ID, false));
-  progress(0, shown.length);
-  const found = await inParallel(shown, read, (done) => progress(done, shown.length));
-  return { total: wanted.length, leases: found.filter(({ ttl }) => ttl >= 0).toSorted((a, b) => a.ttl - b.ttl) };
+  const withKeys = (ID: string) => leaseOf(ID, true).catch(() => leaseOf(ID, false));
+  const isFew = ids.length <= leasesMax;
+  progress(0, ids.length);
+  const read = isFew ? withKeys : (ID: string) => leaseOf(ID, false);
+  const first = byExpiry(await inParallel(ids, read, (done) => progress(done, ids.length))).slice(0, leasesMax);
+  const found = isFew ? first : byExpiry(await inParallel(first, ({ id }) => withKeys(decimalOf(id))));
+  return { total: wanted.length, compared: ids.length, leases: found };
 }
+
+const expiryMsOf = ({ readMs, ttl }: Lease): number => readMs + 1000 * ttl;
+const byExpiry = (leases: readonly Lease[]): readonly Lease[] =>
+  leases.filter(({ ttl }) => ttl >= 0).toSorted((a, b) => expiryMsOf(a) - expiryMsOf(b));
 
 export async function leaseOf(ID: string, withKeys: boolean): Promise<Lease> {
   const {

@@ -2,7 +2,8 @@
 import { resultsIn, send } from '../api/api';
 import { fromBase64 } from '../api/bytes';
 import { t } from '../app/texts';
-import type { Confirmation, Operation } from '../components/confirmation';
+import type { Operation } from '../components/action';
+import type { Confirmation } from '../components/confirmation';
 import { download } from '../components/download';
 import { size } from '../components/format';
 

@@ -107,6 +107,18 @@ function File({ sizeBytes, inUseBytes, quotaBytes, vitals }: View) {
   );
 }
 
+async function compact(revision: number): Promise<string> {
+  await fetchJson('v3/kv/compaction', { revision: String(revision) });
+  return t('Compacted the history before revision {n}.', { n: whole(revision) });
+}
+
+async function defragment(): Promise<string> {
+  const readSize = async () => size(Number((await fetchJson<{ dbSize: string }>('v3/maintenance/status', {})).dbSize));
+  const before = await readSize();
+  await fetchJson('v3/maintenance/defragment', {});
+  return t('Defragmented. The database had {before}, and now has {after}.', { before, after: await readSize() });
+}
+
 function actions(): readonly Action[] {
   const revision = ownMember.value?.view?.revision ?? 0;
   const name = ownMember.value === undefined ? '' : nameOf(ownMember.value);
@@ -124,7 +136,7 @@ function actions(): readonly Action[] {
         command: shellCommand('quoratectl compaction', revision),
         label: t('Compact history'),
         isDanger: true,
-        run: () => fetchJson('v3/kv/compaction', { revision: String(revision) }),
+        run: () => compact(revision),
       },
     },
     {
@@ -140,7 +152,7 @@ function actions(): readonly Action[] {
         ),
         command: 'quoratectl defrag',
         label: t('Defragment {name}', { name }),
-        run: () => fetchJson('v3/maintenance/defragment', {}),
+        run: defragment,
       },
     },
     {

@@ -5,8 +5,10 @@ import { rangeEndOfPrefix } from '../../src/base/keys/range-ends';
 import { type ShellFlags, shellCommand, type Word } from '../../src/base/text/shell-word';
 import { fetchJson } from '../api/api';
 import { t } from '../app/texts';
+import type { Effect } from '../components/action';
 import { type Confirmation, textIn } from '../components/confirmation';
-import { type Accounts, type Permission, shownRange, typedRange, wireRange } from './store';
+import { effects, typeAfterGrant } from './effects';
+import { type Accounts, type Permission, readAccounts, shownAccess, shownRange, typedRange, wireRange } from './store';
 
 export interface Form extends Confirmation {
   /** The label of the button that opens the form. */
@@ -22,6 +24,18 @@ function rangeWords({ key, end }: Pick<Permission, 'key' | 'end'>): readonly (Wo
   return equalBytes(end, rangeEndOfPrefix(key)) ? [{ prefix: true }, from] : [from, end];
 }
 
+/** Describes a change from the current users and roles. */
+const effectOn = (known: Accounts, describe: (now: Accounts, form: FormData) => Effect) => async () => {
+  const now = await readAccounts(known);
+  return (form: FormData) => describe(now, form);
+};
+
+function newNameIn(form: FormData): string {
+  const name = textIn(form, 'name');
+  if (name !== name.trim()) throw new Error(t('A name must not begin or end with a space.'));
+  return name;
+}
+
 export const userForms = {
   add: (): Form => ({
     button: t('Add user'),
@@ -33,36 +47,44 @@ export const userForms = {
       { name: 'name', label: t('Name') },
       { name: 'password', label: t('Password'), isSecret: true },
     ],
-    run: (form) => fetchJson('v3/auth/user/add', { name: textIn(form, 'name'), password: textIn(form, 'password') }),
+    run: async (form) => fetchJson('v3/auth/user/add', { name: newNameIn(form), password: textIn(form, 'password') }),
   }),
 
-  roles: (roles: Accounts['roles'], user: string, granted: readonly string[]): Form => ({
-    button: t('Roles'),
-    title: t('Roles of {name}', { name: user }),
-    consequence: t('The change applies to the next request from this user.'),
-    command(form) {
-      const role = textIn(form, 'role');
-      return shellCommand(`quoratectl user ${granted.includes(role) ? 'revoke' : 'grant'}-role`, user, role);
-    },
-    label: t('Change'),
-    fields: [
-      {
-        name: 'role',
-        label: t('Role'),
-        // Choosing a role that the user already has revokes it.
-        options: [...new Set([...roles.map(({ name }) => name), 'root'])].map((name) => [
-          name,
-          granted.includes(name) ? t('revoke {name}', { name }) : t('grant {name}', { name }),
-        ]),
+  roles(known: Accounts, user: string): Form {
+    // Choosing a role that the user already has revokes it.
+    const isRevoked = (role: string) => known.users.some(({ name, roles }) => name === user && roles.includes(role));
+    const names = [...new Set([...known.roles.map(({ name }) => name), 'root'])];
+    return {
+      button: t('Roles'),
+      title: t('Roles of {name}', { name: user }),
+      consequence: t('The change applies to the next request from this user.'),
+      command(form) {
+        const role = textIn(form, 'role');
+        return shellCommand(`quoratectl user ${isRevoked(role) ? 'revoke' : 'grant'}-role`, user, role);
       },
-    ],
-    run: (form) => {
-      const role = textIn(form, 'role');
-      return granted.includes(role)
-        ? fetchJson('v3/auth/user/revoke', { name: user, role })
-        : fetchJson('v3/auth/user/grant', { user, role });
-    },
-  }),
+      label: t('Change'),
+      fields: [
+        {
+          name: 'role',
+          label: t('Role'),
+          options: [
+            ['', t('Choose…')],
+            ...names.map((name) => [name, t(isRevoked(name) ? 'revoke {name}' : 'grant {name}', { name })] as const),
+          ],
+        },
+      ],
+      readEffect: effectOn(known, (now, form) => {
+        const role = textIn(form, 'role');
+        return effects.changeRole(now, { user, role, isRevoked: isRevoked(role) });
+      }),
+      run(form) {
+        const role = textIn(form, 'role');
+        return isRevoked(role)
+          ? fetchJson('v3/auth/user/revoke', { name: user, role })
+          : fetchJson('v3/auth/user/grant', { user, role });
+      },
+    };
+  },
 
   password: (name: string): Form => ({
     button: t('Password'),
@@ -74,13 +96,14 @@ export const userForms = {
     run: (form) => fetchJson('v3/auth/user/changepw', { name, password: textIn(form, 'password') }),
   }),
 
-  remove: (name: string): Form => ({
+  remove: (known: Accounts, name: string): Form => ({
     button: t('Delete'),
     title: t('Delete user {name}?', { name }),
     consequence: t('Clients of this user lose access immediately. No keys are deleted.'),
     command: shellCommand('quoratectl user delete', name),
     label: t('Delete {name}', { name }),
     isDanger: true,
+    readEffect: effectOn(known, (now) => effects.deleteUser(now, name)),
     run: () => fetchJson('v3/auth/user/delete', { name }),
   }),
 };
@@ -93,57 +116,65 @@ export const roleForms = {
     command: (form) => shellCommand('quoratectl role add', textIn(form, 'name')),
     label: t('Add role'),
     fields: [{ name: 'name', label: t('Name') }],
-    run: (form) => fetchJson('v3/auth/role/add', { name: textIn(form, 'name') }),
+    run: async (form) => fetchJson('v3/auth/role/add', { name: newNameIn(form) }),
   }),
 
-  grant: (name: string): Form => ({
-    button: t('Grant'),
-    title: t('Grant a permission to {name}', { name }),
-    consequence: t('It applies to all users with this role. End the key with * to match a prefix.'),
-    command: (form) =>
-      shellCommand(
-        'quoratectl role grant-permission',
-        name,
-        textIn(form, 'type').toLowerCase(),
-        ...rangeWords(typedRange(textIn(form, 'range'))),
-      ),
-    label: t('Grant permission'),
-    fields: [
-      {
-        name: 'type',
-        label: t('Access'),
-        options: [
-          ['READ', t('read')],
-          ['WRITE', t('write')],
-          ['READWRITE', t('read and write')],
-        ],
+  grant(known: Accounts, name: string): Form {
+    let latest = known;
+    const askedIn = (form: FormData): Permission => ({
+      type: textIn(form, 'type') as Permission['type'],
+      ...typedRange(textIn(form, 'range')),
+    });
+    const typeIn = (form: FormData) => typeAfterGrant(latest, name, askedIn(form));
+    return {
+      button: t('Grant'),
+      title: t('Grant a permission to {name}', { name }),
+      consequence: t('It applies to all users with this role. End the key with * to match a prefix.'),
+      command: (form) =>
+        shellCommand(
+          'quoratectl role grant-permission',
+          name,
+          typeIn(form).toLowerCase(),
+          ...rangeWords(askedIn(form)),
+        ),
+      label: t('Grant permission'),
+      fields: [
+        {
+          name: 'type',
+          label: t('Access'),
+          options: (['READ', 'WRITE', 'READWRITE'] as const).map((type) => [type, shownAccess(type)]),
+        },
+        { name: 'range', label: t('Key'), placeholder: 'app/*' },
+      ],
+      async readEffect() {
+        const now = await readAccounts(latest);
+        latest = now;
+        return (form) => effects.grant(now, name, askedIn(form));
       },
-      { name: 'range', label: t('Key'), placeholder: 'app/*' },
-    ],
-    run: (form) =>
-      fetchJson('v3/auth/role/grant', {
-        name,
-        perm: { permType: textIn(form, 'type'), ...wireRange(typedRange(textIn(form, 'range'))) },
-      }),
-  }),
+      run: (form) =>
+        fetchJson('v3/auth/role/grant', { name, perm: { permType: typeIn(form), ...wireRange(askedIn(form)) } }),
+    };
+  },
 
-  revoke: (role: string, permission: Permission): Form => ({
+  revoke: (known: Accounts, role: string, permission: Permission): Form => ({
     button: t('Revoke'),
     title: t('Revoke access to {range}?', { range: shownRange(permission) }),
     consequence: t('Users with the role {role} lose access to these keys, unless another role grants it.', { role }),
     command: shellCommand('quoratectl role revoke-permission', role, ...rangeWords(permission)),
     label: t('Revoke permission'),
     isDanger: true,
+    readEffect: effectOn(known, (now) => effects.revoke(now, role, permission)),
     run: () => fetchJson('v3/auth/role/revoke', { role, ...wireRange(permission) }),
   }),
 
-  remove: (role: string): Form => ({
+  remove: (known: Accounts, role: string): Form => ({
     button: t('Delete'),
     title: t('Delete role {role}?', { role }),
     consequence: t('Users with this role lose its permissions.'),
     command: shellCommand('quoratectl role delete', role),
     label: t('Delete {name}', { name: role }),
     isDanger: true,
+    readEffect: effectOn(known, (now) => effects.deleteRole(now, role)),
     run: () => fetchJson('v3/auth/role/delete', { role }),
   }),
 };

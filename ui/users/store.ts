@@ -1,10 +1,11 @@
 /** Loads users and roles, and computes which keys they can access. */
 
-import { signal } from '@preact/signals';
 import { rangeEndOfPrefix } from '../../src/base/keys/range-ends';
 import { fetchJson } from '../api/api';
 import { binaryStringOf, bytesOf, fromBase64, shownKey, toBase64, typedKey } from '../api/bytes';
 import { errorMessage } from '../api/errors';
+import { t } from '../app/texts';
+import { inParallel } from '../leases/in-parallel';
 
 export interface Permission {
   readonly type: 'READ' | 'WRITE' | 'READWRITE';
@@ -14,12 +15,11 @@ export interface Permission {
 }
 
 export interface Accounts {
+  /** It changes with each change of a user or a role. */
+  readonly revision: string | undefined;
   readonly users: readonly { readonly name: string; readonly roles: readonly string[] }[];
   readonly roles: readonly { readonly name: string; readonly permissions: readonly Permission[] }[];
 }
-
-export const store = signal<Accounts | undefined>(undefined);
-export const refusal = signal('');
 
 interface Perm {
   readonly permType?: Permission['type'];
@@ -27,29 +27,34 @@ interface Perm {
   readonly range_end?: string;
 }
 
-export async function readAccounts(): Promise<void> {
-  try {
-    const { users = [] } = await fetchJson<{ users?: string[] }>('v3/auth/user/list', {});
-    const { roles = [] } = await fetchJson<{ roles?: string[] }>('v3/auth/role/list', {});
-    const rolesOf = async (name: string) => ({
-      name,
-      roles: (await fetchJson<{ roles?: string[] }>('v3/auth/user/get', { name })).roles ?? [],
-    });
-    const permissionsOf = async (name: string) => ({
-      name,
-      permissions: ((await fetchJson<{ perm?: Perm[] }>('v3/auth/role/get', { role: name })).perm ?? []).map(
-        permissionOf,
-      ),
-    });
-    store.value = {
-      users: await Promise.all(users.map(rolesOf)),
-      roles: await Promise.all(roles.map(permissionsOf)),
-    };
-    refusal.value = '';
-  } catch (cause) {
-    refusal.value = errorMessage(cause);
-  }
+/** Reads all users and roles. That takes a request for each, so `known` is returned if it is still current. */
+export async function readAccounts(known?: Accounts): Promise<Accounts> {
+  const { authRevision: revision } = await fetchJson<{ authRevision?: string }>('v3/auth/status', {});
+  // This also fails if the caller may no longer see `known`.
+  const { users = [] } = await fetchJson<{ users?: string[] }>('v3/auth/user/list', {});
+  if (revision !== undefined && known?.revision === revision) return known;
+  const { roles = [] } = await fetchJson<{ roles?: string[] }>('v3/auth/role/list', {});
+  const readUser = async (name: string) => ({
+    name,
+    roles: (await fetchJson<{ roles?: string[] }>('v3/auth/user/get', { name })).roles ?? [],
+  });
+  const readRole = async (name: string) => ({
+    name,
+    permissions: ((await fetchJson<{ perm?: Perm[] }>('v3/auth/role/get', { role: name })).perm ?? []).map(
+      permissionOf,
+    ),
+  });
+  return { revision, users: await readEach(users, readUser), roles: await readEach(roles, readRole) };
 }
+
+/** Skips the names that have been deleted since they were listed. */
+async function readEach<T>(names: readonly string[], read: (name: string) => Promise<T>): Promise<readonly T[]> {
+  const skip = (cause: unknown) => (errorMessage(cause).includes('name not found') ? undefined : Promise.reject(cause));
+  return (await inParallel(names, (name) => read(name).catch(skip))).filter((found) => found !== undefined);
+}
+
+export const shownAccess = (type: Permission['type']): string =>
+  ({ READ: t('read'), WRITE: t('write'), READWRITE: t('read and write') })[type];
 
 const permissionOf = ({ permType = 'READ', key = '', range_end: end = '' }: Perm): Permission => ({
   type: permType,

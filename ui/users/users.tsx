@@ -1,21 +1,28 @@
 /** The users and roles page, with an access check. */
 
-import { useEffect, useState } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import { shellCommand } from '../../src/base/text/shell-word';
 import { canManage } from '../api/access';
 import { cluster } from '../api/cluster';
-import { token } from '../app/session';
+import { isDenial } from '../api/errors';
+import { usePolled } from '../api/polled';
 import { t } from '../app/texts';
 import { Command } from '../components/command';
 import { showConfirmation } from '../components/confirmation';
+import { Refusal } from '../components/list-notes';
 import { type Form, roleForms, switchForm, userForms } from './forms';
-import { type Accounts, readAccounts, refusal, roleThatAllows, shownRange, store } from './store';
+import { type Accounts, readAccounts, roleThatAllows, shownAccess, shownRange } from './store';
+
+type Open = (form: Form) => void;
 
 export function Users() {
   const isEnabled = cluster.value?.hasUsers === true;
-  // What the user may see changes with each login.
-  useEffect(() => void readAccounts(), [isEnabled, token.value]);
-  const found = store.value;
+  const known = useRef<Accounts | undefined>(undefined);
+  const { data: found, error, refresh } = usePolled(() => readAccounts(known.current), String(isEnabled));
+  known.current = found;
+  const open: Open = (form) =>
+    showConfirmation({ ...form, run: (filled, running) => form.run(filled, running).finally(refresh) });
+  const name = cluster.value?.access.user ?? '';
   const isKnown = found !== undefined && cluster.value !== undefined;
   return (
     <div class="page">
@@ -34,27 +41,17 @@ export function Users() {
           </button>
         )}
       </header>
-      {refusal.value !== '' && <Refusal />}
-      {found !== undefined && refusal.value === '' && (
+      <Refusal reason={error} />
+      {isDenial(error) && name !== '' && <Command text={shellCommand('quoratectl user get', name)} />}
+      {found !== undefined && (
         <>
           {found.users.length > 0 && <AccessCheck found={found} />}
           <div class="halves">
-            <UserList {...found} />
-            <RoleList {...found} />
+            <UserList found={found} open={open} />
+            <RoleList found={found} open={open} />
           </div>
         </>
       )}
-    </div>
-  );
-}
-
-function Refusal() {
-  const name = cluster.value?.access.user ?? '';
-  return (
-    <div class="empty">
-      <p>{t('Viewing users and roles requires the root role.')}</p>
-      <code>{refusal.value}</code>
-      {name !== '' && <Command text={shellCommand('quoratectl user get', name)} />}
     </div>
   );
 }
@@ -106,12 +103,13 @@ function AccessCheck({ found }: { found: Accounts }) {
   );
 }
 
-function UserList({ users, roles: all }: Accounts) {
+function UserList({ found, open }: { found: Accounts; open: Open }) {
+  const { users } = found;
   return (
     <section>
       <div class="head">
         <h2 class="grow">{t('Users')}</h2>
-        {canManage.value && <ActionButtons forms={[userForms.add()]} />}
+        {canManage.value && <ActionButtons open={open} forms={[userForms.add()]} />}
       </div>
       <table>
         <tbody>
@@ -122,8 +120,9 @@ function UserList({ users, roles: all }: Accounts) {
               {canManage.value && (
                 <td>
                   <ActionButtons
+                    open={open}
                     about={name}
-                    forms={[userForms.roles(all, name, roles), userForms.password(name), userForms.remove(name)]}
+                    forms={[userForms.roles(found, name), userForms.password(name), userForms.remove(found, name)]}
                   />
                 </td>
               )}
@@ -136,12 +135,13 @@ function UserList({ users, roles: all }: Accounts) {
   );
 }
 
-function RoleList({ roles }: Accounts) {
+function RoleList({ found, open }: { found: Accounts; open: Open }) {
+  const { roles } = found;
   return (
     <section>
       <div class="head">
         <h2 class="grow">{t('Roles')}</h2>
-        {canManage.value && <ActionButtons forms={[roleForms.add()]} />}
+        {canManage.value && <ActionButtons open={open} forms={[roleForms.add()]} />}
       </div>
       <table>
         <tbody>
@@ -152,10 +152,13 @@ function RoleList({ roles }: Accounts) {
                 {name === 'root' && t('full access')}
                 {permissions.map((each) => (
                   <div class="permission" key={`${each.type}${shownRange(each)}`}>
-                    {{ READ: t('read'), WRITE: t('write'), READWRITE: t('read and write') }[each.type]}{' '}
-                    <code>{shownRange(each)}</code>
+                    {shownAccess(each.type)} <code>{shownRange(each)}</code>
                     {canManage.value && (
-                      <ActionButtons forms={[roleForms.revoke(name, each)]} about={shownRange(each)} />
+                      <ActionButtons
+                        open={open}
+                        forms={[roleForms.revoke(found, name, each)]}
+                        about={shownRange(each)}
+                      />
                     )}
                   </div>
                 ))}
@@ -163,7 +166,11 @@ function RoleList({ roles }: Accounts) {
               {canManage.value && (
                 <td>
                   {name !== 'root' && (
-                    <ActionButtons about={name} forms={[roleForms.grant(name), roleForms.remove(name)]} />
+                    <ActionButtons
+                      open={open}
+                      about={name}
+                      forms={[roleForms.grant(found, name), roleForms.remove(found, name)]}
+                    />
                   )}
                 </td>
               )}
@@ -175,18 +182,8 @@ function RoleList({ roles }: Accounts) {
   );
 }
 
-function open(form: Form): void {
-  showConfirmation({
-    ...form,
-    async run(filled, running) {
-      await form.run(filled, running);
-      await readAccounts();
-    },
-  });
-}
-
 /** A row's action buttons. `about` distinguishes the rows for screen readers. */
-function ActionButtons({ forms, about = '' }: { forms: readonly Form[]; about?: string }) {
+function ActionButtons({ forms, about = '', open }: { forms: readonly Form[]; about?: string; open: Open }) {
   return (
     <div class="acts">
       {forms.map((form) => (

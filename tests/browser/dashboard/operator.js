@@ -61,7 +61,7 @@ export class Operator {
   }
 
   submit() {
-    return this.press(this.dialog.locator('[type=submit]'));
+    return this.press(this.dialog.locator('[type=submit]:not([aria-disabled=true])'));
   }
 
   async do(button, command, fields) {

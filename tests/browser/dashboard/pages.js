@@ -148,13 +148,19 @@ export const pages = {
     const row = page.getByRole('row').filter({ has: page.getByRole('rowheader', { name: 'batch', exact: true }) });
     await row.getByText('Go clients wait for the older key batch/0/').waitFor();
     await row.getByRole('button', { name: 'Release…' }).click();
-    await page.getByText('will be deleted: 1. companion/').waitFor();
+    await page
+      .getByRole('status')
+      .filter({ hasText: /will be deleted: 2\..*companion\// })
+      .waitFor();
     await take('later', outer);
     await page.getByRole('button', { name: 'Revoke lease' }).click();
-    await page.getByText('The keys of this lease have changed').waitFor();
+    await page.getByText('Nothing was done, because this changed').waitFor();
     await page.keyboard.press('Escape');
     await row.getByRole('button', { name: 'Release…' }).click();
-    await page.getByText('will be deleted: 2. companion/').waitFor();
+    await page
+      .getByRole('status')
+      .filter({ hasText: /will be deleted: 3\..*companion\/.*later\// })
+      .waitFor();
     await page.getByRole('button', { name: 'Revoke lease' }).click();
     await row.waitFor({ state: 'detached' });
     // Revoking a lease that is gone would fail.
@@ -174,8 +180,15 @@ export const pages = {
     await rejects(fill(), /database space exceeded/);
     await told(page, 'Out of space. Writes are rejected.', 'Fix in the dashboard');
     await page.getByRole('link', { name: 'Fix in the dashboard' }).click();
-    await confirm(page, page.getByRole('button', { name: 'Compact history…' }));
-    await confirm(page, page.getByRole('button', { name: /^Defragment/ }));
+    for (const [name, result] of [
+      ['Compact history', /^Compacted the history before revision \d+\.$/],
+      ['Defragment', /^Defragmented\. The database had .* MiB, and now has .* KiB\.$/],
+    ]) {
+      await page.getByRole('button', { name }).click();
+      await page.getByRole('dialog').getByRole('button', { name }).click();
+      await page.getByText(result).waitFor();
+      await page.getByRole('button', { name: 'Close' }).click();
+    }
     await confirm(page, page.getByRole('button', { name: 'Disarm alarms…' }));
     await page.goto(`${lone.url}/ui/#/live`);
     await page.getByRole('heading', { name: /^Healthy/ }).waitFor();

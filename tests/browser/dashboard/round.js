@@ -96,8 +96,15 @@ const uses = {
 
   async Maintenance({ operator, page, look }) {
     await look();
-    await operator.do('Compact history…', ' compaction ');
-    await operator.do(/^Defragment/, ' defrag');
+    for (const [button, command, result] of [
+      ['Compact history…', ' compaction ', 'Compacted the history'],
+      [/^Defragment/, ' defrag', 'Defragmented.'],
+    ]) {
+      await operator.ask(button, command);
+      await operator.submit();
+      await operator.sees(result);
+      await operator.press('Close');
+    }
     await operator.ask('Download snapshot…', 'snapshot save');
     const [download] = await Promise.all([page.waitForEvent('download'), operator.submit()]);
     const file = await readFile(await download.path());
@@ -200,7 +207,7 @@ async function restoreKey({ operator, page, client }) {
   equal(await client.get(limitsKey), limits(8000));
   await operator.do('TTL…', 'lease grant 7200', { 'Seconds from now': '7200' });
   await operator.sees('expires in 2 h');
-  await operator.do('TTL…', `--ignore-value ${limitsKey}`);
+  await operator.do('Make permanent…', `--ignore-value ${limitsKey}`);
   await operator.sees('no lease');
   await operator.do('Delete…', ' del');
   equal(await client.get(limitsKey), undefined);
@@ -211,12 +218,15 @@ async function restoreKey({ operator, page, client }) {
 async function carryKeys({ operator, page, client }) {
   await operator.ask('Export…', 'export config/ >', { 'Key prefix': 'config/' });
   const [download] = await Promise.all([page.waitForEvent('download'), operator.submit()]);
-  await operator.dialog.waitFor({ state: 'detached' });
+  await operator.sees('Keys exported to keys.jsonl: 41.');
+  await operator.press('Close');
   await client.remove(limitsKey);
   await operator.ask('Import…', 'import --keep-existing');
   // The window in which a file is chosen is not part of the page.
   await operator.reach(page.getByLabel('File'));
   await page.getByLabel('File').setInputFiles(await download.path());
+  await operator.submit();
+  await operator.sees('Nothing is overwritten.');
   await operator.submit();
   await operator.sees('Imported 1 of 41 keys. 40 already existed.');
   await operator.press('Close');
@@ -225,7 +235,7 @@ async function carryKeys({ operator, page, client }) {
 
 async function turnUsersOn(operator) {
   await operator.do('Add user…', 'user add root', { Name: 'root', Password: 'root' });
-  await operator.do('Roles… root', 'grant-role root root');
+  await operator.do('Roles… root', 'grant-role root root', { Role: 'root' });
   await operator.do('Enable authentication…', 'auth enable');
   await logIn(operator);
 }

@@ -27,8 +27,10 @@ export const transfers = {
     equal(await root.get('carried/text'), 'ä "quoted"');
     await root.remove('carried/bytes');
     await root.put('carried/text', 'kept');
+    await page.getByRole('button', { name: 'Close' }).click();
     await page.getByRole('button', { name: 'Import…' }).click();
     await page.getByLabel('File').setInputFiles(path);
+    await page.getByRole('button', { name: 'Preview' }).click();
     await page.getByRole('button', { name: 'Import', exact: true }).click();
     await page.getByText('Imported 1 of 2 keys.').waitFor();
     equal((await root.ask('kv/range', { key: base64('carried/bytes') })).kvs[0].value, '/wA=');
@@ -50,10 +52,11 @@ export const transfers = {
       await route.continue();
     });
     const putting = async (count) => {
-      const lines = Array.from({ length: count }, (_, i) => `{"key":"cancelled/${i}","value":""}\n`);
+      const lines = Array.from({ length: count }, (_, i) => `{"key":"cancelled/${i}","value":"v"}\n`);
       const file = { name: 'keys.jsonl', mimeType: 'text/plain', buffer: Buffer.from(lines.join('')) };
       await page.getByRole('button', { name: 'Import…' }).click();
       await page.getByLabel('File').setInputFiles(file);
+      await page.getByRole('button', { name: 'Preview' }).click();
       const asking = page.waitForRequest('**/v3/kv/txn');
       await page.getByRole('button', { name: 'Import', exact: true }).click();
       await asking;
@@ -80,10 +83,11 @@ export const transfers = {
     await root.ask('auth/user/grant', { user: 'ida', role: 'in' });
     const opened = await visit(given, 'ida', '#/keys');
     const { page } = opened;
-    const importing = async (buffer, answer) => {
+    const importing = async (buffer, answer, { isValid = true } = {}) => {
       await page.getByRole('button', { name: 'Import…' }).click();
       await page.getByLabel('File').setInputFiles({ name: 'keys', mimeType: 'text/plain', buffer });
-      await page.getByRole('button', { name: 'Import', exact: true }).click();
+      await page.getByRole('button', { name: 'Preview' }).click();
+      if (isValid) await page.getByRole('button', { name: 'Import', exact: true }).click();
       await page.getByText(answer).waitFor();
       await page.getByRole('button', { name: /^(Close|Cancel)$/ }).click();
     };
@@ -100,7 +104,9 @@ export const transfers = {
       Buffer.from(ofEtcdctl('in/b', 'in/c', 'out/d', 'in/e')),
       'out/d: etcdserver: permission denied. Imported 1 of 4 keys. 1 already existed.',
     );
-    await importing(Buffer.from('{"key":"in/f","value":"café"}', 'latin1'), 'The file is not UTF-8.');
+    await importing(Buffer.from('{"key":"in/f","value":"café"}', 'latin1'), 'The file is not UTF-8.', {
+      isValid: false,
+    });
     await end(opened);
   },
 };

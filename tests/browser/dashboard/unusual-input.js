@@ -64,10 +64,12 @@ export const unusualInput = {
     await page.getByRole('button', { name: 'Export', exact: true }).click();
     const path = await (await downloading).path();
     equal((await readFile(path, 'utf8')).length, JSON.stringify({ key, value }).length + 1);
+    await page.getByRole('button', { name: 'Close' }).click();
     await removeAll();
     for (const result of ['Imported 1 of 1 keys.', 'Imported 0 of 1 keys. 1 already existed.']) {
       await page.getByRole('button', { name: 'Import…' }).click();
       await page.getByLabel('File').setInputFiles(path);
+      await page.getByRole('button', { name: 'Preview' }).click();
       await page.getByRole('button', { name: 'Import', exact: true }).click();
       await page.getByText(result).waitFor();
       await page.getByRole('button', { name: 'Close' }).click();

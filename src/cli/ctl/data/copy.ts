@@ -1,6 +1,6 @@
 /** `quoratectl cp` and `quoratectl mv`. The decisions are in `relocation.ts`. */
 
-import { type Bytes, concatBytes } from '../../../base/bytes.js';
+import type { Bytes } from '../../../base/bytes.js';
 import { countText } from '../../../base/text/count-text.js';
 import { visibleText } from '../../../base/text/visible-text.js';
 import { kvService } from '../../../gen/api.js';
@@ -14,6 +14,7 @@ import { groups } from '../groups.js';
 import { type PlannedWrite, pairsUnder, sizeOf, warnOfQuotas } from '../quota-forecast.js';
 import { inSession, type Session } from '../session.js';
 import {
+  destinationOf,
   type Outcome,
   type Plan,
   planOf,
@@ -124,7 +125,7 @@ async function* writesOf(session: Session, job: Relocation, plan: Plan): AsyncGe
   let txnBytes = 0;
   for await (const { key, value } of sources) {
     if (freesQuota) yield { key, put: undefined };
-    const write = { key: concatBytes([job.to, key.subarray(job.from.length)]), put: { value } };
+    const write = { key: destinationOf(job, key), put: { value } };
     txnBytes = (plan.fitsOneTxn ? txnBytes : 0) + sizeOf(write.key, write.put);
     const hasMargin = freesQuota || (requiresSource && txnBytes <= smallWriteBytesMax);
     yield { ...write, source: hasMargin ? { key, isDeleted: freesQuota } : undefined };

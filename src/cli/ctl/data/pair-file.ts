@@ -129,8 +129,10 @@ function bytesIn(fields: Fields, name: string): Bytes {
 }
 
 /** Groups pairs into batches that fit into a transaction. No batch contains the same key twice. */
-export async function* batchesOf(pairs: AsyncIterable<ParsedPair> | Iterable<ParsedPair>): AsyncIterable<ParsedPair[]> {
-  let batch: ParsedPair[] = [];
+export async function* batchesOf<Pair extends Pick<ParsedPair, 'key' | 'value'>>(
+  pairs: AsyncIterable<Pair> | Iterable<Pair>,
+): AsyncIterable<Pair[]> {
+  let batch: Pair[] = [];
   let bytes = 0;
   for await (const pair of pairs) {
     // The key counts twice, because it may also appear in a comparison.

@@ -84,6 +84,10 @@ export function validateRelocation({ from, to, isPrefix }: Relocation): 'empty' 
   return isPrefix && compareBytes(from.subarray(0, shared), to.subarray(0, shared)) === 0 ? 'nested' : undefined;
 }
 
+/** The name that a source key gets. */
+export const destinationOf = ({ from, to }: Relocation, key: Bytes): Bytes =>
+  concatBytes([to, key.subarray(from.length)]);
+
 /** Plans a copy or a move. It only reads. */
 export function* planOf(job: Relocation): Steps<Plan> {
   const [keys, existing] = [yield* countOf(job, job.from), yield* countOf(job, job.to)];
@@ -293,7 +297,7 @@ const firstPage = ({ from }: Relocation): Cursor => ({ key: from, limit: 8 });
 function* readPage(job: Relocation, { key, limit }: Cursor): Steps<Page> {
   const result = yield* read([{ requestRange: { ...rangeOf(job, job.from), key, limit } }]);
   const { kvs = [], more = false } = result.responses[0]?.responseRange ?? {};
-  const mapped = kvs.map((source) => ({ source, key: concatBytes([job.to, source.key.subarray(job.from.length)]) }));
+  const mapped = kvs.map((source) => ({ source, key: destinationOf(job, source.key) }));
   const existing = yield* lookUp(mapped.map(({ key }) => key));
   const found = mapped.map((item, i) => ({ ...item, existing: existing[i] }));
   const items = found.map((item) => ({ ...item, isKept: job.keepsNewer === true && isNewer(item) }));

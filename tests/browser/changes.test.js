@@ -1,0 +1,399 @@
+// Proves: a change in the dashboard does what its dialog said, for somebody who types and reads while the demo's traffic
+// flows. `SHOTS=DIR` leaves pictures of the dialogs in both themes, also at a phone's width.
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
+import { after, test } from 'node:test';
+import { closePage, openBrowser, openPage, read, type } from '../harness/browser.js';
+import { clientOf, startCluster } from './dashboard/cluster.js';
+import { base64, picture } from './dashboard/visitor.js';
+
+const demo = await startCluster(1, ['--demo']);
+const client = await clientOf(demo.url);
+const browser = await openBrowser();
+after(() => browser.close().then(demo.stop));
+
+/** Runs a test on a page of its own. */
+function onPage(name, use) {
+  test(name, async (t) => {
+    const { page, faults } = await openPage(browser, `${demo.url}/ui/`);
+    t.after(() => closePage(page));
+    const dialog = page.getByRole('dialog');
+    const button = (label, within = page) => within.getByRole('button', { name: label, exact: true });
+    await use({
+      page,
+      dialog,
+      button,
+      editor: page.getByRole('textbox', { name: 'Value' }),
+      open: (id, key = '') => page.goto(`${demo.url}/ui/#/${id}${key && `/${encodeURIComponent(key)}`}`),
+      press: (label, within) => button(label, within).click(),
+      sees: (text) => page.getByText(text).first().waitFor(),
+      listed: () => dialog.getByRole('listitem').allTextContents(),
+      look: (shot) => look(page, shot),
+    });
+    deepEqual(faults, []);
+  });
+}
+
+async function look(page, name) {
+  const usual = page.viewportSize();
+  await picture(page, process.env.SHOTS, name);
+  await page.setViewportSize({ width: 390, height: 844 });
+  await page.waitForFunction(() => document.documentElement.scrollWidth === 390);
+  await page.evaluate(() => document.querySelector('.value')?.scrollIntoView());
+  await picture(page, process.env.SHOTS, `${name}-phone`);
+  await page.setViewportSize(usual);
+}
+
+const grant = async (TTL = 600) => (await client.ask('lease/grant', { TTL })).ID;
+const putLeased = (key, value, lease) => client.ask('kv/put', { key: base64(key), value: base64(value), lease });
+const leaseOf = async (key) => (await client.ask('kv/range', { key: base64(key) })).kvs[0].lease;
+const rangeOf = (folder) => ({ key: base64(`${folder}/`), range_end: base64(`${folder}0`) });
+const countIn = async (folder) =>
+  Number((await client.ask('kv/range', { ...rangeOf(folder), count_only: true })).count ?? 0);
+const numbered = (folder, count) => Array.from({ length: count }, (_, i) => `${folder}/${1000 + i}`);
+const fileOf = (lines) => ({
+  name: 'keys.jsonl',
+  mimeType: 'text/plain',
+  buffer: Buffer.from(lines.map((line) => JSON.stringify(line)).join('\n')),
+});
+
+async function putAll(keys) {
+  for (let at = 0; at < keys.length; at += 100)
+    await client.ask('kv/txn', {
+      success: keys.slice(at, at + 100).map((key) => ({ request_put: { key: base64(key) } })),
+    });
+}
+
+onPage('an import says what it overwrites, and spares a key that changes after that', async (given) => {
+  const { dialog, open, press, sees, listed, look } = given;
+  await putLeased('in/leased', 'old', await grant());
+  for (const key of ['in/plain', 'in/raced']) await client.put(key, 'old');
+  await open('keys');
+  await press('Import…');
+  await dialog.getByLabel('Existing keys').selectOption('replaced');
+  await dialog.getByLabel('File').setInputFiles(fileOf([{ key: base64('in/plain'), mod_revision: 2 }]));
+  await press('Preview');
+  await sees('The file has no values.');
+  const keys = ['in/new', 'in/plain', 'in/raced', 'in/leased'];
+  await dialog.getByLabel('File').setInputFiles(fileOf(keys.map((key) => ({ key, value: 'new' }))));
+  await press('Preview');
+  await sees('Keys to create: 1. Keys to overwrite: 3. Keys that lose their lease, and no longer expire: 1.');
+  deepEqual(await listed(), [
+    'overwrites in/leased, and removes its lease',
+    'overwrites in/plain',
+    'overwrites in/raced',
+    'in/new',
+  ]);
+  await look('import');
+  await client.put('in/raced', 'theirs');
+  await press('Overwrite');
+  await sees('Imported 3 of 4 keys. Skipped 1 that someone changed after the preview.');
+  deepEqual(await Promise.all(keys.map(client.get)), ['new', 'new', 'theirs', 'new']);
+});
+
+onPage('an export counts the keys that an import will skip, and saves no empty file', async (given) => {
+  const { page, dialog, open, press, sees } = given;
+  let downloads = 0;
+  page.on('download', () => downloads++);
+  await putLeased('out/leased', 'x', await grant());
+  await client.put('out/plain', 'x');
+  await open('keys');
+  await page.getByRole('treeitem', { name: 'out/' }).click();
+  await press('Export…');
+  equal(await dialog.getByLabel('Key prefix').inputValue(), 'out/');
+  await type(dialog.getByLabel('Key prefix'), 'nothing/');
+  await press('Export');
+  await sees('No key has this prefix.');
+  await type(dialog.getByLabel('Key prefix'), 'out/');
+  await press('Export');
+  await sees('Keys exported to keys.jsonl: 2. An import skips those that have a lease: 1.');
+  await read();
+  equal(downloads, 1);
+});
+
+onPage('a rename lists the new names, and only Stop interrupts it', async (given) => {
+  const { page, dialog, open, press, sees, listed, look } = given;
+  await putAll([...numbered('p/app', 1000), 'p/apple']);
+  await open('keys');
+  await page.getByRole('treeitem', { name: /^. p\// }).click();
+  await page.getByRole('treeitem', { name: 'app/' }).click();
+  await press('Copy or rename…');
+  equal(await dialog.getByLabel('Source').inputValue(), 'p/app/');
+  await dialog.getByLabel('Action').selectOption('move');
+  await type(dialog.getByLabel('Source'), 'p/app');
+  await type(dialog.getByLabel('Destination'), 'p/web');
+  await page.mouse.click(5, 5);
+  await press('Preview');
+  await sees('Keys: 1,001');
+  deepEqual(await listed(), ['p/app/ → p/web/', 'p/apple → p/weble']);
+  await look('rename');
+  const { promise: held, resolve: goOn } = Promise.withResolvers();
+  await page.route('**/v3/kv/txn', async (route) => {
+    if (route.request().postData().includes('requestPut')) await held;
+    await route.continue();
+  });
+  await press('Rename');
+  await sees('0 / 1,001');
+  await page.mouse.click(5, 5);
+  for (let times = 0; times < 3; times++) await page.keyboard.press('Escape');
+  await page.goBack();
+  await read();
+  await press('Stop');
+  goOn();
+  await sees('Stopped. Keys done: 8 of 1,001.');
+  equal(await countIn('p/web'), 8);
+});
+
+onPage('a folder is deleted as its preview showed it', async ({ page, open, press, sees, listed, look }) => {
+  await putAll(['doomed/a', 'doomed/b/c', 'doomedness']);
+  await open('keys');
+  await page.getByRole('treeitem', { name: 'doomed/' }).click();
+  await press('Delete folder…');
+  await press('Preview');
+  await sees('Keys to delete: 2.');
+  deepEqual(await listed(), ['doomed/a', 'doomed/b/']);
+  await look('delete-folder');
+  await client.put('doomed/late', '');
+  await press('Delete 2 keys');
+  await sees('Nothing was changed.');
+  equal(await countIn('doomed'), 3);
+  await press('Preview');
+  await press('Delete 3 keys');
+  await sees('Keys deleted: 3.');
+  deepEqual([await countIn('doomed'), await client.get('doomedness')], [0, '']);
+});
+
+onPage('an empty TTL changes nothing, and a key leaves its lease by a button of its own', async (given) => {
+  const { page, dialog, open, press, sees, look } = given;
+  const lease = await grant();
+  await putLeased('expiring', 'x', lease);
+  await open('keys', 'expiring');
+  await sees('expires in');
+  await look('leased-key');
+  await press('TTL…');
+  await dialog.getByLabel('Seconds from now').press('Enter');
+  await read();
+  equal(await leaseOf('expiring'), lease);
+  await page.keyboard.press('Escape');
+  await press('Make permanent…');
+  await press('Make permanent');
+  await sees('no lease');
+});
+
+onPage('a draft keeps its name after Back', async ({ page, editor, open, press }) => {
+  await open('keys', 'config/checkout/limits');
+  await press('New key…');
+  await type(page.getByLabel('New key'), 'config/checkout/draft');
+  await type(editor, 'typed');
+  await page.goBack();
+  await page.getByLabel('New key').waitFor({ state: 'detached' });
+  await page.goForward();
+  await press('Create key');
+  await page.getByRole('heading', { name: 'config/checkout/draft' }).waitFor();
+  deepEqual([await client.get('config/checkout/draft'), await client.get('config/checkout/')], ['typed', undefined]);
+});
+
+onPage('a conflict stays until a side is chosen', async ({ page, editor, open, press, sees, look }) => {
+  await client.put('contested', '{"a": 1, "b": 1}\n');
+  await open('keys', 'contested');
+  await press('Edit');
+  await type(editor, '{"a": 2, "b": 2}');
+  await client.put('contested', '{"a": 3, "b": 1}\n');
+  await press('Save');
+  await sees('Conflict in');
+  await editor.press('Space');
+  await page.goBack();
+  await editor.waitFor({ state: 'detached' });
+  await page.goForward();
+  await sees('Choose a side for each conflict first.');
+  await look('conflict');
+  await editor.press('Control+Enter');
+  await read();
+  equal(await client.get('contested'), '{"a": 3, "b": 1}\n');
+  await press('theirs: 3');
+  await page.getByRole('button', { name: /^Overwrite/ }).click();
+  await editor.waitFor({ state: 'detached' });
+  equal(await client.get('contested'), '{"a": 3, "b": 2}\n');
+});
+
+onPage('JSON can be emptied, and a save whose response is lost blames nobody', async (given) => {
+  const { page, editor, button, open, press, sees, look } = given;
+  await client.put('emptied', '{"a":1}');
+  await open('keys', 'emptied');
+  await press('Edit');
+  await type(editor, '');
+  ok(await button('Save').isDisabled());
+  await look('plain-text');
+  await page.getByLabel('Plain text').check();
+  await page.route('**/v3/kv/txn', (route) => route.fetch().then(() => route.abort()), { times: 1 });
+  await press('Save');
+  await sees('The member did not respond.');
+  await press('Save');
+  await editor.waitFor({ state: 'detached' });
+  equal(await client.get('emptied'), '');
+});
+
+onPage('the changed line is marked, and an old version stays while the key is written', async (given) => {
+  const { page, open, sees, look } = given;
+  const ports = (port) => `db:\n  port: 1\nweb:\n  port: ${port}`;
+  await client.put('ports', ports(2));
+  await client.put('ports', ports(3));
+  await client.put('ports', `# moved down\n${ports(3)}`);
+  await open('keys', 'ports');
+  await sees('port: 2 → 3');
+  const marked = page.locator('.text > div', { has: page.locator('small') });
+  deepEqual(await marked.evaluateAll((lines) => lines.map(({ dataset }) => dataset.line)), ['1', '5']);
+  match(await marked.last().textContent(), /port: 3was 2/);
+  await look('lines');
+  await page.getByRole('button', { name: 'port: 2 → 3' }).click();
+  for (let port = 4; port <= 30; port++) await client.put('ports', ports(port));
+  await sees('port: 29 → 30');
+  match(await page.getByRole('region', { name: 'Value' }).textContent(), /port: 3was 2/);
+});
+
+onPage('changes of order, of layout and of bytes are shown', async ({ open, sees }) => {
+  for (const [key, old, fresh, shown] of [
+    ['order', 'a\nb\nc', 'b\nc\na', '− a, + a'],
+    ['fields', '{"a":1,"b":2}', '{"b":2,"a":1}', '+ {"b":2,"a":1}'],
+    ['bytes', '\0\x01', '\0\x02', 'from byte 1: 01 (2 B) → 02 (2 B)'],
+  ]) {
+    for (const value of [old, fresh]) await client.put(`diff/${key}`, value);
+    await open('keys', `diff/${key}`);
+    await sees(shown);
+  }
+});
+
+onPage('search results and large folders follow the store', async ({ page, open, press, sees, look }) => {
+  await putAll(numbered('large', 1500));
+  await open('keys');
+  await type(page.getByRole('searchbox'), 'needle');
+  await sees('No key matches the search.');
+  await page.setViewportSize({ width: 1280, height: 800 });
+  const lines = await page.locator('.found').evaluate((count) => {
+    const range = document.createRange();
+    range.selectNodeContents(count);
+    return range.getClientRects().length;
+  });
+  equal(lines, 1);
+  await look('search');
+  await client.put('a needle', '');
+  await page.getByRole('treeitem', { name: 'a needle' }).waitFor();
+  await press('prefix');
+  await type(page.getByRole('searchbox'), 'large/');
+  await page.getByRole('treeitem', { name: 'large/1000' }).waitFor();
+  const last = page.getByRole('treeitem', { name: 'large/2499' });
+  // The pointer then rests on the tree.
+  await page.getByRole('tree').hover();
+  while ((await last.count()) === 0) await page.getByRole('tree').press('End');
+  await client.remove('large/2499');
+  await client.put('large/2498 new', '');
+  await last.waitFor({ state: 'detached' });
+  await page.getByRole('treeitem', { name: 'large/2498 new' }).waitFor();
+});
+
+onPage('Revoke stops if a key is attached while it asks', async ({ page, dialog, open, press, sees, listed, look }) => {
+  const lease = await grant();
+  await open('leases');
+  await press('Revoke…', page.getByRole('row', { name: BigInt(lease).toString(16) }));
+  await sees('Attached keys that will be deleted: 0.');
+  await putLeased('late', 'x', lease);
+  await press('Revoke lease');
+  await sees('Nothing was done, because this changed while the dialog was open.');
+  deepEqual([await listed(), await client.get('late')], [['late'], 'x']);
+  await look('revoke');
+  await press('Revoke lease');
+  await dialog.waitFor({ state: 'detached' });
+  equal(await client.get('late'), undefined);
+});
+
+onPage("Release says when the demo's lock has changed hands", async ({ page, dialog, button, open, press, look }) => {
+  await open('leases');
+  const row = page.getByRole('row').filter({ has: page.getByRole('rowheader', { name: 'locks/billing' }) });
+  await press('Release…', row);
+  await dialog.getByRole('status').waitFor();
+  const key = `locks/billing/${/revoke (\w+)/.exec(await dialog.locator('.command code').textContent())[1]}`;
+  while ((await client.get(key)) !== undefined) await read(0.1);
+  // The list may already have been out of date when the dialog opened.
+  if (await button('Revoke lease').isVisible()) await press('Revoke lease');
+  await dialog.getByText('no longer holds this lock.').waitFor();
+  equal(await button('Revoke lease').count(), 0);
+  await look('release');
+});
+
+onPage('Release spares a former holder that waits again with the same lease', async ({ page, open, press, sees }) => {
+  const lease = await grant();
+  const key = `again/${BigInt(lease).toString(16)}`;
+  await putLeased(key, 'first', lease);
+  await open('leases');
+  await press('Release…', page.getByRole('row').filter({ has: page.getByRole('rowheader', { name: 'again' }) }));
+  await sees('Attached keys that will be deleted: 1.');
+  await client.remove(key);
+  await putLeased(key, 'first', lease);
+  await press('Revoke lease');
+  await sees('first no longer holds this lock.');
+  equal(await client.get(key), 'first');
+});
+
+onPage('the leases that expire first are listed', async ({ page, open, sees, look }) => {
+  const ids = [];
+  for (let i = 0; i < 90; i++) ids.push(await grant(i === 45 ? 300 : 9000 - i));
+  await open('leases');
+  // A lease of the demo may end while the list is read.
+  await sees(/^The (49|50) of \d+ leases that expire first$/);
+  for (const id of [ids[45], ids[89]]) await page.getByRole('rowheader', { name: BigInt(id).toString(16) }).waitFor();
+  await look('leases');
+});
+
+onPage('Users follows the cluster, and a grant takes nothing away', async (given) => {
+  const { page, dialog, open, press, sees, listed, look } = given;
+  await page.route('**/v3/auth/user/list', (route) => route.abort(), { times: 1 });
+  await open('users');
+  await sees('The member did not respond.');
+  equal(await page.getByText('root role').count(), 0);
+  await client.ask('auth/user/add', { name: 'ada', password: 'ada' });
+  await client.ask('auth/role/add', { name: 'app' });
+  await client.ask('auth/role/grant', { name: 'app', perm: { permType: 'READ', ...rangeOf('app') } });
+  await type(page.getByRole('textbox', { name: 'Key' }), 'app/x');
+  await sees('ada has no role that allows this access.');
+  await client.ask('auth/user/grant', { user: 'ada', role: 'app' });
+  await sees('The role app allows this access.');
+
+  await press('Grant… app');
+  await dialog.getByLabel('Access').selectOption('WRITE');
+  await type(dialog.getByLabel('Key'), 'app/*');
+  await sees('Users with this role: ada.');
+  deepEqual(await listed(), ['read and write app/…']);
+  await look('grant');
+  await press('Grant permission');
+  await dialog.waitFor({ state: 'detached' });
+  equal((await client.ask('auth/role/get', { role: 'app' })).perm[0].permType, 'READWRITE');
+
+  await press('Roles… ada');
+  equal(await dialog.getByLabel('Role').inputValue(), '');
+  await dialog.getByLabel('Role').selectOption('app');
+  await sees('ada loses');
+  await look('roles');
+  await press('Cancel');
+
+  await press('Delete… app');
+  await sees('Users with this role: ada.');
+  await client.ask('auth/user/add', { name: 'bob', password: 'bob' });
+  await client.ask('auth/user/grant', { user: 'bob', role: 'app' });
+  await press('Delete app');
+  await sees('Users with this role: ada, bob.');
+  await press('Cancel');
+  deepEqual((await client.ask('auth/role/list', {})).roles, ['app']);
+
+  await press('Add user…');
+  await type(dialog.getByLabel('Name'), '  ');
+  await type(dialog.getByLabel('Password'), 'secret');
+  await page.keyboard.press('Enter');
+  await sees('A name must not begin or end with a space.');
+});
+
+onPage('Defragment says what it did', async ({ page, dialog, open, sees, look }) => {
+  await open('maintenance');
+  await page.getByRole('button', { name: /^Defragment m1/ }).click();
+  await dialog.getByRole('button', { name: /^Defragment/ }).click();
+  await sees(/^Defragmented\. The database had [\d.]+ [KM]iB, and now has [\d.]+ [KM]iB\.$/);
+  await look('defragment');
+});

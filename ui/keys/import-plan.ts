@@ -1,0 +1,40 @@
+/** Decides what an import writes. Each put is conditional on the state of its key that the plan has seen. */
+import { equalBytes } from '../../src/base/bytes';
+import { batchesOf, type ParsedPair } from '../../src/cli/ctl/data/pair-file';
+import type { KeyValue } from '../../src/gen/api';
+import { binaryStringOf } from '../api/bytes';
+import type { ConditionalPut } from './store';
+
+export interface ImportPlan {
+  readonly keepsExisting: boolean;
+  readonly puts: readonly (ConditionalPut & { readonly losesLease: boolean })[];
+  /** The number of pairs that are skipped because they had a lease. */
+  readonly leased: number;
+  /** The number of pairs that are skipped because they are stored already. */
+  readonly same: number;
+}
+
+export type LookUp = (
+  keys: readonly Uint8Array[],
+) => Promise<readonly (Pick<KeyValue, 'value' | 'modRevision' | 'lease'> | undefined)[]>;
+
+export function planToKeep(pairs: readonly ParsedPair[]): ImportPlan {
+  const puts = pairs.filter(({ hasLease }) => !hasLease).map((pair) => ({ ...pair, revision: 0, losesLease: false }));
+  return { keepsExisting: true, puts, leased: pairs.length - puts.length, same: 0 };
+}
+
+export async function planToOverwrite(pairs: readonly ParsedPair[], lookUp: LookUp): Promise<ImportPlan> {
+  const { puts: wanted, leased } = planToKeep(pairs);
+  // If the file has a key twice, its last value wins.
+  const unique = new Map(wanted.map((pair) => [binaryStringOf(pair.key), pair]));
+  const puts: ImportPlan['puts'][number][] = [];
+  for await (const batch of batchesOf(unique.values())) {
+    const stored = await lookUp(batch.map(({ key }) => key));
+    for (const [at, { key, value }] of batch.entries()) {
+      const old = stored[at];
+      if (old?.lease === 0n && equalBytes(old.value, value)) continue;
+      puts.push({ key, value, revision: old?.modRevision ?? 0, losesLease: old !== undefined && old.lease !== 0n });
+    }
+  }
+  return { keepsExisting: false, puts, leased, same: unique.size - puts.length };
+}

@@ -1,0 +1,55 @@
+/** Shows what an import would write, before it does. It is loaded on first use. */
+import { lookUp, runSteps } from '../../src/cli/ctl/data/relocation';
+import { paced } from '../api/api';
+import { shownKey } from '../api/bytes';
+import { t } from '../app/texts';
+import type { Operation, Review } from '../components/action';
+import { whole } from '../components/format';
+import { refresh } from './entries';
+import { Import } from './import';
+import { type ImportPlan, type LookUp, planToKeep, planToOverwrite } from './import-plan';
+import { pairsIn } from './key-file';
+import { putAll } from './store';
+import { txnSender } from './txn-sender';
+
+export async function reviewOf(file: Uint8Array, keepsExisting: boolean, running: Operation): Promise<Review> {
+  const pairs = pairsIn(file);
+  if (pairs.length > 0 && pairs.every(({ value }) => value.length === 0))
+    throw new Error(t('The file has no values. To store empty values, use "quoratectl import --allow-empty-values".'));
+  let read = 0;
+  const readKeys: LookUp = (keys) => {
+    running.setProgress(`${whole(read)} / ${whole(pairs.length)}`);
+    read += keys.length;
+    return runSteps(lookUp(keys), txnSender(running.stopped));
+  };
+  const plan = keepsExisting ? planToKeep(pairs) : await planToOverwrite(pairs, readKeys);
+  return {
+    ...describe(plan),
+    run: (job) => new Import(plan, (batch) => paced(() => putAll(batch), job.stopped), job).run().finally(refresh),
+  };
+}
+
+/** Lists the most harmful writes first. */
+function describe({ puts, leased, keepsExisting }: ImportPlan): Omit<Review, 'run'> {
+  const created = puts.filter(({ revision }) => revision === 0);
+  const detached = puts.filter(({ losesLease }) => losesLease);
+  const replaced = puts.filter(({ revision, losesLease }) => revision !== 0 && !losesLease);
+  const overwritten = puts.length - created.length;
+  const sentences = [
+    t(keepsExisting ? 'Keys to create, unless they exist: {n}.' : 'Keys to create: {n}.', { n: whole(created.length) }),
+    overwritten === 0 ? t('Nothing is overwritten.') : t('Keys to overwrite: {n}.', { n: whole(overwritten) }),
+  ];
+  if (detached.length > 0)
+    sentences.push(t('Keys that lose their lease, and no longer expire: {n}.', { n: whole(detached.length) }));
+  if (leased > 0) sentences.push(t('Keys to skip, because they had a lease: {n}.', { n: whole(leased) }));
+  return {
+    text: sentences.join(' '),
+    items: [
+      ...detached.map(({ key }) => t('overwrites {key}, and removes its lease', { key: shownKey(key) })),
+      ...replaced.map(({ key }) => t('overwrites {key}', { key: shownKey(key) })),
+      ...created.map(({ key }) => shownKey(key)),
+    ],
+    label: overwritten > 0 ? t('Overwrite') : t('Import'),
+    isDanger: overwritten > 0,
+  };
+}

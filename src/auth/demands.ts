@@ -178,7 +178,7 @@ export const routeDemands = {
     // Metrics like those of /metrics. It names no keys, users or paths.
     '/quorate/member': 'nothing',
     '/quorate/backup': 'nothing',
-    // These come with the token of the user who called the other member.
+    // These come with the token of the user who called the other member, or its name: see http/forwarded-user.ts.
     '/quorate/member/backups': 'root',
     '/quorate/member/usage': 'root',
     '/quorate/member/quotas': 'root',

@@ -5,6 +5,7 @@ import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BackupService } from '../backup/member/service.js';
 import type { Storage } from '../disk/storage.js';
+import { withForwardedUser } from '../http/forwarded-user.js';
 import { type MembersOnlyDeps, membersOnly } from '../http/members-only.js';
 import type { HttpHead } from '../http/message.js';
 import type { LifecycleLink } from '../member/lifecycle/error-boundary.js';
@@ -83,9 +84,10 @@ export class RunningServer {
     if (this.#backups !== undefined) storage.holdLog?.(this.#backups.holdsLog);
     const { store, members } = server.assembled;
     this.#lifecycleLog.restored(storage.identity, store.revision, members.version);
+    const verifySender: MembersOnlyDeps['verifySender'] = (headers, done) => this.#peers.verifySender(headers, done);
     const peerRoutes = membersOnly(
-      { users: () => this.#users(), verifySender: (headers, done) => this.#peers.verifySender(headers, done) },
-      server.http.peer,
+      { users: () => this.#users(), verifySender },
+      withForwardedUser(verifySender, server.http.peer),
     );
     ports.servePeers((exchange) => {
       this.#checkCaller(exchange.head);

@@ -25,6 +25,8 @@ export type HttpHead = {
   readonly peer?: string;
   /** From the client's verified certificate. */
   readonly commonName?: string | undefined;
+  /** On the peer port, the user for whom a proven member asks. See `forwarded-user.ts`. */
+  readonly forwardedUser?: string;
 };
 
 export type HttpRequest = HttpHead & { readonly body: Bytes };

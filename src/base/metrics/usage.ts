@@ -18,7 +18,13 @@ function countsFrom(countOf: (name: keyof UsageCounts) => number): UsageCounts {
   return counts;
 }
 
-const zero = countsFrom(() => 0);
+export const noCounts = (): UsageCounts => countsFrom(() => 0);
+const zero = noCounts();
+
+export function addCounts(sum: UsageCounts, more: UsageCounts, factor = 1): UsageCounts {
+  for (const name of countNames) sum[name] += factor * more[name];
+  return sum;
+}
 
 export class Usage implements UsageCounts {
   requests = 0;
@@ -51,9 +57,12 @@ const periodMs = 5000;
 /** A bounded table. When it is full, the less busy half is dropped. */
 export class UsageTable {
   readonly #entries = new Map<string, Usage>();
+  readonly #heirOf: ((name: string) => string) | undefined;
   #baselinesMs: readonly [number, number];
 
-  constructor(nowMs: number) {
+  /** With `heirOf`, the counts of a dropped entry are added to the entry that it names. One name must be its own heir. */
+  constructor(nowMs: number, heirOf?: (name: string) => string) {
+    this.#heirOf = heirOf;
     this.#baselinesMs = [nowMs, nowMs];
   }
 
@@ -64,15 +73,30 @@ export class UsageTable {
   of(name: string): Usage {
     const known = this.#entries.get(name);
     if (known !== undefined) return known;
-    if (this.#entries.size >= entriesMax) {
-      for (const dropped of this.busiest().slice(entriesMax / 2)) {
-        dropped.isTracked = false;
-        this.#entries.delete(dropped.name);
-      }
-    }
-    const usage = new Usage(name);
+    // Heirs take up places too, so one pass may free too few.
+    if (this.#entries.size >= entriesMax) while (this.#entries.size > 0.75 * entriesMax) this.#dropLessBusy();
+    return this.#entryOf(name);
+  }
+
+  #entryOf(name: string): Usage {
+    const usage = this.#entries.get(name) ?? new Usage(name);
     this.#entries.set(name, usage);
     return usage;
+  }
+
+  #dropLessBusy(): void {
+    const dropped = this.busiest().slice(entriesMax / 2);
+    for (const usage of dropped) {
+      usage.isTracked = false;
+      this.#entries.delete(usage.name);
+    }
+    if (this.#heirOf === undefined) return;
+    for (const usage of dropped) {
+      const heir = this.#entryOf(this.#heirOf(usage.name));
+      const baseline = (at: 0 | 1) => addCounts({ ...heir.baselines[at] }, usage.baselines[at]);
+      heir.baselines = [baseline(0), baseline(1)];
+      addCounts(heir, usage);
+    }
   }
 
   busiest(): Usage[] {
@@ -80,9 +104,15 @@ export class UsageTable {
     return [...this.#entries.values()].sort((a, b) => recent(b) - recent(a));
   }
 
-  perSecond(usage: Usage, nowMs: number): UsageCounts {
+  /** The counts of the previous period and the current one. */
+  recentOf(usage: Usage): UsageCounts {
+    return addCounts(totalsOf(usage), usage.baselines[0], -1);
+  }
+
+  /** Turns recent counts into counts per second. */
+  ratesOf(recent: UsageCounts, nowMs: number): UsageCounts {
     const seconds = Math.max(1, (nowMs - this.#baselinesMs[0]) / 1000);
-    return countsFrom((name) => Math.round((100 * (usage[name] - usage.baselines[0][name])) / seconds) / 100);
+    return countsFrom((name) => Math.round((100 * recent[name]) / seconds) / 100);
   }
 
   tick(nowMs: number): void {

@@ -1,6 +1,6 @@
 /** Authenticates and authorizes requests under `/quorate/`. */
 import { base64Encode } from '@bufbuild/protobuf/wire';
-import type { Caller } from '../../auth/caller.js';
+import { Caller } from '../../auth/caller.js';
 import type { Guard } from '../../auth/guard.js';
 import type { KeyRange } from '../../auth/key-range.js';
 import type { LocalLogins } from '../../auth/local-logins.js';
@@ -8,6 +8,7 @@ import { backgroundContext } from '../../member/ports/member-api.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
 import type { AccessRules } from '../access.js';
 import { trustedCommonName } from '../dashboard-requests.js';
+import { forwardedUserHeaders } from '../forwarded-user.js';
 import { errorResponse, type Handler, type HttpRequest, type Respond } from '../message.js';
 import { credentialsOf } from '../root-access.js';
 import { onlyGet } from '../router.js';
@@ -24,7 +25,7 @@ interface AuthorizedCaller {
 type UserHandler = (request: HttpRequest, respond: Respond, authorized: AuthorizedCaller) => void;
 /** Returns the key ranges that a caller may read, or an error if access is denied. */
 type Authorize = (caller: Caller) => readonly KeyRange[] | ErrorName;
-/** The port that a request arrived on. Peers forward the user's token, because their certificates identify no user. */
+/** The port that a request arrived on. Peers forward the user's token or name, because their certificates identify no user. */
 type Port = 'peers' | { readonly rules: AccessRules; readonly localLogins: LocalLogins };
 
 const peerRules: AccessRules = { cors: [], hostWhitelist: [] };
@@ -46,7 +47,12 @@ export function requireUser(
       const credentials = credentialsOf({ ...request, commonName });
       const serve = () => {
         const local = localLogins?.callerOf({ ...credentials, path: request.path, metadata: () => token });
-        const caller = local ?? guard.identify(credentials);
+        const { forwardedUser } = request;
+        const forwarded =
+          forwardedUser === undefined
+            ? undefined
+            : new Caller(credentials.peer, forwardedUser, guard.revision, 'certificate');
+        const caller = local ?? forwarded ?? guard.identify(credentials);
         if (typeof caller === 'string') return respond(authError(caller));
         const readable = authorize(caller);
         if (typeof readable === 'string') return respond(authError(readable));
@@ -71,6 +77,15 @@ export function requireUser(
           failed: (error) => respond(errorResponse(503, errors[error].text)),
         });
     });
+}
+
+/** The headers with which another member's peer port serves the same user. */
+export function headersOnBehalfOf(
+  { headers }: HttpRequest,
+  { caller, login }: AuthorizedCaller,
+): Record<string, string> {
+  if (login === 'certificate') return forwardedUserHeaders(caller.username);
+  return headers.authorization === undefined ? {} : { Authorization: headers.authorization };
 }
 
 const authError = (error: ErrorName) => errorResponse(error === 'permissionDenied' ? 403 : 401, errors[error].text);

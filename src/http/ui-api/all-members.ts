@@ -21,18 +21,18 @@ export interface MemberResponse {
 
 export interface MemberQuery {
   readonly path: string;
-  /** The token of the user on whose behalf the peers are queried. */
-  readonly token?: string | undefined;
+  /** From `headersOnBehalfOf`, if the route requires a user. */
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
 /** Queries all members. `localJson` is this member's response. Calls `done` when all have responded or timed out. */
 export function queryMembers(
   { member, members, peers }: Pick<ViewDeps, 'member' | 'members' | 'peers'>,
-  { path, token }: MemberQuery,
+  { path, headers = {} }: MemberQuery,
   localJson: string,
   done: (responses: readonly MemberResponse[]) => void,
 ): void {
-  const request = { ...getRequest(path, timeoutMs), headers: token === undefined ? {} : { Authorization: token } };
+  const request = { ...getRequest(path, timeoutMs), headers };
   const listed = members.list();
   const isConnected = (id: MemberId) => id === member.memberId || peers.activeSinceMs(id) !== undefined;
   const query = (id: MemberId, settle: (reply: Reply) => void) => {

@@ -23,7 +23,7 @@ import type { HttpRequest } from '../message.js';
 import { bufferedRoutes, router } from '../router.js';
 import { peerViewRoutes, viewRoutes } from './routes.js';
 import { SlowRequests } from './slow-requests.js';
-import type { ClusterEvent, Follower, KeyChange, KeyHistory, View } from './views.js';
+import type { ClusterEvent, DiskUsage, Follower, KeyChange, KeyHistory, View } from './views.js';
 import { VitalsReader } from './vitals-reader.js';
 
 const rules = { cors: ['*'], hostWhitelist: ['*'] };
@@ -502,4 +502,20 @@ test('only 16 searches by regular expression are in progress at a time', () => {
     equal(get(1, '/quorate/keys?contains=a').status, 200);
     deepEqual(statuses, [...Array(4).fill(429), ...Array(16).fill(pattern === 'a' ? 200 : 400)]);
   }
+});
+
+test('sizes name a folder whose subfolders are many and small, unless a depth is given', () => {
+  const { servers, get } = served(1);
+  const put = (key: string, bytes: number) =>
+    servers.request(1, KV.method.put, { key: utf8(key), value: new Uint8Array(bytes) });
+  for (let i = 0; i < 100; i++) put(`sessions/u${i}/token`, 1000);
+  put('sessions/shared/a', 30_000);
+  put('app/carts/a', 20_000);
+  put('app/mail', 10_000);
+  const rowsOf = (query: string) => {
+    const { prefixes, others, total }: DiskUsage = get(1, `/quorate/du?limit=5${query}`).json();
+    return [...prefixes.map(({ prefix, keys }) => `${prefix} ${keys}`), others.keys, total.keys];
+  };
+  deepEqual(rowsOf(''), ['sessions/ 100', 'sessions/shared/ 1', 'app/carts/ 1', 'app/ 1', 0, 103]);
+  deepEqual(rowsOf('&depth=2').slice(-2), [98, 103]);
 });

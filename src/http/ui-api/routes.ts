@@ -13,7 +13,7 @@ import type { AccessRules } from '../access.js';
 import { errorResponse, type Handler, type HttpResponse, jsonResponse, methodNotAllowed } from '../message.js';
 import { credentialsOf } from '../root-access.js';
 import { onlyGet } from '../router.js';
-import { accessOf, requireUser } from './admission.js';
+import { accessOf, headersOnBehalfOf, requireUser } from './admission.js';
 import { membersJson, queryMembers } from './all-members.js';
 import { backupReports, requestSnapshot } from './backup-view.js';
 import { ClusterViewCache, memberPath, type ViewSources } from './cluster-view.js';
@@ -41,7 +41,10 @@ const memberReports: Readonly<Record<string, (sources: ViewSources, deps: ViewDe
   quotas: ({ quotas }): QuotaReport[] =>
     quotas === undefined ? [] : [{ fault: quotas.source.fault ?? null, rows: quotas.closestToLimit(usageRowsMax) }],
   usage: ({ meter }, { member }) => [
-    { clients: busiestIn(meter.clients, member.nowMs()), prefixes: busiestIn(meter.prefixes, member.nowMs()) },
+    {
+      clients: busiestIn(meter.clients, member.nowMs()),
+      prefixes: meter.prefixes.busiest(member.nowMs()).slice(0, usageRowsMax),
+    },
   ],
 };
 
@@ -54,7 +57,7 @@ const busiestIn = (table: UsageTable, nowMs: number): UsageRow[] =>
     .map((usage) => ({
       name: usage.name,
       watchers: usage.watchers,
-      perSecond: table.perSecond(usage, nowMs),
+      perSecond: table.ratesOf(table.recentOf(usage), nowMs),
       total: totalsOf(usage),
     }));
 
@@ -135,11 +138,14 @@ export function viewRoutes(deps: ViewDeps, sources: ViewSources, rules: AccessRu
     ...Object.entries(memberReports).map(
       ([name, localReport]): HttpRoute => [
         `/quorate/${name}`,
-        forRoot(({ headers, query }, respond) =>
+        forRoot((request, respond, authorized) =>
           queryMembers(
             deps,
-            { path: `${memberPath}/${name}${forwardedQuery(query)}`, token: headers.authorization },
-            jsonText(localReport(sources, deps, query)),
+            {
+              path: `${memberPath}/${name}${forwardedQuery(request.query)}`,
+              headers: headersOnBehalfOf(request, authorized),
+            },
+            jsonText(localReport(sources, deps, request.query)),
             (responses) => respond(viewResponse(`{"members":${membersJson(responses, 'told')}}`)),
           ),
         ),

@@ -89,7 +89,7 @@ export class KeyCall extends BufferedBody implements Write {
     this.#usage.requests++;
     this.#usage.receivedBytes += bytes;
     const weight = meter.sampleWeight();
-    if (weight > 0 && !isSecret) meter.countKey(utf8(path), weight, bytes);
+    if (weight > 0 && !isSecret) meter.prefixes.count(utf8(path), weight, bytes);
   }
 
   get #methodLabel(): string {

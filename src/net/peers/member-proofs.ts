@@ -10,11 +10,12 @@
  * cannot use the proofs that it has seen. Nothing is cached, so restarts and changes of membership count at once.
  *
  * etcd and older releases send no proof, and no hash. A request without a proof passes while one of them responds at a
- * member's URL, because it may be the sender.
+ * member's URL, because it may be the sender. They never name a user, so a request that does always needs a proof.
  */
 import { createHash, createHmac, randomBytes } from 'node:crypto';
 import { text } from '../../base/bytes.js';
 import { idFromHex, idToHex, type MemberId } from '../../base/ids.js';
+import { forwardedUserHeader } from '../../http/forwarded-user.js';
 import type { HttpHead } from '../../http/message.js';
 import { fanOut } from '../../member/ports/peers.js';
 import { type HttpResult, headerOf, type PeerHttp } from './peer-http.js';
@@ -61,6 +62,7 @@ export class MemberProofs {
   /** Calls `done` once: as soon as a response shows that the sender may be a member, or when none has. */
   verify(headers: Headers, done: (isMember: boolean) => void): void {
     const proof = headers[proofHeader];
+    if (proof === undefined && headers[forwardedUserHeader] !== undefined) return void done(false);
     const expected = proof === undefined ? '' : hashOf(proof);
     const sender = idFromHex(headers[senderHeader] ?? '');
     const candidates = [...this.#deps.addresses()].flatMap(([id, addresses]) =>

@@ -3,21 +3,18 @@ import { type Caller, type Credentials, callerOf } from '../../auth/caller.js';
 import type { Guard } from '../../auth/guard.js';
 import type { Bytes } from '../../base/bytes.js';
 import { hostOfPeer, type Usage, UsageTable } from '../../base/metrics/usage.js';
-import { visibleText } from '../../base/text/visible-text.js';
 import type { Call } from '../../wire/grpc/service.js';
 import { Reader } from '../../wire/proto/reader.js';
 import type { AuditLog } from './audit-log.js';
+import { PrefixMeter, sampleEvery } from './prefix-meter.js';
 
 /** Prefixes are counted exactly for this many requests between two ticks, and then from a sample. */
 const exactRequestsPerTick = 10;
-/** A prime, so that the sample does not alias with a client's periodic pattern. */
-const sampleEvery = 61;
 const nameLengthMax = 200;
-const slash = 0x2f;
 
 export class Meter {
   readonly clients: UsageTable;
-  readonly prefixes: UsageTable;
+  readonly prefixes: PrefixMeter;
   readonly audit: AuditLog | undefined;
   readonly #guard: Guard;
   #exactLeft = exactRequestsPerTick;
@@ -26,7 +23,7 @@ export class Meter {
   constructor(guard: Guard, nowMs: number, audit?: AuditLog) {
     this.#guard = guard;
     this.clients = new UsageTable(nowMs);
-    this.prefixes = new UsageTable(nowMs);
+    this.prefixes = new PrefixMeter(nowMs);
     this.audit = audit;
   }
 
@@ -58,7 +55,7 @@ export class Meter {
     const usage = this.countBytes(call, end - start);
     const weight = this.sampleWeight();
     const key = weight > 0 ? extractKey(call.path, bytes, start, end) : undefined;
-    if (key !== undefined) this.countKey(key, weight, end - start);
+    if (key !== undefined) this.prefixes.count(key, weight, end - start);
     this.audit?.observe(call, bytes, start, end);
     return usage;
   }
@@ -78,23 +75,11 @@ export class Meter {
     return this.#unsampled === 0 ? sampleEvery : 0;
   }
 
-  countKey(key: Bytes, weight: number, requestBytes: number): void {
-    const usage = this.prefixes.of(visibleText(prefixOf(key.subarray(0, nameLengthMax))));
-    usage.requests += weight;
-    usage.receivedBytes += weight * requestBytes;
-  }
-
   tick(nowMs: number): void {
     this.#exactLeft = exactRequestsPerTick;
     this.clients.tick(nowMs);
     this.prefixes.tick(nowMs);
   }
-}
-
-/** The key's first two folders, such as `/registry/pods/`. Empty for a key in no folder. */
-function prefixOf(key: Bytes): Bytes {
-  const first = key.indexOf(slash, 1);
-  return key.subarray(0, 1 + Math.max(first, first < 0 ? -1 : key.indexOf(slash, first + 1)));
 }
 
 const reader = new Reader();

@@ -70,6 +70,10 @@ for (const older of ['quorate-0a690a24', 'etcd'])
     const [current, old] = cluster.members;
     const lease = await fill(current);
     await enableAuth(current);
+    const named = await fetch(`${current.peerUrl}/quorate/member/usage`, {
+      headers: { 'X-Quorate-User': 'name=root' },
+    });
+    equal(named.status, 403, 'a name needs a proof even while an older member responds');
     const lead = async () => {
       const { memberId } = await current.connect({ auth: { user: 'root', password: 'pw' } }).maintenance.status();
       await ctl(await cluster.leader(), `move-leader ${memberId.toString(16)}`);

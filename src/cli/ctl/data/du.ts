@@ -68,7 +68,7 @@ const limitMax = 1000;
 /** Suggests `--depth` or `--limit` if most of the data falls in the "(others)" row. */
 function hintFor({ others, total }: DiskUsage, session: Session): string {
   if (2 * (others.liveBytes + others.historyBytes) <= total.liveBytes + total.historyBytes) return '';
-  const depth = session.isGiven('depth') ? session.number('depth') : session.args[0] ? 1 : 2;
+  const depth = session.isGiven('depth') ? session.number('depth') : 1;
   const advice =
     depth > 1
       ? ` Use --depth ${depth - 1} to group them.`

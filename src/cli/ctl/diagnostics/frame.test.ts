@@ -3,7 +3,8 @@ import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { downMember, member } from '../fixtures/members.js';
 import type { CounterSample as Disk } from './counter-sample.js';
-import { renderFrame, type Sample } from './frame.js';
+import type { Sample } from './figures.js';
+import { renderFrame } from './frame.js';
 import type { MemberInfo } from './member-info.js';
 
 const sample = (atMs: number, members: readonly MemberInfo[], disks: readonly [bigint, Disk][] = []): Sample => ({

@@ -13,24 +13,14 @@ import { shortNames } from '../../../base/text/short-names.js';
 import { alignLeft, alignRight, ellipsize, fitPrefix, widthOf } from '../../../base/text/text-width.js';
 import { visibleText } from '../../../base/text/visible-text.js';
 import { backupAgesOf } from '../../../diagnosis/backups.js';
-import type { ClusterUsage } from '../../../diagnosis/usage.js';
-import { isReplica, quotaUsedBytesOf, threadUseOf } from '../../../diagnosis/vitals.js';
+import { threadUseOf } from '../../../diagnosis/vitals.js';
 import { type Color, colored } from '../color.js';
 import type { AddConnectionFlags } from '../context/connection-flags.js';
-import { syncMsOf } from './counter-sample.js';
-import { compareRevisions } from './data-comparison.js';
-import { diagnose, entriesBehind, memberIn, type Observation, quotaOf, stateOf } from './diagnosis.js';
+import { diagnose, stateOf } from './diagnosis.js';
+import { changesPerSecond, coresOf, maxRevision, observedIn, type Sample, statusFigures, termOf } from './figures.js';
 import { backupLine, type Finding } from './finding-text.js';
 import type { MemberInfo } from './member-info.js';
 import { usageLines } from './usage-text.js';
-
-export interface Sample extends Observation {
-  /** When each unresponsive member last responded. */
-  readonly lastResponseMs: ReadonlyMap<bigint, number>;
-  /** The usage statistics, or the reason why they are unavailable. */
-  readonly usage?: ClusterUsage | string | undefined;
-  readonly ownCertificates?: Readonly<Record<string, number>> | undefined;
-}
 
 export interface Line {
   readonly text: string;
@@ -87,8 +77,7 @@ export function renderFrame(samples: readonly Sample[], width = 80, addFlags?: A
   const now = samples.at(-1) as Sample;
   const before = samples.at(-2);
   const { members } = now;
-  const data = compareRevisions(before?.members ?? [], members);
-  const observed = { members, data, earlier: samples.slice(0, -1), ownCertificates: now.ownCertificates ?? {} };
+  const observed = observedIn(samples);
   const findings = diagnose(observed, addFlags);
   const backups = backupAgesOf(stateOf(observed));
   const names = shortNames(
@@ -124,8 +113,6 @@ function summary(samples: readonly Sample[]): string {
   return `${head}   ${sparkline(rates.slice(-barsMax))} ${Math.round(rates.at(-1) ?? 0)} changes/s`;
 }
 
-const termOf = ({ members }: Sample): number => Math.max(0, ...members.map(({ status }) => status?.raftTerm ?? 0));
-
 const barsMax = 16;
 const heights = '▁▂▃▄▅▆▇█';
 
@@ -134,17 +121,8 @@ function sparkline(values: readonly number[]): string {
   return values.map((value) => heights[Math.ceil((value / max) * (heights.length - 1))]).join('');
 }
 
-const revisionOf = ({ status }: MemberInfo) => status?.header?.revision ?? 0;
-const maxRevision = (members: readonly MemberInfo[]): number => Math.max(0, ...members.map(revisionOf));
-
-/** The write rate between two samples. It is clamped at 0, because a sample without responses has revision 0. */
-const changesPerSecond = (now: Sample, before: Sample): number =>
-  maxRevision(before.members) === 0
-    ? 0
-    : Math.max(0, ((maxRevision(now.members) - maxRevision(before.members)) * 1000) / (now.atMs - before.atMs));
-
 function memberLine(member: MemberInfo, now: Sample, before: Sample | undefined): Line {
-  const { id, name, status, tookMs, fault } = member;
+  const { id, name, status, fault } = member;
   if (status === undefined) {
     if (member.repair !== undefined) return { text: row([name, 'repairs']), color: 'yellow' };
     if (member.isLoginSlow) return { text: `${alignLeft(name, nameWidth)} ${fault}`, color: 'yellow' };
@@ -154,25 +132,18 @@ function memberLine(member: MemberInfo, now: Sample, before: Sample | undefined)
       color: 'red',
     };
   }
-  const earlier = memberIn(before, id)?.status;
-  const seconds = (now.atMs - (before?.atMs ?? 0)) / 1000;
-  const applied = earlier === undefined ? 0 : (status.raftAppliedIndex - earlier.raftAppliedIndex) / seconds;
-  const syncMs = syncMsOf(member.counters, memberIn(before, id)?.counters);
-  const quotaBytes = quotaOf(member);
-  const usedBytes = quotaUsedBytesOf({ sizeBytes: status.dbSize, vitals: member.vitals });
-  // Check the term, because a partitioned leader may not know that it was replaced.
-  const isLeader = status.leader === id && status.raftTerm === termOf(now);
-  const role = isReplica(member) ? 'replica' : status.isLearner ? 'learner' : 'follower';
+  const figures = statusFigures(member, status, now, before);
+  const { syncMs, quotaBytes } = figures;
   const text = row([
     name,
-    isLeader ? 'leader' : role,
-    count(entriesBehind(member, now.members)),
-    count(applied),
-    milliseconds(tookMs),
+    figures.role,
+    count(figures.entriesBehind),
+    count(figures.entriesPerSecond),
+    milliseconds(figures.responseMs),
     syncMs === undefined ? '–' : milliseconds(syncMs),
-    printBytes(status.dbSizeInUse),
-    quotaBytes > 0 ? `${Math.floor((usedBytes / quotaBytes) * 100)}%` : '–',
-    status.version,
+    printBytes(figures.dataBytes),
+    quotaBytes > 0 ? `${Math.floor((figures.quotaUsedBytes / quotaBytes) * 100)}%` : '–',
+    figures.version,
   ]);
   return { text };
 }
@@ -193,11 +164,11 @@ function fullNames(members: readonly MemberInfo[], names: readonly string[]): Li
 /** Formats each member's CPU, memory and disk usage. Empty if no member reports them. */
 function resourceLines(now: Sample, before: Sample | undefined): Line[] {
   const size = (bytes = 0) => (bytes > 0 ? printBytes(bytes) : '–');
-  const rows = now.members.flatMap(({ id, name, vitals }) => {
+  const rows = now.members.flatMap((member) => {
+    const { name, vitals } = member;
     if (vitals?.cpuSeconds === undefined) return [];
-    const earlier = memberIn(before, id)?.vitals?.cpuSeconds ?? Infinity;
-    const cores = ((vitals.cpuSeconds - earlier) * 1000) / (now.atMs - (before?.atMs ?? 0));
-    const cpu = cores >= 0 ? `${Math.round(cores * 100)}%` : '–';
+    const cores = coresOf(member, now, before);
+    const cpu = cores === undefined ? '–' : `${Math.round(cores * 100)}%`;
     const freeDisk = vitals.diskSizeBytes ? printBytes(vitals.diskAvailableBytes ?? 0) : '–';
     return {
       text: row([name, cpu, size(vitals.residentBytes), size(vitals.memoryLimitBytes), freeDisk], resourceColumns),

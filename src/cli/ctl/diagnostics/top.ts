@@ -2,6 +2,7 @@
 
 import { performance } from 'node:perf_hooks';
 import { setTimeout } from 'node:timers/promises';
+import { visibleJson } from '../../../base/text/visible-text.js';
 import type { Member } from '../../../gen/api.js';
 import { raise } from '../../../host/process/signals.js';
 import type { Command } from '../../command-tree.js';
@@ -12,7 +13,8 @@ import { groups } from '../groups.js';
 import { QuorateApi } from '../quorate-api.js';
 import { inSession, type Session } from '../session.js';
 import { clientCertificateExpirations } from './expirations.js';
-import { colorize, renderFrame, type Sample } from './frame.js';
+import { type Sample, topJson } from './figures.js';
+import { colorize, renderFrame } from './frame.js';
 import { fetchMemberInfo, findMembers, type MemberInfo, refreshMembers, responsiveEndpoints } from './member-info.js';
 import { MetricsCollector } from './metrics-collector.js';
 import { readUsage } from './usage-text.js';
@@ -30,20 +32,24 @@ export const topCommand: Command = {
   short: 'Shows live cluster status: leader, lag, rates, latencies',
   long: `Shows live cluster status: the leader, each member's lag, the write rate, response times, and the busiest clients and prefixes.
 
-Press 'q' or Ctrl-C to quit. Without a terminal, it prints the state once.`,
+Press 'q' or Ctrl-C to quit. Without a terminal, or with -w json, it prints the state once.`,
   group: groups.maintenance,
   isExtension: true,
   flags: [],
   run: inSession(async (session) => {
     if (session.args.length > 0) throw badArguments('top takes no arguments');
+    session.configure();
+    const { format } = session;
+    if (format === 'fields' || format === 'protobuf')
+      throw badArguments('top supports the output formats simple, table and json');
     const poller = new Poller(session, await findMembers(session, intervalMs));
     await poller.poll();
-    if (process.stdout.isTTY) return runLive(session, poller);
+    if (process.stdout.isTTY && format !== 'json') return runLive(session, poller);
     await pause(interruptSignal());
     await poller.poll();
-    session.print(
-      colorize(renderFrame(poller.samples, undefined, connectionFlagsOf(session))).map((line) => `${line}\n`),
-    );
+    const addFlags = connectionFlagsOf(session);
+    if (format === 'json') return session.print(`${visibleJson(JSON.stringify(topJson(poller.samples, addFlags)))}\n`);
+    session.print(colorize(renderFrame(poller.samples, undefined, addFlags)).map((line) => `${line}\n`));
   }),
 };
 

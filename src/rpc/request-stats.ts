@@ -60,7 +60,7 @@ export function logRequestStats(deps: RequestStatsDeps, slow: SlowCall): void {
   const { log, warningMs, timeAgo } = deps;
   // Rate-limited requests are delayed on purpose, so do not log them as slow.
   const isSlow = tookMs > warningMs && !slow.error.startsWith(errors.rateExceeded.text);
-  if (slow.stage === 'started' || (!isSlow && !log.debugEnabled)) return;
+  if (slow.stage === 'started' || slow.stage === 'abandoned' || (!isSlow && !log.debugEnabled)) return;
   const kind = kinds[call.path];
   const counts = kind === undefined ? unknownCounts : countsOf(deps, kind, slow);
   const fields = {

@@ -15,7 +15,7 @@ import {
 import { RecordingCall } from '../server/fixtures/recording-call.js';
 import type { SlowCall } from '../wire/grpc/slow-calls.js';
 import type { EncodedRequest } from './request-stats.js';
-import { RequestTraces } from './request-traces.js';
+import { RequestTraces, type Trace } from './request-traces.js';
 
 const method = { kind: 'unary', message() {} } as const;
 const header = { revision: 34n };
@@ -89,4 +89,31 @@ test('no line for fast, refused and other calls', () => {
 
 test('an overload does not fill the log', () => {
   equal(logged('/etcdserverpb.KV/Put', 200, { response: putResponse }, { calls: 1000 }).length, 100);
+});
+
+/** What the list of slow requests gets for one call that is reported at these stages. */
+function listed(path: string, ...stages: Partial<SlowCall>[]): Trace[] {
+  const found: Trace[] = [];
+  const deps = { log: silentLogger, nowMs: () => 0, timeAgo: String, applying: () => undefined, applyingMs: () => 0 };
+  const traces = new RequestTraces({ ...deps, onTrace: (trace) => found.push(trace) });
+  const call = Object.assign(new RecordingCall(method), { path: `/etcdserverpb.KV/${path}` });
+  for (const stage of stages) traces.log({ call, response: noBytes, error: '', ...stage } as SlowCall);
+  return found;
+}
+
+test('the list has calls that timed out or were canceled, with their error and no invented key', () => {
+  for (const path of ['Put', 'DeleteRange', 'Txn', 'Range'])
+    for (const stage of ['complete', 'abandoned'] as const) {
+      const [trace] = listed(path, { stage, tookMs: 7000, error: 'timed out' });
+      deepEqual([trace?.tookMs, trace?.details], [7000, [['error', 'timed out']]]);
+    }
+});
+
+test('the list has a large response once, with the time to send it', () => {
+  const sent = { stage: 'sent', tookMs: 900 } as const;
+  const stepsOf = (traces: Trace[]) => traces.map(({ steps }) => steps.join(' '));
+  deepEqual(stepsOf(listed('Range', sent)), ['send the response,900']);
+  deepEqual(stepsOf(listed('Range', { stage: 'started', tookMs: 200 }, sent)), [
+    'start the response,200 send the response,700',
+  ]);
 });

@@ -1,14 +1,18 @@
 /**
  * Logs a "trace" line, with etcd's fields, for each KV request that took longer than 100 ms. The trace's steps show
  * whether the time was spent in consensus or in the store.
+ *
+ * The list of slow requests has what clients have waited for, so it also has failed calls and the time to send a response.
  */
 
 import { textLengthMax } from '../apply/kind-text.js';
 import { requestField } from '../apply/request-field.js';
-import { type Bytes, noBytes, text } from '../base/bytes.js';
+import { type Bytes, text } from '../base/bytes.js';
 import { printDuration } from '../base/text/go-text.js';
+import { errors } from '../wire/errors.js';
+import type { Call } from '../wire/grpc/service.js';
 import type { SlowCall } from '../wire/grpc/slow-calls.js';
-import { CompactionRequest, PutRequest, RangeRequest } from '../wire/messages/kv-requests.js';
+import { CompactionRequest, DeleteRangeRequest, PutRequest, RangeRequest } from '../wire/messages/kv-requests.js';
 import { Reader } from '../wire/proto/reader.js';
 import { LargeResponse } from './large-response.js';
 import { encodedRequestOf, numberAt, type RequestStatsDeps } from './request-stats.js';
@@ -17,7 +21,7 @@ export interface RequestTracesDeps extends Omit<RequestStatsDeps, 'warningMs'> {
   nowMs(): number;
   /** The time spent so far on applying the current entry. */
   applyingMs(): number;
-  /** Called with each trace that is logged. */
+  /** Called for each slow call when it ends. */
   onTrace(trace: Trace): void;
 }
 
@@ -37,6 +41,7 @@ const perSecondMax = 100;
 /** The tags of a response's header, and of the store's revision in it. */
 const [headerTag, revisionTag] = [0x0a, 0x18];
 const rangePath = '/etcdserverpb.KV/Range';
+const sendStep = 'send the response';
 const readIndexStep = 'agreement among raft nodes before linearized reading';
 
 interface TraceFormat {
@@ -77,6 +82,18 @@ const formatsByPath: Readonly<Record<string, TraceFormat>> = {
       ];
     },
   },
+  '/etcdserverpb.KV/DeleteRange': {
+    operation: 'delete_range',
+    field: requestField.deleteRange,
+    details(bytes) {
+      const request = new DeleteRangeRequest();
+      request.decode(bytes, 0, bytes.length);
+      return [
+        ['key', keyText(request.key)],
+        ['range_end', keyText(request.rangeEnd)],
+      ];
+    },
+  },
   '/etcdserverpb.KV/Txn': {
     operation: 'transaction',
     field: requestField.txn,
@@ -96,6 +113,8 @@ const formatsByPath: Readonly<Record<string, TraceFormat>> = {
 
 export class RequestTraces {
   readonly #deps: RequestTracesDeps;
+  /** For calls that are still sending their response, how long it took to start, if that was slow. */
+  readonly #startMs = new WeakMap<Call, number>();
   #lastId = 0;
   #second = 0;
   #countInSecond = 0;
@@ -104,22 +123,31 @@ export class RequestTraces {
     this.#deps = deps;
   }
 
-  /** Logs a trace if the call was slow. A large range is timed until its response starts, to exclude slow readers. */
+  /** Reports a call that was slow. The log times a large range until its response starts, to exclude slow readers. */
   log(slow: SlowCall): void {
     const { call, stage, tookMs, error, response } = slow;
     const kind = formatsByPath[call.path];
-    if (kind === undefined || tookMs <= traceThresholdMs || stage === 'sent' || error !== '') return;
+    // Rate-limited requests are delayed on purpose.
+    if (kind === undefined || tookMs <= traceThresholdMs || error.startsWith(errors.rateExceeded.text)) return;
     if (this.#countAndCheckLimit()) return;
+    const request = this.#requestOf(kind, slow);
+    const details: Details = [
+      ...(request === undefined ? [] : kind.details(request)),
+      ...(error === '' ? detailsOf(kind, response) : [['error', error] as const]),
+    ];
+    const trace = { operation: kind.operation, details, tookMs, steps: this.#stepsOf(slow), client: call.usage?.name };
+    if (stage === 'started') this.#startMs.set(call, tookMs);
+    else this.#deps.onTrace(trace);
+    if (stage !== 'sent' && error === '') this.#logTrace(trace);
+  }
+
+  #logTrace({ operation, details, tookMs, steps, client }: Trace): void {
     const { log, timeAgo } = this.#deps;
-    const steps = this.#stepsOf(slow);
     const stepThresholdMs = traceThresholdMs / (steps.length + 1);
     const shownSteps = steps.filter(([, stepMs]) => stepMs > stepThresholdMs);
-    const details = [...kind.details(this.#requestOf(kind, slow)), ...detailsOf(kind, response)];
-    const client = call.usage?.name;
-    this.#deps.onTrace({ operation: kind.operation, details, tookMs, steps, client });
     log.info('trace', {
       trace_id: ++this.#lastId,
-      operation: kind.operation,
+      operation,
       detail: `{${details.map(([name, value]) => `${name}:${value}; `).join('')}}`,
       duration: printDuration(tookMs),
       start: timeAgo(tookMs),
@@ -137,14 +165,22 @@ export class RequestTraces {
     return ++this.#countInSecond > perSecondMax;
   }
 
-  #requestOf({ field }: TraceFormat, slow: SlowCall): Bytes {
+  /** Undefined for a write that has failed before it was applied, because no copy of it is kept. */
+  #requestOf({ field }: TraceFormat, slow: SlowCall): Bytes | undefined {
     const range = LargeResponse.of(slow.call)?.range;
     if (range !== undefined) return range.request;
     const encoded = encodedRequestOf(this.#deps, field, slow);
-    return encoded?.bytes.subarray(encoded.start, encoded.end) ?? noBytes;
+    return encoded?.bytes.subarray(encoded.start, encoded.end);
   }
 
-  #stepsOf({ call, tookMs }: SlowCall): readonly Step[] {
+  #stepsOf({ call, stage, tookMs }: SlowCall): readonly Step[] {
+    const startMs = this.#startMs.get(call);
+    if (startMs !== undefined)
+      return [
+        ['start the response', startMs],
+        [sendStep, tookMs - startMs],
+      ];
+    if (stage === 'sent') return [[sendStep, tookMs]];
     const { applying, applyingMs } = this.#deps;
     if (applying() === undefined) {
       // `call.state` holds a small range's request only if it waited for a read index. The read itself is fast.

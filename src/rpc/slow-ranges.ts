@@ -25,7 +25,8 @@ const kvsTag = 0x12;
 export function logSlowRange({ log, counters, warningMs }: SlowRangeDeps, slow: SlowCall): void {
   const { call, stage, tookMs, error } = slow;
   // The time that a client takes to read the response does not count.
-  if (call.path !== '/etcdserverpb.KV/Range' || stage === 'sent' || tookMs <= warningMs) return;
+  if (call.path !== '/etcdserverpb.KV/Range' || stage === 'sent' || stage === 'abandoned' || tookMs <= warningMs)
+    return;
   counters.slowApplies++;
   const saved = LargeResponse.of(call)?.range?.request ?? call.state;
   const request = saved instanceof Uint8Array ? saved : slow.request;

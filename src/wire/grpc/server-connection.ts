@@ -408,6 +408,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
 
   aborted(call: ServerCall): void {
     if (call.ended) return;
+    if (call.method?.kind === 'unary') this.deps.slow?.reportAbandoned(call, errors.contextCanceled.text);
     this.ended(call, grpcCode.canceled);
     const { failure } = this.http2;
     this.#cancel(call, failure !== '' && failure !== pingTimeoutReason && !this.#hasPeerClosed);
@@ -430,6 +431,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
       if (call.ended) continue;
       // Reset a partly sent response, because clients report trailers in mid-message as "unexpected EOF".
       if (call.method?.kind === 'unary' && call.headersSent) {
+        this.deps.slow?.reportAbandoned(call, 'context deadline exceeded');
         this.ended(call, grpcCode.deadlineExceeded, 'context deadline exceeded');
         this.http2.reset(call, errorCode.cancel);
       } else call.fail(grpcCode.deadlineExceeded, 'context deadline exceeded');

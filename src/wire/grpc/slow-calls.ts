@@ -4,8 +4,11 @@ import type { Call, Method } from './service.js';
 
 export interface SlowCall {
   readonly call: Call;
-  /** A response that is sent in parts is reported when it starts, and again when all of it has been sent. */
-  readonly stage: 'complete' | 'started' | 'sent';
+  /**
+   * A response that is sent in parts is reported when it starts, and again when all of it has been sent. A call is
+   * `abandoned` if it ends without a status, as when its client gives up.
+   */
+  readonly stage: 'complete' | 'started' | 'sent' | 'abandoned';
   readonly tookMs: number;
   readonly requestBytes: number;
   /** The request. Available only if the method responded synchronously, because the buffer is reused afterwards. */
@@ -66,6 +69,10 @@ export class SlowCalls {
   /** Reports a slow response that is sent in parts. Call this before the first part and after the last. */
   reportStage(stage: 'started' | 'sent', call: TimedCall, responseBytes: number): void {
     if (this.#isSlow(call)) this.#report(call, { stage, response: noBytes, responseBytes, error: '' });
+  }
+
+  reportAbandoned(call: TimedCall, error: string): void {
+    if (this.#isSlow(call)) this.#report(call, { stage: 'abandoned', response: noBytes, responseBytes: 0, error });
   }
 
   #isSlow({ startedMs }: TimedCall): boolean {

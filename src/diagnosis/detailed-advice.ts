@@ -144,6 +144,10 @@ export const detailedAdvice = {
       },
       { needs: 'isFull', ...compactSteps[0] },
       { needs: 'isFull', ...compactSteps[1] },
+      {
+        needs: 'mayBeLiveData',
+        text: 'If that frees too little, delete keys that you no longer need, or raise --quota-backend-bytes on all members.',
+      },
       { needs: 'hasRoom', text: 'Enough space has been freed since then, but the alarm does not end by itself.' },
       disarmStep,
     ],

@@ -31,7 +31,7 @@ export interface Details {
   /** A CORRUPT alarm. `member` is undefined if the member with this ID has been removed. */
   corrupt: { readonly id: string; readonly member: MemberState | undefined };
   /**
-   * `isLiveData`: live data fills the quota, so defragmenting alone does not help. `hasRoom`: the history is compacted
+   * `isLiveData`: the history is compacted, and live data still fills the quota. `hasRoom`: the history is compacted
    * and every member has space again, so only the alarm remains.
    */
   noSpace: { readonly name: string; readonly revision: number; readonly isLiveData: boolean; readonly hasRoom?: true };

@@ -89,11 +89,14 @@ function alarmFinding(id: string, members: Members, revision: number): Finding {
       name: member.name,
       dataBytes: Math.max(...members.map(({ database }) => database?.sizeBytes ?? 0)),
     });
-  const isLiveData = members.some(
-    ({ database }) =>
-      database && quotaShareOf({ ...database, sizeBytes: database.inUseBytes }) >= thresholds.quotaShare,
-  );
+  // The size in use includes the history, so it shows the size of the live data only after a compaction.
   const isCompacted = members.some(({ vitals }) => (vitals?.compactRevision ?? 0) >= revision);
+  const isLiveData =
+    isCompacted &&
+    members.some(
+      ({ database }) =>
+        database && quotaShareOf({ ...database, sizeBytes: database.inUseBytes }) >= thresholds.quotaShare,
+    );
   const hasRoom = isCompacted && shares.length === members.length && Math.max(...shares) < thresholds.quotaShare;
   const found = { kind: 'noSpace', level: 'broken', name: member?.name ?? id, revision, isLiveData } as const;
   return hasRoom ? { ...found, hasRoom } : found;

@@ -125,6 +125,7 @@ function valuesOf(finding: DetailedFinding): Values {
         name: finding.name,
         revision: String(finding.revision),
         isLiveData: Number(finding.isLiveData),
+        mayBeLiveData: Number(!finding.isLiveData && finding.hasRoom !== true),
         hasRoom: Number(finding.hasRoom === true),
         isFull: Number(finding.hasRoom !== true),
       };

@@ -64,7 +64,7 @@ const runbooks = {
   EtcdPeerSlow: { note: 'Check the network between the two members, and whether either machine is overloaded.' },
   EtcdDatabaseAlmostFull: { finding: { kind: 'nearlyFull', level, member, revision, ...database } },
   EtcdNoSpace: {
-    finding: { kind: 'noSpace', level, name: member.name, revision, isLiveData: true },
+    finding: { kind: 'noSpace', level, name: member.name, revision, isLiveData: false },
     note: 'The steps below apply if the database has reached its quota. [A full disk or full memory](../how-to/recovery.md#database-space-exceeded) raises the same alarm.',
   },
   EtcdCorrupt: { finding: { kind: 'corrupt', level, id: member.id, member } },

@@ -599,6 +599,8 @@ export const chinese = {
     '目录 member/damaged 中是修复时移出的文件，共 {setAsideBytes}。请将其移到另一块磁盘，并保留到确认没有数据丢失为止。',
   'Or shrink the database, which uses {dataBytes}. Delete keys that you no longer need:':
     '或者缩小数据库，它占用 {dataBytes}。删除不再需要的键：',
+  'If that frees too little, delete keys that you no longer need, or raise --quota-backend-bytes on all members.':
+    '如果释放的空间不够，请删除不再需要的键，或在所有成员上调高 --quota-backend-bytes。',
   'Deleting raises the revision, so run quoratectl doctor afterwards to get the revision to compact to. Then compact:':
     '删除会提高修订版本号，请随后运行 quoratectl doctor 获取要压缩到的修订版本，然后丢弃旧的修订版本：',
   'Reclaim the space:': '释放它们占用的空间：',

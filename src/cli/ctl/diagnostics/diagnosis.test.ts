@@ -144,9 +144,14 @@ test('alarms come with the way out', () => {
     'Reclaim the space: quoratectl defrag --cluster',
     'Accept writes again: quoratectl alarm disarm',
   ];
-  deepEqual(finding?.remedy, commands);
-  // A compaction does not help against live data.
-  const [full] = findingsIn(member(1, { errors: ['memberID:1  alarm:NOSPACE '], dbSizeInUse: 1.99e9 }));
+  const orDelete =
+    'If that frees too little, delete keys that you no longer need, or raise --quota-backend-bytes on all members.';
+  deepEqual(finding?.remedy, commands.toSpliced(2, 0, orDelete));
+  // The size in use may be all history, so nobody is told to delete keys before a compaction.
+  const inUse = member(1, { errors: ['memberID:1  alarm:NOSPACE '], dbSize: 1.99e9, dbSizeInUse: 1.99e9 });
+  for (const vitals of [{}, { compactRevision: 3 }])
+    deepEqual(findingsIn({ ...inUse, vitals })[0]?.remedy, finding?.remedy);
+  const [full] = findingsIn({ ...inUse, vitals: { compactRevision: 100 } });
   match(full?.remedy[0] ?? '', /^First delete keys that you no longer need, or raise --quota-backend-bytes/);
   match(full?.remedy[1] ?? '', /^Deleting raises the revision/);
   deepEqual(full?.remedy.slice(2), commands);

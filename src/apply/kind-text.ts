@@ -5,7 +5,9 @@
  *     key:"foo" value_size:3 lease:7
  *     compare:<target:VALUE key:"a" value_size:1> success:<request_put:<key:"a" value_size:1>> failure:<>
  */
+
 import type { Bytes } from '../base/bytes.js';
+import { idToPaddedHex } from '../base/ids.js';
 import type { LeaseGrantRequest, LeaseRevokeRequest } from '../gen/etcdserverpb/rpc_pb.js';
 import type { CompactionRequest, DeleteRangeRequest, PutRequest, RangeRequest } from '../wire/messages/kv-requests.js';
 import { type Compare, compareOperand, type RequestOp, type TxnRequest } from '../wire/messages/txn-request.js';
@@ -14,18 +16,16 @@ import { type Compare, compareOperand, type RequestOp, type TxnRequest } from '.
 export const textLengthMax = 2000;
 const nestingMax = 8;
 
-const hexId = (id: bigint) => BigInt.asUintN(64, id).toString(16).padStart(16, '0');
-
 export function compactionText({ revision, physical }: CompactionRequest): string {
   return fields(['revision', revision], ['physical', physical]);
 }
 
 export function leaseGrantText({ TTL, ID }: LeaseGrantRequest): string {
-  return `ttl:${TTL}-second id:${hexId(ID)}`;
+  return `ttl:${TTL}-second id:${idToPaddedHex(ID)}`;
 }
 
 export function leaseRevokeText({ ID }: LeaseRevokeRequest): string {
-  return `id:${hexId(ID)}`;
+  return `id:${idToPaddedHex(ID)}`;
 }
 
 /** Fields that are zero, empty or false are left out. */

@@ -16,6 +16,9 @@ export function idToHex(id: bigint): string {
   return BigInt.asUintN(64, id).toString(16);
 }
 
+/** Formats an id with 16 digits, as etcdctl prints a lease's. */
+export const idToPaddedHex = (id: bigint): string => idToHex(id).padStart(16, '0');
+
 /** Parses an id that `idToHex` has formatted. Returns undefined if the text is not an id. */
 export function idFromHex(hex: string): bigint | undefined {
   return /^[0-9a-f]{1,16}$/i.test(hex) ? BigInt(`0x${hex}`) : undefined;

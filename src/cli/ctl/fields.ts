@@ -1,6 +1,6 @@
 /** The `fields` output format: one `"Name" : value` line per field, which is easy to parse with `awk`. */
 
-import { idToHex } from '../../base/ids.js';
+import { idToHex, idToPaddedHex } from '../../base/ids.js';
 import { quote, quoteBytes } from '../../base/text/go-text.js';
 import type { KeyValue, ResponseHeader } from '../../gen/api.js';
 
@@ -13,7 +13,7 @@ export const idField = (name: string, id: bigint, isHex: boolean): string => fie
 /** Formats a lease ID. In hex, it is padded to 16 digits. */
 export const leaseField = (name: string, id: bigint, isHex: boolean): string => field(name, isHex ? hex16(id) : id);
 
-export const hex16 = (id: bigint): string => idToHex(id).padStart(16, '0');
+export const hex16 = idToPaddedHex;
 
 export function headerFields(header: ResponseHeader | undefined, isHex: boolean): string {
   const { clusterId = 0n, memberId = 0n, revision = 0, raftTerm = 0 } = header ?? {};

@@ -9,7 +9,7 @@ import { create, toBinary } from '@bufbuild/protobuf';
 import { requestField } from '../../apply/request-field.js';
 import type { Guard } from '../../auth/guard.js';
 import { type Bytes, noBytes } from '../../base/bytes.js';
-import { idToHex, type LeaseId } from '../../base/ids.js';
+import { idToPaddedHex, type LeaseId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import { LeaseCheckpointRequestSchema, LeaseRevokeRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import { Checkpointer, type LeaseCheckpoint } from '../../lease/checkpointer.js';
@@ -164,7 +164,7 @@ export class LeaseTasks {
   }
 
   #logFailure(id: LeaseId, error: string): void {
-    this.#deps.log.warn('failed to revoke lease', { 'lease-id': idToHex(id).padStart(16, '0'), error });
+    this.#deps.log.warn('failed to revoke lease', { 'lease-id': idToPaddedHex(id), error });
   }
 
   #proposeCheckpoint(checkpoints: readonly LeaseCheckpoint[], waiter: Omit<ProposalWaiter, 'context'>): void {

@@ -7,6 +7,7 @@
 import { base64Encode } from '@bufbuild/protobuf/wire';
 import { localLoginPath } from '../../auth/local-logins.js';
 import { type Bytes, text } from '../../base/bytes.js';
+import { idToHex, idToPaddedHex } from '../../base/ids.js';
 import { needsNoEscapes } from '../../base/text/json.js';
 import { visibleJson } from '../../base/text/visible-text.js';
 import { type Call, type CallObserver, type GrpcCode, grpcCode } from '../../wire/grpc/service.js';
@@ -21,7 +22,8 @@ export type AuditSink = (jsonFields: string) => void;
 /** Maps a protobuf field number to its JSON name, or to the `Fields` of a nested message. */
 type Fields = { readonly [number: number]: string | Fields };
 
-const idFields = ['lease', 'member'];
+/** IDs are spelled as `quoratectl` prints them, so that a search for one finds it. */
+const idFormats: Readonly<Record<string, (id: bigint) => string>> = { lease: idToPaddedHex, member: idToHex };
 const [user, role, member, leader] = [{ 1: 'user' }, { 1: 'role' }, { 1: 'member' }, { 1: { 2: 'key' } }];
 
 const methodsOf = (service: string, methods: Readonly<Record<string, Fields>>) =>
@@ -212,7 +214,7 @@ function readFields(fields: Fields, jsonFields = new Map<string, string>()): str
     } else if (typeof field !== 'string') reader.skip(tag);
     else if (isText && textFields.includes(field)) jsonFields.set(field, jsonTextField(field, reader.view()));
     else if (!isNumber || textFields.includes(field)) reader.skip(tag);
-    else if (idFields.includes(field)) jsonFields.set(field, `,"${field}":"${reader.unsignedBigint().toString(16)}"`);
+    else if (idFormats[field]) jsonFields.set(field, `,"${field}":"${idFormats[field](reader.unsignedBigint())}"`);
     else jsonFields.set(field, `,"${field}":${reader.signedBigint()}`);
   }
   return [...jsonFields.values()].join('');

@@ -7,6 +7,7 @@ import { randomInt, randomUUID } from 'node:crypto';
 import { checkerFor, noToken } from '../base/call-options.js';
 import { childOf } from '../base/keys/lock-keys.js';
 import { anySignal } from '../base/timers/any-signal.js';
+import { preciseWallClock } from '../base/timers/wall-clock.js';
 import {
   abortable,
   EtcdError,
@@ -70,11 +71,12 @@ export function goQueue(etcd: Namespace, name: string): GoQueue {
   };
 }
 
+const wallMs = preciseWallClock(Date, performance);
 let lastNs = 0n;
 
 /** Returns a strictly increasing Unix time in nanoseconds, the unit that Go uses in item keys. */
 function nextTimestampNs(): bigint {
-  const now = BigInt(Math.trunc((performance.timeOrigin + performance.now()) * 1000)) * 1000n;
+  const now = BigInt(Math.trunc(wallMs() * 1000)) * 1000n;
   lastNs = now > lastNs ? now : lastNs + 1n;
   return lastNs;
 }

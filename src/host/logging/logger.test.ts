@@ -63,3 +63,12 @@ test('both encodings match zap', () => {
   equal(jsonLine(entry), '{"level":"warn","ts":"T","caller":"a/b.js:1","msg":"m","a":"x","b":[1,2]}\n');
   equal(consoleLine(entry), 'T\twarn\ta/b.js:1\tm\t{"a": "x", "b": [1, 2]}\n');
 });
+
+test('lines have the new time after the clock was set', (t) => {
+  const lines: string[] = [];
+  const log = logTo(lines);
+  log.info('before');
+  t.mock.method(Date, 'now', () => 1_700_000_000_000);
+  log.info('after');
+  equal(JSON.parse(lines[1] ?? '').ts.slice(0, 7), '2023-11');
+});

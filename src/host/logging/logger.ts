@@ -9,8 +9,11 @@
  */
 import { performance } from 'node:perf_hooks';
 import type { Fields, Level, Logger } from '../../base/logger.js';
+import { preciseWallClock } from '../../base/timers/wall-clock.js';
 import { consoleLine, jsonLine, timestamp } from './log-line.js';
 import type { Sink } from './log-sink.js';
+
+const wallMs = preciseWallClock(Date, performance);
 
 const rank: Readonly<Record<Level, number>> = { debug: 0, info: 1, warn: 2, error: 3, panic: 4, fatal: 5 };
 const sampleFirst = 100;
@@ -104,8 +107,7 @@ export class LineLogger implements Logger {
   #writeLine(level: Level, msg: string, fields: Fields | undefined, from: Caller): void {
     const { sinks, format } = this.#core;
     if (rank[level] < rank[this.#core.level]) return;
-    const nowMs = performance.timeOrigin + performance.now();
-    const sample = this.#countSample(level + msg, nowMs);
+    const sample = this.#countSample(level + msg, performance.now());
     if (sample.count > sampleFirst && (sample.count - sampleFirst) % sampleThereafter !== 0) return;
     const isSevere = rank[level] >= rank.error;
     // Avoid capturing the stack for repeats: it is the most expensive part of a line, and an overloaded member repeats
@@ -114,7 +116,7 @@ export class LineLogger implements Logger {
     if (stack.length > 0) sample.caller = callerOf(stack);
     const entry = {
       level,
-      ts: timestamp(nowMs),
+      ts: timestamp(wallMs()),
       logger: this.#name,
       caller: sample.caller,
       msg,

@@ -40,7 +40,7 @@ export class GcStats {
     for (const kind of kinds.values()) this.seconds.of(kind);
     this.#observer = new PerformanceObserver((list) => {
       for (const entry of list.getEntries()) {
-        const endUnixMs = performance.timeOrigin + entry.startTime + entry.duration;
+        const endUnixMs = Date.now() - performance.now() + entry.startTime + entry.duration;
         this.#add(kindOf(entry), { ms: entry.duration, endUnixMs });
       }
     });

@@ -8,7 +8,7 @@ import { Listener } from '../net/listener.js';
 import { RecordingLogger } from '../server/fixtures/recording-logger.js';
 import { TraceCollector } from '../server/fixtures/trace-collector.js';
 import { createGrpcServer } from '../wire/grpc/server.js';
-import type { Services } from '../wire/grpc/service.js';
+import type { GrpcCode, Method, Services } from '../wire/grpc/service.js';
 import { Span } from '../wire/traces/span.js';
 import { SpanBatch } from '../wire/traces/span-batch.js';
 import { Tracer } from '../wire/traces/tracer.js';
@@ -110,4 +110,26 @@ test('a collector that hangs costs a limited number of spans in memory, and clos
   deepEqual([batch.count, batch.dropped], [2048, 10_000 - 2048 - 512]);
   await exporter.close();
   hanging.close();
+});
+
+test('spans are sent again after each error that OTLP calls retryable', async () => {
+  const codes: GrpcCode[] = [1, 4, 10, 11, 14, 15];
+  const collector = new TraceCollector();
+  const failingFirst = (method: Method): Method => ({
+    kind: 'unary',
+    message(call, ...request) {
+      const code = codes.pop();
+      if (code === undefined) method.message(call, ...request);
+      else call.fail(code, 'later');
+    },
+  });
+  const server = await serve(new Map([...collector.services].map(([path, method]) => [path, failingFirst(method)])));
+  const { exporter, addSpans, batch, log } = exporterTo(server.port);
+  addSpans(1);
+  await until(
+    () => collector.spans.length + batch.dropped > 0 || Boolean(log.find('failed to send traces')?.['dropped-spans']),
+  );
+  await exporter.close();
+  await server.close();
+  equal(collector.spans.length, 1);
 });

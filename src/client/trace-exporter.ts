@@ -15,6 +15,7 @@ import { errorText } from '../base/error-text.js';
 import type { Logger } from '../base/logger.js';
 import { ExportTraceServiceResponseSchema } from '../gen/otlp/trace_pb.js';
 import { type GrpcCode, grpcCode } from '../wire/grpc/service.js';
+import type { Header } from '../wire/http2/hpack-encoder.js';
 import type { Span } from '../wire/traces/span.js';
 import { flushThreshold, type SpanBatch } from '../wire/traces/span-batch.js';
 import { CallFailed, UnaryClient } from './unary.js';
@@ -22,6 +23,8 @@ import { CallFailed, UnaryClient } from './unary.js';
 export interface TraceExporterOptions {
   /** `host:port` of the collector. */
   readonly address: string;
+  /** Sent with each request, as for a collector that requires a key. */
+  readonly headers?: Readonly<Record<string, string>>;
   readonly batch: SpanBatch;
   readonly log: Logger;
   /** How long spans are batched before they are sent. */
@@ -37,8 +40,15 @@ const responseTimeoutMs = 10_000;
 const closeTimeoutMs = 1_000;
 const reportIntervalMs = 60_000;
 
-/** Whether a collector's error is transient, so that the same spans can be sent again. */
-const isTransient = (code: GrpcCode) => code === grpcCode.unavailable || code === grpcCode.deadlineExceeded;
+/** The errors after which OTLP lets a client send the same spans again. */
+const transientCodes: readonly GrpcCode[] = [
+  grpcCode.canceled,
+  grpcCode.deadlineExceeded,
+  grpcCode.aborted,
+  grpcCode.outOfRange,
+  grpcCode.unavailable,
+  grpcCode.dataLoss,
+];
 
 interface SpanRequest {
   readonly message: Bytes;
@@ -47,6 +57,7 @@ interface SpanRequest {
 
 export class TraceExporter {
   readonly #address: string;
+  readonly #metadata: readonly Header[];
   readonly #batch: SpanBatch;
   readonly #log: Logger;
   readonly #timer: NodeJS.Timeout;
@@ -58,8 +69,9 @@ export class TraceExporter {
   #flushThreshold = flushThreshold;
   #reportedMs = Number.NEGATIVE_INFINITY;
 
-  constructor({ address, batch, log, sendIntervalMs = defaultSendIntervalMs }: TraceExporterOptions) {
+  constructor({ address, headers = {}, batch, log, sendIntervalMs = defaultSendIntervalMs }: TraceExporterOptions) {
     this.#address = address;
+    this.#metadata = Object.entries(headers).map(([name, value]) => ({ name: name.toLowerCase(), value }));
     this.#batch = batch;
     this.#log = log;
     this.#timer = setInterval(() => this.#send(), sendIntervalMs).unref();
@@ -100,7 +112,11 @@ export class TraceExporter {
   /** Sends spans to the collector. Returns the reason if it did not accept all of them. */
   async #export({ message, spans }: SpanRequest): Promise<string | undefined> {
     try {
-      this.#client ??= await UnaryClient.dial(urlOf('http', this.#address), {}, { dialTimeoutMs });
+      this.#client ??= await UnaryClient.dial(
+        urlOf('http', this.#address),
+        {},
+        { dialTimeoutMs, metadata: this.#metadata },
+      );
       const response = await this.#client.call(path, message, responseTimeoutMs);
       this.#request = undefined;
       const { partialSuccess } = fromBinary(ExportTraceServiceResponseSchema, response);
@@ -109,7 +125,7 @@ export class TraceExporter {
     } catch (cause) {
       this.#client?.close();
       this.#client = undefined;
-      if (cause instanceof CallFailed && !isTransient(cause.code)) {
+      if (cause instanceof CallFailed && !transientCodes.includes(cause.code)) {
         this.#request = undefined;
         this.#batch.dropped += spans;
       }

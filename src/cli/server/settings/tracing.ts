@@ -2,11 +2,15 @@
 import { getRandomValues } from 'node:crypto';
 import type { Bytes } from '../../../base/bytes.js';
 import type { Logger } from '../../../base/logger.js';
+import { preciseWallClock } from '../../../base/timers/wall-clock.js';
 import { productVersion } from '../../../base/version.js';
 import { TraceExporter } from '../../../client/trace-exporter.js';
 import { SpanBatch } from '../../../wire/traces/span-batch.js';
 import { Tracer } from '../../../wire/traces/tracer.js';
 import type { Config } from '../options.js';
+import { readOtelVariables } from './otel-variables.js';
+
+type TracingConfig = Pick<Config, 'enableDistributedTracing' | (keyof Config & `distributedTracing${string}`)>;
 
 export interface Tracing {
   readonly tracer: Tracer;
@@ -15,15 +19,16 @@ export interface Tracing {
 }
 
 /** Returns undefined if tracing is off. */
-export function tracingOf(config: Config, log: Logger): Tracing | undefined {
+export function tracingOf(config: TracingConfig, log: Logger, env = process.env): Tracing | undefined {
   if (!config.enableDistributedTracing) return undefined;
   const { distributedTracingServiceName: name, distributedTracingInstanceId: id } = config;
-  const resource = { 'service.name': name, ...(id !== '' && { 'service.instance.id': id }) };
+  const { headers, resource: attributes } = readOtelVariables(env, log);
+  const resource = { ...attributes, 'service.name': name, ...(id !== '' && { 'service.instance.id': id }) };
   const batch = new SpanBatch(resource, { name: 'quorate', version: productVersion });
-  const exporter = new TraceExporter({ address: config.distributedTracingAddress, batch, log });
+  const exporter = new TraceExporter({ address: config.distributedTracingAddress, headers, batch, log });
   const tracer = new Tracer({
     samplesPerMillion: config.distributedTracingSamplingRate,
-    nowMs: () => performance.timeOrigin + performance.now(),
+    nowMs: preciseWallClock(Date, performance),
     randomBytes: pooledRandomBytes(),
     ended: (span) => exporter.add(span),
   });

@@ -11,17 +11,20 @@ import { codeOf } from '../platform.js';
 
 /** The required alignment of a direct read's offset, length and address. */
 const alignment = 4096;
-/** The guaranteed alignment of a buffer's address. */
-const addressStep = 16;
-/** malloc usually puts a large buffer `addressStep` bytes after a page boundary, so that is tried first. */
-const firstOffsetGuess = alignment - addressStep;
+
+/**
+ * Returns a buffer at a page boundary. V8 maps whole pages for a resizable buffer, and takes others from malloc.
+ * Trial reads could not find the boundary, because Btrfs serves a misaligned read from its cache, without an error.
+ */
+const alignedBuffer = (bytes: number): Bytes =>
+  new Uint8Array(new ArrayBuffer(bytes, { maxByteLength: bytes }), 0, bytes);
 
 export class DirectReader {
   /** False once a file system has rejected direct reads. */
   isDirect = true;
-  #buffer = new Uint8Array(0);
-  /** The first aligned offset in `#buffer`. JavaScript cannot see addresses, so it is found by trial reads. */
-  #alignedOffset = firstOffsetGuess;
+  #aligned: Bytes = new Uint8Array(0);
+  /** Results are copied here, because views of a resizable buffer would slow down all callers of shared decoders. */
+  #result = new Uint8Array(0);
 
   constructor(private readonly io: Io) {}
 
@@ -31,7 +34,7 @@ export class DirectReader {
       const { from, into } = this.#windowFor(offset, length);
       try {
         const bytesRead = await withFile(this.io, path, this.#mode, (file) => file.read(into, from));
-        return into.subarray(offset - from, Math.min(bytesRead, offset - from + length));
+        return this.#resultOf(offset - from, length, bytesRead);
       } catch (cause) {
         this.#prepareRetry(cause);
       }
@@ -43,7 +46,7 @@ export class DirectReader {
       const { from, into } = this.#windowFor(offset, length);
       try {
         const bytesRead = withFileNow(this.io, path, this.#mode, (file) => file.readNow(into, 0, into.length, from));
-        return into.subarray(offset - from, Math.min(bytesRead, offset - from + length));
+        return this.#resultOf(offset - from, length, bytesRead);
       } catch (cause) {
         this.#prepareRetry(cause);
       }
@@ -57,18 +60,23 @@ export class DirectReader {
   #windowFor(offset: number, length: number): { from: number; into: Bytes } {
     const from = offset - (offset % alignment);
     const bytes = Math.ceil((offset + length - from) / alignment) * alignment;
-    if (this.#buffer.length < bytes + 2 * alignment) {
-      this.#buffer = new Uint8Array(2 * bytes + 2 * alignment);
-      this.#alignedOffset = firstOffsetGuess;
+    if (this.#aligned.length < bytes) {
+      this.#aligned = alignedBuffer(bytes);
+      this.#result = new Uint8Array(bytes);
     }
-    return { from, into: this.#buffer.subarray(this.#alignedOffset, this.#alignedOffset + bytes) };
+    return { from, into: this.#aligned.subarray(0, bytes) };
   }
 
-  /** Moves on to the next alignment after `EINVAL`, and to cached reads when none is left. Throws any other error. */
+  #resultOf(start: number, length: number, bytesRead: number): Bytes {
+    const found = this.#aligned.subarray(start, Math.min(bytesRead, start + length));
+    this.#result.set(found);
+    return this.#result.subarray(0, found.length);
+  }
+
+  /** Changes to cached reads after `EINVAL`. Throws any other error. */
   #prepareRetry(cause: unknown): void {
     if (!this.isDirect || codeOf(cause) !== 'EINVAL') throw cause;
-    if (this.#alignedOffset === 0 || (cause as NodeJS.ErrnoException).syscall !== 'read') this.isDirect = false;
-    else this.#alignedOffset -= addressStep;
+    this.isDirect = false;
   }
 }
 

@@ -1080,6 +1080,12 @@ export const suites = [
     proves: "the manual's examples in Go, Python, Java and curl work as they are printed",
   },
   {
+    name: 'patroni',
+    args: nodeTest('tests/e2e/documents/patroni.test.js'),
+    needs: ['unshare', 'python3', 'micromamba', 'openssl'],
+    proves: "the guide to Patroni works on the tutorial's cluster with TLS and users",
+  },
+  {
     name: 'packages',
     args: oneByOne('tests/e2e/packages/tour/run.js', 'tests/e2e/packages/runtimes.test.js'),
     needs: ['npm'],

@@ -39,14 +39,20 @@ export async function installPatroni() {
  * @param {Scope} scope
  * @param {readonly Member[]} members
  * @param {string} logFile
+ * @param {object} etcd3 Patroni's section of this name
  */
-export async function startPatroni(scope, members, logFile) {
+export async function startPatroni(
+  scope,
+  members,
+  logFile,
+  etcd3 = { hosts: members.map(({ endpoint }) => endpoint) },
+) {
   const [dir, port, postgresPort] = [tempDir(scope), await freePort(), await freePort()];
   const config = {
     scope: 'accounts',
     name: 'only',
     restapi: { listen: `127.0.0.1:${port}`, connect_address: `127.0.0.1:${port}` },
-    etcd3: { hosts: members.map(({ endpoint }) => endpoint) },
+    etcd3,
     bootstrap: { dcs: timing, initdb: ['no-sync', { locale: 'C' }] },
     postgresql: {
       listen: `127.0.0.1:${postgresPort}`,

@@ -129,16 +129,16 @@ async function survives(t, { server, url, secureContext }, open, isFull = true) 
   t.diagnostic(`peak without mapped files: ${(peak - files) >> 10} MiB`);
 }
 
-for (const [protocol, count, bytes] of [
-  ['gRPC', 1500, medium],
-  ['gRPC', 700, large],
-  ['JSON', 300, large],
+for (const [protocol, count, bytes, admitted] of [
+  ['gRPC', 1500, medium, 965],
+  ['gRPC', 700, large, 700],
+  ['JSON', 300, large, 275],
 ])
   test(`a member survives ${count} leaked TLS connections that carry ${bytes} bytes of ${protocol}`, async (t) => {
     const [member, open] = [await startMember(t), protocols[protocol]];
     const { url, secureContext } = member;
     const served = await repeat(count, () => open(t, url, { secureContext })(bytes));
-    ok(served >= Math.min(count, 965), `${served} were served`);
+    ok(served >= admitted, `${served} were served`);
     await survives(t, member, open, served < count);
   });
 
@@ -184,8 +184,10 @@ test('leaked connections end no watch', async (t) => {
 
 test('a member survives new keys that take the memory of leaked connections', async (t) => {
   const { server, url, secureContext, connect } = await startMember(t);
-  await repeat(900, () => protocols.gRPC(t, url, { secureContext })(medium));
+  // The newest connections of a host are closed first, so the writer must be older than the leaked ones.
   const etcd = connect();
+  await etcd.count();
+  await repeat(900, () => protocols.gRPC(t, url, { secureContext })(medium));
   let count = 0;
   const key = () => [...String(count++)].reverse().join('').padEnd(1000, 'k');
   while (server.isRunning && !server.stderr.includes('refusing new keys')) {

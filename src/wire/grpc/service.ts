@@ -151,7 +151,14 @@ export interface Method {
   canceled?(call: Call, byServer?: boolean): void;
   /** Called when `call.writable` has become true again. */
   drained?(call: Call): void;
+  /** True while a long-lived call has a backlog, which some clients would skip when they resume elsewhere. */
+  isBehind?(call: Call): boolean;
+  /** Sends what the client needs to resume a long-lived call elsewhere. Called just before the server ends the call. */
+  beforeEnd?(call: Call): void;
 }
+
+/** How long a server that stops waits for calls that are behind. */
+export const catchUpMs = 2000;
 
 /** All methods of the server, by full path. */
 export type Services = ReadonlyMap<string, Method>;

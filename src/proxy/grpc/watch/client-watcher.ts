@@ -45,6 +45,8 @@ export class ClientWatcher {
   feed: Feed | undefined = undefined;
   /** The end of what has been queued for the client. While it is live, its feed may have advanced further. */
   position: Position;
+  /** The revision after its last event, or its first revision. Its client may know nothing later. */
+  afterEvents: number;
   /** True right after joining a feed. Cached events are then batched into few responses, as a member would do. */
   isResuming = false;
   /** Whether a member has accepted an upstream watch for it. */
@@ -60,6 +62,7 @@ export class ClientWatcher {
     next: number,
   ) {
     this.position = { next, events: 0 };
+    this.afterEvents = next;
     this.requestedMs = client.group.scheduler.deps.nowMs();
   }
 

@@ -65,6 +65,11 @@ export class ClientWatches {
     return bytes;
   }
 
+  get isBehind(): boolean {
+    for (const { state } of this.watchers.values()) if (state !== 'live') return true;
+    return this.outbox.isHolding;
+  }
+
   // Requests
 
   create(request: WatchCreateRequest, hasMemory = true): void {
@@ -256,6 +261,18 @@ export class ClientWatches {
 
   // Shutdown
 
+  /**
+   * Sends progress to the watchers that have advanced without events, so that a compaction does not keep them from
+   * resuming. Unlike a member, the proxy does not know what is compacted. After a restore, it has no header.
+   */
+  sendPositions(): void {
+    const { header } = this.group;
+    if (header === undefined || this.outbox.isHolding || this.outbox.blockingWatcher !== undefined) return;
+    for (const { spec, next, afterEvents, position } of this.watchers.values())
+      if (next > afterEvents && position.events === 0)
+        this.outbox.sendControl({ header: { ...header, revision: next - 1 }, watchId: spec.id });
+  }
+
   /** Ends the stream like a member that is shutting down, so that the client resumes its watches on a new one. */
   interrupt(reason: string): void {
     this.fail({ code: grpcCode.unavailable, text: reason });
@@ -266,6 +283,7 @@ export class ClientWatches {
   }
 
   fail({ code, text }: { readonly code: GrpcCode; readonly text: string }): void {
+    if (code === grpcCode.unavailable) this.sendPositions();
     const { isInMessage } = this.outbox;
     this.close();
     if (isInMessage) this.call.refuseStream?.();

@@ -65,6 +65,11 @@ class Cluster implements Caller {
       }
   }
 
+  progress(revision: number): void {
+    for (const [stream, watches] of this.#streams)
+      for (const watchId of watches.keys()) this.#send(stream, { watchId, header: { ...this.#header(), revision } });
+  }
+
   /** The member stops. Unless the proxy `notices`, its streams only fall silent. */
   restart(notices = true): void {
     const streams = [...this.#streams.keys()];
@@ -142,4 +147,27 @@ for (const error of ['invalidAuthToken', 'authOldRevision', 'userEmpty', 'permis
     const { canceled } = decode(WatchResponse, old.sent.at(-1) ?? key);
     const expected = error === 'permissionDenied' ? [true, undefined] : [false, grpcCode.unavailable];
     deepEqual([canceled, old.status?.code], expected);
+  });
+
+const endings: Record<string, (setup: Awaited<ReturnType<typeof watched>>) => unknown> = {
+  'its client must log in again': ({ cluster, settle }) => {
+    cluster.restart();
+    cluster.refusal = errors.invalidAuthToken.text;
+    return settle();
+  },
+  'the proxy stops': ({ method, old }) => method.beforeEnd(old),
+  'the cluster is restored': ({ method }) => method.restored(),
+};
+
+for (const [ending, end] of Object.entries(endings))
+  test(`the progress that a quiet watch gets when ${ending}`, async (t) => {
+    const setup = await watched(t);
+    setup.cluster.progress(50);
+    const before = setup.old.sent.length;
+    await end(setup);
+    const sent = setup.old.sent.slice(before).map((bytes) => decode(WatchResponse, bytes));
+    deepEqual(
+      sent.map(({ watchId, header }) => [watchId, header?.revision]),
+      ending.includes('restored') ? [] : [[0, 50]],
+    );
   });

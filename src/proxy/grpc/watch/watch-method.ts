@@ -78,6 +78,14 @@ export class WatchProxy implements Method {
     if (call.state instanceof ClientWatches) this.#scheduler.onClientRead(call.state);
   }
 
+  isBehind(call: Call): boolean {
+    return call.state instanceof ClientWatches && call.state.isBehind;
+  }
+
+  beforeEnd(call: Call): void {
+    if (call.state instanceof ClientWatches) call.state.sendPositions();
+  }
+
   /** Called when the cluster has been restored from a backup. */
   restored(): void {
     for (const group of this.#groups.all()) group.restored();

@@ -48,6 +48,8 @@ export const vitalMetrics = {
   hasDifferingFiles: 'quorate_repair_differing_files',
   isCopy: 'quorate_data_unconfirmed',
   isReplica: 'quorate_is_replica',
+  isDrained: 'quorate_is_drained',
+  movableStreams: 'quorate_movable_watch_streams',
   replicaVotes: 'quorate_replica_is_voter',
   peerPortAcceptsClients: 'quorate_peer_port_accepts_clients',
   hasOnlyV2Auth: 'quorate_auth_v2_only',

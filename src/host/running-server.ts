@@ -127,6 +127,8 @@ export class RunningServer {
     const leaderLost = new Promise<void>((resolve) => server.drain(resolve));
     await Promise.race([ports.closeClientPorts(closeGraceMs), leaderLost]);
     if (transfersLeader) await new Promise<void>((resolve) => server.transferLeadership(resolve));
+    // The wait for watchers to catch up is over.
+    server.gateway.drain();
     server.stop();
     await Promise.all([ports.closeClientPorts(errorGraceMs), this.#backups?.stop()]);
     this.#loop?.stop();

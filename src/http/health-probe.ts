@@ -13,6 +13,7 @@ export interface HealthProbe {
   hasLeader(): boolean;
   /** Whether this member rejects clients because it has no vote. */
   isLearner(): boolean;
+  isDrained?(): boolean;
   /** Probes the route that lease renewals take to the leader. Calls `done` once, with the error if there is one. */
   probeLeader(done: (error: string | undefined) => void): void;
   /** Reads one key like a client, within the request timeout. Calls `done` once, with the error if there is one. */

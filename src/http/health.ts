@@ -41,6 +41,9 @@ const checksByEndpoint = {
   ],
 } as const satisfies Record<string, CheckList>;
 
+/** This check exists only while it fails, so that `/readyz?verbose` otherwise prints the same as etcd's. */
+const drainedChecks: CheckList = [['not_drained', (_, done) => done('the member is drained')]];
+
 /** Results of all checks so far, for `/metrics`. */
 export class HealthCounters {
   successes = 0;
@@ -109,7 +112,8 @@ function checksHandler(deps: HealthDeps, kind: string, list: CheckList, isRootPa
       return respond(methodNotAllowed);
     }
     const query = new URLSearchParams(request.query);
-    const selected = isRootPath ? withoutExcluded(list, query, log) : list;
+    const extra = kind === 'readyz' && probe.isDrained?.() === true ? drainedChecks : [];
+    const selected = isRootPath ? withoutExcluded([...list, ...extra], query, log) : list;
     const errors: (string | undefined)[] = selected.map(() => undefined);
     let waiting = selected.length;
     const finish = () => respond(checksResponse(request, query.has('verbose'), reportOf(selected, errors), log));

@@ -6,10 +6,15 @@ import { logLevelPath } from './debug/log-level.js';
 import type { Serve } from './exchange.js';
 import { errorResponse } from './message.js';
 import { credentialsOf } from './root-access.js';
+import { clientActions, connectionsPath } from './ui-api/client-routes.js';
 import { passwordCall } from './v2/access.js';
 
-/** A heap snapshot contains the v2 store. */
-const paths: ReadonlySet<string> = new Set(['/debug/pprof/heap.heapsnapshot', logLevelPath]);
+/** A heap snapshot contains the v2 store, and a drain takes the member away from v2's clients too. */
+const paths: ReadonlySet<string> = new Set([
+  '/debug/pprof/heap.heapsnapshot',
+  logLevelPath,
+  ...clientActions.map((action) => `${connectionsPath}/${action}`),
+]);
 
 export function withV2Root(v2Root: V2RootAccess, serve: Serve): Serve {
   return (exchange) => {

@@ -13,7 +13,11 @@ test('the latest renewer is found, until its slot goes to another lease', () => 
   ]);
   let nowMs = 0;
   const renewers = new Renewers(
-    { slotOf: (id) => (slots.get(id) ?? -1) as ReturnType<LeaseStore['slotOf']> },
+    {
+      slotOf: (id) => (slots.get(id) ?? -1) as ReturnType<LeaseStore['slotOf']>,
+      ttlSecondsOf: () => 5,
+      idOf: (slot) => [...slots].find(([, at]) => at === slot)?.[0] ?? (0n as LeaseId),
+    },
     () => nowMs,
   );
   renewers.record(first, 'user:ada', '10.0.0.1:1');
@@ -22,7 +26,11 @@ test('the latest renewer is found, until its slot goes to another lease', () => 
   nowMs = 7;
   deepEqual(renewers.find(first), { client: 'user:bob', address: '10.0.0.1:1', agoMs: 7 });
   equal(renewers.find(far)?.client, 'user:eve');
+  deepEqual([...renewers.leasesByAddress()].join(' '), '10.0.0.1:1,1 10.0.0.2:2,1');
   slots.delete(first);
   slots.set(second, 0);
   deepEqual([renewers.find(first), renewers.find(second)], [undefined, undefined]);
+  deepEqual([...renewers.leasesByAddress()], [['10.0.0.2:2', 1]]);
+  nowMs = 5000;
+  equal(renewers.leasesByAddress().size, 0);
 });

@@ -15,7 +15,7 @@ export interface Renewer {
 const cachedRenewersMax = 1024;
 
 export class Renewers {
-  readonly #store: Pick<LeaseStore, 'slotOf'>;
+  readonly #store: Pick<LeaseStore, 'slotOf' | 'idOf' | 'ttlSecondsOf'>;
   readonly #nowMs: () => number;
   readonly #renewersByAddress = new Map<string, Renewer>();
   // These are indexed by the lease's slot. Slots are reused, so the ID tells whether an entry is still valid.
@@ -23,7 +23,7 @@ export class Renewers {
   #timesMs = new Float64Array(0);
   #renewers: (Renewer | undefined)[] = [];
 
-  constructor(store: Pick<LeaseStore, 'slotOf'>, nowMs: () => number) {
+  constructor(store: Pick<LeaseStore, 'slotOf' | 'idOf' | 'ttlSecondsOf'>, nowMs: () => number) {
     this.#store = store;
     this.#nowMs = nowMs;
   }
@@ -43,6 +43,19 @@ export class Renewers {
     const slot = this.#store.slotOf(id);
     const renewer = this.#ids[slot] === id ? this.#renewers[slot] : undefined;
     return renewer && { ...renewer, agoMs: Math.round(this.#nowMs() - (this.#timesMs[slot] ?? 0)) };
+  }
+
+  /** Counts the live leases of each address. One that was not renewed here within its TTL is renewed elsewhere. */
+  leasesByAddress(): Map<string, number> {
+    const counts = new Map<string, number>();
+    const nowMs = this.#nowMs();
+    for (let slot = 0; slot < this.#renewers.length; slot++) {
+      const address = this.#renewers[slot]?.address;
+      if (address === undefined || this.#store.idOf(slot) !== this.#ids[slot]) continue;
+      if (nowMs - (this.#timesMs[slot] ?? 0) < 1000 * this.#store.ttlSecondsOf(slot))
+        counts.set(address, (counts.get(address) ?? 0) + 1);
+    }
+    return counts;
   }
 
   #renewerOf(client: string, address: string): Renewer {

@@ -92,8 +92,9 @@ export class PreferredLeader {
   #candidateOf(id: MemberId, survey: Survey): Candidate {
     const { member, node, members, peers, alarms } = this.#deps;
     const match = node.raft.tracker.get(id)?.match ?? 0;
-    const { state, isFull, hasLatentDamage, connected } = survey.get(id) ?? {};
-    const canLead = canCommit(survey, id, member.memberId) && !(isFull || hasLatentDamage || alarms.corrupt);
+    const { state, isFull, isDrained, hasLatentDamage, connected } = survey.get(id) ?? {};
+    const canLead =
+      canCommit(survey, id, member.memberId) && !(isFull || isDrained || hasLatentDamage || alarms.corrupt);
     const keepsUp = Math.min(match, state?.kind === 'intact' ? state.applied : match) >= this.#lastCheck.committed;
     const stayedConnected = (peers.activeSinceMs(id) ?? Number.POSITIVE_INFINITY) <= this.#lastCheck.nowMs;
     // Members that would be cut off if this candidate led. etcd does not report its connections.

@@ -40,6 +40,8 @@ export class Health implements DefragListener {
   readonly #stopsOnDefrag: boolean;
   readonly #watchers = new Set<Call>();
   #isServing = true;
+  #isDefragmenting = false;
+  #isDrained = false;
 
   /** `stopsOnDefrag` is etcd's feature gate StopGRPCServiceOnDefrag. */
   constructor(log: Logger, stopsOnDefrag: boolean) {
@@ -53,15 +55,24 @@ export class Health implements DefragListener {
   }
 
   defragStarted(): void {
-    if (this.#stopsOnDefrag) this.#setServing(false, 'defrag is active');
+    this.#isDefragmenting = this.#stopsOnDefrag;
+    this.#update();
   }
 
   defragEnded(): void {
-    this.#setServing(true);
+    this.#isDefragmenting = false;
+    this.#update();
+  }
+
+  drainedChanged(isDrained: boolean): void {
+    this.#isDrained = isDrained;
+    this.#update();
   }
 
   /** Sets the status, and sends a change to all watchers. */
-  #setServing(isServing: boolean, reason?: string): void {
+  #update(): void {
+    const reason = this.#isDrained ? 'member is drained' : this.#isDefragmenting ? 'defrag is active' : undefined;
+    const isServing = reason === undefined;
     if (isServing === this.#isServing) return;
     this.#isServing = isServing;
     this.#logStatus(reason);

@@ -107,6 +107,16 @@ export class ServedMethod implements Method {
     }
   }
 
+  isBehind(call: Call): boolean {
+    const { current } = this.#deps.mode;
+    return current !== 'halted' && this.#method.isBehind?.(call) === true;
+  }
+
+  beforeEnd(call: Call): void {
+    // During a snapshot install, the store's revision says nothing about what a watcher has been sent.
+    if (this.#deps.mode.current === 'running') this.#method.beforeEnd?.(call);
+  }
+
   /** Filters the request first, because the audit log and the quotas decode it too. */
   #start(call: Call, bytes: Bytes, start: number, end: number): void {
     const { filter, meter } = this.#deps;

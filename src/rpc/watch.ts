@@ -18,7 +18,7 @@ import type { MemberApi } from '../member/ports/member-api.js';
 import type { EventBatch } from '../mvcc/watch/event-batch.js';
 import type { WatchHub } from '../mvcc/watch/hub.js';
 import { endOfGroup } from '../mvcc/watch/ranges.js';
-import { variantBit, type Watcher, type WatchSink, type WatchStream } from '../mvcc/watch/watcher.js';
+import { resumeRevisionOf, variantBit, type Watcher, type WatchSink, type WatchStream } from '../mvcc/watch/watcher.js';
 import { type ErrorName, errors, statusText } from '../wire/errors.js';
 import { type Call, grpcCode, type Method } from '../wire/grpc/service.js';
 import { type WatchCreateRequest, WatchRequest } from '../wire/messages/watch-request.js';
@@ -45,6 +45,8 @@ export interface WatchDeps {
   readonly transit: TransitBudget;
   readonly counters?: ServerCounters;
   readonly userLimits?: UserLimits | undefined;
+  /** Returns true if it has rejected a new stream. */
+  readonly rejectIfUnwanted?: (call: Call) => boolean;
   /** Returns an integer in [0, below). */
   random(below: number): number;
 }
@@ -56,8 +58,16 @@ export interface WatchOptions {
   readonly watcherBytesMax?: () => number;
 }
 
+export interface OpenStream {
+  readonly call: Call;
+  readonly stream: WatchStream;
+  readonly caller: Caller | undefined;
+  readonly openedMs: number;
+}
+
 /** One client's stream. */
-class ClientWatch implements WatchSink {
+class ClientWatch implements WatchSink, OpenStream {
+  openedMs = 0;
   readonly call: Call;
   readonly stream: WatchStream;
   readonly usage: Usage | undefined;
@@ -161,7 +171,13 @@ export class WatchMethod implements Method {
     return Array.from(this.#clients, ({ stream }) => stream);
   }
 
+  /** Oldest first. */
+  get openStreams(): Iterable<OpenStream> {
+    return this.#clients;
+  }
+
   open(call: Call): void {
+    if (this.#deps.rejectIfUnwanted?.(call) === true) return;
     if (this.#isOutOfMemoryFor(call)) return reject(call, 'tooManyWatchers');
     const outbox = new WatchOutbox(call, this.#outboxDeps, {
       emptied: () => this.drained(call),
@@ -174,6 +190,7 @@ export class WatchMethod implements Method {
       this.#deps.answers.guard,
       this.#nextProgressMs(this.#member.nowMs()),
     );
+    client.openedMs = this.#member.nowMs();
     call.state = client;
     this.#clients.add(client);
     const caller = this.#deps.userLimits && this.#deps.answers.guard.identify(call);
@@ -237,6 +254,27 @@ export class WatchMethod implements Method {
     this.#awaitingProgress.delete(client);
     this.#responder.control(client.outbox, this.#member.revision, invalidWatchId, {});
     return true;
+  }
+
+  isBehind({ state: client }: Call): boolean {
+    if (!(client instanceof ClientWatch)) return false;
+    for (const { state } of client.stream.watchers.values())
+      if (state !== 'synced' && state !== 'compacted') return true;
+    return !client.outbox.isEmpty;
+  }
+
+  /**
+   * Sends progress to each current watcher that has asked for it, or that could not resume without it. Others get none,
+   * because their programs may not expect a response without events. The ID -1 would crash npm's etcd3.
+   */
+  beforeEnd({ state: client }: Call): void {
+    if (!(client instanceof ClientWatch) || !client.outbox.isEmpty) return;
+    const { compactedRevision } = this.#hub.history;
+    for (const watcher of client.stream.watchers.values()) {
+      const needsProgress = watcher.progressNotify || resumeRevisionOf(watcher) < compactedRevision;
+      if (needsProgress && this.#hub.isCurrent(watcher))
+        this.#responder.control(client.outbox, this.#member.revision, watcher.id, {});
+    }
   }
 
   /** True if watchers exceed their memory limit. The limit is 12.5% higher for a client with few watchers. */

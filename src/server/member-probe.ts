@@ -20,7 +20,17 @@ const methodNotAllowed = 405;
 
 type ProbeDeps = Pick<
   AssembledMember,
-  'member' | 'members' | 'events' | 'peers' | 'alarms' | 'store' | 'mode' | 'boundary' | 'options' | 'background'
+  | 'member'
+  | 'members'
+  | 'events'
+  | 'peers'
+  | 'alarms'
+  | 'store'
+  | 'mode'
+  | 'boundary'
+  | 'options'
+  | 'background'
+  | 'repair'
 > & { readonly node: Pick<RawNode, 'raft'> };
 type Done = (error: string | undefined) => void;
 
@@ -50,6 +60,10 @@ export class MemberProbe implements HealthProbe {
   isLearner(): boolean {
     const { events, members, member } = this.#deps;
     return (events.isLearner && !events.isReadReplica) || members.member(member.memberId) === undefined;
+  }
+
+  isDrained(): boolean {
+    return this.#deps.repair.isDrained;
   }
 
   read(consistency: 'serializable' | 'linearizable', done: Done): void {

@@ -30,6 +30,7 @@ import type { Gateway } from '../http/json/gateway.js';
 import type { Recorder } from '../http/ui-api/recorder.js';
 import type { WriteProposer } from '../http/v2/writes.js';
 import type { AssembledMember } from '../member/assembly.js';
+import { DrainedLeader } from './drained-leader.js';
 import type { MemberProbe } from './member-probe.js';
 import type { PeriodicTask } from './scheduler.js';
 import type { MemberServices } from './services.js';
@@ -46,6 +47,7 @@ export function periodicTasks(assembled: AssembledMember, services: MemberServic
   const { member, committer, repair, resources, disk, background, store, tokens, options } = assembled;
   const { reconfiguration, transfer, permanentStop, leaseTasks, fullDiskExit } = assembled;
   const recentShares = new RecentShares(assembled.counters.server);
+  const drainedLeader = new DrainedLeader(assembled, () => services.mover.isDrained);
   return [
     // Raft sends a heartbeat, or campaigns after 1 to 2 election timeouts. Proposals and reads fail after the request timeout.
     { duringInstall: true, run: () => member.tick() },
@@ -100,6 +102,8 @@ export function periodicTasks(assembled: AssembledMember, services: MemberServic
     { run: (nowMs) => background.stalledLeader.tick(nowMs) },
     // A leader transfers leadership to a voter of higher --leader-priority that has been healthy for at least 30 s.
     { everyMs: options.electionMs, needs: 'leadership', run: () => background.preferredLeader.check() },
+    // A drained leader transfers leadership to a voter that is not drained. It retries after three election timeouts.
+    { run: (nowMs) => drainedLeader.tick(nowMs) },
     // Starts queued membership changes, and resends pending promotions to the leader.
     { duringInstall: true, run: (nowMs) => reconfiguration.tick(nowMs) },
     // Completes leadership transfers that have succeeded or timed out.
@@ -138,6 +142,8 @@ export function periodicTasks(assembled: AssembledMember, services: MemberServic
     { duringInstall: true, run: (nowMs) => http.gateway.tick(nowMs) },
     // Sends the requested progress notifications to idle watchers, every --watch-progress-notify-interval (10 min).
     { run: (nowMs) => services.watch.tick(nowMs) },
+    // Moves the clients that an operator has sent away, once their watchers have caught up.
+    { run: () => services.mover.tick() },
     // Closes the views of compacted history whose readers have moved on, or have stalled for 30 s.
     { run: (nowMs) => store.pins.tick(nowMs) },
   ];

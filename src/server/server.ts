@@ -118,7 +118,7 @@ export class Server {
     });
     const { hasHttpPorts, bodyBytesMax } = options;
     const plain = hasHttpPorts ? {} : { plain: nonGrpcHandler(this.http.client, { bodyBytesMax }) };
-    this.grpc = createGrpcServer(methods, { ...plain, ...callOptions });
+    this.grpc = createGrpcServer(methods, { ...plain, ...callOptions, connections: this.services.connections.open });
     this.#compaction = taskQueue.start(compactions(assembled.store, assembled.counters.mvcc, world));
     for (const queue of workQueues(assembled, this.services, taskQueue)) this.scheduler.shares.add(queue);
     const tickers = { gateway: this.gateway, recorder, probe, v2Writes: this.http.v2Writes };

@@ -21,8 +21,10 @@ import { Quotas } from '../quotas/quotas.js';
 import type { RulesSource } from '../quotas/rules.js';
 import { authMethods } from '../rpc/auth.js';
 import { AuditLog, type AuditSink } from '../rpc/clients/audit-log.js';
+import { Connections } from '../rpc/clients/connections.js';
 import { FairShares, lanes } from '../rpc/clients/fair-shares.js';
 import { Meter } from '../rpc/clients/meter.js';
+import { Mover } from '../rpc/clients/mover.js';
 import { QuotaGate } from '../rpc/clients/quota-gate.js';
 import { UserLimits } from '../rpc/clients/user-limits.js';
 import { clusterMethods } from '../rpc/cluster.js';
@@ -42,7 +44,7 @@ import { WatchMethod, watchMethods } from '../rpc/watch.js';
 import { internalLeases } from '../v2/internal-leases.js';
 import { isOnlyOnOthers } from '../v2/marker-leases.js';
 import { V2RootAccess } from '../v2/root-access.js';
-import type { Services } from '../wire/grpc/service.js';
+import type { Call, Method, Services } from '../wire/grpc/service.js';
 import { RequestFilter, singleRequestMethods, txnElementsMax } from '../wire/messages/request-filter.js';
 import { TransitBudget } from '../wire/transit/budget.js';
 
@@ -88,8 +90,9 @@ export function memberServices(
   kv.limits.transit = transit;
   const quotas = options.quotas && quotasOf(assembled, taskQueue, options.quotas);
   const userLimits = quotas && new UserLimits({ quotas, guard, leases, decisions });
+  const rejectIfUnwanted = (call: Call): boolean => mover.rejectIfUnwanted(call);
   const watch = new WatchMethod(
-    { answers: responder, hub, taskQueue, transit, counters: counters.server, random, userLimits },
+    { answers: responder, hub, taskQueue, transit, counters: counters.server, random, userLimits, rejectIfUnwanted },
     { maxRequestBytes, progressNotifyMs, watcherBytesMax: () => resources.watcherBytesMax },
   );
   const admission = new Admission({ store, kv, alarms, resources }, decisions);
@@ -98,7 +101,20 @@ export function memberServices(
   const lockDeps = { responder, store, hub, admission, taskQueue, nextLeaseId, userLimits };
   const health = new Health(log, assembled.options.stopServingOnDefrag);
   const renewers = new Renewers(leases, () => member.nowMs());
-  const meter = new Meter(guard, member.nowMs(), options.audit && new AuditLog(options.audit));
+  const nowMs = () => member.nowMs();
+  const connections = new Connections({ watch, leasesByAddress: () => renewers.leasesByAddress(), nowMs });
+  const mover: Mover = new Mover({
+    connections: connections.open,
+    watch,
+    nowMs,
+    servedWatch: (): Method => methods.get('/etcdserverpb.Watch/Watch') ?? watch,
+    drainedChanged(isDrained) {
+      log.info(isDrained ? 'member is drained' : 'member is no longer drained');
+      health.drainedChanged(isDrained);
+      assembled.repair.isDrained = isDrained;
+    },
+  });
+  const meter = new Meter(guard, member.nowMs(), options.audit && new AuditLog(options.audit), connections);
   const shares = new FairShares({
     requestTimeoutMs: member.requestTimeoutMs,
     busyMs: assembled.thread.busyMs,
@@ -206,6 +222,8 @@ export function memberServices(
     localLogins,
     v2Root,
     meter,
+    connections,
+    mover,
     renewers,
     shares,
     admission,

@@ -124,6 +124,7 @@ export const errors = {
   leaderChanged: { code: unavailable, text: 'etcdserver: leader changed' },
   notCapable: { code: failedPrecondition, text: 'etcdserver: not capable' },
   stopped: { code: unavailable, text: 'etcdserver: server stopped' },
+  movingClients: { code: unavailable, text: 'etcdserver: this member is moving its clients; try another member' },
   timeout: { code: unavailable, text: 'etcdserver: request timed out' },
   timeoutLeaderFailure: {
     code: unavailable,

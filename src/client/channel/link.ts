@@ -1,5 +1,6 @@
 /** A link manages the connection to one endpoint, including reconnection backoff. */
 import { errorText } from '../../base/error-text.js';
+import { productVersion } from '../../base/version.js';
 import { dialErrorText } from '../../net/tls/tls-errors.js';
 import { CallHead, type ClientConnection } from '../../wire/grpc/client.js';
 import { pingTimeoutReason } from '../../wire/http2/connection.js';
@@ -20,6 +21,10 @@ export interface LinkEvents {
   failed(link: Link): void;
   disconnected(link: Link, reason: string): void;
 }
+
+/** Tells members that this client resumes its watches. Reads and writes go without it, because each header costs time. */
+const agentHeaders = (path: string): Header[] =>
+  path.startsWith('/etcdserverpb.KV/') ? [] : [{ name: 'user-agent', value: `quorate-client/${productVersion}` }];
 
 /** Other endpoints are tried if connecting takes longer than this. */
 const dialHeadStartMs = 250;
@@ -176,6 +181,7 @@ export class Link {
       const metadata = [
         ...(token === '' ? [] : [{ name: 'token', value: token }]),
         ...(needsLeader ? [{ name: 'hasleader', value: 'true' }] : []),
+        ...agentHeaders(path),
       ];
       head = new CallHead(path, authority, { scheme: isSecure ? 'https' : 'http', metadata, timeoutMs });
       heads.set(path, head);
@@ -189,7 +195,7 @@ export class Link {
     const builtIn = headers.filter(({ name }) => name === 'token' || name === 'hasleader');
     return new CallHead(path, authority, {
       scheme: isSecure ? 'https' : 'http',
-      metadata: [...builtIn, ...added],
+      metadata: [...builtIn, ...(added.some(({ name }) => name === 'user-agent') ? [] : agentHeaders(path)), ...added],
       timeoutMs,
     });
   }

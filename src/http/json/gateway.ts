@@ -9,7 +9,7 @@
 import type { DescMethod } from '@bufbuild/protobuf';
 import { localLoginPath } from '../../auth/local-logins.js';
 import { type ApiError, errors } from '../../wire/errors.js';
-import { grpcCode, type Services } from '../../wire/grpc/service.js';
+import { catchUpMs, grpcCode, type Services } from '../../wire/grpc/service.js';
 import { isFromDashboard } from '../dashboard-requests.js';
 import { bodiless, type Exchange, type Receiver, type Serve } from '../exchange.js';
 import { errorResponse } from '../message.js';
@@ -34,6 +34,7 @@ const wrongMethod: ApiError = { code: grpcCode.unimplemented, text: 'Method Not 
 export class Gateway {
   readonly #state: GatewayState;
   readonly #endpoints: ReadonlyMap<string, Endpoint>;
+  #catchUpUntilMs = 0;
 
   constructor(methods: Services, options: GatewayOptions) {
     this.#state = new GatewayState(methods, options);
@@ -68,12 +69,24 @@ export class Gateway {
     const { abortable, uncanceled } = this.#state;
     for (const call of uncanceled.splice(0)) call.method.canceled?.(call, true);
     for (const call of abortable) if (call.deadlineMs <= nowMs) call.abandon(errors.contextDeadlineExceeded);
+    if (this.#state.isDraining) this.#endLongLived(nowMs);
   }
 
-  /** Ends the long-lived calls at shutdown. */
+  /** Ends the long-lived calls at shutdown, once they have caught up. A second call ends the wait for that. */
   drain(): void {
+    const nowMs = this.#state.nowMs();
+    this.#catchUpUntilMs = nowMs + (this.#state.isDraining ? 0 : catchUpMs);
     this.#state.isDraining = true;
-    for (const call of this.#state.abortable) if (call.method.isLongLived === true) call.abandon(errors.stopped);
+    this.#endLongLived(nowMs);
+  }
+
+  #endLongLived(nowMs: number): void {
+    for (const call of this.#state.abortable) {
+      const { method } = call;
+      if (method.isLongLived !== true || (nowMs < this.#catchUpUntilMs && method.isBehind?.(call) === true)) continue;
+      method.beforeEnd?.(call);
+      call.abandon(errors.stopped);
+    }
   }
 }
 

@@ -74,6 +74,13 @@ const serverRows: Rows<ServerCounters> = [
     'replicaVotes',
     '1 if this member runs with --replica but is a voter, otherwise 0.',
   ],
+  ['quorate_is_drained', 'gauge', 'isDrained', '1 if an operator has drained this member, otherwise 0.'],
+  [
+    'quorate_movable_watch_streams',
+    'gauge',
+    'movableStreams',
+    'The number of watch streams whose clients are known to resume them at another member.',
+  ],
   [
     'quorate_peer_port_accepts_clients',
     'gauge',

@@ -10,6 +10,7 @@ import type { HashCheck } from '../../member/hashes/hash-check.js';
 import type { Quotas } from '../../quotas/quotas.js';
 import type { Meter } from '../../rpc/clients/meter.js';
 import { membersJson, queryMembers } from './all-members.js';
+import type { ClientSources } from './client-routes.js';
 import { memberView, type SampleCounts, sampleCountsOf } from './member-view.js';
 import type { Recorder } from './recorder.js';
 import { RepairPoller } from './repair-poller.js';
@@ -20,7 +21,7 @@ import type { VitalsReader } from './vitals-reader.js';
 
 export const memberPath = '/quorate/member';
 
-export interface ViewSources {
+export interface ViewSources extends ClientSources {
   readonly recorder: Recorder;
   readonly comparison: Pick<HashCheck, 'refresh' | 'result'>;
   readonly slowRequests: SlowRequests;

@@ -59,6 +59,8 @@ function served(count: number) {
         taskQueue,
         vitalsReader,
         localLogins,
+        connections: servers.member(Number(id)).server.services.connections,
+        mover: servers.member(Number(id)).server.services.mover,
         renewers: new Renewers(assembled.leases, () => 0),
         meter: new Meter(assembled.guard, 0),
       };

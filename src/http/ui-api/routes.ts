@@ -1,5 +1,5 @@
 /**
- * The endpoints below `/quorate/`, for the dashboard and other tools. They change no data, and each caller sees what
+ * The endpoints below `/quorate/`, for the dashboard and other tools. They change no stored data, and each caller sees what
  * its user may see. `docs/reference/http-api.md` describes them.
  */
 
@@ -16,6 +16,14 @@ import { onlyGet } from '../router.js';
 import { accessOf, headersOnBehalfOf, requireUser } from './admission.js';
 import { membersJson, queryMembers } from './all-members.js';
 import { backupReports, requestSnapshot } from './backup-view.js';
+import {
+  type ClientAction,
+  clientActions,
+  clientsReport,
+  connectionsDefault,
+  connectionsPath,
+  serveClients,
+} from './client-routes.js';
 import { ClusterViewCache, memberPath, type ViewSources } from './cluster-view.js';
 import { duView } from './du-view.js';
 import { folderView } from './folder-view.js';
@@ -35,6 +43,7 @@ type HttpRoute = readonly [path: string, handler: Handler];
 /** Per-member reports. They require the root role, because they contain keys and paths. */
 const memberReports: Readonly<Record<string, (sources: ViewSources, deps: ViewDeps, query: string) => JsonOut>> = {
   'lease-clients': ({ renewers }, _, query) => leaseClients(renewers, query),
+  clients: (sources, deps) => [clientsReport(sources, deps, connectionsDefault)],
   slow: ({ slowRequests }) => slowRequests.newest,
   configuration: ({ settings }) => settings,
   backups: (_, { counters }) => backupReports(counters.backup),
@@ -93,6 +102,12 @@ export function viewRoutes(deps: ViewDeps, sources: ViewSources, rules: AccessRu
   const port = { rules, localLogins };
   const forReaders = requireUser(deps, port, (caller) => guard.readableRanges(caller));
   const forRoot = requireUser(deps, port, (caller) => guard.checkRoot(caller) ?? []);
+  const clientsHandler =
+    (action: ClientAction | 'list'): Handler =>
+    ({ query }, respond) => {
+      const result = serveClients(action, sources, deps, query);
+      respond('json' in result ? viewResponse(jsonText(result.json)) : errorResponse(result.status, result.error));
+    };
   return [
     [
       '/quorate/cluster',
@@ -110,6 +125,10 @@ export function viewRoutes(deps: ViewDeps, sources: ViewSources, rules: AccessRu
       forReaders((_, respond) => respond(viewResponse(jsonText({ chain: deps.counters.backup.chain })))),
     ],
     ['/quorate/backups/snapshot', forRoot((_, respond) => requestSnapshot(deps, respond), onlyPost)],
+    [connectionsPath, forRoot(clientsHandler('list'))],
+    ...clientActions.map(
+      (action): HttpRoute => [`${connectionsPath}/${action}`, forRoot(clientsHandler(action), onlyPost)],
+    ),
     ...Object.entries(newKeyViews()).map(
       ([name, view]): HttpRoute => [
         `/quorate/${name}`,

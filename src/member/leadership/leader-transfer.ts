@@ -115,9 +115,9 @@ export class LeaderTransfer {
 
   /**
    * Transfers leadership before shutdown, trying each connected voter in turn. The member then lingers briefly to
-   * forward proposals in flight.
+   * forward proposals in flight. `canLead` narrows the choice.
    */
-  beforeStop(done: () => void): void {
+  beforeStop(done: () => void, canLead = (_id: MemberId) => true): void {
     const { member, members, log } = this.#deps;
     const local = { 'local-member-id': idToHex(member.memberId) };
     const ids = { ...local, 'current-leader-member-id': idToHex(member.leader) };
@@ -131,7 +131,7 @@ export class LeaderTransfer {
       return done();
     }
     const untilMs = member.nowMs() + member.requestTimeoutMs;
-    const untried = new Set(voters.map(({ id }) => id));
+    const untried = new Set(voters.map(({ id }) => id).filter(canLead));
     const attempt = (error: ErrorName): void => {
       const startedMs = member.nowMs();
       const to = startedMs < untilMs ? this.#chooseTransferee(untried) : undefined;

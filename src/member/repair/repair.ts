@@ -57,6 +57,8 @@ export interface RepairDeps extends Pick<ReplicatedState, 'store' | 'alarms' | '
 export class Repair {
   /** The resource monitor, which is created later and then set here. `describe` uses it. */
   resources: Pick<ResourceMonitor, 'isFull' | 'reportedBy'> | undefined;
+  /** Set by the services, for the report to peers. */
+  isDrained = false;
   readonly directory: RepairDirectory | undefined;
   readonly #deps: RepairDeps;
   readonly #options: MemberOptions;
@@ -197,6 +199,7 @@ export class Repair {
       lacksV2: summary.stats.lacksV2,
       isStalled: member.isStalled,
       isFull: this.resources?.isFull === true,
+      isDrained: this.isDrained,
       isStarting: link?.lifecycle.state === 'starting' || logWriter.isReceiving,
       needingSnapshot: raft.members.flatMap(({ id }) => (loop.needsSnapshot(id) ? id : [])),
       connected: this.#connected,

@@ -38,6 +38,8 @@ export interface RepairReport extends WalMetadata {
   readonly isStalled?: boolean;
   /** Its memory or its disk is full. */
   readonly isFull?: boolean;
+  /** An operator has drained it, so it should not lead. */
+  readonly isDrained?: boolean;
   /** The member is still catching up after startup, or installing a snapshot. The data may yet overflow its disk. */
   readonly isStarting?: boolean;
   /** On a leader, the followers that need a snapshot. */
@@ -88,6 +90,7 @@ export interface SurveyResult {
   readonly isHealthy?: boolean;
   readonly isStarting?: boolean;
   readonly isFull?: boolean;
+  readonly isDrained?: boolean;
   /** On a leader, the hex IDs of the followers that need a snapshot. */
   readonly needingSnapshot?: readonly unknown[];
   /** The hex IDs of the members that it is connected to. Undefined if it does not report them. */
@@ -162,6 +165,7 @@ export function parseReport(json: unknown, { memberId, clusterId }: WalMetadata)
     isHealthy: isHealthy({ responds: true, repair: parseRepair(json) }) && !flag('isStalled'),
     isStarting: flag('isStarting'),
     isFull: flag('isFull'),
+    isDrained: flag('isDrained'),
     needingSnapshot: Array.isArray(needingSnapshot) ? needingSnapshot : [],
     connected: Array.isArray(connected) ? connected : undefined,
     hasLeader: flag('hasLeader'),

@@ -146,6 +146,7 @@ export class WatchHub implements ChangeListener {
     if (group.watchers++ === 0) this.#groupBytes += groupBytesOf(group);
     this.#updateCounts(watcher, 1);
     const revision = this.history.revision;
+    watcher.firstRevision = startRevision || revision;
     if (startRevision === 0 || startRevision > revision) {
       watcher.next = Math.max(startRevision, revision + 1);
       this.#markSynced(watcher);

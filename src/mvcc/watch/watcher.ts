@@ -44,6 +44,8 @@ export class Watcher {
   revisionsAtPark = 0;
   /** False when the watcher was sent events since the stream's last progress tick. */
   isIdle = true;
+  /** The revision at which its client would resume if it had been sent nothing. */
+  firstRevision = 0;
 
   constructor(
     readonly stream: WatchStream,
@@ -58,6 +60,12 @@ export class Watcher {
   ) {
     this.next = startRevision;
   }
+}
+
+/** A lower bound of the revision at which the client of a synced watcher would resume. */
+export function resumeRevisionOf({ firstRevision, group, variant }: Watcher): number {
+  const isFiltered = (variant & (variantBit.noPut | variantBit.noDelete)) !== 0;
+  return Math.max(firstRevision, isFiltered ? 0 : group.lastRevision);
 }
 
 /** A doubly linked list of watchers. Adding and removing one takes constant time. */

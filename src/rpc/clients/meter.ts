@@ -6,6 +6,7 @@ import { hostOfPeer, type Usage, UsageTable } from '../../base/metrics/usage.js'
 import type { Call } from '../../wire/grpc/service.js';
 import { Reader } from '../../wire/proto/reader.js';
 import type { AuditLog } from './audit-log.js';
+import type { Connections } from './connections.js';
 import { PrefixMeter, sampleEvery } from './prefix-meter.js';
 
 /** Prefixes are counted exactly for this many requests between two ticks, and then from a sample. */
@@ -17,10 +18,12 @@ export class Meter {
   readonly prefixes: PrefixMeter;
   readonly audit: AuditLog | undefined;
   readonly #guard: Guard;
+  readonly #connections: Pick<Connections, 'note'> | undefined;
   #exactLeft = exactRequestsPerTick;
   #unsampled = 0;
 
-  constructor(guard: Guard, nowMs: number, audit?: AuditLog) {
+  constructor(guard: Guard, nowMs: number, audit?: AuditLog, connections?: Pick<Connections, 'note'>) {
+    this.#connections = connections;
     this.#guard = guard;
     this.clients = new UsageTable(nowMs);
     this.prefixes = new PrefixMeter(nowMs);
@@ -36,8 +39,10 @@ export class Meter {
   identify(credentials: Credentials, certificateName?: string): Usage {
     const identified = this.#guard.identify(credentials);
     const caller = typeof identified === 'string' ? callerOf(credentials, '', 0) : identified;
-    if (caller.usage?.isTracked !== true)
+    if (caller.usage?.isTracked !== true) {
       caller.usage = this.#lookUp(caller, certificateName ?? credentials.commonName);
+      this.#connections?.note(credentials, 0);
+    }
     return caller.usage;
   }
 
@@ -54,8 +59,11 @@ export class Meter {
   count(call: Call, bytes: Bytes, start: number, end: number): Usage {
     const usage = this.countBytes(call, end - start);
     const weight = this.sampleWeight();
-    const key = weight > 0 ? extractKey(call.path, bytes, start, end) : undefined;
-    if (key !== undefined) this.prefixes.count(key, weight, end - start);
+    if (weight > 0) {
+      this.#connections?.note(call, weight);
+      const key = extractKey(call.path, bytes, start, end);
+      if (key !== undefined) this.prefixes.count(key, weight, end - start);
+    }
     this.audit?.observe(call, bytes, start, end);
     return usage;
   }

@@ -27,7 +27,7 @@ import { NonGrpcExchange, type NonGrpcHandler } from './non-grpc.js';
 import { type ErrorResponse, grpcContentType, type MethodRegistry } from './request-head.js';
 import type { ConnectionHost, GrpcLimits } from './server.js';
 import { ServerCall, statusOk } from './server-call.js';
-import { type GrpcCode, grpcCode } from './service.js';
+import { catchUpMs, type GrpcCode, grpcCode } from './service.js';
 import type { SlowCalls } from './slow-calls.js';
 import { encodeStatusText } from './status.js';
 
@@ -42,6 +42,7 @@ export interface GrpcServerDeps {
   readonly tracer: Tracer | undefined;
   readonly transit: TransitBudget;
   readonly inboxes: InboxPool;
+  readonly connections: Set<ServerConnection> | undefined;
 }
 
 /** No gRPC library sends a longer message, so a prefix that announces one is bogus. */
@@ -68,6 +69,7 @@ function connectionWindowOf({ budget: transit, isUploader }: Account, limits: Gr
 export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<ServerCall> {
   readonly http2: Connection<ServerCall>;
   readonly info: ConnectionInfo;
+  readonly openedMs: number;
   /** The services' data about this client. See `Call`. */
   client: unknown = undefined;
   readonly deps: GrpcServerDeps;
@@ -83,13 +85,16 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   #socketBytes = 0;
   /** Streams that failed while their method was sending. It is told at the next tick. */
   #uncanceled: ServerCall[] = [];
-  #draining = false;
+  /** Once the server stops: until when long-lived calls may catch up. */
+  #catchUpUntilMs: number | undefined = undefined;
   #hasPeerClosed = false;
 
   constructor(deps: GrpcServerDeps, limits: GrpcLimits, host: ConnectionHost) {
     this.deps = deps;
     this.#limits = limits;
     this.info = host.facts;
+    this.openedMs = host.nowMs;
+    deps.connections?.add(this);
     this.account = new Account(deps.transit, host.facts.secure, host.link);
     const connectionWindowBytes = connectionWindowOf(this.account, limits, host.facts.secure);
     this.http2 = new Connection('server', { ...limits, connectionWindowBytes }, this, host);
@@ -132,11 +137,12 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     this.updateAccount();
     if (this.#uncanceled.length > 0) this.#cancelFailed();
     if (this.#deadlines.isDue(nowMs)) this.#expireCalls(nowMs);
+    if (this.#catchUpUntilMs !== undefined) this.#endLongLived();
   }
 
   /** Whether ticks must be frequent: a deadline or the end of a shutdown is near. */
   get needsFrequentTicks(): boolean {
-    return this.#draining || this.#deadlines.isDue(this.http2.nowMs + 1000);
+    return this.#catchUpUntilMs !== undefined || this.#deadlines.isDue(this.http2.nowMs + 1000);
   }
 
   /** Bytes of incomplete messages, and of data that no method has taken yet. */
@@ -260,7 +266,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
       this.#deadlines.set(call, this.http2.nowMs + head.timeoutMs);
     }
     if (head.method?.open !== undefined) head.method.open(call);
-    if (this.#draining) this.#endIfLongLived(call);
+    if (this.#catchUpUntilMs !== undefined) this.#endIfLongLived(call);
   }
 
   #reject(call: ServerCall, contentType: string, error: ErrorResponse): void {
@@ -446,27 +452,41 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   /** The socket is closed. */
   lost(byPeer = true): void {
     this.#hasPeerClosed = byPeer;
+    this.deps.connections?.delete(this);
     this.http2.lost();
     this.#cancelFailed();
     this.account.close();
   }
 
   /**
-   * Starts a graceful shutdown: calls in flight are completed, and long-lived ones are ended. `http2.finished` is set
-   * when it is over.
+   * Starts a graceful shutdown: calls in flight are completed, and long-lived ones are ended once they have caught up.
+   * `http2.finished` is set when it is over. A second call ends the wait for those that are behind.
    */
   drain(): void {
-    this.#draining = true;
+    this.#catchUpUntilMs = this.http2.nowMs + (this.#catchUpUntilMs === undefined ? catchUpMs : 0);
     this.http2.drain('graceful_stop');
+    this.#endLongLived();
+  }
+
+  #endLongLived(): void {
     for (const call of [...this.http2.all()]) this.#endIfLongLived(call);
   }
 
   #endIfLongLived(call: ServerCall): void {
     if (call.ended || call.method?.isLongLived !== true) return;
+    if (this.http2.nowMs < (this.#catchUpUntilMs ?? 0) && call.method.isBehind?.(call) === true) return;
+    call.method.beforeEnd?.(call);
     const { code, text } = errors.stopped;
     // Alter the text for keepalives: Go's `KeepAliveOnce` tries another member only if it is not a known etcd error.
     call.fail(code, call.path === keepAlivePath ? `${text}; try another member` : text);
     call.method.canceled?.(call, true);
+  }
+
+  /** Tells the client to make its next calls on a new connection. This one closes when its last call has ended. */
+  goAway(nowMs: number): void {
+    // An idle connection's clock is stale.
+    this.http2.resumeClock(nowMs);
+    this.http2.drain('graceful_stop');
   }
 
   /** Closes the connection at once and tells the client. */

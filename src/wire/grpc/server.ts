@@ -49,6 +49,8 @@ export interface GrpcServerOptions extends Partial<GrpcLimits> {
   readonly transit?: TransitBudget;
   /** If set, calls are traced. */
   readonly tracer?: Tracer;
+  /** If set, it holds the open connections. */
+  readonly connections?: Set<ServerConnection>;
 }
 
 /** What a connection needs from its environment. */
@@ -75,13 +77,14 @@ export function createGrpcServer(services: Services, options: GrpcServerOptions 
     traffic = new ClientCounters(),
     ...others
   } = options;
-  const { counters = new Map<string, MethodCounters>(), slow: slowOptions, tracer, ...overrides } = others;
+  const { counters = new Map<string, MethodCounters>(), slow: slowOptions, tracer, connections, ...overrides } = others;
   const slow = slowOptions === undefined ? undefined : new SlowCalls(slowOptions);
   // As in grpc-go, 0 means no limit.
   const concurrentStreamsMax = overrides.concurrentStreamsMax || grpcDefaults.concurrentStreamsMax;
   const limits: GrpcLimits = { ...grpcDefaults, ...overrides, concurrentStreamsMax };
   const registry = new MethodRegistry(services, (encoding) => Object.hasOwn(inflate, encoding), counters, traffic);
-  const deps = { registry, inflate, nonGrpc, traffic, clock, slow, tracer, transit, inboxes: new InboxPool() };
+  const inboxes = new InboxPool();
+  const deps = { registry, inflate, nonGrpc, traffic, clock, slow, tracer, transit, inboxes, connections };
   // Like etcd, do not limit pings on a TLS port shared with HTTP. There, etcd's gRPC runs in Go's HTTP server.
   const noPingPolicy = { ...limits, keepalive: { ...limits.keepalive, minTimeMs: 0, permitWithoutStream: true } };
   const limitsOf = ({ secure }: ConnectionInfo) => (secure && nonGrpc !== undefined ? noPingPolicy : limits);

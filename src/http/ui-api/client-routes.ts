@@ -1,0 +1,92 @@
+/**
+ * The routes that list and move this member's clients. All of them need root. None is forwarded, so each member checks
+ * the caller's own login.
+ */
+import { idToHex } from '../../base/ids.js';
+import type { JsonOut } from '../../base/text/json.js';
+import type { ClientConnection, ClientsReport, ClientsSummary } from '../../diagnosis/clients.js';
+import type { Connections } from '../../rpc/clients/connections.js';
+import type { Mover } from '../../rpc/clients/mover.js';
+import type { ViewDeps } from './view-deps.js';
+
+export interface ClientSources {
+  readonly connections: Connections;
+  readonly mover: Mover;
+}
+
+type Member = Pick<ViewDeps, 'member'>;
+type Result = { readonly json: JsonOut } | { readonly status: number; readonly error: string };
+
+/** The size of the dashboard's list, and the most that a tool gets. A member may have 100,000 connections. */
+export const connectionsDefault = 100;
+const connectionsMax = 10_000;
+
+function summaryOf({ mover }: ClientSources, { member }: Member): ClientsSummary {
+  return {
+    id: idToHex(member.memberId),
+    isDrained: mover.isDrained,
+    isLeader: member.leader === member.memberId,
+    streams: mover.streams.length,
+    movableStreams: mover.movableStreams.length,
+    waiting: mover.waiting,
+  };
+}
+
+export function clientsReport(sources: ClientSources, deps: Member, limit: number): ClientsReport {
+  const loadOf = ({ watches, leases, methods }: ClientConnection) => watches + leases + (methods[0]?.perSecond ?? 0);
+  const all = sources.connections.list().sort((a, b) => loadOf(b) - loadOf(a));
+  return { ...summaryOf(sources, deps), connections: all.slice(0, limit), omitted: Math.max(0, all.length - limit) };
+}
+
+/** `GET /quorate/connections`. With `address`, it lists only that client, and with `summary`, none. */
+function ownConnections(sources: ClientSources, deps: Member, query: URLSearchParams): JsonOut {
+  if (query.has('summary')) return summaryOf(sources, deps);
+  const address = query.get('address');
+  if (address === null) return clientsReport(sources, deps, connectionsMax);
+  const connections = sources.connections.list().filter((each) => each.address === address);
+  return { ...summaryOf(sources, deps), connections, omitted: 0 };
+}
+
+/** Each returns the fields that it adds to the summary, or why the request is invalid. */
+const actions = {
+  drain: (mover) => {
+    mover.drain();
+    return {};
+  },
+  undrain: (mover) => {
+    mover.undrain();
+    return {};
+  },
+  close: (mover, query) => {
+    const address = query.get('address');
+    return address === null ? 'address is missing' : { closed: mover.close(address) };
+  },
+  rebalance: (mover, query) => {
+    const [move, full] = [query.get('move') ?? '', query.get('full') ?? ''];
+    if (!/^\d+$/.test(move)) return 'move is not a number';
+    if (full !== 'true' && full !== 'false') return 'full must be true or false';
+    mover.beginRound(full === 'true');
+    return { moved: mover.shed(Number(move)) };
+  },
+} satisfies Record<string, (mover: Mover, query: URLSearchParams) => Record<string, number> | string>;
+
+export type ClientAction = keyof typeof actions;
+export const clientActions = Object.keys(actions) as ClientAction[];
+export const connectionsPath = '/quorate/connections';
+
+/** Serves a list or an action. An action needs `member=ID`, so that no load balancer chooses which member is drained. */
+export function serveClients(
+  action: ClientAction | 'list',
+  sources: ClientSources,
+  deps: Member,
+  queryText: string,
+): Result {
+  const query = new URLSearchParams(queryText);
+  const id = idToHex(deps.member.memberId);
+  const member = query.get('member') ?? (action === 'list' ? id : '');
+  if (member !== id) return { status: 409, error: `the parameter member must be this member's ID, ${id}` };
+  if (action === 'list') return { json: ownConnections(sources, deps, query) };
+  const fields = actions[action](sources.mover, query);
+  if (typeof fields === 'string') return { status: 400, error: fields };
+  return { json: { ...summaryOf(sources, deps), ...fields } };
+}

@@ -1,0 +1,157 @@
+/**
+ * Moves clients to other members, for `member drain`, `rebalance` and `clients close`. Nothing here is stored.
+ *
+ * A move has these steps, and a client loses something if any of them is changed:
+ *
+ * 1. Wait until the watchers have caught up, however long that takes. npm's etcd3 would skip their backlog.
+ * 2. Send GOAWAY. Closing the socket would fail the writes in flight and the calls that wait for a lock.
+ * 3. Send progress to the watchers that need it to resume.
+ * 4. End the Watch and LeaseKeepAlive streams as unavailable.
+ *
+ * A member that wants no watches rejects only the first few streams of each connection, because a client that keeps
+ * trying has no other member. It never rejects another call, or such a client would lose its leases.
+ */
+import { resumesWatches } from '../../diagnosis/clients.js';
+import { errors } from '../../wire/errors.js';
+import { ServerConnection } from '../../wire/grpc/server-connection.js';
+import type { Call, Method } from '../../wire/grpc/service.js';
+import type { WatchMethod } from '../watch.js';
+import { kindOf } from './connections.js';
+
+const rejectionsMax = 3;
+/** How long a member rejects streams for one round of `rebalance`. It ends by itself, in case the tool does not return. */
+export const roundMs = 5000;
+
+/** A connection, or a watch stream of the JSON gateway. */
+type Client = ServerConnection | Call;
+
+export interface MoverDeps {
+  readonly connections: ReadonlySet<ServerConnection>;
+  readonly watch: Pick<WatchMethod, 'openStreams'>;
+  /** The Watch method with its admission checks. */
+  servedWatch(): Method;
+  drainedChanged(isDrained: boolean): void;
+  nowMs(): number;
+}
+
+export class Mover {
+  readonly #deps: MoverDeps;
+  /** The clients that wait for step 1, and why they are moved. */
+  readonly #waiting = new Map<Client, 'drain' | 'close'>();
+  #rejections = new WeakMap<object, number>();
+  #isDrained = false;
+  #fullUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(deps: MoverDeps) {
+    this.#deps = deps;
+  }
+
+  get isDrained(): boolean {
+    return this.#isDrained;
+  }
+
+  get waiting(): number {
+    return this.#waiting.size;
+  }
+
+  /** The open watch streams, oldest first. */
+  get streams(): Call[] {
+    return Array.from(this.#deps.watch.openStreams, ({ call }) => call).filter(({ ended }) => !ended);
+  }
+
+  get movableStreams(): Call[] {
+    return this.streams.filter(isMovable);
+  }
+
+  drain(): void {
+    this.#setDrained(true);
+    for (const client of this.#clients()) if (!this.#waiting.has(client)) this.#waiting.set(client, 'drain');
+    this.tick();
+  }
+
+  undrain(): void {
+    this.#setDrained(false);
+    for (const [client, reason] of this.#waiting) if (reason === 'drain') this.#waiting.delete(client);
+  }
+
+  #setDrained(isDrained: boolean): void {
+    this.#rejections = new WeakMap();
+    if (isDrained === this.#isDrained) return;
+    this.#isDrained = isDrained;
+    this.#deps.drainedChanged(isDrained);
+  }
+
+  /** Moves the clients at this address, and returns their number. */
+  close(address: string): number {
+    const clients = this.#clients().filter((each) => (isConnection(each) ? each.info : each).peer === address);
+    for (const client of clients) this.#waiting.set(client, 'close');
+    this.tick();
+    return clients.length;
+  }
+
+  /** Begins a round of `rebalance`. A full member rejects the new streams of clients that are known to resume. */
+  beginRound(isFull: boolean): void {
+    this.#rejections = new WeakMap();
+    this.#fullUntilMs = this.#deps.nowMs() + (isFull ? roundMs : 0);
+  }
+
+  /**
+   * Ends up to `count` movable streams that have caught up, and returns their number. It takes the oldest, because a
+   * stream that came back in the last round may have no other member.
+   */
+  shed(count: number): number {
+    const method = this.#deps.servedWatch();
+    const chosen = new Set(this.movableStreams.filter((call) => !method.isBehind?.(call)).slice(0, count));
+    const staying = new Set(this.streams.filter((call) => !chosen.has(call)).map(({ connection }) => connection));
+    for (const call of chosen) {
+      // Behind a load balancer, only a new connection can reach another member.
+      if (isConnection(call.connection) && !staying.has(call.connection)) this.#tryMove(call.connection);
+      else endStream(call, method);
+    }
+    return chosen.size;
+  }
+
+  /** Rejects a new watch stream if its client should try another member. */
+  rejectIfUnwanted(call: Call): boolean {
+    const { connection } = call;
+    const isUnwanted = this.#isDrained || (this.#deps.nowMs() < this.#fullUntilMs && isMovable(call));
+    if (!isUnwanted || connection === undefined) return false;
+    const rejections = this.#rejections.get(connection) ?? 0;
+    if (rejections >= rejectionsMax) return false;
+    this.#rejections.set(connection, rejections + 1);
+    call.fail(errors.movingClients.code, errors.movingClients.text);
+    return true;
+  }
+
+  tick(): void {
+    for (const client of this.#waiting.keys()) if (this.#tryMove(client)) this.#waiting.delete(client);
+  }
+
+  #clients(): Client[] {
+    return [...this.#deps.connections, ...this.streams.filter(({ connection }) => !isConnection(connection))];
+  }
+
+  /** Returns false if the client is still behind. */
+  #tryMove(client: Client): boolean {
+    const streams = isConnection(client) ? streamsOf(client) : [{ call: client, method: this.#deps.servedWatch() }];
+    if (streams.some(({ call, method }) => !call.ended && method.isBehind?.(call))) return false;
+    if (isConnection(client)) client.goAway(this.#deps.nowMs());
+    for (const { call, method } of streams) endStream(call, method);
+    return true;
+  }
+}
+
+const isConnection = (client: unknown): client is ServerConnection => client instanceof ServerConnection;
+
+const isMovable = (call: Call): boolean => isConnection(call.connection) && resumesWatches(kindOf(call));
+
+/** Watch and LeaseKeepAlive are the only bidirectional methods. */
+const streamsOf = ({ http2 }: ServerConnection) =>
+  [...http2.all()].flatMap((call) => (call.method?.kind === 'bidi' ? { call, method: call.method } : []));
+
+function endStream(call: Call, method: Method): void {
+  if (call.ended) return;
+  method.beforeEnd?.(call);
+  call.fail(errors.movingClients.code, errors.movingClients.text);
+  method.canceled?.(call, true);
+}

@@ -31,7 +31,7 @@ function flagRow(flag) {
  */
 function* commandsBelow(command, name) {
   if (command.isHidden) return;
-  if (command.commands === undefined || command.flags.length > 0) yield [name, command];
+  if (command.commands === undefined || command.run !== undefined || command.flags.length > 0) yield [name, command];
   for (const below of command.commands ?? []) yield* commandsBelow(below, `${name} ${nameOf(below)}`);
 }
 

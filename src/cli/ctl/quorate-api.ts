@@ -43,6 +43,8 @@ export class QuorateApi {
       }
       // Keep a permission error, which says more than the failure of a later endpoint.
       if (isDenied) continue;
+      // The request was meant for another member, whose failure is the reason.
+      if (reply.status === 409 && reason !== '') continue;
       isDenied = reply.status === 403;
       reason = `${endpoint}: ${reply.status === 404 ? 'the endpoint is etcd or a proxy' : reply.body.trim().slice(0, 400)}`;
     }

@@ -11,6 +11,9 @@ import { roleCommand } from './access/role.js';
 import { userCommand } from './access/user.js';
 import { backupCommand } from './backup/backup.js';
 import { checkCommand } from './check/check.js';
+import { clientsCommand } from './clients/clients.js';
+import { drainCommand, undrainCommand } from './clients/drain.js';
+import { rebalanceCommand } from './clients/rebalance.js';
 import { alarmCommand } from './cluster/alarm.js';
 import { defragCommand } from './cluster/defrag.js';
 import { downgradeCommand } from './cluster/downgrade.js';
@@ -67,7 +70,8 @@ export const quoratectl: Command = {
     watchCommand,
     versionCommand('quoratectl', groups.utility),
     leaseCommand,
-    memberCommand,
+    // The dashboard's console has `memberCommand` too, but cannot reach each member as a drain must.
+    { ...memberCommand, commands: [...(memberCommand.commands ?? []), drainCommand, undrainCommand] },
     snapshotCommand,
     makeMirrorCommand,
     lockCommand,
@@ -93,6 +97,8 @@ export const quoratectl: Command = {
     migrateCommand,
     reconcileCommand,
     topCommand,
+    clientsCommand,
+    rebalanceCommand,
     duCommand,
     optionsCommand,
     helpCommand('quoratectl', groups.utility),

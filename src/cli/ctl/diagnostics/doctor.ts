@@ -21,6 +21,7 @@ import { fetchPage } from '../metrics.js';
 import { QuorateApi } from '../quorate-api.js';
 import { inSession, type Session } from '../session.js';
 import { hasAuthOnOlderEtcd } from './auth-status.js';
+import { clientFindings } from './client-findings.js';
 import { compareData } from './data-comparison.js';
 import { type ClusterObservations, diagnose, entriesBehind, stateOf } from './diagnosis.js';
 import { clientCertificateExpirations } from './expirations.js';
@@ -146,7 +147,8 @@ async function backupProblems(session: Session, { members }: ClusterObservations
 }
 
 async function findingsOf(session: Session, observed: ClusterObservations): Promise<readonly Finding[]> {
-  const findings = diagnose(observed, connectionFlagsOf(session));
+  const addFlags = connectionFlagsOf(session);
+  const findings = [...diagnose(observed, addFlags), ...clientFindings(withoutForeign(observed.members), addFlags)];
   // Skip the readiness check, because an existing failure already explains why a member is not ready.
   if (findings.some(({ level }) => level === 'broken')) return findings;
   const readyzAt = (endpoint: string) => fetchPage(session, endpoint, '/readyz', readyzMs + timeoutMsOf(session));

@@ -7,13 +7,13 @@ import type { MemberInfo } from './member-info.js';
 
 type ProbedMember = Pick<MemberInfo, 'name' | 'endpoint' | 'isLearner' | 'repair' | 'vitals'>;
 
-/** Reports the members that are not ready. Members without `/readyz`, such as etcd 3.4, are skipped. */
+/** Reports the members that are not ready. Members without `/readyz`, such as etcd 3.4, are skipped. A drain is no failure. */
 export async function readinessFindings(
   members: readonly ProbedMember[],
   readyzAt: (endpoint: string) => Promise<string>,
 ): Promise<Finding[]> {
   const reasonAt = async (endpoint: string) =>
-    /^\[-\]\w+ failed: (.{1,300})/m.exec(await readyzAt(endpoint).catch(() => ''))?.[1];
+    /^\[-\](?!not_drained )\w+ failed: (.{1,300})/m.exec(await readyzAt(endpoint).catch(() => ''))?.[1];
   const expected = members.filter((member) => (!member.isLearner || isReplica(member)) && member.repair === undefined);
   const findings = expected.map(async ({ name, endpoint }): Promise<Finding[]> => {
     // Check twice, because an election can cause a single failure.

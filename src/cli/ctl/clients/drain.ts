@@ -1,0 +1,117 @@
+/** `quoratectl member drain` and `member undrain` */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { idToHex } from '../../../base/ids.js';
+import { shellCommand } from '../../../base/text/shell-word.js';
+import { visibleJson } from '../../../base/text/visible-text.js';
+import type { ClientsSummary } from '../../../diagnosis/clients.js';
+import type { Command } from '../../command-tree.js';
+import { resolveMemberId } from '../cluster/member-argument.js';
+import { connectionFlagsOf } from '../context/connection-flags.js';
+import { entriesBehind } from '../diagnostics/diagnosis.js';
+import { badFeature, exitCode, Failure, isExpected } from '../failure.js';
+import { inSession, type Session } from '../session.js';
+import { findMemberClients, type MemberClients } from './member-clients.js';
+import { poll } from './poll.js';
+import { type StopCheckMember, whyNeeded } from './stop-check.js';
+
+/** How long to wait for the watchers to catch up, and for another member to lead. */
+const drainTimeoutMs = 10_000;
+/** The time in which a client that has no other member comes back. */
+const returnMs = 500;
+
+export async function memberIn(session: Session, all: readonly MemberClients[], word: string): Promise<MemberClients> {
+  const id = await resolveMemberId(session, word, { isSerializable: true });
+  const member = all.find(({ info }) => info.id === id);
+  if (member === undefined) throw new Failure(`no member has the ID ${idToHex(id)}`, exitCode.error);
+  return member;
+}
+
+/** Rejects a format before anything is changed. */
+export function requireSimpleOrJson(session: Session): void {
+  session.configure();
+  if (session.format !== 'simple' && session.format !== 'json')
+    throw badFeature(`${session.format} not supported as output format: use simple or json`);
+}
+
+export function printResult(session: Session, lines: readonly string[], json: object): void {
+  session.print(
+    session.format === 'json' ? `${visibleJson(JSON.stringify(json))}\n` : lines.map((line) => `${line}\n`),
+  );
+}
+
+async function drain(member: MemberClients, mayHandOver: boolean): Promise<ClientsSummary> {
+  await member.act('drain');
+  const isDone = ({ waiting, isLeader }: ClientsSummary) => waiting === 0 && !(isLeader && mayHandOver);
+  await poll(() => member.summary(), isDone, drainTimeoutMs);
+  // Go's client takes its endpoints in turn, so a few of its streams come back although they have a choice.
+  for (let round = 0; ; round++) {
+    await sleep(returnMs);
+    const summary = await member.summary();
+    if (summary.movableStreams === 0 || round === 2) return summary;
+    await member.act('rebalance', { move: String(summary.movableStreams), full: 'false' });
+  }
+}
+
+/** Returns why the member cannot be stopped now, if so. */
+async function checkStop(member: MemberClients, all: readonly MemberClients[]): Promise<string | undefined> {
+  const infos = all.map(({ info }) => info);
+  const describe = async (each: MemberClients): Promise<StopCheckMember> => {
+    const { status, isLearner } = each.info;
+    // An etcd member has no summary, and cannot be drained.
+    const summary = await each
+      .summary()
+      .catch((cause: unknown) => (isExpected(cause) ? undefined : Promise.reject(cause)));
+    const known = { behindEntries: entriesBehind(each.info, infos), isDrained: summary?.isDrained === true };
+    return { name: each.name, isLearner, state: status && { ...known, hasLeader: status.leader !== 0n } };
+  };
+  const others = await Promise.all(all.filter(({ info }) => info.id !== member.info.id).map(describe));
+  return whyNeeded({ name: member.name, isLearner: member.info.isLearner, state: undefined }, others);
+}
+
+export const drainCommand: Command = {
+  use: 'drain <member>',
+  short: 'Moves the leadership and the watches away from a member',
+  long: `Hands over the member's leadership, moves its watches to other members, and makes its /readyz fail. This lasts until "member undrain" or a restart.
+
+It exits with 1 if stopping the member now would lose the quorum.`,
+  isExtension: true,
+  flags: [],
+  run: inSession(async (session) => {
+    const word = session.onlyArgument('member drain needs one argument, the ID or name of a member');
+    requireSimpleOrJson(session);
+    const all = await findMemberClients(session);
+    const member = await memberIn(session, all, word);
+    const mayHandOver = all.some(({ info }) => info !== member.info && !info.isLearner && info.status !== undefined);
+    const summary = await drain(member, mayHandOver);
+    const reason = await checkStop(member, await findMemberClients(session));
+    const { name } = member;
+    const undrain = connectionFlagsOf(session)(shellCommand('quoratectl member undrain', summary.id));
+    printResult(
+      session,
+      [
+        `${name} is drained.`,
+        ...(summary.isLeader ? ['It still leads, because no other voter could take over.'] : []),
+        ...(summary.streams > 0 ? [`Watch streams that remain: ${summary.streams}.`] : []),
+        ...(summary.waiting > 0 ? [`Clients that move once their watches have caught up: ${summary.waiting}.`] : []),
+        ...(reason === undefined ? [`${name} can be stopped without losing the quorum.`] : []),
+      ],
+      { name: member.info.name, ...summary, canStop: reason === undefined },
+    );
+    if (reason !== undefined)
+      throw new Failure(`do not stop ${name}: ${reason}\nHint: to end the drain, run ${undrain}`, exitCode.error);
+  }),
+};
+
+export const undrainCommand: Command = {
+  use: 'undrain <member>',
+  short: 'Lets a drained member take watches again',
+  isExtension: true,
+  flags: [],
+  run: inSession(async (session) => {
+    const word = session.onlyArgument('member undrain needs one argument, the ID or name of a member');
+    requireSimpleOrJson(session);
+    const member = await memberIn(session, await findMemberClients(session), word);
+    const summary = await member.act('undrain');
+    printResult(session, [`${member.name} is not drained.`], { name: member.info.name, ...summary });
+  }),
+};

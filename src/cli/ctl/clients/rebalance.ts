@@ -1,0 +1,82 @@
+/** `quoratectl rebalance`. `diagnosis/clients.ts` decides what moves. */
+import { isEven, planRebalance } from '../../../diagnosis/clients.js';
+import type { Command } from '../../command-tree.js';
+import { limitArguments } from '../argument-limit.js';
+import { exitCode, Failure } from '../failure.js';
+import { groups } from '../groups.js';
+import { inSession } from '../session.js';
+import { printResult, requireSimpleOrJson } from './drain.js';
+import { askEach, findMemberClients, type MemberClients } from './member-clients.js';
+import { poll } from './poll.js';
+
+const roundsMax = 5;
+/** How long the moved streams have to come back. It is shorter than the time for which a full member rejects them. */
+const resumeTimeoutMs = 3000;
+
+const sumOf = (counts: readonly number[]) => counts.reduce((sum, count) => sum + count, 0);
+
+const countStreams = (members: readonly MemberClients[]): Promise<number[]> =>
+  Promise.all(members.map(async (member) => (await member.summary()).movableStreams));
+
+/** Returns the number of streams that it has moved, and where all are afterwards. */
+async function runRound(members: readonly MemberClients[], before: readonly number[]) {
+  const orders = planRebalance(before);
+  const order = (movesStreams: boolean) =>
+    Promise.all(
+      members.map((member, i) => {
+        const { move = 0, isFull = false } = orders[i] ?? {};
+        return member.act('rebalance', { move: String(movesStreams ? move : 0), full: String(isFull) });
+      }),
+    );
+  // Every full member must reject streams before the first one moves.
+  await order(false);
+  const moved = sumOf((await order(true)).map(({ moved = 0 }) => moved));
+  const haveResumed = (counts: readonly number[]) => moved > 0 && sumOf(counts) >= sumOf(before);
+  return { moved, after: await poll(() => countStreams(members), haveResumed, resumeTimeoutMs) };
+}
+
+export const rebalanceCommand: Command = {
+  use: 'rebalance',
+  short: 'Evens out the watch streams among the voters',
+  long: `Moves watch streams until each voter that is not drained is within 10% of an even share. It moves only those of etcd's Go client and of Quorate's, which are known to resume them.
+
+It exits with 1 if they are still uneven after ${roundsMax} rounds.`,
+  group: groups.maintenance,
+  isExtension: true,
+  flags: [],
+  run: inSession(async (session) => {
+    limitArguments('rebalance', session.args, 0);
+    requireSimpleOrJson(session);
+    const voters = (await findMemberClients(session)).filter(({ info }) => !info.isLearner);
+    const found = (await askEach(session, voters, (member) => member.summary())).filter(
+      ({ result }) => !result.isDrained,
+    );
+    if (found.length === 0) throw new Failure('every voter that responds is drained', exitCode.error);
+    const members = found.map(({ member }) => member);
+    const before = found.map(({ result }) => result.movableStreams);
+    let [after, moved, rounds] = [before, 0, 0];
+    for (; rounds < roundsMax && !isEven(after); rounds++) {
+      const round = await runRound(members, after);
+      after = round.after;
+      moved += round.moved;
+    }
+    if (rounds > 0) await Promise.all(members.map((member) => member.act('rebalance', { move: '0', full: 'false' })));
+    const text = (counts: readonly number[]) => members.map(({ name }, i) => `${name} ${counts[i]}`).join(', ');
+    printResult(
+      session,
+      rounds === 0
+        ? [`The watch streams are even: ${text(before)}.`]
+        : [`Watch streams before: ${text(before)}.`, `After ${moved} moves: ${text(after)}.`],
+      {
+        members: members.map(({ info }, i) => ({ name: info.name, before: before[i], after: after[i] })),
+        moved,
+        rounds,
+      },
+    );
+    if (!isEven(after))
+      throw new Failure(
+        'the streams are still uneven\nHint: a stream moves only when it has caught up, and only to an endpoint that its client knows.',
+        exitCode.error,
+      );
+  }),
+};

@@ -948,6 +948,13 @@ export const suites = [
     proves: 'CoreDNS and Vault stay current through restarts of all members and compactions',
   },
   {
+    name: 'drain',
+    args: nodeTest('tests/e2e/drain/rolling.test.js'),
+    needs: ['go', 'npm', 'micromamba'],
+    proves:
+      'drains, restarts and a rebalance cost real clients no event, lease or lock, and kube-apiserver no new list',
+  },
+  {
     name: 'gateway',
     args: ['tests/differential/gateway/run.js'],
     needs: ['go', 'python3', 'curl'],

@@ -74,14 +74,14 @@ export const rules = [
   rule(
     'the gRPC services',
     'src/rpc/',
-    `twin corners grpc* gateway etcd-e2e etcd-common robustness* client* ctl auth leases members snapshot watch-framing
+    `twin corners drain grpc* gateway etcd-e2e etcd-common robustness* client* ctl auth leases members snapshot watch-framing
      encodings costly-requests limits floods overload neighbors memory turns history renewals usage quotas* guards call-endings tracing metrics recipes applications kubernetes`,
   ),
   rule(
     'the HTTP routes',
     'src/http/',
     `gateway v2 ctl-v2 watch-framing metrics alerts etcd-e2e peers bad-peers members leases mixed repair scrub floods limits
-     guards call-endings web-pages usage quotas operators screens documents helm* ${dashboards}`,
+     guards call-endings web-pages drain usage quotas operators screens documents helm* ${dashboards}`,
   ),
   rule(
     'storage',
@@ -99,13 +99,13 @@ export const rules = [
   rule(
     'the client',
     'src/client/ src/*.ts',
-    `simulator-applications client-* recipes* replicas services ctl endpoints operators grpc-proxy certificates-in-programs network backup-restore ${packed}`,
+    `simulator-applications client-* drain recipes* replicas services ctl endpoints operators grpc-proxy certificates-in-programs network backup-restore ${packed}`,
   ),
   rule('the recipes', 'src/recipes/', `simulator-applications recipes* services operators client-faults ${packed}`),
   rule(
     'the proxies',
     'src/proxy/ src/cli/grpc-proxy/ src/cli/tcp-gateway/',
-    'simulator-applications client-gaps proxy grpc-proxy encodings costly-requests failover watch-framing limits memory guards call-endings web-pages certificates-in-programs etcd-e2e',
+    'simulator-applications client-gaps drain proxy grpc-proxy encodings costly-requests failover watch-framing limits memory guards call-endings web-pages certificates-in-programs etcd-e2e',
   ),
   rule('quotas', 'src/quotas/', 'quotas* alerts simulator*'),
   rule('the cost of a request', 'bench/cost/ src/raft/ src/mvcc/ src/lease/ src/rpc/ src/disk/ src/net/', 'cost'),
@@ -113,7 +113,7 @@ export const rules = [
   rule(
     'the rules of doctor',
     'src/diagnosis/',
-    `alerts screens operators usage quotas repair runbooks helm* ${dashboards}`,
+    `alerts drain screens operators usage quotas repair runbooks helm* ${dashboards}`,
   ),
   rule("Kubernetes' objects", 'src/kubernetes/', 'kubernetes-objects usage'),
   rule('the simulator', 'src/sim/ tools/*sim*.js tools/raft-mutants.js', 'simulator* backup-simulation raft*'),
@@ -121,7 +121,7 @@ export const rules = [
   rule(
     'quoratectl',
     'src/cli/ctl/',
-    `ctl* prompts mirror unattended screens operators usage quotas diagnosis etcd-e2e etcd-common documents runbooks procedures replacement replicas moving* migrate-check
+    `ctl* drain prompts mirror unattended screens operators usage quotas diagnosis etcd-e2e etcd-common documents runbooks procedures replacement replicas moving* migrate-check
      snapshot guards certificates-in-programs upgrade backup-* kubernetes-objects platform wine ${deployed}`,
   ),
   rule(

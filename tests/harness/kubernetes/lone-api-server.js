@@ -16,9 +16,9 @@ import { kubernetesPrograms } from './programs.js';
  * Returns a function that runs kubectl. Its properties tell other programs how to connect.
  *
  * @param {Scope} scope
- * @param {{ etcdUrl: string, encrypted: readonly string[], prefix?: string }} options
+ * @param {{ etcdUrl: string, encrypted: readonly string[], prefix?: string, flags?: readonly string[] }} options
  */
-export async function startApiServer(scope, { etcdUrl, encrypted, prefix = '/registry' }) {
+export async function startApiServer(scope, { etcdUrl, encrypted, prefix = '/registry', flags = [] }) {
   const [programs, port] = [kubernetesPrograms(), await freePort()];
   const certificates = new Certificates(tempDir(scope));
   const serving = certificates.issue('api', { hosts: ['127.0.0.1'] });
@@ -44,6 +44,7 @@ export async function startApiServer(scope, { etcdUrl, encrypted, prefix = '/reg
     ...['--authorization-mode=RBAC', `--encryption-provider-config=${encryption}`],
     `--etcd-prefix=${prefix}`,
     '--feature-gates=CBORServingAndStorage=true',
+    ...flags,
   ]);
   defer(scope, () => server.stop('SIGKILL'));
   /** @type {import('../programs.js').Command} */

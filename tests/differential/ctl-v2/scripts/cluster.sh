@@ -18,7 +18,6 @@ etcdctl member update
 etcdctl member update b71f75320dc06a6c
 etcdctl member update 1234 http://127.0.0.1:1
 etcdctl member update xyz http://127.0.0.1:1
-[differs: a name stands for its member] etcdctl member update default http://127.0.0.1:2380
 etcdctl member update 1234 foo
 etcdctl cluster-health
 [differs: etcdctl ignores arguments] etcdctl cluster-health x

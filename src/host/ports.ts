@@ -6,6 +6,7 @@
  */
 import type { Logger } from '../base/logger.js';
 import type { Serve } from '../http/exchange.js';
+import type { StartingPort } from '../http/starting-port.js';
 import { withoutBrowsers } from '../http/web-pages.js';
 import { isSecure, type NetAddress } from '../net/address.js';
 import type { ConnectionLimiter } from '../net/connection-limiter.js';
@@ -123,6 +124,21 @@ export class Ports {
     const isFirst = this.#serveMetrics === undefined;
     this.#serveMetrics = serve;
     if (isFirst) this.#metrics.serve({ http1: this.#http1((exchange) => (this.#serveMetrics as Serve)(exchange)) });
+  }
+
+  get metricsHandler(): Serve | undefined {
+    return this.#serveMetrics;
+  }
+
+  /** Serves the dashboard and the probes until `serveClients` or `standBy`, on the port that will have HTTP. */
+  serveWhileStarting({ serve, servesPath }: StartingPort): void {
+    const once: Http1Serve = (exchange) => {
+      // The connection's next request may be one that must wait.
+      exchange.keepAlive = false;
+      return serve(exchange);
+    };
+    const listener = this.clientHttpAddresses.length > 0 ? this.#clientHttp : this.#client;
+    listener.serveEarly({ http1: new Http1Server(once, this.#limits, this.#turn), servesPath });
   }
 
   serveClients({ grpc, http, services: { transit } }: Server): void {

@@ -5,6 +5,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { check } from '../base/check.js';
+import { timerDelayMs } from '../base/timers/timer-limit.js';
 import type { DamagedFile } from '../disk/damage.js';
 import { damageFromError } from '../disk/data-dir/repair-directory.js';
 import { stoppedFiles } from '../disk/scrub/stopped-files.js';
@@ -12,6 +13,8 @@ import { bodiless, type Serve } from '../http/exchange.js';
 import { membersOnly } from '../http/members-only.js';
 import { scrapeHandler } from '../http/metrics/scrape.js';
 import { repairFamilies, repairingPort, stoppedPeerPort } from '../http/repair.js';
+import { startingPort } from '../http/starting-port.js';
+import { startupView } from '../http/ui-api/startup-view.js';
 import { requestTimeoutMsOf } from '../member/config/options.js';
 import type { RepairDirectory } from '../member/damage/directory.js';
 import type { Damage } from '../member/damage/status.js';
@@ -74,6 +77,7 @@ export class SupervisedHost implements Host, SupervisedMachine {
   readonly #deps: HostDeps;
   readonly #steps: StartSteps;
   readonly #ticker: Ticker;
+  readonly #slowStart: NodeJS.Timeout;
   readonly #stoppedPeerHandler: Serve;
   readonly #stopping = new AbortController();
   #active: RunningServer | undefined;
@@ -108,6 +112,8 @@ export class SupervisedHost implements Host, SupervisedMachine {
     this.#ticker = new Ticker(heartbeatMs, () => this.#guard(() => this.#supervisor.tick()));
     if (options.isBackground === true) this.#ticker.unref();
     if (directory?.knowsPeers === true && options.forceNewCluster !== true) this.#holdClients(directory, electionMs);
+    // A probe that arrives during an ordinary start waits for its end and then passes, as it does with etcd.
+    this.#slowStart = setTimeout(() => this.#serveWhileStarting(), timerDelayMs(3 * electionMs)).unref();
     const missing = (damage: DamagedFile) => this.#onMissing(damage);
     if (deps.directoryWatch !== undefined) deps.directoryWatch.member = { onLost: this.#fail, onMissing: missing };
     this.#supervisor.start(options.forceNewCluster === true);
@@ -135,6 +141,12 @@ export class SupervisedHost implements Host, SupervisedMachine {
       pause: () => sleep(electionMs, undefined, { ref: false }),
       hold: (holds) => ports.holdClients(holds),
     }).catch(this.#fail);
+  }
+
+  #serveWhileStarting(): void {
+    const [{ ports, log }, { page, rules }] = [this.#deps, this.#options.endpoints];
+    const startup = () => startupView(this.#active?.server.assembled);
+    ports.serveWhileStarting(startingPort({ page, rules, log, probes: () => ports.metricsHandler, startup }));
   }
 
   #memberStorageOf(directory: RepairDirectory | undefined): MemberStorage | undefined {
@@ -280,6 +292,7 @@ export class SupervisedHost implements Host, SupervisedMachine {
     });
     this.#stopping.abort();
     this.#ticker.stop();
+    clearTimeout(this.#slowStart);
     // If the data must not be served, all sockets are closed before this returns, so that no further call is served.
     if (failure !== undefined) void ports.close();
     const settle = () => {

@@ -9,15 +9,22 @@ import type { Socket } from 'node:net';
 const staleMs = 7_000;
 const [tlsHandshake, prefaceBytes, frameHeadBytes, headersFrame] = [0x16, 24, 9, 1];
 
+interface Held {
+  readonly sinceMs: number;
+  readonly serve: () => void;
+  /** How many of its bytes `releaseIf` has examined. */
+  seenBytes: number;
+}
+
 export class HeldConnections {
-  readonly #held = new Map<Socket, { readonly sinceMs: number; readonly serve: () => void }>();
+  readonly #held = new Map<Socket, Held>();
 
   get size(): number {
     return this.#held.size;
   }
 
   add(socket: Socket, serve: () => void): void {
-    this.#held.set(socket, { sinceMs: performance.now(), serve });
+    this.#held.set(socket, { sinceMs: performance.now(), serve, seenBytes: 0 });
     socket.on('error', () => socket.destroy()).on('close', () => this.#held.delete(socket));
   }
 
@@ -25,6 +32,18 @@ export class HeldConnections {
     for (const [socket, { sinceMs, serve }] of this.#held) {
       if (performance.now() - sinceMs >= staleMs) this.#serveUnlessStaleWrite(socket, serve);
       else if (this.#held.delete(socket)) serve();
+    }
+  }
+
+  /** Releases the connections whose first bytes `matches` accepts. Call it repeatedly, because bytes arrive later. */
+  releaseIf(matches: (received: Buffer) => boolean): void {
+    for (const [socket, held] of this.#held) {
+      socket.read(0);
+      if (socket.readableLength === held.seenBytes || socket.destroyed) continue;
+      const received: Buffer = socket.read();
+      socket.unshift(received);
+      held.seenBytes = received.length;
+      if (matches(received) && this.#held.delete(socket)) held.serve();
     }
   }
 
@@ -45,6 +64,16 @@ export class HeldConnections {
     for (const socket of this.#held.keys()) socket.destroy();
   }
 }
+
+/** Whether `bytes` is a complete TLS ClientHello that permits HTTP/1.1. That of a gRPC client offers only HTTP/2. */
+export function offersHttp1(bytes: Buffer): boolean {
+  const isHello = bytes[0] === tlsHandshake && bytes.length > 5 && bytes.length >= 5 + bytes.readUInt16BE(3);
+  return isHello && (bytes.includes('\x08http/1.1') || !bytes.includes('\x02h2'));
+}
+
+/** The path of the HTTP/1 request in `bytes`, if that is a GET or a HEAD. */
+export const readPathOf = (bytes: Buffer): string | undefined =>
+  /^(?:GET|HEAD) (\/[^ ?]*)[ ?]/.exec(bytes.toString('latin1', 0, 256))?.[1];
 
 function mayContainWrite(bytes: Buffer): boolean {
   const method = bytes.toString('latin1', 0, 4);

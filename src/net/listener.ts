@@ -9,7 +9,7 @@
  *     ...
  *     await listener.close(5_000);
  *
- * Connections that arrive before `serve` are accepted and held: nothing is read from them until then. Responses may be
+ * Connections that arrive before `serve` are accepted and held, except those that `serveEarly` selects. Responses may be
  * written at any time. All output that a connection gets in one turn of the event loop leaves in one write.
  */
 import type { Server, Socket } from 'node:net';
@@ -23,7 +23,7 @@ import { takeOver } from './accepted-socket.js';
 import { addressKey, addressOfUrl, isSecure, type NetAddress, printAddress, resolveAddress } from './address.js';
 import { bind } from './bind.js';
 import type { ConnectionLimiter } from './connection-limiter.js';
-import { HeldConnections } from './held-connections.js';
+import { HeldConnections, offersHttp1, readPathOf } from './held-connections.js';
 import type { Http1Server } from './http1/server.js';
 import { Http2Socket } from './http2-socket.js';
 import { IdleTicker } from './idle-ticker.js';
@@ -68,6 +68,12 @@ export type Servers =
   /** `isForClients` is true on an HTTP-only client port, and false if gRPC is absent because the member is down. */
   | { readonly grpc?: undefined; readonly http1: Http1Server; readonly isForClients?: boolean };
 
+/** Serves a few paths before `serve`. It must close each connection after one response. */
+export interface EarlyServer {
+  readonly http1: Http1Server;
+  servesPath(path: string): boolean;
+}
+
 /** An HTTP-only client port accepts this ALPN protocol, which tells the TCP gateway that its member is serving. */
 export const servingProtocol = 'quorate-serving';
 
@@ -106,6 +112,7 @@ export class Listener {
   #tickCursor: IterableIterator<Http2Socket<ServerCall>> = this.#sockets.values();
   readonly #http1Sockets = new Set<Socket>();
   #protocolServers: Servers | undefined;
+  #early: EarlyServer | undefined;
   readonly #ticker = new IdleTicker({ busyMs: tickMs, idleMs: idleTickMs }, () => this.#tick());
 
   constructor(options: ListenerOptions = {}) {
@@ -118,7 +125,25 @@ export class Listener {
   serve(servers: Servers): void {
     if (this.#protocolServers !== undefined) this.#closeReplaced(this.#protocolServers);
     this.#protocolServers = servers;
+    this.#endEarly();
     this.#held.release();
+  }
+
+  /** Until `serve`, passes connections that begin with a read of one of its paths to `early`. The others stay held. */
+  serveEarly(early: EarlyServer): void {
+    if (this.#protocolServers !== undefined || this.#servers.size === 0) return;
+    this.#early = early;
+    this.#ticker.wake();
+  }
+
+  #endEarly(): void {
+    this.#early?.http1.close();
+    this.#early = undefined;
+  }
+
+  /** A TLS connection is released twice: for its handshake, and when its request is known. */
+  #releaseEarly({ servesPath }: EarlyServer): void {
+    this.#held.releaseIf((received) => offersHttp1(received) || servesPath(readPathOf(received) ?? ''));
   }
 
   /** Sets whether connections are held until `serve`. If false, both held and new connections are closed. */
@@ -197,7 +222,7 @@ export class Listener {
       tls,
       { timeoutMs: this.#handshakeTimeoutMs, checksAddresses },
       {
-        protocols: () => protocolsOf(this.#protocolServers),
+        protocols: () => protocolsOf(this.#protocolServers ?? this.#early),
         secured: (...secured) => {
           this.unfinishedHandshakes--;
           this.#accept(...secured);
@@ -213,8 +238,12 @@ export class Listener {
     if (socket.destroyed) return;
     this.#ticker.wake();
     if (this.#protocolServers !== undefined) return this.#startConnection(socket, binding);
-    if (!this.#isHolding) return void socket.destroy();
-    this.#held.add(socket, () => this.#startConnection(socket, binding));
+    this.#hold(socket, () => this.#startConnection(socket, binding));
+  }
+
+  #hold(socket: Socket, serve: () => void): void {
+    if (this.#isHolding) this.#held.add(socket, serve);
+    else socket.destroy();
   }
 
   #startConnection(socket: Socket, { allowsPlaintext, handshakes }: Binding): void {
@@ -229,18 +258,24 @@ export class Listener {
 
   /** Called when the connection can be read: at once if it is plain, and after the handshake if it is secure. */
   readonly #accept = (socket: Socket): void => {
+    if (this.#early !== undefined && isEncrypted(socket)) this.#hold(socket, () => this.#dispatch(socket));
+    else this.#dispatch(socket);
+  };
+
+  #dispatch(socket: Socket): void {
     const acceptedMs = this.nowMs();
     const alpnId = isEncrypted(socket) && socket.alpnProtocol;
     const { grpc, http1 } = this.#protocolServers ?? {};
     if (typeof alpnId === 'string') this.#serveAs(alpnId === alpn.http2 ? 'http2' : 'http1', socket, acceptedMs);
     else if (grpc === undefined || http1 === undefined) this.#serveAs('http1', socket, acceptedMs);
     else this.#sniffer.read(socket, acceptedMs, (protocol) => this.#serveAs(protocol, socket, acceptedMs));
-  };
+  }
 
   /** Hands the socket to the server for `protocol`, or to the only server if there is just one. */
   #serveAs(protocol: SniffedProtocol, socket: Socket, acceptedMs: number): void {
-    check(this.#protocolServers !== undefined, 'connections are held until serve is called');
-    const { grpc, http1 } = this.#protocolServers;
+    const servers: Servers | undefined = this.#protocolServers ?? this.#early;
+    check(servers !== undefined, 'connections are held until serve is called');
+    const { grpc, http1 } = servers;
     if (grpc !== undefined && (protocol === 'http2' || http1 === undefined)) this.#serveHttp2(socket, acceptedMs, grpc);
     else if (http1 !== undefined) this.#serveHttp1(socket, http1);
   }
@@ -287,7 +322,8 @@ export class Listener {
       isBusy ||= socket.machine?.needsFrequentTicks === true;
     }
     this.#sniffer.expire(nowMs, this.#handshakeTimeoutMs);
-    return isBusy;
+    if (this.#early !== undefined) this.#releaseEarly(this.#early);
+    return isBusy || (this.#early !== undefined && this.#held.size > 0);
   }
 
   /** Stops accepting connections, serves requests in flight for up to `graceMs`, then closes all sockets. */
@@ -299,6 +335,7 @@ export class Listener {
     this.#sniffer.close();
     this.#drain();
     this.#protocolServers?.http1?.close();
+    this.#endEarly();
     const untilMs = this.nowMs() + graceMs;
     while (this.connections > 0 && this.nowMs() < untilMs) await new Promise((resolve) => setTimeout(resolve, 5));
     for (const { socket } of this.#sockets) socket.destroy();

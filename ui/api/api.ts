@@ -1,6 +1,7 @@
 /** Sends API requests. They go only to the member that serves this page. */
+import { signal } from '@preact/signals';
 import { dashboardHeader } from '../../src/http/dashboard-requests';
-import type { Cluster } from '../../src/http/ui-api/views';
+import type { Cluster, PageSettings, Startup } from '../../src/http/ui-api/views';
 import { checkAccess, mustLogIn, startLogin, token, wantsLogin } from '../app/session';
 import { t } from '../app/texts';
 import { canChange, isChange, offersChanges } from './can-change';
@@ -15,8 +16,13 @@ export async function fetchJson<Answer>(path: string, body?: unknown, signal?: A
   return (await response.json()) as Answer;
 }
 
+/** Set while the member is starting, and serves nothing but this page. */
+export const startup = signal<Startup | undefined>(undefined);
+
 export async function readSettings(signal?: AbortSignal): Promise<void> {
-  offersChanges.value = (await fetchJson<{ canChange: boolean }>('ui/settings.json', undefined, signal)).canChange;
+  const settings = await fetchJson<PageSettings>('ui/settings.json', undefined, signal);
+  offersChanges.value = settings.canChange;
+  startup.value = settings.startup;
 }
 
 /** Asks before each change, because the member may have restarted without `--ui=on` since the last poll. */
@@ -28,6 +34,8 @@ async function requireChanges(signal: AbortSignal | undefined): Promise<void> {
 export async function send(path: string, body?: unknown, signal?: AbortSignal, more = {}): Promise<Response> {
   const changes = isChange(path, body);
   if (changes) await requireChanges(signal);
+  // A starting member would hold the request, and a browser opens only six connections to it.
+  if (startup.peek() !== undefined && !path.startsWith('ui/')) throw new ApiError(t('This member is starting.'));
   const sent = token.value;
   const response = await fetch(new URL(path, base), {
     method: body === undefined ? 'GET' : 'POST',
@@ -39,6 +47,7 @@ export async function send(path: string, body?: unknown, signal?: AbortSignal, m
     signal: signal ?? null,
   }).catch((cause) => {
     signal?.throwIfAborted();
+    startup.value = undefined;
     const text = changes ? 'The member did not respond. It may have made the change.' : 'The member did not respond.';
     throw new Error(t(text), { cause });
   });

@@ -19,6 +19,14 @@ export const chinese = {
   'member removed': '成员已移除',
   'Read-only. To make changes here, start the member with --ui=on.': '只读。如需在此更改，请使用 --ui=on 启动该成员。',
   'This member was removed from the cluster, so this page no longer updates.': '该成员已从集群中移除，本页面不再更新。',
+  starting: '正在启动',
+  'This member is starting.': '该成员正在启动。',
+  'It is opening its data or looking for its cluster. Its log has the details.':
+    '它正在打开数据或寻找集群，详情见其日志。',
+  'It is waiting for a quorum of {quorum} of {voters} members, but has only {reached}. Start the others, or check the network.':
+    '它在等待法定人数：需要 {voters} 个成员中的 {quorum} 个，目前只有 {reached} 个。请启动其他成员，或检查网络。',
+  'It is waiting for a leader.': '它在等待领导者。',
+  'It is catching up with the leader.': '它正在追赶领导者。',
   'Members up': '在线成员',
   'of {n}': '共 {n}',
   'No data is lost while a member is down, but the cluster tolerates one failure fewer.':

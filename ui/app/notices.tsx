@@ -1,4 +1,6 @@
 /** The banners above a page. */
+import type { Startup } from '../../src/http/ui-api/views';
+import { startup } from '../api/api';
 import { isReadOnly } from '../api/can-change';
 import { cluster, connectionLoss, isRemoved } from '../api/cluster';
 import { clock } from '../components/format';
@@ -42,6 +44,14 @@ function ProblemNotice({ isLive }: { isLive: boolean }) {
         <OtherDashboards />
       </div>
     );
+  if (startup.value !== undefined)
+    return (
+      <div class="notice" data-severity={startup.value.waitsFor === 'quorum' ? 'bad' : 'warn'} role="alert">
+        <b>{t('This member is starting.')}</b>
+        <span>{waitText(startup.value)}</span>
+        <OtherDashboards />
+      </div>
+    );
   if (connectionLoss.value !== undefined) {
     const { sinceMs, reason } = connectionLoss.value;
     return (
@@ -60,6 +70,22 @@ function ProblemNotice({ isLive }: { isLive: boolean }) {
       <a href={linkTo('live')}>{t('What to do')}</a>
     </div>
   );
+}
+
+function waitText(found: Startup): string {
+  switch (found.waitsFor) {
+    case 'data':
+      return t('It is opening its data or looking for its cluster. Its log has the details.');
+    case 'quorum':
+      return t(
+        'It is waiting for a quorum of {quorum} of {voters} members, but has only {reached}. Start the others, or check the network.',
+        found,
+      );
+    case 'election':
+      return t('It is waiting for a leader.');
+    case 'leader':
+      return t('It is catching up with the leader.');
+  }
 }
 
 /** Links only: the user decides to go there, and logs in again, because a login stays with its origin. */

@@ -1,5 +1,6 @@
 /** The current health verdict, shared by all pages. */
 import { computed } from '@preact/signals';
+import { startup } from '../api/api';
 import { cluster, connectionLoss, isPaused, isRemoved, leader } from '../api/cluster';
 import { t } from '../app/texts';
 import { lacksQuorum } from './findings/quorum';
@@ -22,11 +23,13 @@ export const verdict = computed<Assessment | undefined>(() => {
 });
 
 /** The state in a word or two, for the sidebar and the title of the tab. */
-export const status = computed(() =>
-  connectionLoss.value === undefined
-    ? verdict.value
-    : { short: t(isRemoved.value ? 'member removed' : 'not responding'), severity: isRemoved.value ? 'warn' : 'bad' },
-);
+export const status = computed(() => {
+  if (connectionLoss.value === undefined) return verdict.value;
+  if (isRemoved.value) return { short: t('member removed'), severity: 'warn' };
+  return startup.value === undefined
+    ? { short: t('not responding'), severity: 'bad' }
+    : { short: t('starting'), severity: 'warn' };
+});
 
 export const hasQuorum = computed(
   () => cluster.value === undefined || !lacksQuorum({ cluster: cluster.value, leader: leader.value }),

@@ -1,7 +1,7 @@
 /**
  * Decides what a restarted member does with its clients until it can serve them. It holds their connections, as etcd
  * does, unless another voter is known to serve. Each closed connection lengthens a client's backoff, so a client with
- * no other member to try would reconnect long after the quorum is back.
+ * no other member to try would reconnect long after the quorum is back. `http/starting-port.ts` has the exceptions.
  */
 import type { StoredIdentity } from '../../member/damage/identity-file.js';
 import type { RequestOptions } from '../../net/http-client.js';

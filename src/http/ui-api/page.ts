@@ -9,6 +9,7 @@ import { jsonText } from '../../base/text/json.js';
 import { bodiless, type Serve } from '../exchange.js';
 import { errorResponse, type Handler, notFound } from '../message.js';
 import { parseAccept } from '../metrics/negotiation.js';
+import type { PageSettings, Startup } from './views.js';
 
 export interface PageFile {
   readonly type: string;
@@ -47,11 +48,12 @@ export const pageHeaders = {
   'X-Frame-Options': 'DENY',
 } as const;
 
-export function pageRoutes(page: Page): readonly (readonly [path: string, serve: Serve])[] {
+/** `startup` is given while the member cannot serve yet. */
+export function pageRoutes(page: Page, startup?: () => Startup): readonly (readonly [path: string, serve: Serve])[] {
   return [
     // A proxy may have stripped a path prefix, so the redirect is relative.
     ['/ui', bodiless((_, respond) => respond({ status: 308, headers: { ...pageHeaders, Location: 'ui/' }, body: '' }))],
-    [pagePath, bodiless(pageHandler(page))],
+    [pagePath, bodiless(pageHandler(page, startup))],
   ];
 }
 
@@ -71,12 +73,12 @@ const redirectToDashboard = bodiless((_, respond) =>
   respond({ status: 302, headers: { ...pageHeaders, 'Cache-Control': 'no-store', Location: 'ui/' }, body: '' }),
 );
 
-function pageHandler(page: Page): Handler {
+function pageHandler(page: Page, startup: (() => Startup) | undefined): Handler {
   return ({ method, path, headers }, respond) => {
     if (method !== 'GET' && method !== 'HEAD') return respond(wrongMethod);
     const name = path.slice(pagePath.length) || 'index.html';
     if (name === 'settings.json') {
-      const body = jsonText({ canChange: page.canChange });
+      const body = jsonText({ canChange: page.canChange, startup: startup?.() } satisfies PageSettings);
       return respond({ status: 200, headers: headersOf('application/json', false), body });
     }
     const file = page.file(name);

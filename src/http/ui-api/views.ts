@@ -158,6 +158,15 @@ export type Access = {
   readonly servesGrpc: boolean;
 };
 
+/** What a member that cannot serve yet waits for. Anyone may read it, so it names no member. */
+export type Startup =
+  | { readonly waitsFor: 'data' | 'election' | 'leader' }
+  /** `reached` counts the voters that it is connected to, and itself if it votes. */
+  | { readonly waitsFor: 'quorum'; readonly reached: number; readonly quorum: number; readonly voters: number };
+
+/** `/ui/settings.json` */
+export type PageSettings = { readonly canChange: boolean; readonly startup?: Startup | undefined };
+
 export type Cluster = {
   readonly access: Access;
   readonly clusterId: string;

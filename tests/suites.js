@@ -1126,6 +1126,7 @@ export const suites = [
       ...nodeTest('tests/e2e/diagnosis/doctor.test.js'),
       'tests/e2e/diagnosis/reaching.test.js',
       'tests/e2e/diagnosis/no-quorum.test.js',
+      'tests/e2e/diagnosis/starting.test.js',
       'tests/e2e/diagnosis/secured-dashboard.test.js',
     ],
     needs: ['go', 'chromium', 'openssl', 'certutil', 'pk12util', 'jq', 'faketime'],
@@ -1149,6 +1150,13 @@ export const suites = [
     args: nodeTest('tests/browser/changes.test.js'),
     needs: ['chromium'],
     proves: 'a change in the dashboard does what its dialog said, while other clients write',
+  },
+  {
+    name: 'dashboard-live',
+    args: oneByOne('tests/browser/traffic.test.js', 'tests/browser/logins.test.js'),
+    needs: ['chromium'],
+    alone: 'time',
+    proves: 'the dashboard stays true under traffic and restarts, and shows only what the present login may see',
   },
   {
     name: 'dashboard-commands',

@@ -77,7 +77,10 @@ async function poll(): Promise<void> {
     silence = lossAfter(silenceMs.cluster);
     const found = await fetchCluster();
     checkAccess(found.access);
-    if (!found.members.some(({ id }) => id === found.seenFrom)) removedId.value = found.seenFrom;
+    const isListed = found.members.some(({ id }) => id === found.seenFrom);
+    if (!isListed) removedId.value = found.seenFrom;
+    // A removed member reaches no other, so its last reports would look like an outage.
+    if (!isListed && cluster.value !== undefined) return;
     for (const { id, view } of found.members) if (view !== null) record(id, view);
     newestSecond.value = commonEnd(found);
     const members = found.members

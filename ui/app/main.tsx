@@ -1,3 +1,4 @@
+import './session';
 import { effect } from '@preact/signals';
 import { options, render } from 'preact';
 import 'uplot/dist/uPlot.min.css';

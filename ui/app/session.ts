@@ -24,9 +24,13 @@ export function askForLogin(): void {
 /** Why this tab was last reloaded, until the user dismisses that. */
 export const reloadCause = storedSignal(() => sessionStorage, 'quorate.reloaded');
 
+let isReloading = false;
+// Nobody may cancel the reload for the sake of a draft, and then read it. Chromium calls a window's listeners in the
+// order in which they were added, so `main.tsx` imports this module first.
+addEventListener('beforeunload', (event) => isReloading && event.stopImmediatePropagation());
+
 function reload(): void {
-  // Nobody may cancel the reload for the sake of a draft, and then read it.
-  addEventListener('beforeunload', (event) => event.stopImmediatePropagation(), true);
+  isReloading = true;
   document.body.style.display = 'none';
   location.reload();
 }
@@ -63,6 +67,7 @@ export function startLogin(name: string, newToken: string): void {
 }
 
 export function logOut(): void {
+  reloadCause.value = '';
   shareSession('');
   token.value = '';
   user.value = '';

@@ -1,6 +1,6 @@
 /** The sidebar: cluster status, navigation and the current user. */
 import { useEffect, useRef } from 'preact/hooks';
-import { cluster, connectionLoss, ownMember } from '../api/cluster';
+import { cluster, connectionLoss, isRemoved, ownMember } from '../api/cluster';
 import { nameOf } from '../api/membership';
 import { status } from '../live/facts';
 import { overlay } from './command-palette';
@@ -47,7 +47,7 @@ export function Sidebar() {
         ))}
       </nav>
       <div class="foot">
-        <span title={ownMember.value?.name}>
+        <span title={ownMember.value?.name} hidden={isRemoved.value}>
           {t(connectionLoss.value === undefined ? 'Connected to {name}' : 'Reconnecting to {name}', {
             name: ownMember.value ? nameOf(ownMember.value) : '–',
           })}

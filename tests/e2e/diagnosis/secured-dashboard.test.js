@@ -1,10 +1,11 @@
 // Proves: on the secured cluster of docs/tutorials/secure-cluster.md, a browser's certificate logs its user in, with that user's rights,
 // also without a quorum. The commands that the page shows run as they are. Other pages cannot use the certificate.
-import { deepEqual, equal, match } from 'node:assert/strict';
+import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { copyFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { after, test } from 'node:test';
+import { type } from '../../harness/browser.js';
 import { Certificates } from '../../harness/certificates.js';
 import { startCluster } from '../../harness/cluster.js';
 import { outputOf } from '../../harness/processes.js';
@@ -45,7 +46,7 @@ async function open(scope, user, hash) {
 test('a user sees and edits its own keys, is offered no maintenance, and can run what it copies', async (t) => {
   const page = await open(t, 'shop', 'keys/shop%2Fapples');
   await page.getByRole('button', { name: 'Edit' }).click();
-  await page.getByRole('textbox', { name: 'Value' }).fill('13');
+  await type(page.getByRole('textbox', { name: 'Value' }), '13');
   await page.getByRole('button', { name: 'Save' }).click();
   await page.getByText('+ 13, − 12').waitFor();
   equal(await page.getByRole('treeitem', { name: 'payroll' }).count(), 0);
@@ -65,6 +66,24 @@ test('a user sees and edits its own keys, is offered no maintenance, and can run
     deepEqual(await page.getByRole('button', { name: /…|Add as learner/ }).allTextContents(), []);
     await picture(page, `${hash}-as-user`);
   }
+});
+
+test("a certificate's data leaves the page with its role, and with a switch to another user", async (t) => {
+  await root.put('shop/pears', 'ripe');
+  const page = await open(t, 'shop', 'keys/shop%2Fpears');
+  await page.locator('.text', { hasText: 'ripe' }).waitFor();
+  await ctl('user revoke-role shop shop');
+  await page.getByText('You have lost a permission').waitFor();
+  doesNotMatch(await page.content(), /ripe/);
+  await ctl('user grant-role shop shop');
+  await page.reload();
+  await page.locator('.text', { hasText: 'ripe' }).waitFor();
+  await ctl('user add guest:guest');
+  await page.getByRole('button', { name: 'Switch user' }).click();
+  for (const label of ['User name', 'Password']) await type(page.getByLabel(label), 'guest');
+  await page.keyboard.press('Enter');
+  await page.getByText('Connected to m1, guest').waitFor();
+  doesNotMatch(await page.content(), /ripe/);
 });
 
 test('a certificate that names no user is asked for a password', async (t) => {

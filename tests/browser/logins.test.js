@@ -1,0 +1,111 @@
+// Proves: what a tab of the dashboard shows and offers belongs to the present login, permissions and flags.
+import { deepEqual, doesNotMatch, equal, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { picture } from '../e2e/diagnosis/pictures.js';
+import { duplicateTab, openBrowser, openPage, read, type } from '../harness/browser.js';
+import { startMember } from '../harness/member.js';
+import { defer } from '../harness/scope.js';
+import { clientOf } from './dashboard/cluster.js';
+import { base64, logIn } from './dashboard/visitor.js';
+
+/** A member with the users root, ada and bob, and a page of it. Authentication is still off. */
+async function start(t, hash) {
+  const member = await startMember(t, { flags: ['--ui=on'] });
+  const open = await clientOf(member.url);
+  await open.ask('auth/role/add', { name: 'app' });
+  await open.ask('auth/role/grant', { name: 'app', perm: readWrite('app/', 'app0') });
+  for (const [name, role] of Object.entries({ root: 'root', ada: 'app', bob: 'app' })) {
+    await open.ask('auth/user/add', { name, password: name });
+    await open.ask('auth/user/grant', { user: name, role });
+  }
+  await open.put('secret/x', 'classified');
+  await open.put('app/x', 'ordinary');
+  const browser = await openBrowser();
+  defer(t, () => browser.close());
+  const { page, faults } = await openPage(browser, `${member.url}/ui/#/${hash}`);
+  defer(t, () => deepEqual(faults, []));
+  const enable = () => open.ask('auth/enable', {}).then(() => clientOf(member.url, 'root'));
+  return { member, page, open, enable };
+}
+
+const readWrite = (key, end) => ({ permType: 'READWRITE', key: base64(key), range_end: base64(end) });
+const loginForm = (page) => page.getByRole('dialog', { name: 'Log in' });
+const go = (page, name) => page.getByRole('navigation').getByRole('link', { name }).click();
+
+test("a logout or another user's login ends the login of every tab, even of one that was away", async (t) => {
+  const { page, enable } = await start(t, 'keys/secret%2Fx');
+  await enable();
+  await logIn(page, 'root');
+  const [second, away] = [await duplicateTab(page), await duplicateTab(page)];
+  await second.getByText('classified').first().waitFor();
+  await away.goto('about:blank');
+  await page.getByRole('button', { name: 'Log out' }).click();
+  await away.goBack();
+  for (const tab of [page, second, away]) {
+    await loginForm(tab).waitFor();
+    doesNotMatch(await tab.content(), /classified/);
+  }
+  for (const tab of [page, second]) await logIn(tab, 'root');
+  await read();
+  equal(await loginForm(page).count(), 0);
+  await logIn(away, 'ada');
+  for (const tab of [page, second]) {
+    await loginForm(tab).waitFor();
+    doesNotMatch(await tab.content(), /classified/);
+  }
+});
+
+test('the first login clears what was loaded without one', async (t) => {
+  const { page, enable } = await start(t, 'console');
+  await type(page.getByRole('textbox'), 'get secret/x');
+  await page.keyboard.press('Enter');
+  await page.getByRole('log').getByText('classified').waitFor();
+  await page.goto(page.url().replace('console', 'keys/secret%2Fx'));
+  await page.locator('.text', { hasText: 'classified' }).waitFor();
+  await enable();
+  await logIn(page, 'ada');
+  await page.getByRole('treeitem', { name: 'app' }).waitFor();
+  doesNotMatch(await page.content(), /classified/);
+  await go(page, 'Console');
+  equal(await page.getByRole('log').textContent(), '');
+});
+
+test('a new permission keeps a draft, and a lost one clears every tab', async (t) => {
+  const { page, enable } = await start(t, 'keys/app%2Fx');
+  const root = await enable();
+  await logIn(page, 'ada');
+  const second = await duplicateTab(page);
+  await second.locator('.text', { hasText: 'ordinary' }).waitFor();
+  await page.getByRole('button', { name: 'Edit' }).click();
+  const editor = page.getByRole('textbox', { name: 'Value' });
+  await type(editor, 'ordinary draft');
+  await root.ask('auth/role/grant', { name: 'app', perm: readWrite('more/', 'more0') });
+  await root.ask('auth/user/revoke', { name: 'bob', role: 'app' });
+  await read(2.5);
+  equal(await editor.inputValue(), 'ordinary draft');
+  await root.ask('auth/user/revoke', { name: 'ada', role: 'app' });
+  for (const tab of [page, second]) {
+    await tab.getByText('You have lost a permission').waitFor();
+    doesNotMatch(await tab.content(), /ordinary/);
+  }
+  await picture(page, 'lost-permission');
+});
+
+test('a tab becomes read-only when its member restarts without --ui=on', async (t) => {
+  const { member, page, open } = await start(t, 'users');
+  await page.getByRole('button', { name: 'Add role…' }).click();
+  await type(page.getByRole('dialog').getByLabel('Name'), 'late');
+  member.flags = [];
+  await member.restart();
+  await page.keyboard.press('Enter');
+  await page.getByRole('dialog').getByText('the dashboard is read-only').waitFor();
+  ok(!(await open.ask('auth/role/list', {})).roles.includes('late'));
+  await page.getByRole('button', { name: 'Cancel' }).click();
+  for (const name of ['Users', 'Leases', 'Maintenance', 'Members']) {
+    await go(page, name);
+    await page.getByRole('heading', { level: 1, name }).waitFor();
+    await page.getByText('Read-only. To make changes here').waitFor();
+    equal(await page.getByRole('button', { name: /(?<!snapshot)…/ }).count(), 0);
+  }
+  await picture(page, 'read-only');
+});

@@ -1,0 +1,214 @@
+// Proves: under the demo's traffic, the dashboard keeps what a person types, says what is true, and outlasts restarts.
+import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict';
+import { after, test } from 'node:test';
+import { picture } from '../e2e/diagnosis/pictures.js';
+import { closePage, openBrowser, openPage, read, type } from '../harness/browser.js';
+import { startCluster } from '../harness/cluster.js';
+import { freePort } from '../harness/member.js';
+import { defer } from '../harness/scope.js';
+import { waitFor } from '../harness/wait.js';
+import { clientOf, startCluster as startDev } from './dashboard/cluster.js';
+import { base64 } from './dashboard/visitor.js';
+
+const file = { after };
+const demo = await startDev(3, ['--demo']);
+defer(file, () => demo.stop());
+const browser = await openBrowser();
+defer(file, () => browser.close());
+const client = await clientOf(demo.url);
+
+async function open(t, hash, url = demo.url, options = {}) {
+  const { page, faults } = await openPage(browser, `${url}/ui/#/${hash}`, options);
+  defer(t, () => closePage(page).then(() => deepEqual(faults, [])));
+  return page;
+}
+
+const go = (page, name) => page.getByRole('navigation').getByRole('link', { name }).click();
+const healthy = (page) => page.getByRole('heading', { name: /^Healthy/ });
+const slowKeyMs = 200;
+
+test('fields keep their text while changes arrive, and after Back', async (t) => {
+  const page = await open(t, 'watch');
+  await page.locator('.tail > button').first().waitFor();
+  for (const [name, label, text] of [
+    ['Watch', 'Key prefix', 'orders/'],
+    ['Watch', 'From revision', '1234'],
+    ['Members', 'Name', 'm4'],
+    ['Configuration', 'Search options', 'quota'],
+    ['Console', 'quoratectl', 'get a'],
+  ]) {
+    await go(page, name);
+    const field = page.getByLabel(label, { exact: true });
+    await type(field, text, slowKeyMs);
+    await read();
+    await go(page, 'Usage');
+    await page.goBack();
+    equal(await field.inputValue(), text, label);
+  }
+});
+
+test('Watch says that its list is cut short, and gives replayed changes no time and no rate', async (t) => {
+  const success = Array.from({ length: 100 }, (_, i) => ({ request_put: { key: base64(`burst/${i}`) } }));
+  const { header } = await client.ask('kv/txn', { success });
+  for (let i = 0; i < 5; i++) await client.ask('kv/txn', { success });
+  const page = await open(t, 'watch');
+  await type(page.getByLabel('Key prefix'), 'burst/');
+  await type(page.getByLabel('From revision'), header.revision);
+  await page.keyboard.press('Enter');
+  await page.getByText('Showing the newest 500 of 600.').waitFor();
+  await read();
+  doesNotMatch(await page.getByRole('log').textContent(), /\d\d:\d\d/);
+  equal(await page.locator('.bars li').count(), 0);
+  await client.put('burst/live', '1');
+  match(await page.getByRole('button', { name: 'burst/live' }).textContent(), /^\d\d:\d\d/);
+  await page.locator('.bars li').waitFor();
+  await picture(page, 'watch');
+  await page.locator('.bars li').waitFor({ state: 'detached' });
+});
+
+test('the console runs a transaction, renews a lease, and says when its output is cut short', async (t) => {
+  const page = await open(t, 'console');
+  const run = async (line, output) => {
+    await type(page.getByRole('textbox'), line);
+    await page.keyboard.press('Enter');
+    await page.getByRole('log').filter({ hasText: output }).waitFor();
+  };
+  await run('txn', 'end its line with <<EOF');
+  await run(`txn <<'EOF'\nversion("t/a") = "0"\n\nput t/a $1\nget t/a\n\nput t/b 2\n\nEOF`, /SUCCESS.*t\/a\n\$1/s);
+  deepEqual([await client.get('t/a'), await client.get('t/b')], ['$1', undefined]);
+  const id = BigInt((await client.ask('lease/grant', { TTL: '600' })).ID).toString(16);
+  await run(`lease keep-alive --once ${id}`, 'keepalived with TTL(600)');
+  await run('lease keep-alive --once 1', 'requested lease not found');
+  await run(`lease keep-alive ${id}`, /keepalived.*keepalived/s);
+  await page.keyboard.press('Escape');
+  await page
+    .getByRole('log')
+    .filter({ hasText: /\(600\)\nStopped\./ })
+    .waitFor();
+  await picture(page, 'console');
+  await client.put('t/long', 'x '.repeat(110_000));
+  await run('get t/long', 'x x x');
+  await page.getByText('Showing only the last 200,000 characters.').waitFor();
+  await picture(page, 'console-cut');
+});
+
+test('on a phone, the link of the current page is on the screen', async (t) => {
+  const page = await open(t, 'configuration', demo.url, { viewport: { width: 390, height: 844 } });
+  await read();
+  const { x, width } = await page.locator('nav [aria-current]').boundingBox();
+  ok(x >= 0 && x + width <= 390, `it is at ${x}`);
+});
+
+test('"Healthy" ends soon after a freeze, and a return to the tab shows no old verdict', async (t) => {
+  const page = await open(t, 'live');
+  const hide = (value) =>
+    page.evaluate((value) => {
+      Object.defineProperty(document, 'hidden', { value, configurable: true });
+      document.dispatchEvent(new Event('visibilitychange'));
+    }, value);
+  await healthy(page).waitFor();
+  const reclaimable = page.locator('.checks summary', { hasText: 'Reclaimable space' });
+  match(await reclaimable.textContent(), /B$/, 'a small file has no limit');
+  await picture(page, 'live');
+  defer(t, () => demo.say('resume 1'));
+  demo.say('pause 1');
+  await read(4);
+  equal(await healthy(page).count(), 0);
+  demo.say('resume 1');
+  await healthy(page).waitFor();
+  await hide(true);
+  demo.say('pause 1');
+  await read();
+  await hide(false);
+  equal(await healthy(page).count(), 0);
+});
+
+test('Watch misses nothing while its member restarts, cleanly or not', async (t) => {
+  const cluster = await startCluster(t);
+  const [member, other] = cluster.members;
+  const page = await open(t, 'watch', member.url);
+  await page.getByText('Still watching.').waitFor();
+  for (const signal of ['SIGTERM', 'SIGKILL']) {
+    await member.stop(signal);
+    await page.getByText('The watch was interrupted.').waitFor();
+    await picture(page, 'watch-interrupted');
+    await cluster.leader();
+    await other.connect().put(`during/${signal}`, '');
+    await member.start().ready();
+    await page.getByRole('button', { name: `during/${signal}` }).waitFor();
+  }
+  equal(await page.locator('.tail > *').count(), 2);
+});
+
+test('Live counts leaders that have restarted since, and a member without a quorum says what it waits for', async (t) => {
+  const cluster = await startCluster(t);
+  const [observer, ...others] = cluster.members;
+  const ids = new Map();
+  for (const each of cluster.members)
+    ids.set(each, (await (await clientOf(each.url)).ask('maintenance/status', {})).header.member_id);
+  const leaders = [await cluster.leader()];
+  await read(2.5);
+  for (const next of [...others, observer].filter((each, at) => at > 0 || each !== leaders[0])) {
+    await (await clientOf(leaders.at(-1).url)).ask('maintenance/transfer-leadership', { targetID: ids.get(next) });
+    leaders.push(next);
+    await read(2.5);
+  }
+  for (const each of others) await each.restart();
+  const page = await open(t, 'live', observer.url);
+  const count = page.locator('.checks summary', { hasText: /Leader changes, \d+ s/ }).locator('b');
+  equal(await count.textContent(), String(leaders.length - 1));
+
+  await cluster.stop('SIGKILL');
+  observer.start();
+  const waiting = page.getByText('waiting for a quorum of 2 of 3 members, but has only 1');
+  await waiting.waitFor();
+  await page.reload();
+  await waiting.waitFor();
+  await picture(page, 'starting');
+  for (const name of ['Keys', 'Leases', 'Usage', 'Watch', 'Live']) await go(page, name);
+  await read(3);
+  await waiting.waitFor();
+  for (const each of others) each.start();
+  await healthy(page).waitFor();
+});
+
+test("a new member's command outlasts a lost response and a reload, and removing the page's member is no outage", async (t) => {
+  const cluster = await startCluster(t, { flags: ['--ui=on'] });
+  const page = await open(t, 'members', cluster.urls[0]);
+  await type(page.getByLabel('Peer URL'), `http://127.0.0.1:${await freePort()}`);
+  await type(page.getByLabel('Client URL'), `http://127.0.0.1:${await freePort()}`);
+  const add = async (name) => {
+    await type(page.getByLabel('Name'), name);
+    await page.keyboard.press('Enter');
+  };
+  for (const [name, error] of Object.entries({
+    m2: 'already exists',
+    'a,b': 'cannot contain',
+    ' ': 'cannot contain',
+  })) {
+    await add(name);
+    await page.getByRole('alert').filter({ hasText: error }).waitFor();
+  }
+  // The members refuse changes until they have been connected for a few seconds.
+  const accepted = (route) => waitFor('the change', async () => (await route.fetch()).ok());
+  await page.route('**/member/add', (route) => accepted(route).then(() => route.abort()));
+  await add('m4');
+  await page.getByText('It may have made the change.').waitFor();
+  const command = page.locator('.command code', { hasText: /--name=m4 --ui=on .*--initial-cluster=.*m4=/ });
+  await command.waitFor();
+  await page.reload();
+  await command.waitFor();
+  await picture(page, 'members');
+
+  await page.getByRole('button', { name: 'Remove m1…' }).click();
+  await page.getByText('It serves this page').waitFor();
+  await picture(page, 'remove-own');
+  await page.getByRole('dialog').getByRole('button', { name: 'Remove m1' }).click();
+  await page.getByText('This member was removed from the cluster').waitFor();
+  await waitFor('m1 to exit', () => !cluster.members[0].process.isRunning);
+  await read(3);
+  doesNotMatch(await page.locator('body').innerText(), /has not responded|Reconnecting|request failed/);
+  deepEqual(await page.locator('.notice a').allInnerTexts(), ['m2', 'm3']);
+  await picture(page, 'removed');
+  await cluster.stop('SIGKILL');
+});

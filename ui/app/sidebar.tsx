@@ -20,7 +20,12 @@ function centerCurrent(nav: HTMLElement | null): void {
 export function Sidebar() {
   const { user = '', login } = cluster.value?.access ?? {};
   const nav = useRef<HTMLElement>(null);
-  useEffect(() => centerCurrent(nav.current), [route.value.page]);
+  useEffect(() => {
+    const center = () => centerCurrent(nav.current);
+    center();
+    addEventListener('resize', center);
+    return () => removeEventListener('resize', center);
+  }, [route.value.page]);
   return (
     <>
       <a class="brand" href={linkTo('live')}>
@@ -47,7 +52,7 @@ export function Sidebar() {
         ))}
       </nav>
       <div class="foot">
-        <span title={ownMember.value?.name} hidden={isRemoved.value}>
+        <span title={ownMember.value?.name} hidden={ownMember.value === undefined || isRemoved.value}>
           {t(connectionLoss.value === undefined ? 'Connected to {name}' : 'Reconnecting to {name}', {
             name: ownMember.value ? nameOf(ownMember.value) : '–',
           })}

@@ -18,7 +18,13 @@ export const unusualInput = {
     await page.getByLabel('Client URL').fill('http://[::1]:2');
     await page.getByText("member add --learner --peer-urls='http://[::1]:1' -- '-a $(b)'").waitFor();
     await page.getByRole('button', { name: 'Add as learner' }).click();
-    await page.getByText(/--initial-cluster='[^']*,-a \$\(b\)=http:\/\/\[::1\]:1'$/).waitFor();
+    await page.route('**/quorate/cluster*', async (route) => {
+      const found = await (await route.fetch()).json();
+      const learner = { id: '4', name: '', isLearner: true, state: 'silent', view: null, clientUrls: [] };
+      found.members.push({ ...learner, peerUrls: ['http://[::1]:1'] });
+      await route.fulfill({ json: found });
+    });
+    await page.getByText(/--initial-cluster='-a \$\(b\)=http:\/\/\[::1\]:1,[^']*'$/).waitFor();
     await page.evaluate("location.hash = '#/watch'");
     await page.getByLabel('Key prefix').fill('-a\\x01');
     await page.getByLabel('Key prefix').press('Enter');

@@ -48,7 +48,7 @@ test('a user sees and edits its own keys, is offered no maintenance, and can run
   await page.getByRole('button', { name: 'Edit' }).click();
   await type(page.getByRole('textbox', { name: 'Value' }), '13');
   await page.getByRole('button', { name: 'Save' }).click();
-  await page.getByText('+ 13, − 12').waitFor();
+  await page.getByText('− 12, + 13').waitFor();
   equal(await page.getByRole('treeitem', { name: 'payroll' }).count(), 0);
   const copied = await page.locator('.under code').textContent();
   const script = `quoratectl() { ${commandOf('quoratectl').join(' ')} "$@"; }; ${copied}`;

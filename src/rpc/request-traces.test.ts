@@ -106,6 +106,7 @@ test('the list has calls that timed out or were canceled, with their error and n
     for (const stage of ['complete', 'abandoned'] as const) {
       const [trace] = listed(path, { stage, tookMs: 7000, error: 'timed out' });
       deepEqual([trace?.tookMs, trace?.details], [7000, [['error', 'timed out']]]);
+      deepEqual(trace?.steps, path === 'Range' ? [] : [['process raft request', 7000]]);
     }
 });
 

@@ -41,6 +41,7 @@ const perSecondMax = 100;
 /** The tags of a response's header, and of the store's revision in it. */
 const [headerTag, revisionTag] = [0x0a, 0x18];
 const rangePath = '/etcdserverpb.KV/Range';
+const raftStep = 'process raft request';
 const sendStep = 'send the response';
 const readIndexStep = 'agreement among raft nodes before linearized reading';
 
@@ -173,7 +174,7 @@ export class RequestTraces {
     return encoded?.bytes.subarray(encoded.start, encoded.end);
   }
 
-  #stepsOf({ call, stage, tookMs }: SlowCall): readonly Step[] {
+  #stepsOf({ call, stage, tookMs, error }: SlowCall): readonly Step[] {
     const startMs = this.#startMs.get(call);
     if (startMs !== undefined)
       return [
@@ -183,13 +184,14 @@ export class RequestTraces {
     if (stage === 'sent') return [[sendStep, tookMs]];
     const { applying, applyingMs } = this.#deps;
     if (applying() === undefined) {
+      if (error !== '' && call.path !== rangePath) return [[raftStep, tookMs]];
       // `call.state` holds a small range's request only if it waited for a read index. The read itself is fast.
       const hasWaited = call.path === rangePath && call.state instanceof Uint8Array;
       return hasWaited ? [[readIndexStep, tookMs]] : [];
     }
     const applyMs = Math.min(applyingMs(), tookMs);
     return [
-      ['process raft request', tookMs - applyMs],
+      [raftStep, tookMs - applyMs],
       ['apply the request', applyMs],
     ];
   }

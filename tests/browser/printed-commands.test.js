@@ -155,7 +155,6 @@ test('users and roles', async () => {
     await form.getByRole('button', { name: 'Log in' }).click();
   };
   await logIn('ada');
-  // The page has not been loaded again since authentication was off.
   await page.getByText('Authentication is enabled.').waitFor();
   await run(await shown('user get ada'), 'secret\n');
   await page.getByRole('button', { name: 'Log out' }).click();

@@ -23,19 +23,18 @@ export function Users() {
   const open: Open = (form) =>
     showConfirmation({ ...form, run: (filled, running) => form.run(filled, running).finally(refresh) });
   const name = cluster.value?.access.user ?? '';
-  const isKnown = found !== undefined && cluster.value !== undefined;
   return (
     <div class="page">
       <header>
         <h1>{t('Users and roles')}</h1>
-        {isKnown && (
+        {cluster.value !== undefined && (
           <span class="quiet grow">
             {isEnabled
               ? t('Authentication is enabled.')
               : t('Authentication is disabled: anyone who can reach a member has full access.')}
           </span>
         )}
-        {isKnown && canManage.value && (
+        {found !== undefined && canManage.value && (
           <button type="button" onClick={() => open(switchForm(isEnabled))}>
             {isEnabled ? t('Disable authentication…') : t('Enable authentication…')}
           </button>

@@ -72,7 +72,12 @@ function hardView({ view }, i) {
 
 const counts = { requests: 1e9, receivedBytes: 1e13, sentBytes: 1, workMs: 64_000, delayed: 0.01, refused: 1e7 };
 const usage = (name) => ({ name, watchers: 1e7, perSecond: counts, total: counts });
+const connection = {
+  ...{ address: '[2001:db8:aaaa:bbbb:cccc:dddd:eeee:ffff]:65535', user: chinese, kind: 'other', agent: long },
+  ...{ ageSeconds: 1e8, watches: 1e7, leases: 1e7, methods: [{ name: 'LeaseKeepAlive', perSecond: 1e6 }] },
+};
 const reports = {
+  clients: (_, i) => ({ told: [{ id: `${i}`, isDrained: true, connections: [connection], omitted: 1e5 }] }),
   configuration: ({ told }, i) => ({
     told: told.map((each) => (each.flag === 'name' ? { ...each, value: `${long}${i}` } : each)),
   }),
@@ -115,7 +120,7 @@ const pages = {
   members: '.members td.mono',
   users: `th:has-text("${chinese}")`,
   maintenance: '.files li',
-  usage: '.prefix',
+  usage: '.page:has(td:has-text("LeaseKeepAlive")) .prefix',
   slow: '.slow td',
   configuration: '.settings td code',
   console: '.console pre',

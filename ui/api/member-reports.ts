@@ -3,7 +3,7 @@ import type { MemberReports } from '../../src/http/ui-api/views';
 import { fetchJson } from './api';
 import { usePolled } from './polled';
 
-export function useMemberReports<T>(path: 'slow' | 'configuration' | 'backups' | 'usage' | 'quotas') {
+export function useMemberReports<T>(path: 'slow' | 'configuration' | 'backups' | 'usage' | 'quotas' | 'clients') {
   const { data, error } = usePolled(() => fetchJson<MemberReports<T>>(`quorate/${path}`), path);
   return { members: data?.members.toSorted((a, b) => (a.name < b.name ? -1 : 1)), refusal: error };
 }

@@ -8,6 +8,7 @@ import { useMemberReports } from '../api/member-reports';
 import { t } from '../app/texts';
 import { rate, size, whole } from '../components/format';
 import { CutShort, Refusal } from '../components/list-notes';
+import { Connections } from './connections';
 import { Quotas } from './quotas';
 import { SizesByPrefix } from './sizes';
 
@@ -46,6 +47,7 @@ export function Usage() {
       {refusal === '' && members.length > 0 && clients.length === 0 && <p class="quiet">{t('No client is active.')}</p>}
       <RateTable rows={clients} columns={ofClients} />
       <RateTable rows={prefixes} columns={[[t('Prefix'), ({ name }) => name || t('(no folder)')], ...requests]} />
+      {refusal === '' && <Connections />}
       {hasQuotas && refusal === '' && <ClusterQuotas />}
       <SizesByPrefix showsQuotas={refusal !== ''} />
     </div>

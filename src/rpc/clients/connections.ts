@@ -17,11 +17,15 @@ const periodMs = 10_000;
 
 type Headers = Pick<Call, 'metadata'>;
 
-/** Only etcd's own Go client sends `client-api-version`. Other programs on grpc-go may not resume their watches. */
+/**
+ * Other programs on grpc-go than etcd's client may not resume their watches. That client sends `client-api-version`,
+ * except in kube-apiserver, which is known by `hasleader`.
+ */
 export function kindOf(call: Headers): ClientKind {
   const agent = call.metadata('user-agent') ?? '';
   if (agent.startsWith('quorate-client/')) return 'quorate';
-  if (agent.includes('grpc-go/') && call.metadata('client-api-version') !== undefined) return 'go';
+  const isForEtcd = (call.metadata('client-api-version') ?? call.metadata('hasleader')) !== undefined;
+  if (agent.includes('grpc-go/') && isForEtcd) return 'go';
   return 'other';
 }
 
@@ -113,7 +117,8 @@ export class Connections {
         watches: 0,
         methods: [],
       };
-      rows.set(owner, { ...row, streams: row.streams + 1, watches: row.watches + stream.watchers.size });
+      const kind = row.kind === 'other' ? kindOf(call) : row.kind;
+      rows.set(owner, { ...row, kind, streams: row.streams + 1, watches: row.watches + stream.watchers.size });
     }
     return [...rows.values()];
   }

@@ -38,7 +38,7 @@ async function startOurs(number) {
     const [watch, follow] = [etcd.watch(watched), follower(watched)];
     await watch.ready;
     const read = async () => {
-      for await (const { pair } of watch) follow(pair.version, pair.text());
+      for await (const { pair } of watch) follow(pair?.version ?? 0, pair?.text() ?? '');
     };
     read().catch((cause) => lost(`the watch of ${watched}: ${cause}`));
   }

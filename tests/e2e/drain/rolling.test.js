@@ -153,6 +153,8 @@ test('members are drained and restarted in turn', async (t) => {
     const sum = (kind, field) =>
       connections.filter((each) => each.user === 'app' && each.kind === kind).reduce((n, each) => n + each[field], 0);
     deepEqual([sum('go', 'watches'), sum('go', 'leases')], [2 * counts.go, counts.go]);
+    const ofApiServer = connections.filter(({ user, watches }) => user === 'apiserver' && watches > 0);
+    deepEqual(new Set(ofApiServer.map(({ kind }) => kind)), new Set(['go']));
     equal(sum('other', 'watches'), 2 * counts.etcd3);
     ok(sum('quorate', 'watches') >= 2 * counts.ours);
     ok(connections.some(({ user, methods }) => user === 'root' && methods[0]?.name === 'Put'));

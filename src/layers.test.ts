@@ -46,6 +46,8 @@ const memberLayers = [
   'resources',
   'proposals',
   'reads',
+  'time',
+  'history',
   'applying',
   'snapshot',
   'peers',
@@ -62,7 +64,7 @@ const memberLayers = [
 const outside = new Set(['disk', 'net', 'client', 'recipes', 'proxy', 'backup', 'host', 'testing', 'cli']);
 
 /** What decides about backups follows the rules of the core. */
-const pureBackup = /^backup\/(uploader\/|coverage|member\/(timeline|peer-clocks)|restore\/cluster-choice)/;
+const pureBackup = /^backup\/(uploader\/|coverage|member\/timeline|restore\/cluster-choice)/;
 
 /** Patterns that the core must not contain, and the text that reports each. */
 const banned: readonly [RegExp, string][] = [

@@ -132,7 +132,7 @@ export const suites = [
   },
   {
     name: 'upgrade',
-    args: oneByOne('tests/e2e/upgrade.test.js', 'tests/e2e/upgrade-entries.test.js'),
+    args: oneByOne('tests/e2e/upgrade.test.js', 'tests/e2e/upgrade-entries.test.js', 'tests/e2e/write-history.test.js'),
     needs: ['git', 'npm'],
     release: true,
     proves: 'a cluster with users, quotas and backups upgrades from the last release and rolls back, under writes',

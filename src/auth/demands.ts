@@ -80,6 +80,10 @@ export const methodDemands: Requirements = {
   '/v3electionpb.Election/Observe': 'read',
   '/v3electionpb.Election/Resign': 'readWrite',
 
+  // Only root sees the authors.
+  '/quorate.History/Writes': 'user',
+  '/quorate.History/RevisionAt': 'user',
+
   '/grpc.health.v1.Health/Check': 'nothing',
   '/grpc.health.v1.Health/List': 'nothing',
   '/grpc.health.v1.Health/Watch': 'nothing',
@@ -179,6 +183,9 @@ export const routeDemands = {
     '/quorate/repair': 'nothing',
     // Serves stored values to a damaged member.
     '/quorate/revisions': 'nothing',
+    // Fill the gaps in another member's history of writes.
+    '/quorate/history/writes': 'nothing',
+    '/quorate/history/revision-at': 'nothing',
     // Only triggers an early hash check, and is rate-limited.
     '/quorate/check-hash': 'nothing',
     // Metrics like those of /metrics. It names no keys, users or paths.

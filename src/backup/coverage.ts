@@ -5,16 +5,12 @@
  * the marks. Each file also ends with a summary of the entire chain, as a list of spans. The summary is only an index:
  * a restore must still read the mark.
  */
+import { clockStepMsMax } from '../member/time/clock-reading.js';
+import { clockDifferenceMsMax, roundTripMsMax } from '../member/time/peer-clocks.js';
 import type { HistoryMark } from './format/names.js';
 
 /** A member records times only while it is known to be at most this far behind the cluster. */
 export const lagMsMax = 1000;
-/** To record times, a member's clock must also be within this distance of most other members' clocks. */
-export const clockDifferenceMsMax = 1000;
-/** A clock comparison counts only if its round trip took at most this long. */
-export const roundTripMsMax = 500;
-/** A clock adjustment larger than this counts as a jump. */
-export const clockStepMsMax = 250;
 /** A restore to time T has every write acknowledged before T - skew, and none begun after T + skew. */
 export const skewMs = lagMsMax + clockDifferenceMsMax + roundTripMsMax / 2 + clockStepMsMax;
 

@@ -2,6 +2,7 @@
 import { kvService } from '../gen/api.js';
 import { Auth } from './admin/auth.js';
 import { Cluster } from './admin/cluster.js';
+import { History } from './admin/history.js';
 import { Maintenance } from './admin/maintenance.js';
 import { CallSiteCaller } from './call-sites.js';
 import type { Caller, CallOptions } from './caller.js';
@@ -74,6 +75,11 @@ export class Etcd extends Namespace implements AsyncDisposable {
   /** Member status, snapshots and alarms. */
   get maintenance(): Maintenance {
     return new Maintenance(this.parts.caller);
+  }
+
+  /** When revisions were written, and by whom. */
+  get history(): History {
+    return new History(this.parts.caller);
   }
 
   /** Manages users, roles and permissions. */

@@ -13,6 +13,7 @@ export { abortable } from './abortable.js';
 export { AbortableIterator } from './abortable-iterator.js';
 export type { Access, Auth, Permission } from './admin/auth.js';
 export type { Cluster, Member } from './admin/cluster.js';
+export type { History, WriteInfo } from './admin/history.js';
 export type { Alarm, AlarmKind, Maintenance, MemberStatus } from './admin/maintenance.js';
 export type { Caller, CallOptions } from './caller.js';
 export type { AuthCredentials } from './channel/credentials.js';

@@ -1442,3 +1442,90 @@ export const authService = {
   roleGrantPermission: { path: '/etcdserverpb.Auth/RoleGrantPermission', request: AuthRoleGrantPermissionRequest, response: AuthRoleGrantPermissionResponse },
   roleRevokePermission: { path: '/etcdserverpb.Auth/RoleRevokePermission', request: AuthRoleRevokePermissionRequest, response: AuthRoleRevokePermissionResponse },
 } as const;
+
+export const WriteInfoAuthor = {
+  UNKNOWN: 0,
+  HIDDEN: 1,
+  USER: 2,
+  LEASE_ENDED: 3,
+} as const;
+export type WriteInfoAuthor = (typeof WriteInfoAuthor)[keyof typeof WriteInfoAuthor];
+
+export interface WriteRef {
+  readonly revision: number;
+}
+export const WriteRef: Table<WriteRef> = {
+  name: 'quorate.WriteRef',
+  fields: () => [
+    ['revision', 1, 'int', 'plain'],
+  ],
+};
+
+export interface WritesRequest {
+  readonly writes: readonly WriteRef[];
+}
+export const WritesRequest: Table<WritesRequest> = {
+  name: 'quorate.WritesRequest',
+  fields: () => [
+    ['writes', 1, 'message', 'list', WriteRef],
+  ],
+};
+
+export interface WriteInfo {
+  readonly revision: number;
+  readonly notBeforeMs: number;
+  readonly notAfterMs: number;
+  readonly author: WriteInfoAuthor;
+  readonly user: string;
+}
+export const WriteInfo: Table<WriteInfo> = {
+  name: 'quorate.WriteInfo',
+  fields: () => [
+    ['revision', 1, 'int', 'plain'],
+    ['notBeforeMs', 2, 'int', 'plain'],
+    ['notAfterMs', 3, 'int', 'plain'],
+    ['author', 4, 'int', 'plain'],
+    ['user', 5, 'string', 'plain'],
+  ],
+};
+
+export interface WritesResponse {
+  readonly header?: ResponseHeader | undefined;
+  readonly writes: readonly WriteInfo[];
+}
+export const WritesResponse: Table<WritesResponse> = {
+  name: 'quorate.WritesResponse',
+  fields: () => [
+    ['header', 1, 'message', 'optional', ResponseHeader],
+    ['writes', 2, 'message', 'list', WriteInfo],
+  ],
+};
+
+export interface RevisionAtRequest {
+  readonly timeMs: number;
+}
+export const RevisionAtRequest: Table<RevisionAtRequest> = {
+  name: 'quorate.RevisionAtRequest',
+  fields: () => [
+    ['timeMs', 1, 'int', 'plain'],
+  ],
+};
+
+export interface RevisionAtResponse {
+  readonly header?: ResponseHeader | undefined;
+  readonly revision: number;
+  readonly minRevision: number;
+}
+export const RevisionAtResponse: Table<RevisionAtResponse> = {
+  name: 'quorate.RevisionAtResponse',
+  fields: () => [
+    ['header', 1, 'message', 'optional', ResponseHeader],
+    ['revision', 2, 'int', 'plain'],
+    ['minRevision', 3, 'int', 'plain'],
+  ],
+};
+
+export const historyService = {
+  writes: { path: '/quorate.History/Writes', request: WritesRequest, response: WritesResponse },
+  revisionAt: { path: '/quorate.History/RevisionAt', request: RevisionAtRequest, response: RevisionAtResponse },
+} as const;

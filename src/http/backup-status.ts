@@ -1,10 +1,9 @@
 /** The backup metrics, and the status route that members use to choose the uploader. */
 import type { BackupCounters } from '../base/metrics/backup-counters.js';
+import { peerStatusPath } from '../member/time/clock-check.js';
 import { type Handler, jsonResponse } from './message.js';
 import type { Rows } from './metrics/metric-rows.js';
 import { onlyGet } from './router.js';
-
-export const backupStatusPath = '/quorate/backup';
 
 export function backupStatusRoute(backup: BackupCounters, wallMs: () => number): readonly [string, Handler] {
   const handler: Handler = (_, respond) => {
@@ -15,7 +14,7 @@ export function backupStatusRoute(backup: BackupCounters, wallMs: () => number):
       ),
     );
   };
-  return [backupStatusPath, onlyGet(handler)];
+  return [peerStatusPath, onlyGet(handler)];
 }
 
 export const backupRows: Rows<BackupCounters> = [

@@ -1,11 +1,12 @@
 /**
  * The requests on the peer port that a cluster with users serves only to its members: those whose response has stored
- * keys or values, and a promotion whose user the receiver cannot check.
+ * keys, values or the history of writes, and a promotion whose user the receiver cannot check.
  *
  * Raft's routes are not among them. `docs/internals/decisions/peer-port.md` says why.
  */
 import type { Bytes } from '../base/bytes.js';
 import { LeaseInternalRequestSchema } from '../gen/leasepb/lease_pb.js';
+import { peerRevisionAtPath, peerWritesPath } from '../member/history/history-lookup.js';
 import { leasesInternalPath } from '../member/leases/peer-lessor.js';
 import { revisionsPath } from '../member/repair/revisions.js';
 import { decodeGenerated } from '../wire/messages/generated.js';
@@ -22,12 +23,13 @@ export interface MembersOnlyDeps {
   verifySender(headers: HttpHead['headers'], done: (isMember: boolean) => void): void;
 }
 
+const storedDataPaths: ReadonlySet<string> = new Set([revisionsPath, peerWritesPath, peerRevisionAtPath]);
 const notMember = errorResponse(403, 'only members may ask this, and the sender did not respond at the URL of one');
 
 export function membersOnly(deps: MembersOnlyDeps, serve: Serve): Serve {
   return (exchange) => {
     const { path, headers } = exchange.head;
-    if (path !== revisionsPath && path !== leasesInternalPath && !path.startsWith(promotePrefix))
+    if (!storedDataPaths.has(path) && path !== leasesInternalPath && !path.startsWith(promotePrefix))
       return serve(exchange);
     const check: RequestCheck = (body, done) => {
       if (!needsProof(path, body, deps)) return done(undefined);
@@ -42,7 +44,7 @@ function needsProof(path: string, body: Bytes, deps: MembersOnlyDeps): boolean {
   if (users === 'none') return false;
   if (path === leasesInternalPath) return asksForKeys(body);
   // A promotion carries the token of a v3 user, which its route checks. Only the sender has checked a v2 user.
-  return path === revisionsPath || users !== 'v3';
+  return storedDataPaths.has(path) || users !== 'v3';
 }
 
 function asksForKeys(body: Bytes): boolean {

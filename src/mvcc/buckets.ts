@@ -29,6 +29,8 @@
  *                        "carriedV2"              number: an index of the log  member/log/old-v2-store.ts
  *                        "appliedRevision"        an index and its revision    member/applying/applied-revision.ts
  *                        "compactionSamples"      ages and revisions           member/state/auto-compaction.ts
+ *                        "writeAuthors/" number   users of revisions           member/history/write-history.ts
+ *                        "writeTimes/" number     times of revisions           member/history/write-history.ts
  *                        "indexCheckpoint"        checksum                     unused since format 4
  *
  * The bucket `key` exists only in databases in etcd's format, which are snapshots and backups. The value store keeps
@@ -98,6 +100,8 @@ export const pastLearnersKey = utf8('pastLearners');
 export const carriedV2Key = utf8('carriedV2');
 export const appliedRevisionKey = utf8('appliedRevision');
 export const compactionSamplesKey = utf8('compactionSamples');
+export const authorsPrefix = utf8('writeAuthors/');
+export const timesPrefix = utf8('writeTimes/');
 export const savedIndexKey = utf8('indexCheckpoint');
 
 /** Reads a record that is a number. Returns 0 if there is none. */

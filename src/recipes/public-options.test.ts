@@ -65,6 +65,7 @@ const subjects: Record<string, (etcd: client.Etcd) => unknown> = {
   Auth: (etcd) => etcd.auth,
   Cluster: (etcd) => etcd.cluster,
   Maintenance: (etcd) => etcd.maintenance,
+  History: (etcd) => etcd.history,
   Queue: (etcd) => recipes.queue(etcd, 'q'),
   QueueWorker: (etcd) =>
     recipes
@@ -113,6 +114,8 @@ function argumentFor(name: string, { owner, method }: Signature, etcd: client.Et
     return async () => 'a';
   const others: Record<string, unknown> = {
     ref: etcd.at('a'),
+    revisions: [5],
+    time: new Date(0),
     old: { key: 'a', modRevision: 1 },
     seen: { key: 'a', createRevision: 1, revision: 1 },
     schema: undefined,

@@ -9,6 +9,7 @@ import type { LeaseId } from '../base/ids.js';
 import { PermissionSchema } from '../gen/authpb/auth_pb.js';
 import * as pb from '../gen/etcdserverpb/rpc_pb.js';
 import { HealthCheckRequestSchema, HealthListRequestSchema } from '../gen/grpc/health/v1/health_pb.js';
+import { RevisionAtRequestSchema, WritesRequestSchema } from '../gen/quoratepb/history_pb.js';
 import * as election from '../gen/v3electionpb/v3election_pb.js';
 import { LockRequestSchema, UnlockRequestSchema } from '../gen/v3lockpb/v3lock_pb.js';
 import { backgroundContext, requestField } from '../member/ports/member-api.js';
@@ -163,6 +164,8 @@ const requests: Readonly<Record<string, { readonly message: Uint8Array; readonly
   'v3electionpb.Election/Leader': requestOf(election.LeaderRequestSchema, { name: utf8('e') }, ['read e/..e0']),
   'v3electionpb.Election/Observe': requestOf(election.LeaderRequestSchema, { name: utf8('e') }, ['read e/..e0']),
   'v3electionpb.Election/Resign': requestOf(election.ResignRequestSchema, { leader }, ['read e/5', 'write e/5']),
+  'quorate.History/Writes': requestOf(WritesRequestSchema, { writes: [{ revision: 2n }] }, ['user', 'root']),
+  'quorate.History/RevisionAt': requestOf(RevisionAtRequestSchema, {}, ['user']),
   'grpc.health.v1.Health/Check': requestOf(HealthCheckRequestSchema, {}, []),
   'grpc.health.v1.Health/List': requestOf(HealthListRequestSchema, {}, []),
   'grpc.health.v1.Health/Watch': noChecks,
@@ -235,8 +238,9 @@ function requirementOf(questions: readonly string[], needsToken: boolean): Requi
   const writes = questions.some((question) => question.startsWith('write'));
   if (reads && writes) return 'readWrite';
   if (reads || writes) return reads ? 'read' : 'write';
-  if (questions.includes('root')) return 'root';
+  // A method for any user may also ask for root, to decide what it shows.
   if (questions.includes('user')) return 'user';
+  if (questions.includes('root')) return 'root';
   return needsToken ? 'token' : 'nothing';
 }
 

@@ -6,8 +6,9 @@
  * During a snapshot install, only Raft ticks, deadlines, probes and resource checks continue.
  *
  * So in one second, an idle member sends or acknowledges ten heartbeats, checks its memory and disk space ten times,
- * and records one sample for the dashboard. It writes nothing to its disk. The leader polls the members' versions every
- * 4 s. Members compare hashes at most once a minute, and about once an hour while nothing changes. A member without
+ * and records one sample for the dashboard. It writes nothing to its disk. Each member makes a linearizable read every
+ * 1.5 s, and the leader polls the members' versions every 4 s.
+ * Members compare hashes at most once a minute, and about once an hour while nothing changes. A member without
  * peers sends no heartbeats and compares nothing.
  *
  * The other timers belong to the host, because they need files, sockets or the process, or must outlive a server. Most
@@ -49,10 +50,15 @@ export function periodicTasks(assembled: AssembledMember, services: MemberServic
   const recentShares = new RecentShares(assembled.counters.server);
   const drainedLeader = new DrainedLeader(assembled, () => services.mover.isDrained);
   return [
+    // Dates writes: makes a linearizable read every 1.5 s, which a leader sends with the heartbeat below. Compares clocks
+    // with the peers each second while there are writes.
+    { run: (nowMs) => services.dater.tick(nowMs) },
     // Raft sends a heartbeat, or campaigns after 1 to 2 election timeouts. Proposals and reads fail after the request timeout.
     { duringInstall: true, run: () => member.tick() },
     // A read replica drops a leader that has been silent for an election timeout.
     { duringInstall: true, run: () => background.readReplica.tick() },
+    // Deletes the times and users of compacted revisions.
+    { run: () => assembled.history.dropBefore(store.compactedRevision) && committer.recordChanged() },
     // Commits the applied state every 0.1 to 1 s while it changes, and takes a snapshot every --snapshot-count entries.
     { run: (nowMs) => committer.tick(nowMs) },
 

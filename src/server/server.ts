@@ -121,6 +121,8 @@ export class Server {
     this.grpc = createGrpcServer(methods, { ...plain, ...callOptions, connections: this.services.connections.open });
     this.#compaction = taskQueue.start(compactions(assembled.store, assembled.counters.mvcc, world));
     for (const queue of workQueues(assembled, this.services, taskQueue)) this.scheduler.shares.add(queue);
+    // Confirm at once, so that the first writes of clients have a lower bound.
+    assembled.background.publication.whenDone(() => assembled.confirmingRead.refresh());
     const tickers = { gateway: this.gateway, recorder, probe, v2Writes: this.http.v2Writes };
     for (const task of periodicTasks(assembled, this.services, tickers)) this.scheduler.add(task);
   }
@@ -159,6 +161,7 @@ export class Server {
   #endTurn(): boolean {
     const { member, hub, restorer, store, resources } = this.assembled;
     member.endTurn();
+    this.services.dater.endTurn();
     resources.endTurn();
     this.services.shares.endTurn();
     hub.endTurn();
@@ -227,6 +230,8 @@ export class Server {
 
   /** Call this after `stop`. It commits the applied state, so that the next start need not apply entries again. */
   finish(done: () => void): void {
+    // A stop does not wait for the peers' clocks, so the times of its last second may be left to the other members.
+    if (this.assembled.clockCheck.isOnlyVoter) this.services.dater.settle(() => {});
     this.#runUnlessHalted(done, () => this.assembled.committer.finish(done));
   }
 

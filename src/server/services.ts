@@ -14,6 +14,8 @@ import { CorruptionChecker } from '../member/hashes/corruption.js';
 import { corruptionChecks } from '../member/hashes/corruption-checks.js';
 import { HashCheck } from '../member/hashes/hash-check.js';
 import type { KvHasher } from '../member/hashes/kv-hasher.js';
+import { HistoryLookup } from '../member/history/history-lookup.js';
+import { WriteDater } from '../member/history/write-dater.js';
 import { PeerLessor } from '../member/leases/peer-lessor.js';
 import type { ReadWaiter } from '../member/ports/member-api.js';
 import { Admission, AdmissionDecisions } from '../member/proposals/admission.js';
@@ -31,6 +33,7 @@ import { clusterMethods } from '../rpc/cluster.js';
 import { clusterMaintenanceMethods } from '../rpc/cluster-maintenance.js';
 import { electionMethods } from '../rpc/election.js';
 import { Health } from '../rpc/health.js';
+import { historyMethods } from '../rpc/history.js';
 import { kvMethods } from '../rpc/kv.js';
 import { LeaderMonitor } from '../rpc/leader-monitor.js';
 import { leaseMethods } from '../rpc/lease.js';
@@ -123,6 +126,8 @@ export function memberServices(
   });
   const mayHaveEtcd = () =>
     members.list().some(({ id }) => id !== member.memberId && !assembled.peers.supports(id, 'pressure'));
+  const dater = new WriteDater(assembled);
+  const historyLookup = new HistoryLookup({ ...assembled, dater });
   const services = new Map([
     ...authMethods({
       responder,
@@ -173,6 +178,7 @@ export function memberServices(
       nextLeaseId,
       userLimits,
     }),
+    ...historyMethods({ responder, lookup: historyLookup, wallMs: assembled.wallMs }),
     ...lockMethods(lockDeps),
     ...electionMethods(lockDeps),
     ...health.methods(),
@@ -219,6 +225,8 @@ export function memberServices(
     corruption,
     corruptionChecks: corruptionChecks(corruption, log, assembled.options),
     hashCheck,
+    dater,
+    historyLookup,
     localLogins,
     v2Root,
     meter,

@@ -104,6 +104,8 @@ export const errors = {
   },
   passwordTooLong: { code: unknown, text: 'bcrypt: password length exceeds 72 bytes' },
   /** Not in etcd, which crashes on such a name. */
+  invalidRevisions: { code: invalidArgument, text: 'etcdserver: ask for at most 1000 revisions, each above 0' },
+  futureTime: { code: outOfRange, text: "etcdserver: that time is in the future by this member's clock" },
   nameTooLong: { code: invalidArgument, text: 'etcdserver: user or role name is longer than 32768 bytes' },
   /** Not in etcd. */
   tooManyGrants: {

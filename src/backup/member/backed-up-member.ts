@@ -11,12 +11,16 @@ import type { Mode } from '../../member/ports/mode.js';
 import type { Peers } from '../../member/ports/peers.js';
 import type { Repair } from '../../member/repair/repair.js';
 import type { ReplicatedState } from '../../member/state/replicated-state.js';
+import type { ClockCheck } from '../../member/time/clock-check.js';
+import type { ConfirmingRead } from '../../member/time/confirming-read.js';
 import type { MemoryStorage } from '../../raft/memory-storage.js';
 
 export interface BackedUpMember
   extends Pick<ReplicatedState, 'store' | 'leases' | 'auth' | 'v2' | 'alarms' | 'members'> {
-  readonly member: Pick<LocalMember, 'memberId' | 'clusterId' | 'leader' | 'applied' | 'revision' | 'readIndex'>;
-  readonly peers: Peers;
+  readonly member: Pick<LocalMember, 'memberId' | 'clusterId' | 'applied' | 'revision'>;
+  readonly peers: Pick<Peers, 'activeSinceMs'>;
+  readonly confirmingRead: ConfirmingRead;
+  readonly clockCheck: ClockCheck;
   readonly storage: Pick<MemoryStorage, 'term'>;
   readonly boundary: ErrorBoundary;
   readonly mode: Pick<Mode, 'current'>;

@@ -6,21 +6,26 @@ import { utf8 } from '../../base/bytes.js';
 import type { MemberId } from '../../base/ids.js';
 import { Counters } from '../../base/metrics/counters.js';
 import type { Peers } from '../../member/ports/peers.js';
+import { ClockCheck } from '../../member/time/clock-check.js';
 import { memberMarker } from '../../v2/marker-leases.js';
 import type { BackedUpMember } from './backed-up-member.js';
+import { readClocks } from './clocks.js';
 import { LiveSource } from './live-source.js';
 
 test('only the clocks of voters decide whether the own one is trusted', async (t) => {
   t.mock.method(performance, 'now', () => 0);
   t.mock.method(Date, 'now', () => 1_800_000_000_000);
   for (const isLearner of [true, false]) {
-    const list = [1n, 2n, 3n, 4n, 5n].map((id) => ({ id, isLearner: isLearner && id > 2n }));
-    const peers: Pick<Peers, 'request' | 'activeSinceMs'> = {
+    const list = [1n, 2n, 3n, 4n, 5n].map((id) => ({ id: id as MemberId, isLearner: isLearner && id > 2n }));
+    const peers: Pick<Peers, 'request' | 'activeSinceMs' | 'supports'> = {
+      supports: () => true,
       activeSinceMs: (id) => (id === 1n ? undefined : 0),
       request: (id, _request, respond) =>
         respond({ status: 200, body: utf8(JSON.stringify({ nowMs: Date.now() + (id > 2n ? 3_600_000 : 0) })) }),
     };
-    const deps = { member: { memberId: 1n }, members: { list: () => list }, peers, counters: new Counters() };
+    const members = { list: () => list };
+    const clockCheck = new ClockCheck({ memberId: 1n as MemberId, members, peers, readClocks });
+    const deps = { members, peers, clockCheck, confirmingRead: { listeners: new Set() }, counters: new Counters() };
     const source = new LiveSource(deps as unknown as BackedUpMember, () => {});
     await source.survey();
     equal(source.clock.isTrusted, isLearner);
@@ -34,6 +39,8 @@ test('a member without the v2 store makes no snapshot while another member has t
       members: { list: () => ['own', 'other', ''].map((name, at) => ({ id: BigInt(at + 1), name })) },
       leases: new Set(marked.map((id) => memberMarker(id as MemberId))),
       v2: { state },
+      confirmingRead: { listeners: new Set() },
+      clockCheck: { status: { latestMs: 0 } },
       mode: { current: 'running' },
       alarms: { list: () => [] },
       betweenEntries: { run: (then: () => void) => then() },

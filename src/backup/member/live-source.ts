@@ -1,23 +1,19 @@
 /** Serves the uploader thread's calls from the running member. This is the only backup work on the main thread. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { idToHex, type MemberId, noMember } from '../../base/ids.js';
-import type { Member } from '../../cluster/member.js';
+import type { MemberId } from '../../base/ids.js';
 import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
-import { backupStatusPath } from '../../http/backup-status.js';
 import type { DatabaseDump } from '../../member/ports/database-dump.js';
-import { backgroundContext } from '../../member/ports/member-api.js';
-import { getRequest } from '../../member/ports/peers.js';
+import type { ClockReading } from '../../member/time/clock-reading.js';
+import type { ClockStatus } from '../../member/time/peer-clocks.js';
 import { isOnlyOnOthers } from '../../v2/marker-leases.js';
 import { BackupError } from '../errors.js';
 import { fingerprintOf } from '../fingerprint.js';
 import type { BackedUpMember } from './backed-up-member.js';
 import { readClocks } from './clocks.js';
-import { type ClockStatus, PeerClocks } from './peer-clocks.js';
 import { parseCommonFields, parsePeerStatus } from './peer-status.js';
 import type { MaintenanceInputs, MemberSource, PeerStatus, PeerSurvey, Position } from './source.js';
 import { Timeline } from './timeline.js';
 
-const peerTimeoutMs = 1000;
 /** The longest time between peer surveys, in case the uploader is blocked or has a long interval. */
 const surveyEveryMs = 2500;
 /** Slice sizes, each less than a millisecond of work. */
@@ -28,19 +24,18 @@ export class LiveSource implements MemberSource {
   readonly timeline = new Timeline();
   /** The peers' status at the last survey. */
   peers: readonly PeerStatus[] = [];
-  readonly #clocks = new PeerClocks();
   readonly #deps: BackedUpMember;
   readonly #beginTurn: () => void;
   #recordedIndex = -1;
   #recordedRevision = 0;
   #lastSurveyMs = 0;
-  #isReading = false;
   #dump: DatabaseDump | undefined;
   #isStopping = false;
 
   constructor(deps: BackedUpMember, beginTurn: () => void) {
     this.#deps = deps;
     this.#beginTurn = beginTurn;
+    deps.confirmingRead.listeners.add((began) => this.#onReadConfirmed(began));
   }
 
   /** Adds the applied index to the timeline. Called at the end of each turn, before its responses are sent. */
@@ -56,20 +51,12 @@ export class LiveSource implements MemberSource {
   tick(): void {
     if (this.#unusableReason !== undefined) return;
     if (performance.now() - this.#lastSurveyMs >= surveyEveryMs) void this.survey();
-    if (this.#isReading) return;
-    this.#isReading = true;
-    this.#linearizableRead(() => {
-      this.#isReading = false;
-    });
+    this.#deps.confirmingRead.refresh();
+    this.#beginTurn();
   }
 
   get clock(): ClockStatus {
-    return this.#clocks.status(readClocks(), this.#isOnlyVoter);
-  }
-
-  get #isOnlyVoter(): boolean {
-    const { member, members } = this.#deps;
-    return members.list().every(({ id, isLearner }) => isLearner || id === member.memberId);
+    return this.#deps.clockCheck.status;
   }
 
   /** The index of the latest snapshot request to any member, or 0 if this member has not applied that index yet. */
@@ -87,7 +74,7 @@ export class LiveSource implements MemberSource {
     const term = this.#deps.storage.term(this.#recordedIndex);
     if (typeof term !== 'number') throw new BackupError(receivingText);
     const mark = { index: this.#recordedIndex, revision: this.#recordedRevision, timeMs: this.clock.latestMs };
-    if (this.#isOnlyVoter) this.timeline.onClockChecked(mark.index, this.clock.isTrusted);
+    if (this.#deps.clockCheck.isOnlyVoter) this.timeline.onClockChecked(mark.index, this.clock.isTrusted);
     // Wait only for the first response, because another member may hang.
     else
       await new Promise<void>((onResponse) => void Promise.all(this.#queryPeers(onResponse)).then(() => onResponse()));
@@ -104,33 +91,19 @@ export class LiveSource implements MemberSource {
 
   #queryPeers(onResponse: () => void): Promise<PeerStatus | undefined>[] {
     const { members, peers } = this.#deps;
-    const sentMs = performance.now();
     const connected = members.list().filter(({ id }) => peers.activeSinceMs(id) !== undefined);
-    // Only voters' clocks count, because the replicas of another site could outnumber them.
-    const votersIn = (list: readonly Member[]) => list.flatMap(({ id, isLearner }) => (isLearner ? [] : idToHex(id)));
-    this.#clocks.keepOnly(votersIn(members.list()));
-    const voterIds = votersIn(connected);
-    return connected.map(({ id }) => this.#queryPeer(id, voterIds, sentMs, onResponse));
+    return connected.map(({ id }) => this.#queryPeer(id, onResponse));
   }
 
-  #queryPeer(
-    id: MemberId,
-    voterIds: readonly string[],
-    sentMs: number,
-    onResponse: () => void,
-  ): Promise<PeerStatus | undefined> {
+  #queryPeer(id: MemberId, onResponse: () => void): Promise<PeerStatus | undefined> {
     const index = this.#recordedIndex;
     return new Promise((resolve) =>
-      this.#deps.peers.request(id, getRequest(backupStatusPath, peerTimeoutMs), (response) => {
-        const { nowMs, wantedIndex, snapshotRequests } = parseCommonFields(response);
-        if (response !== undefined && response.status < 500 && voterIds.includes(idToHex(id))) {
-          this.#clocks.record(idToHex(id), sentMs, performance.now(), nowMs);
-          // A response without a timestamp cannot reveal whether this machine was suspended since the last comparison.
-          if (nowMs !== undefined || !this.#clocks.knowsAny(voterIds)) {
-            this.timeline.onClockChecked(index, this.clock.isTrusted);
-            onResponse();
-          }
+      this.#deps.clockCheck.query(id, (response, isCompared) => {
+        if (isCompared) {
+          this.timeline.onClockChecked(index, this.clock.isTrusted);
+          onResponse();
         }
+        const { wantedIndex, snapshotRequests } = parseCommonFields(response);
         const { backup } = this.#deps.counters;
         backup.wantedIndex = Math.max(backup.wantedIndex, wantedIndex);
         backup.snapshotRequests = Math.max(backup.snapshotRequests, snapshotRequests);
@@ -193,25 +166,19 @@ export class LiveSource implements MemberSource {
   #awaitReadIndex(waitMs: number): Promise<boolean> {
     return new Promise((resolve) => {
       const timer = setTimeout(resolve, waitMs, false).unref();
-      this.#linearizableRead((isConfirmed) => {
+      this.#deps.confirmingRead.read((isConfirmed) => {
         clearTimeout(timer);
         resolve(isConfirmed);
       });
+      this.#beginTurn();
     });
   }
 
-  #linearizableRead(done: (isConfirmed: boolean) => void): void {
-    const { member } = this.#deps;
-    if (member.leader === noMember) return done(false);
-    const sentMs = performance.now();
-    const confirmed = () => {
-      this.mark();
-      if (this.#recordedIndex === member.applied)
-        this.timeline.onReadConfirmed(sentMs, readClocks(), this.clock.isTrusted);
-      done(true);
-    };
-    member.readIndex({ context: backgroundContext, confirmed, failed: () => done(false) });
-    this.#beginTurn();
+  #onReadConfirmed(began: ClockReading): void {
+    if (this.#unusableReason !== undefined) return;
+    this.mark();
+    if (this.#recordedIndex === this.#deps.member.applied)
+      this.timeline.onReadConfirmed(began.monotonicMs, readClocks(), this.clock.isTrusted);
   }
 
   /** Calls `act` when no entry is partly applied. */

@@ -14,9 +14,8 @@ const countOr = (value: unknown, fallback: number): number => (isCount(value) ? 
 
 /** Parses the fields that every member sends, even with backups disabled. */
 export function parseCommonFields(response: PeerResponse | undefined) {
-  const { nowMs, wantedIndex, snapshotRequests } = fieldsOf(response);
+  const { wantedIndex, snapshotRequests } = fieldsOf(response);
   return {
-    nowMs: isCount(nowMs) ? nowMs : undefined,
     wantedIndex: countOr(wantedIndex, 0),
     snapshotRequests: countOr(snapshotRequests, 0),
   };

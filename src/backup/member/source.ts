@@ -1,18 +1,12 @@
 /** The interface between the member's main thread and its uploader thread. */
 import type { BackupContents } from '../../base/metrics/backup-counters.js';
+import type { ClockStatus } from '../../member/time/peer-clocks.js';
 import type { Fingerprint } from '../fingerprint.js';
 import type { ApplySettings } from '../format/change-file.js';
 import type { HistoryMark } from '../format/names.js';
 import type { Schedule } from '../options.js';
 import type { RepositoryConfig } from '../repository.js';
 import type { MainThreadMessage } from '../uploader/protocol.js';
-import type { ClockStatus } from './peer-clocks.js';
-
-/** The wall clock and the monotonic clock, read together. Only the wall clock can jump. */
-export interface ClockReading {
-  readonly wallMs: number;
-  readonly monotonicMs: number;
-}
 
 /** The uploader's settings. IDs are in hex. */
 export interface UploaderSettings {

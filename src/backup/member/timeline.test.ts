@@ -1,8 +1,8 @@
 // Proves: only confirmed times are covered, jumps of the clock are gaps, and a full timeline gets coarser but stays right.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
+import { PeerClocks } from '../../member/time/peer-clocks.js';
 import { extendCoverage, isTimed, lagMsMax, mergeCoverage, repeatedTimes, type Span, skewMs } from '../coverage.js';
-import { PeerClocks } from './peer-clocks.js';
 import { decodeMarks, Timeline } from './timeline.js';
 
 function member(marksMax?: number) {

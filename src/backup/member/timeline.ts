@@ -7,8 +7,9 @@
  *
  * Each mark is valid on its own. Dropping one may cause a gap, but never a wrong restore.
  */
-import { clockStepMsMax, lagMsMax, skewMs, type TimedMark } from '../coverage.js';
-import type { ClockReading, Progress } from './source.js';
+import { type ClockReading, hasJumped } from '../../member/time/clock-reading.js';
+import { lagMsMax, skewMs, type TimedMark } from '../coverage.js';
+import type { Progress } from './source.js';
 
 /** The interval between confirming reads. It is short enough that one slow read leaves no gap. */
 export const confirmEveryMs = lagMsMax / 4;
@@ -102,7 +103,7 @@ export class Timeline {
   #detectClockJump(now: ClockReading): void {
     const before = this.#now ?? now;
     this.#now = now;
-    if (Math.abs(clockStepMs(before, now)) <= clockStepMsMax) return;
+    if (!hasJumped(before, now)) return;
     this.#lastJumpMs = now.monotonicMs;
     if (this.#end > 0) this.#splitMark(before.wallMs, now.wallMs);
   }
@@ -154,10 +155,6 @@ export class Timeline {
     return this.#numbers[at] ?? 0;
   }
 }
-
-/** How far the wall clock was adjusted between two readings. */
-export const clockStepMs = (before: ClockReading, now: ClockReading): number =>
-  now.wallMs - before.wallMs - (now.monotonicMs - before.monotonicMs);
 
 export function decodeMarks(numbers: Float64Array): TimedMark[] {
   const marks: TimedMark[] = [];

@@ -9,12 +9,10 @@
 
 import { check } from '../../base/check.js';
 import { printBytes, printDuration } from '../../base/text/go-text.js';
+import { type ClockReading, clockStepMs, clockStepMsMax } from '../../member/time/clock-reading.js';
 import { type Chain, forkText, gapText, noInfoText, verifyFailedText } from '../chain.js';
-import { clockStepMsMax } from '../coverage.js';
 import { differenceOf } from '../fingerprint.js';
 import { databaseBytesOf } from '../format/names.js';
-import type { ClockReading } from '../member/source.js';
-import { clockStepMs } from '../member/timeline.js';
 import type { Schedule } from '../options.js';
 import type { VerifyResult } from '../upload/verification.js';
 import type { Peers } from './peers.js';

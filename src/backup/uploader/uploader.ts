@@ -13,8 +13,9 @@
  * others copy that time. Members do not report damage to each other: the next chain records it.
  */
 import { check } from '../../base/check.js';
+import type { ClockReading } from '../../member/time/clock-reading.js';
 import { forkText, mayBeOutage } from '../chain.js';
-import type { ClockReading, PeerStatus, UploaderSettings } from '../member/source.js';
+import type { PeerStatus, UploaderSettings } from '../member/source.js';
 import { Maintenance, type Session, type SessionEnd } from './maintenance.js';
 import { Peers } from './peers.js';
 import type {

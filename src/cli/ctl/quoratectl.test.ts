@@ -1,6 +1,6 @@
 // Proves: quoratectl's commands work on a member, in every format, and fail with the exit codes that scripts know. The
 // suite `tests/differential/ctl` compares every text with etcdctl.
-import { deepEqual, equal, match, rejects } from 'node:assert/strict';
+import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -192,7 +192,8 @@ test('history and diff tell what has changed', async () => {
   await out('put', 'story/b', 'new');
   await out('del', 'story/a');
   const lines = [`${revision}  one`, `${revision + 1}  two`, `${revision + 3}  (deleted)`];
-  equal(await out('history', 'story/a'), lines.map((line) => `revision ${line}\n`).join(''));
+  const undated = (await out('history', 'story/a')).replace(/ {2}\d{4}-\S+Z {2}-/g, '');
+  equal(undated, lines.map((line) => `revision ${line}\n`).join(''));
   equal(await out('history', 'story/none'), '');
   deepEqual(await run('diff', `${revision}`, '--prefix', 'story/'), {
     code: 1,
@@ -202,6 +203,48 @@ test('history and diff tell what has changed', async () => {
   const changed = '- story/a  one\n+ story/a  two\n';
   equal(await out('diff', `${revision}`, `${revision + 1}`, '--prefix', 'story/'), changed);
   equal((await run('diff', `${revision}`, `${revision}`)).code, 0);
+});
+
+test('history dates each change, and get reads a key as it was then', async () => {
+  const changes = async (...flags: string[]) =>
+    (await out('history', 'dated', '-w', 'json', ...flags))
+      .split('\n')
+      .flatMap((line) => (line ? JSON.parse(line) : []));
+  const beforeMs = Date.now();
+  await out('put', 'dated', 'one');
+  const [first] = await changes();
+  ok(Date.parse(first.notBefore) <= Date.now() && Date.parse(first.notAfter) >= beforeMs, JSON.stringify(first));
+  deepEqual([first.type, first.key, first.value, first.user], ['put', 'dated', 'one', '']);
+  const lease = /lease (\w+)/.exec(await out('lease', 'grant', '600'))?.[1] ?? '';
+  await out('put', 'dated', 'two', `--lease=${lease}`);
+  await out('lease', 'revoke', lease);
+  const later = await changes('--since', first.notAfter);
+  deepEqual(
+    later.map(({ type, user, leaseEnded }) => [type, user, leaseEnded]),
+    [
+      ['put', '', undefined],
+      ['delete', undefined, true],
+    ],
+  );
+  match(await out('history', 'dated'), /Z {2}\(lease ended\) {2}\(deleted\)\n$/);
+  deepEqual(await changes('--since', later[1].notAfter), []);
+  deepEqual(await run('get', 'dated', '--time', first.notAfter), {
+    code: 0,
+    out: 'dated\none\n',
+    err: `Reading revision ${first.revision}, which was current at ${first.notAfter}.\n`,
+  });
+  equal((await run('get', 'dated', '--time', later[1].notAfter)).out, '');
+  for (const [flags, error] of [
+    [['--time=2020-01-01T00:00Z'], /the revision at 2020-01-01T00:00:00.000Z is unknown/],
+    [['--time=soon'], /--time: "soon" is not a time/],
+    [['--time='], /--time: "" is not a time/],
+    [['--time=now', '--rev=2'], /cannot be set at the same time/],
+    [[`--time=${new Date(Date.now() + 55_000).toISOString()}`], /in the future/],
+  ] as const) {
+    const { code, out: printed, err } = await run('get', 'dated', ...flags);
+    deepEqual([code > 0, printed], [true, '']);
+    match(err, error);
+  }
 });
 
 test('a history that the user may not read is refused', async (t) => {
@@ -218,7 +261,7 @@ test('a history that the user may not read is refused', async (t) => {
   const denied = { code: 1, out: '', err: 'Error: etcdserver: permission denied\n' };
   deepEqual(await as('ada:pw', 'get', 'bob/x'), denied);
   deepEqual(await as('ada:pw', 'history', 'bob/x'), denied);
-  match((await as('root:pw', 'history', 'bob/x')).out, /^revision \d+ {2}1\n$/);
+  match((await as('root:pw', 'history', 'bob/x')).out, /^revision \d+ {2}\S+Z {2}- {2}1\n$/);
   // With --rev, the mirror skips the initial copy and starts with a watch.
   deepEqual(await as('ada:pw', 'make-mirror', '--prefix=bob/', '--rev=2', member.clientUrl), denied);
 });

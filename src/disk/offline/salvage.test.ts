@@ -10,6 +10,7 @@ import { noBytes, text, uint64Bytes, utf8 } from '../../base/bytes.js';
 import { finish } from '../../base/tasks/work.js';
 import { KeyValueSchema } from '../../gen/mvccpb/kv_pb.js';
 import { recordAppliedRevision } from '../../member/applying/applied-revision.js';
+import { WriteHistory } from '../../member/history/write-history.js';
 import { appliedKey, finishedCompactionKey } from '../../mvcc/buckets.js';
 import { PagedKeyIndex } from '../../mvcc/index/paged-key-index.js';
 import { loadStore } from '../../mvcc/loader.js';
@@ -73,8 +74,10 @@ function stage(t: TestContext, fileBytes = 1 << 20) {
       const [keys, revisions]: [string[], number[]] = [[], []];
       store.index.scan(noBytes, undefined, 0, (key) => keys.push(text(key)) > 0);
       saved.values.scan(0, 0, Infinity, (each) => revisions.push(each) > 0);
+      const [author] = new WriteHistory(saved.values, store.revision).authorsOf([2]);
       await saved.values.close();
       return {
+        author,
         keys: keys.join(''),
         revisions,
         takesLog: saved.canApplyLog,
@@ -84,6 +87,15 @@ function stage(t: TestContext, fileBytes = 1 << 20) {
     },
   };
 }
+
+test('the write history is left out, because lost revisions may be used again', async (t) => {
+  const member = stage(t);
+  const history = new WriteHistory(member.values, 1);
+  history.wrote(2, 'ada');
+  history.save();
+  await member.write('a');
+  equal((await member.salvage()).author, undefined);
+});
 
 test('a lost drop list brings back neither a deleted key nor a compacted revision', async (t) => {
   const member = stage(t);

@@ -10,6 +10,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { readAppliedRevision } from '../../member/applying/applied-revision.js';
+import { isHistoryRecord } from '../../member/history/write-history.js';
 import { compareRevisions, type RowPosition } from '../../member/repair/revisions.js';
 import { appliedKey, buckets, finishedCompactionKey, readRecordedNumber } from '../../mvcc/buckets.js';
 import { readCompactions, scheduleCompaction } from '../../mvcc/compaction.js';
@@ -71,7 +72,8 @@ class Salvage implements SalvageResult {
     const { folder, values } = this;
     let files = readCatalog(
       folder,
-      (bucket, key, value) => values.setRecord(bucket, key, value),
+      // Lost revisions may be used again, and would then get the times and users of other writes.
+      (bucket, key, value) => isHistoryRecord(bucket, key) || values.setRecord(bucket, key, value),
       (from, to) => this.#reportLoss(catalogIn(folder), from, to),
     );
     // The values are written twice, without compression: to the working copy, and to the snapshot file.

@@ -1,6 +1,7 @@
 /** The paths of the gateway, and the gRPC method that each one calls. All are called with POST. */
 import type { DescMethod } from '@bufbuild/protobuf';
 import { Auth, Cluster, KV, Lease, Maintenance, Watch } from '../../gen/etcdserverpb/rpc_pb.js';
+import { History } from '../../gen/quoratepb/history_pb.js';
 import { Election } from '../../gen/v3electionpb/v3election_pb.js';
 import { Lock } from '../../gen/v3lockpb/v3lock_pb.js';
 
@@ -72,6 +73,8 @@ export const ownPaths: Readonly<Record<string, DescMethod>> = {
     parent: { ...Auth, typeName: 'quorate.Auth' },
     name: 'AuthenticateLocally',
   },
+  '/v3/history/writes': History.method.writes,
+  '/v3/history/revision-at': History.method.revisionAt,
 };
 
 /** The path of a gRPC method: `/etcdserverpb.KV/Put`. */

@@ -29,6 +29,8 @@ import { errors } from '../../wire/errors.js';
 import { InternalRaftRequest } from '../../wire/messages/raft-request.js';
 import { decodeFailure } from '../../wire/proto/failure.js';
 import { type ConfChange, type ConfState, type Entry, entryType } from '../../wire/raftpb/types.js';
+import { leaseEnded } from '../history/run-codecs.js';
+import { WriteHistory } from '../history/write-history.js';
 import type { AppliedPosition } from '../log/recovered-log.js';
 import { encodeConfState } from '../records/conf-state-record.js';
 import type { ClusterEvents } from '../state/cluster-events.js';
@@ -50,6 +52,7 @@ export class Applier implements CommittedState {
   readonly #log: Logger;
   readonly #skipped: SkippedEntries;
   readonly #pastLearners: PastLearners;
+  readonly history: WriteHistory;
   /** The last request that was applied. */
   readonly request = new InternalRaftRequest();
   applied: number;
@@ -85,6 +88,7 @@ export class Applier implements CommittedState {
     this.#log = deps.log;
     this.#skipped = deps.skipped;
     this.#pastLearners = deps.pastLearners;
+    this.history = new WriteHistory(deps.values, deps.machine.revision);
     this.applied = from.index;
     this.appliedTerm = from.term;
     this.confState = from.confState;
@@ -123,6 +127,7 @@ export class Applier implements CommittedState {
   /** Continues from the position of a snapshot that has replaced the state. */
   restored({ index, term, confState }: AppliedPosition): void {
     this.applied = index;
+    this.history.restored(this.revision);
     this.#revisions.fill(0)[index % revisionHistorySize] = this.revision;
     this.appliedTerm = term;
     this.confState = confState;
@@ -231,7 +236,10 @@ export class Applier implements CommittedState {
   #advance(entry: Entry): void {
     check(entry.index === this.applied + 1, 'entries are applied in order, exactly once');
     this.applied = entry.index;
-    this.#revisions[entry.index % revisionHistorySize] = this.revision;
+    const { revision, history } = this;
+    this.#revisions[entry.index % revisionHistorySize] = revision;
+    if (revision !== history.revision)
+      history.wrote(revision, this.field === requestField.leaseRevoke ? leaseEnded : this.request.username);
     this.appliedTerm = entry.term;
   }
 
@@ -263,6 +271,7 @@ export class Applier implements CommittedState {
 
   record(): void {
     this.#machine.record();
+    this.history.save();
     this.#values.setRecord(buckets.meta, appliedKey, uint64Bytes(this.applied));
     recordAppliedRevision(this.#values, this.applied, this.revision);
     this.#values.setRecord(buckets.meta, termKey, uint64Bytes(this.appliedTerm));

@@ -39,6 +39,7 @@ export const peerFeatures = [
   'room',
   'progress',
   'chosen-leader',
+  'history',
 ] as const;
 /** A member with `--replica` also announces `replica`. It acts as a replica only while it is a learner. */
 export type PeerFeature = (typeof peerFeatures)[number] | 'replica';

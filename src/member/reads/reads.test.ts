@@ -26,7 +26,9 @@ test('reads of a minority time out, while it still believes in a leader and afte
   const cluster = new MemoryCluster(3);
   const leader = cluster.untilLeader();
   cluster.settle();
-  const { counters, member } = leader.assembled;
+  const { counters, member, confirmingRead } = leader.assembled;
+  // The member's own reads would add rounds.
+  confirmingRead.refresh = () => {};
   cluster.isolate(Number(leader.id));
   const early = [leader.read('a'), leader.read('b')];
   cluster.until(() => member.leader === 0n, 'the end of its leadership');

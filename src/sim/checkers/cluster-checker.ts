@@ -31,6 +31,7 @@ import { decodeRequest } from './model.js';
 import { type Moment, RaftSteps } from './raft-steps.js';
 import { ReadSteps } from './read-steps.js';
 import { StateChecks } from './state-checks.js';
+import { WriteHistoryChecks } from './write-history.js';
 
 /** The speed of the fastest member clock, relative to simulated time. */
 export const clockRateMax = 1.03;
@@ -152,7 +153,8 @@ export class ClusterChecker extends Checker {
   readonly #digests = new Map<number, number>();
   /** By term and index: the entry written there, and the time of its first write. */
   readonly #written = new Map<string, { readonly text: string; readonly atMs: number }>();
-  readonly states = new StateChecks(this);
+  readonly writeHistory = new WriteHistoryChecks(() => this.nowMs());
+  readonly states = new StateChecks(this, (host) => this.writeHistory.check(host));
   readonly leaseSteps = new LeaseSteps(this);
   #bootstrapIndex = 0;
   #steps = 0;
@@ -274,6 +276,7 @@ export class ClusterChecker extends Checker {
     if (raft.role === 'leader') this.#term = Math.max(this.#term, raft.term);
     this.catchUp(host);
     steps?.reads.check();
+    this.writeHistory.noteClock(host);
     this.states.poll(host);
     this.#canceledWrites.check(host);
   }
@@ -384,6 +387,7 @@ export class ClusterChecker extends Checker {
     if (request !== undefined) this.recordEntry(index, request, this.writtenMsOf(index));
     this.model.apply(entry);
     this.#appliedMs[this.revision] ??= this.nowMs();
+    this.writeHistory.onCommit(this.revision, request);
   }
 
   /** Checks that Raft's configuration matches the model's membership. */

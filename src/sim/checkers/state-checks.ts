@@ -10,11 +10,13 @@ const changesPerEntry = 25;
 export class StateChecks {
   count = 0;
   readonly #checker: Checker;
+  readonly #checkMore: (host: SimHost) => void;
   /** The applied index at which each process is checked next. */
   readonly #dueAt = new WeakMap<SimHost, number>();
 
-  constructor(checker: Checker) {
+  constructor(checker: Checker, checkMore = (_host: SimHost): void => {}) {
     this.#checker = checker;
+    this.#checkMore = checkMore;
   }
 
   /** Called before the member does anything. Also called after a repair, which restarts the member. */
@@ -35,6 +37,7 @@ export class StateChecks {
     const { model } = this.#checker;
     this.#checker.catchUp(host);
     checkMember(model, host, when);
+    this.#checkMore(host);
     this.count++;
     const entries = intervalEntriesMin + model.store.history.length / changesPerEntry;
     this.#dueAt.set(host, host.assembled.member.applied + entries);

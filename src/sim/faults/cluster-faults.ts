@@ -214,6 +214,27 @@ const plants = {
     const { expire } = v2;
     v2.expire = (_untilMs, budget) => expire.call(v2, wallMs(), budget);
   },
+  /** A member dates writes as if it were always up to date, even in a replay or a backlog. */
+  backlogDatedAsNew({ assembled: { confirmingRead, readClocks } }) {
+    confirmingRead.refresh = () => {
+      for (const listener of confirmingRead.listeners) listener(readClocks());
+    };
+  },
+  /** A member dates writes without comparing its clock with the others. */
+  writesDatedByAnyClock({ assembled: { clockCheck } }) {
+    clockCheck.verify = (done) => done(true);
+  },
+  /** The end of a lease is recorded as a deletion by root. */
+  expiryBlamedOnRoot({ assembled: { history } }) {
+    const { wrote } = history;
+    history.wrote = (revision, author) => wrote.call(history, revision, typeof author === 'string' ? author : 'root');
+  },
+  /** The revisions that came with a snapshot are attributed to the author of the latest write. */
+  snapshotGetsAuthor({ assembled: { history } }) {
+    history.restored = (revision) => {
+      history.revision = revision;
+    };
+  },
   /** Some v2 events are not delivered to watchers. */
   v2LosesEvents({ assembled: { v2 } }, random) {
     const { changed } = v2.watchers;
@@ -298,6 +319,10 @@ export const clusterViolations = {
     // Such a member also rejects writes to a node that should still exist, or should have expired.
     /^\w+ \S+ at v2 index \d+: found 10[05]\b/,
   ],
+  backlogDatedAsNew: [/^write history .* (has the time|was not current)/],
+  writesDatedByAnyClock: [/^write history .* by a clock that is off/],
+  expiryBlamedOnRoot: [/^write history .* has the author/],
+  snapshotGetsAuthor: [/^write history .* has the author/],
   v2LosesEvents: [/^index of the first v2 event since/],
   proposalDoubled: [/^request \d+ is in the log twice/],
   snapshotTooNew: [/^a snapshot at \d+ holds what nobody has applied/, /acknowledges entry \d+ in term/, stateDiffers],

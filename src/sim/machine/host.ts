@@ -190,6 +190,10 @@ export class SimHost implements PeerProcess {
     };
   }
 
+  get wallOffsetMs(): number {
+    return this.#world.wallOffsetMs;
+  }
+
   get assembled(): AssembledMember {
     return this.server.assembled;
   }

@@ -60,6 +60,8 @@ export interface ClusterTotals extends PathCounts, RunCounts {
   debtChecks: number;
   /** How often the complete state of a member, an image of its disk and the renewal of a lease were checked. */
   stateChecks: number;
+  /** How often a precise time in a member's write history was checked. */
+  writeTimes: number;
   diskImages: number;
   renewals: number;
   leaseCheckpoints: number;
@@ -95,6 +97,7 @@ export function noClusterTotals(): ClusterTotals {
     refusedForSpace: 0,
     debtChecks: 0,
     stateChecks: 0,
+    writeTimes: 0,
     diskImages: 0,
     renewals: 0,
     leaseCheckpoints: 0,
@@ -201,6 +204,7 @@ function addTotals(cluster: SimCluster, totals: ClusterTotals): void {
   totals.alarms += checker.model.alarmCount;
   totals.refusedForSpace += checker.noSpaceErrors;
   totals.debtChecks += cluster.debt.checks;
+  totals.writeTimes += checker.writeHistory.count;
   totals.stateChecks += checker.states.count;
   totals.diskImages += cluster.images.opened;
   totals.renewals += checker.leaseSteps.renewals;

@@ -14,7 +14,7 @@ test('a cluster keeps its rules under faults, and recovers', async () => {
     simulateCluster(seed, totals, { profile: 'broad', ms: 30_000 }),
   );
   checkTotals(totals, { elections: 2, entries: 100, answers: 50, starts: 4, v2Changes: 30, v2Events: 30 });
-  checkTotals(totals, { replicasServing: 1, handOvers: 1 });
+  checkTotals(totals, { replicasServing: 1, handOvers: 1, writeTimes: 100 });
 });
 
 // A member rightly rejects requests while the leader changes, and the checker once took that for a bug.

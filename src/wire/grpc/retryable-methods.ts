@@ -19,4 +19,6 @@ export const retryableMethods: ReadonlySet<string> = new Set([
   '/etcdserverpb.Auth/RoleGet',
   '/etcdserverpb.Auth/RoleList',
   '/v3electionpb.Election/Leader',
+  '/quorate.History/Writes',
+  '/quorate.History/RevisionAt',
 ]);

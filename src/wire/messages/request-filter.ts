@@ -11,6 +11,7 @@ import type { DescMethod } from '@bufbuild/protobuf';
 import type { Bytes } from '../../base/bytes.js';
 import { Auth, Cluster, KV, Lease, Maintenance } from '../../gen/etcdserverpb/rpc_pb.js';
 import { Health } from '../../gen/grpc/health/v1/health_pb.js';
+import { History } from '../../gen/quoratepb/history_pb.js';
 import { Election } from '../../gen/v3electionpb/v3election_pb.js';
 import { Lock } from '../../gen/v3lockpb/v3lock_pb.js';
 import { type ApiError, errors } from '../errors.js';
@@ -65,7 +66,7 @@ export class RequestFilter {
 
 /** The methods that take one request, by their paths. The two that take a stream decode it in place. */
 export const singleRequestMethods: ReadonlyMap<string, DescMethod> = new Map([
-  ...[KV, Lease, Cluster, Maintenance, Auth, Election, Lock, Health]
+  ...[KV, Lease, Cluster, Maintenance, Auth, Election, Lock, Health, History]
     .flatMap(({ typeName, methods }) => methods.map((method) => [`/${typeName}/${method.name}`, method] as const))
     .filter(([, { methodKind }]) => methodKind !== 'bidi_streaming'),
   ['/quorate.Auth/AuthenticateLocally', Auth.method.authenticate],

@@ -130,10 +130,16 @@ const reader = new Reader();
 
 /** The message's bytes fields are views into `bytes`. Throws `Undecodable`. */
 export function decode<T>(table: Table<T>, bytes: Bytes, start = 0, end = bytes.length): T {
+  const message = tryDecode(table, bytes, start, end);
+  if (message === undefined) throw new Undecodable(`${table.name}: ${failureText(reader.failure)}`);
+  return message;
+}
+
+/** Like `decode`, but returns undefined for malformed bytes. */
+export function tryDecode<T>(table: Table<T>, bytes: Bytes, start = 0, end = bytes.length): T | undefined {
   reader.open(bytes, start, end);
   const message = readMessage(layoutOf(table));
-  if (reader.failure !== decodeFailure.none) throw new Undecodable(`${table.name}: ${failureText(reader.failure)}`);
-  return message as T;
+  return reader.failure === decodeFailure.none ? (message as T) : undefined;
 }
 
 function readMessage({ byTag, blank }: Layout): Values {

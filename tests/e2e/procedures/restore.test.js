@@ -103,7 +103,7 @@ describe('the page', { concurrency: 2 }, () => {
     const pasting = { via: members[0], words, env: asRoot };
     const [, session] = /^```\n(\$ quoratectl history.*?)^```/ms.exec(textOf('docs/how-to/restore.md'));
     const [history, diff] = sessionOf(session).map(({ command }) => command);
-    match(await reader.paste(history, pasting), new RegExp(`revision ${revision} +/app/config +\\(deleted\\)`));
+    match(await reader.paste(history, pasting), new RegExp(`revision ${revision} .* /app/config +\\(deleted\\)`));
     match(await reader.paste(diff, pasting), /\/app\/config/);
     const [preview, restore] = steps('Restore deleted keys', 2);
     await reader.paste(preview, pasting);

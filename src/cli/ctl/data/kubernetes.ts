@@ -19,6 +19,8 @@ export const decodeFlags: readonly CommandFlag[] = [
 
 const storedValueOf = ({ key, value }: KeyValue) => readStored(text(key), value);
 
+export const isSecret = (pair: KeyValue): boolean => storedValueOf(pair)?.isSecret === true;
+
 /** Returns the output style for `get` and `watch`. Without `--decode`, values are printed as stored. */
 export function pairStyleOf(session: Session): PairStyle {
   session.configure();

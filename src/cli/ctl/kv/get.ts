@@ -15,13 +15,14 @@ import { limitArguments } from '../argument-limit.js';
 import { consistencyFlag, isSerializable } from '../consistency.js';
 import { decodeFlags, pairStyleOf } from '../data/kubernetes.js';
 import { treeText } from '../data/tree.js';
-import { badArguments, badFeature } from '../failure.js';
+import { badArguments, badFeature, exitCode, Failure } from '../failure.js';
 import { field, headerFields, pairFields } from '../fields.js';
 import { groups } from '../groups.js';
 import { messageFormats, type Printable } from '../printable.js';
 import { inSession, type Session } from '../session.js';
 import { keyRange } from './key-range.js';
 import { type PairStyle, pairText } from './pair-text.js';
+import { revisionAt } from './write-history.js';
 
 const orders: Readonly<Record<string, RangeRequestSortOrder>> = {
   '': RangeRequestSortOrder.NONE,
@@ -46,6 +47,7 @@ const getFlags: readonly CommandFlag[] = [
   bool('prefix', 'Get keys with matching prefix'),
   bool('from-key', 'Get keys that are greater than or equal to the given key using byte compare'),
   int('rev', 'Specify the kv revision'),
+  text('time', 'Read the keys as they were at this time, such as 2026-03-01T14:30:00Z or "10m ago"'),
   bool('keys-only', 'Get only the keys'),
   bool('count-only', 'Get only the count'),
   bool('print-value-only', 'Only write values when using the "simple" output format'),
@@ -64,8 +66,9 @@ export const getCommand: Command = {
   group: groups.keyValue,
   flags: getFlags,
   run: inSession(async (session) => {
-    const request = getRequest(session.args, session.flags);
+    const given = getRequest(session.args, session.flags);
     const style = pairStyleOf(session);
+    const request = session.isGiven('time') ? { ...given, revision: await chosenRevision(session) } : given;
     const response = await (session.isOn('stream')
       ? streamedRange(session, request)
       : session.call(kvService.range, request));
@@ -78,6 +81,18 @@ export const getCommand: Command = {
     else session.show(formatRange(response, { ...style, valueOnly }));
   }),
 };
+
+/** Returns the revision for `--time`, and prints it to standard error. */
+async function chosenRevision(session: Session): Promise<number> {
+  if (session.isGiven('rev')) throw badArguments('`--time` and `--rev` cannot be set at the same time, choose one');
+  const { revision, minRevision, time } = await revisionAt(session, 'time');
+  if (revision === 0) {
+    const hint = minRevision > 0 ? `It was ${minRevision} or a later one.` : 'It may have been compacted.';
+    throw new Failure(`the revision at ${time} is unknown\nHint: ${hint}`, exitCode.error);
+  }
+  session.output.err(`Reading revision ${revision}, which was current at ${time}.\n`);
+  return revision;
+}
 
 /** Builds the request for `get`, either as a command or inside `txn`. */
 export function getRequest(args: readonly string[], flags: FlagValues): Init<RangeRequest> {

@@ -1,6 +1,10 @@
 /** Compares this member's clock with those of the others. etcd does not report its time. */
-import { clockDifferenceMsMax, clockStepMsMax, roundTripMsMax } from '../coverage.js';
-import type { ClockReading } from './source.js';
+import { type ClockReading, clockStepMsMax } from './clock-reading.js';
+
+/** To be trusted, a member's clock must be within this distance of most other members' clocks. */
+export const clockDifferenceMsMax = 1000;
+/** A clock comparison counts only if its round trip took at most this long. */
+export const roundTripMsMax = 500;
 
 export interface ClockStatus {
   /** True if a majority of the known clocks, counting the local one, agree with the local clock. */

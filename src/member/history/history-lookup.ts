@@ -1,0 +1,155 @@
+/**
+ * Answers questions about the write history: from this member's own records, and where those have a gap, from the other
+ * members'. They answer from their own records only.
+ */
+import type { Bytes } from '../../base/bytes.js';
+import type { Init, Method } from '../../base/message-table.js';
+import { preciseMsMax, widthMsOf, writesRequest } from '../../base/write-times.js';
+import type { MembershipStore } from '../../cluster/store.js';
+import { historyService, type RevisionAtResponse, type WriteInfo, WriteInfoAuthor } from '../../gen/api.js';
+import { encode, tryDecode } from '../../wire/proto/table-codec.js';
+import type { Mode } from '../ports/mode.js';
+import { fanOut, type Peers } from '../ports/peers.js';
+import type { ConfirmingRead } from '../time/confirming-read.js';
+import { type Author, leaseEnded } from './run-codecs.js';
+import { searchTime, type TimeSearch } from './time-search.js';
+import type { WriteDater } from './write-dater.js';
+import type { WriteHistory } from './write-history.js';
+
+export const peerWritesPath = '/quorate/history/writes';
+export const peerRevisionAtPath = '/quorate/history/revision-at';
+
+/** Long enough for the peer to compare its clock first. */
+const peerTimeoutMs = 1500;
+
+export interface HistoryLookupDeps {
+  readonly history: WriteHistory;
+  readonly dater: Pick<WriteDater, 'settle'>;
+  readonly store: { readonly compactedRevision: number };
+  readonly confirmingRead: Pick<ConfirmingRead, 'read'>;
+  readonly members: Pick<MembershipStore, 'list'>;
+  readonly peers: Pick<Peers, 'request' | 'activeSinceMs' | 'supports'>;
+  readonly mode: Pick<Mode, 'current'>;
+  readonly boundary: { run<Result>(action: () => Result): Result | undefined };
+}
+
+const noTime = { notBeforeMs: 0, notAfterMs: 0 };
+const notFound: TimeSearch = { revision: 0, certainty: 'unknown' };
+
+export class HistoryLookup {
+  readonly #deps: HistoryLookupDeps;
+
+  constructor(deps: HistoryLookupDeps) {
+    this.#deps = deps;
+  }
+
+  /** Reports what is known about each revision, including its author. The caller decides who may see that. */
+  writes(revisions: readonly number[], done: (writes: readonly WriteInfo[]) => void): void {
+    this.localWrites(revisions, (own) => {
+      const gaps = own.filter((write) => hasGap(write) && this.#isRetained(write.revision));
+      if (gaps.length === 0) return done(own);
+      const request = writesRequest(gaps.map(({ revision }) => revision));
+      this.#askPeers(peerWritesPath, historyService.writes, request, (responses) => {
+        const told = responses.map(({ writes }) => new Map(writes.map((write) => [write.revision, write])));
+        done(own.map((write) => told.reduce((best, each) => merged(best, each.get(write.revision)), write)));
+      });
+    });
+  }
+
+  localWrites(revisions: readonly number[], done: (writes: readonly WriteInfo[]) => void): void {
+    const { history, dater } = this.#deps;
+    dater.settle(() => {
+      const sorted = revisions.filter((revision) => this.#isRetained(revision)).sort((a, b) => a - b);
+      const [times, authors] =
+        this.#read(() => [history.times.valuesOf(sorted), history.authorsOf(sorted)] as const) ?? [];
+      const positions = new Map(sorted.map((revision, at) => [revision, at]));
+      done(
+        revisions.map((revision) => {
+          const at = positions.get(revision) ?? -1;
+          return { revision, ...(times?.[at] ?? noTime), ...authorFields(authors?.[at]) };
+        }),
+      );
+    });
+  }
+
+  revisionAt(timeMs: number, done: (found: RevisionAtResponse) => void): void {
+    this.localRevisionAt(timeMs, (own) => {
+      if (own.revision > 0) return done(own);
+      this.#askPeers(peerRevisionAtPath, historyService.revisionAt, { timeMs }, (responses) => {
+        const newest = (field: 'revision' | 'minRevision') =>
+          Math.max(own[field], ...responses.map((each) => each[field]));
+        const [revision, minRevision] = [newest('revision'), newest('minRevision')];
+        done({ revision: revision > 0 ? minRevision : 0, minRevision });
+      });
+    });
+  }
+
+  /** `timeMs` must not be in the future. */
+  localRevisionAt(timeMs: number, done: (found: RevisionAtResponse) => void): void {
+    const report = (revision: number, isCertain: boolean) =>
+      done({ revision: isCertain ? revision : 0, minRevision: revision });
+    this.#search(timeMs, (first) => {
+      if (first.certainty !== 'latest') return report(first.revision, first.certainty === 'certain');
+      this.#deps.confirmingRead.read((isConfirmed) => {
+        if (!isConfirmed) return report(first.revision, false);
+        this.#search(timeMs, ({ revision, certainty }) => report(revision, certainty !== 'unknown'));
+      });
+    });
+  }
+
+  #search(timeMs: number, done: (found: TimeSearch) => void): void {
+    const { history, dater, store } = this.#deps;
+    dater.settle(() => {
+      const stored = { oldest: Math.max(1, store.compactedRevision), latest: history.revision };
+      done(this.#read(() => searchTime(history.times, timeMs, stored)) ?? notFound);
+    });
+  }
+
+  /** Reads the records. Checks the mode again, because a snapshot may have begun to replace them during a wait. */
+  #read<Result>(action: () => Result): Result | undefined {
+    return this.#deps.mode.current === 'running' ? this.#deps.boundary.run(action) : undefined;
+  }
+
+  #isRetained(revision: number): boolean {
+    return revision > 1 && revision >= this.#deps.store.compactedRevision;
+  }
+
+  #askPeers<Request, Response>(
+    path: string,
+    method: Method<Request, Response>,
+    message: Init<Request>,
+    done: (responses: readonly Response[]) => void,
+  ): void {
+    const { members, peers } = this.#deps;
+    const body: Bytes = encode(method.request, message);
+    const request = { method: 'POST', path, headers: {}, body, timeoutMs: peerTimeoutMs } as const;
+    const asked = members
+      .list()
+      .filter(({ id }) => peers.activeSinceMs(id) !== undefined && peers.supports(id, 'history'));
+    fanOut<(typeof asked)[number], Response | undefined>(
+      asked,
+      ({ id }, onResult) =>
+        peers.request(id, request, (response) =>
+          onResult(response?.status === 200 ? tryDecode(method.response, response.body) : undefined),
+        ),
+      (results) => done([...results.values()].filter((each) => each !== undefined)),
+    );
+  }
+}
+
+const hasGap = (write: WriteInfo): boolean =>
+  write.author === WriteInfoAuthor.UNKNOWN || widthMsOf(write) > preciseMsMax;
+
+function authorFields(author: Author | undefined): Pick<WriteInfo, 'author' | 'user'> {
+  if (author === undefined) return { author: WriteInfoAuthor.UNKNOWN, user: '' };
+  if (author === leaseEnded) return { author: WriteInfoAuthor.LEASE_ENDED, user: '' };
+  return { author: WriteInfoAuthor.USER, user: author };
+}
+
+/** Takes both bounds from one member, because those of different clocks may contradict each other. */
+function merged(own: WriteInfo, other: WriteInfo | undefined): WriteInfo {
+  if (other === undefined) return own;
+  const { notBeforeMs, notAfterMs } = own.notAfterMs === 0 || widthMsOf(other) < widthMsOf(own) ? other : own;
+  const { author, user } = own.author === WriteInfoAuthor.UNKNOWN ? other : own;
+  return { revision: own.revision, notBeforeMs, notAfterMs, author, user };
+}

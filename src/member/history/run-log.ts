@@ -1,0 +1,143 @@
+/**
+ * Maps runs of consecutive revisions to values, in records of the `local` bucket. There may be gaps between runs.
+ *
+ *     key     prefix, the last revision in the record (8 bytes); the newest record has `openRevision` instead
+ *     value   for each run: the revisions skipped before it | its length | its value, as the codec writes it
+ *
+ * A record is named after its last revision, so that a scan from any revision begins at the record that holds it.
+ */
+import { type Bytes, concatBytes, uint64Bytes, uint64Of } from '../../base/bytes.js';
+import { buckets } from '../../mvcc/buckets.js';
+import type { ValueStore } from '../../mvcc/value-store.js';
+import { Reader } from '../../wire/proto/reader.js';
+import { Writer } from '../../wire/proto/writer.js';
+
+export interface Run<Value> {
+  readonly first: number;
+  readonly last: number;
+  readonly value: Value;
+}
+
+/** Encodes or decodes the values of one record, in order, so that a value can refer to the earlier ones. */
+export interface RunCodec<Value> {
+  write(to: Writer, value: Value): void;
+  read(from: Reader): Value;
+}
+
+export type Records = Pick<ValueStore, 'getRecord' | 'setRecord' | 'deleteRecord' | 'scanRecords'>;
+
+/** A record is closed once it is larger than this. The catalog keeps such records on disk only. */
+const recordBytes = 1024;
+const openRevision = Number.MAX_SAFE_INTEGER;
+
+export class RunLog<Value> {
+  readonly #records: Records;
+  readonly #prefix: Bytes;
+  readonly #newCodec: () => RunCodec<Value>;
+  /** The newest record, its codec, and its last revision, which is 0 while it is empty. */
+  readonly #open = new Writer();
+  #codec: RunCodec<Value>;
+  #last = 0;
+  #isSaved = true;
+
+  constructor(records: Records, prefix: Bytes, newCodec: () => RunCodec<Value>) {
+    this.#records = records;
+    this.#prefix = prefix;
+    this.#newCodec = newCodec;
+    this.#codec = newCodec();
+    this.load();
+  }
+
+  /** Continues from what the store holds. */
+  load(): void {
+    this.#beginRecord();
+    const stored = this.#records.getRecord(buckets.local, this.#keyOf(openRevision));
+    for (const { first, last, value } of stored ? this.#decode(stored) : []) this.append(first, last, value);
+    this.#isSaved = true;
+  }
+
+  /** Adds a run, which must follow all others. */
+  append(first: number, last: number, value: Value): void {
+    const open = this.#open;
+    open.varint(first - this.#last - 1);
+    open.varint(last - first + 1);
+    this.#codec.write(open, value);
+    this.#last = last;
+    this.#isSaved = false;
+    if (open.at <= recordBytes) return;
+    this.#records.setRecord(buckets.local, this.#keyOf(last), open.copy());
+    this.#beginRecord();
+  }
+
+  /** Writes the newest record. Must be called before each commit of the store. */
+  save(): void {
+    if (!this.#isSaved) this.#records.setRecord(buckets.local, this.#keyOf(openRevision), this.#open.copy());
+    this.#isSaved = true;
+  }
+
+  /** Returns the runs of the first record that ends at or after `revision`, or an empty list if there is none. */
+  recordFrom(revision: number): Run<Value>[] {
+    let closed: Run<Value>[] | undefined;
+    this.#scanClosed(revision, (_last, value) => {
+      closed = this.#decode(value);
+      return false;
+    });
+    return closed ?? (revision <= this.#last ? this.#decode(this.#open.copy()) : []);
+  }
+
+  /** Returns the value of each revision, or undefined for a gap. Ascending revisions read each record only once. */
+  valuesOf(revisions: readonly number[]): (Value | undefined)[] {
+    let [from, runs]: [number, Run<Value>[]] = [openRevision, []];
+    return revisions.map((revision) => {
+      const isLoaded = revision >= from && revision <= (runs.at(-1)?.last ?? openRevision);
+      if (!isLoaded) [from, runs] = [revision, this.recordFrom(revision)];
+      return runs.find(({ first, last }) => first <= revision && revision <= last)?.value;
+    });
+  }
+
+  /** Deletes up to `countMax` records that end before `revision`, and returns how many it has deleted. */
+  dropBefore(revision: number, countMax: number): number {
+    const lasts: number[] = [];
+    this.#scanClosed(0, (last) => last < revision && lasts.push(last) < countMax);
+    if (lasts.length < countMax && this.#last > 0 && this.#last < revision) {
+      lasts.push(openRevision);
+      this.#beginRecord();
+      this.#isSaved = true;
+    }
+    for (const last of lasts) this.#records.deleteRecord(buckets.local, this.#keyOf(last));
+    return lasts.length;
+  }
+
+  #scanClosed(from: number, visit: (last: number, value: Bytes) => boolean): void {
+    const visitOwn = (key: Bytes, value: Bytes) => {
+      if (!hasPrefix(key, this.#prefix)) return false;
+      const last = uint64Of(key.subarray(this.#prefix.length));
+      return last !== openRevision && visit(last, value);
+    };
+    this.#records.scanRecords(buckets.local, visitOwn, this.#keyOf(from));
+  }
+
+  #beginRecord(): void {
+    this.#open.reset();
+    this.#codec = this.#newCodec();
+    this.#last = 0;
+  }
+
+  #decode(bytes: Bytes): Run<Value>[] {
+    const [reader, codec] = [new Reader(), this.#newCodec()];
+    const runs: Run<Value>[] = [];
+    reader.open(bytes, 0, bytes.length);
+    for (let last = 0; reader.at < reader.end;) {
+      const first = last + 1 + reader.uint64();
+      last = first + reader.uint64() - 1;
+      runs.push({ first, last, value: codec.read(reader) });
+    }
+    return runs;
+  }
+
+  #keyOf(revision: number): Bytes {
+    return concatBytes([this.#prefix, uint64Bytes(revision)]);
+  }
+}
+
+export const hasPrefix = (key: Bytes, prefix: Bytes): boolean => prefix.every((byte, at) => key[at] === byte);

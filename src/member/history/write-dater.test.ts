@@ -1,0 +1,88 @@
+// Proves: a time is recorded only after a later comparison has found the clock trusted, and never across a jump.
+import { deepEqual, equal } from 'node:assert/strict';
+import { test } from 'node:test';
+import { MemoryValues } from '../../mvcc/memory-values.js';
+import type { ClockReading } from '../time/clock-reading.js';
+import { WriteDater } from './write-dater.js';
+import { WriteHistory } from './write-history.js';
+
+class Scene {
+  nowMs = 0;
+  offsetMs = 1_000_000;
+  readonly history = new WriteHistory(new MemoryValues(), 1);
+  readonly comparisons: ((isTrusted: boolean) => void)[] = [];
+  readonly #listeners = new Set<(began: ClockReading) => void>();
+  readonly #readClocks = () => ({ wallMs: this.nowMs + this.offsetMs, monotonicMs: this.nowMs });
+  readonly dater = new WriteDater({
+    history: this.history,
+    confirmingRead: { listeners: this.#listeners, refresh() {} },
+    clockCheck: { isOnlyVoter: false, verify: (done) => this.comparisons.push(done) },
+    mode: { current: 'running' },
+    boundary: { run: (action) => action() },
+    committer: { recordChanged() {} },
+    readClocks: this.#readClocks,
+  });
+
+  confirm(): void {
+    for (const listener of this.#listeners) listener(this.#readClocks());
+  }
+
+  writeAt(nowMs: number): void {
+    this.nowMs = nowMs;
+    this.history.wrote(this.history.revision + 1, '');
+    this.dater.endTurn();
+  }
+
+  compare(isTrusted: boolean): void {
+    this.dater.settle(() => {});
+    this.comparisons.pop()?.(isTrusted);
+  }
+
+  timesOf(...revisions: number[]): string[] {
+    return this.history.times
+      .valuesOf(revisions)
+      .map((time) => (time ? `${time.notBeforeMs} ${time.notAfterMs}` : '?'));
+  }
+}
+
+test('a replay has no lower bound, although a read is confirmed in the same turn', () => {
+  const scene = new Scene();
+  scene.history.wrote(2, '');
+  scene.confirm();
+  scene.writeAt(50);
+  scene.compare(true);
+  deepEqual(scene.timesOf(2, 3), ['0 1000000', '1000000 1000050']);
+});
+
+test('a comparison covers only the writes before it', () => {
+  const scene = new Scene();
+  scene.confirm();
+  scene.writeAt(10);
+  scene.dater.tick(10);
+  scene.writeAt(20);
+  scene.comparisons.pop()?.(true);
+  scene.compare(false);
+  deepEqual(scene.timesOf(2, 3), ['1000000 1000010', '?']);
+});
+
+test('a jump loses the bounds that were read before it', () => {
+  const scene = new Scene();
+  scene.confirm();
+  scene.writeAt(100);
+  scene.offsetMs += 60_000;
+  scene.writeAt(300);
+  scene.confirm();
+  scene.writeAt(500);
+  scene.compare(true);
+  deepEqual(scene.timesOf(2, 3, 4), ['?', '0 1060300', '1060300 1060500']);
+});
+
+test('clocks are compared once a second while there are writes, and otherwise never', () => {
+  const scene = new Scene();
+  for (let nowMs = 0; nowMs < 10_000; nowMs += 100) {
+    if (nowMs < 3000) scene.writeAt(nowMs);
+    scene.dater.tick(nowMs);
+    scene.comparisons.at(-1)?.(true);
+  }
+  equal(scene.comparisons.length, 4);
+});

@@ -12,7 +12,7 @@ import { call } from '../harness/stored-state.js';
 import { waitFor } from '../harness/wait.js';
 
 const ctl = ({ url }, ...words) => run(commandOf('quoratectl', `--endpoints=${url}`, '--command-timeout=2m', ...words));
-const as = (member, user) => member.connect({ user, password: 'secret' });
+const as = (member, user) => member.connect({ auth: { user, password: 'secret' } });
 
 async function addUsers({ url }) {
   await call(url, 'roleAdd', { name: 'writer' });

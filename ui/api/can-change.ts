@@ -7,7 +7,8 @@ export const canChange = computed(() => offersChanges.value === true);
 /** True once the member has said that it offers none. */
 export const isReadOnly = computed(() => offersChanges.value === false);
 
-const reads = /\/(range|watch|timetolive|leases|list|get|status|hashkv|snapshot|authenticate(-locally)?)$/;
+const reads =
+  /\/(range|watch|timetolive|leases|list|get|status|hashkv|snapshot|writes|revision-at|authenticate(-locally)?)$/;
 
 /** Whether a request may change the cluster. A method that is not known to read counts as a change. */
 export function isChange(path: string, body: unknown): boolean {

@@ -1,5 +1,6 @@
 /** Lists the open key's uncompacted versions, newest first. */
 
+import { writeText } from '../api/writes';
 import { t } from '../app/texts';
 import { whole } from '../components/format';
 import { summary } from './changes';
@@ -27,6 +28,7 @@ export function History({ opened: { versions, end, refusal } }: { opened: OpenKe
             >
               <code>{summary(version, versions[at + 1])}</code>
               <span>{timeAgoOf(version.revision)}</span>
+              <small>{writeText(version.revision)}</small>
               <small>{t('revision {n}', { n: whole(version.revision) })}</small>
             </button>
           </li>

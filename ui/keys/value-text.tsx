@@ -1,8 +1,9 @@
 /** Shows a value as pretty-printed JSON, plain text or a hex dump. Changed lines also show their previous value. */
 import { textOf } from '../api/bytes';
+import { writeOf } from '../api/writes';
 import { t } from '../app/texts';
 import { duration, whole } from '../components/format';
-import { newestSecond, timeOf } from '../live/time-series';
+import { newestSecond } from '../live/time-series';
 import { type Change, lineName } from './changes';
 import { Hex } from './hex';
 import { isJson, linesOf, type Token } from './json';
@@ -55,15 +56,14 @@ export function ValueText({ value, changes }: { value: Uint8Array; changes: Read
   );
 }
 
-/** How long ago a revision was written, or its number if it predates the recorded metrics. */
+/** How long ago a revision was written, or its number if that is not known precisely. */
 export const agoOf = (revision: number): string => timeAgoOf(revision) ?? t('revision {n}', { n: whole(revision) });
 
 export function timeAgoOf(revision: number): string | undefined {
-  // Subscribe to the signal first, so that an unknown time is looked up again every second.
   const now = newestSecond.value;
-  const second = timeOf(revision);
-  if (second === undefined) return undefined;
-  return t('{time} ago', { time: duration(now - second) });
+  const [timeMs, otherMs] = writeOf(revision)?.timesMs ?? [];
+  if (timeMs === undefined || otherMs !== undefined || now === 0) return undefined;
+  return t('{time} ago', { time: duration(Math.max(0, now - Math.floor(timeMs / 1000))) });
 }
 
 function shownLines(text: string): readonly ShownLine[] {

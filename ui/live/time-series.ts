@@ -12,8 +12,6 @@ interface TimeSeries {
   last: number;
   readonly rows: Map<MetricName, Row>;
   minutes: Row;
-  /** The revision at the beginning of each minute. */
-  minuteRevisions: Row;
   lastMinute: number;
 }
 const timeSeries = new Map<string, TimeSeries>();
@@ -54,27 +52,6 @@ export const recordedSeconds = (): number =>
 
 export const minutesOf = (id: string): Row => timeSeries.get(id)?.minutes ?? [];
 
-/**
- * Estimates when a revision was written: to the second if recent, and otherwise to the minute. It uses the samples of
- * the leader at that time, because followers may have lagged. Returns undefined if the revision predates the metrics.
- */
-export function timeOf(revision: number): number | undefined {
-  for (const { rows, last } of timeSeries.values()) {
-    const [revisions = [], leads = []] = [rows.get('revision'), rows.get('leads')];
-    const at = revisions.findIndex((each, i) => each !== null && each >= revision && leads[i] === 1);
-    if (at > 0 && leads[at - 1] === 1 && (revisions[at - 1] ?? revision) < revision)
-      return last - (revisions.length - 1 - at);
-  }
-  const minutes = [...timeSeries.values()].flatMap((series) => minuteOf(series, revision) ?? []);
-  return minutes.length === 0 ? undefined : Math.min(...minutes) * 60;
-}
-
-/** The first minute whose sample includes the revision. */
-function minuteOf({ minuteRevisions: revisions, lastMinute }: TimeSeries, revision: number): number | undefined {
-  const at = revisions.findIndex((each) => each !== null && each >= revision);
-  return at > 0 && revisions[at - 1] !== null ? lastMinute - (revisions.length - 1 - at) : undefined;
-}
-
 /** The number of seconds added since the member's previous response. */
 export const newSeconds = (id: string, { seconds }: View): number => seconds.last - (timeSeries.get(id)?.last ?? 0);
 
@@ -83,20 +60,12 @@ export function record(id: string, view: View): void {
   const known = timeSeries.get(id);
   const added = newSeconds(id, view);
   const isNew = known === undefined || added < 0 || added > secondsShown;
-  const series: TimeSeries = isNew
-    ? { last: 0, rows: new Map(), minutes: [], minuteRevisions: [], lastMinute: 0 }
-    : known;
+  const series: TimeSeries = isNew ? { last: 0, rows: new Map(), minutes: [], lastMinute: 0 } : known;
   for (const [name, row] of Object.entries(seconds)) {
     if (typeof row !== 'number')
       series.rows.set(name as MetricName, joined(series.rows.get(name as MetricName), row, added));
   }
   series.minutes = joined(series.minutes, minutes.sizeBytes, minutes.last - series.lastMinute, minutesShown);
-  series.minuteRevisions = joined(
-    series.minuteRevisions,
-    minutes.revision,
-    minutes.last - series.lastMinute,
-    minutesShown,
-  );
   series.last = seconds.last;
   series.lastMinute = minutes.last;
   timeSeries.set(id, series);

@@ -4,6 +4,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { equalBytes } from '../../src/base/bytes';
 import { shellCommand, shellWord } from '../../src/base/text/shell-word';
 import { textOf, typedKey } from '../api/bytes';
+import { writeOf, writeText } from '../api/writes';
 import { linkTo } from '../app/route';
 import { t } from '../app/texts';
 import { Command } from '../components/command';
@@ -103,10 +104,11 @@ export function Watch() {
               aria-pressed={change === chosen}
               onClick={() => setChosen(change)}
             >
-              <span>{change.seenMs === undefined ? '–' : clock(change.seenMs / 1000)}</span>
+              <span>{clockOf(change)}</span>
               <span>{change.revision}</span>
               <b>{change.kind}</b>
               <span>{change.key}</span>
+              <span>{writeOf(change.revision)?.author}</span>
               <span>{briefOf(change)}</span>
             </button>
           ))}
@@ -129,6 +131,13 @@ export function Watch() {
 function revisionIn(text: string): number | undefined {
   const digits = text.replace(/[,\s]/g, '');
   return /^\d{0,15}$/.test(digits) ? Number(digits) : undefined;
+}
+
+/** The time of the write. Until the member has given a precise one, a live change shows when it arrived. */
+function clockOf({ revision, seenMs }: Change): string {
+  const timesMs = writeOf(revision)?.timesMs;
+  const timeMs = timesMs?.length === 1 ? timesMs[0] : seenMs;
+  return timeMs === undefined ? '–' : clock(timeMs / 1000);
 }
 
 function briefOf({ key, value }: Change): string {
@@ -198,6 +207,7 @@ function Detail({ change: { key, kind, value, before, revision } }: { change: Ch
     <div class="detail">
       <code>{key}</code>
       <p class="quiet">{t('revision {n}', { n: whole(revision) })}</p>
+      <p class="quiet">{writeText(revision)}</p>
       {isSecret && <RevealButton name={key} />}
       {isSame ? (
         <p class="quiet">{t('rewritten with the same value')}</p>

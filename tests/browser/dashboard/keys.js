@@ -92,13 +92,23 @@ export const keys = {
     await end(opened);
   },
 
-  async 'a key that was just created has an age in its history'({ browser, lone }) {
+  async 'a key that was just created has an age in its history, and the same time in Watch'({ browser, lone }) {
     const opened = await openPage(browser, `${lone.url}/ui/#/keys`);
     const { page } = opened;
     await page.getByRole('button', { name: 'New key…' }).click();
     await page.getByLabel('New key').fill('new');
     await page.getByRole('button', { name: 'Create key' }).click();
     await page.locator('.history').getByText(/ ago$/).waitFor();
+    const time = await page
+      .locator('.history')
+      .getByText(/^\d{4}-.*Z$/)
+      .innerText();
+    const revision = /revision (\S+)/.exec(await page.locator('.history li').innerText())[1];
+    await page.getByRole('link', { name: 'Watch' }).click();
+    await page.getByLabel('From revision').fill(revision);
+    await page.getByLabel('From revision').press('Enter');
+    await page.locator('.tail > button', { hasText: /^\d\d:\d\d:\d\d.*PUTnew/ }).click();
+    await page.locator('.detail').getByText(time).waitFor();
     await end(opened);
   },
 

@@ -1,4 +1,5 @@
 /** Resources that live as long as the member, and outlast the servers that repairs and replacements recreate. */
+
 import { randomUUID } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import type { CreateBackups } from '../backup/member/service.js';
@@ -20,6 +21,7 @@ import type { DirectoryWatch } from './directory-watch.js';
 import type { HostOptions } from './host-options.js';
 import { Ports } from './ports.js';
 import { fdLimit, ProcessWatch } from './process/process-stats.js';
+import { trimMemory } from './process/trim.js';
 
 /** The connections' budget shrinks as the data grows, and new keys can fill the memory within 3 s. */
 const memoryPollMs = 250;
@@ -63,7 +65,12 @@ export class HostDeps {
       log,
       nowMs: () => performance.now(),
     });
-    this.#memoryTimer = setInterval(enforceMemoryLimit, memoryPollMs).unref();
+    let hasClosed = false;
+    this.#memoryTimer = setInterval(() => {
+      // The data cannot use the small gaps that the connections closed last time have left.
+      if (hasClosed) trimMemory();
+      hasClosed = enforceMemoryLimit();
+    }, memoryPollMs).unref();
     this.dialing = new SecureDialing(options.tls.peer ?? {}, log, options.localAddress);
     const limits = http1Limits(member.maxRequestBytes);
     this.ports = new Ports({ log, turn, limits, reusePort, isBackground, ...limiters });

@@ -223,11 +223,12 @@ export function createLimiters(budget: ConnectionBudget) {
   const others = new ConnectionLimiter(() => othersReserved + Math.floor(slots() * othersFraction), 0, onEvict);
   clients.socketBuffers = socketBuffersOf(budget);
   let lastMaxByMemory = maxByMemory();
-  /** Closes the connections that no longer fit the memory budget. Call it regularly if `memoryBytes` changes. */
+  /** Closes the connections that no longer fit the memory budget. Returns whether there were any. Call it regularly. */
   const enforceMemoryLimit = () => {
-    const before = lastMaxByMemory;
+    const [before, openBefore] = [lastMaxByMemory, clients.count];
     lastMaxByMemory = maxByMemory();
     if (lastMaxByMemory < before) for (const port of [clients, others]) port.shed(before - lastMaxByMemory);
+    return clients.count < openBefore;
   };
   const clientBytes = () => clients.count * bytesPerConnection + clients.secureHttp1Count * secureHttp1Bytes;
   return { clients, others, enforceMemoryLimit, clientBytes };

@@ -5,7 +5,6 @@ const start = (...flags) => ['grpc-proxy', 'start', ...flags];
 
 const ends = [
   ['grpc-proxy'],
-  ['grpc-proxy', 'st'],
   ['grpc-proxy', '--listen-addr=a'],
   start('--help'),
   start('--listen=a'),

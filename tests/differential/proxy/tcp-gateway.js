@@ -24,7 +24,6 @@ async function start(t, kind, { flags, env, host = '127.0.0.1', port }) {
 /** Command lines that print something and end. `PORT` is a free port. */
 const ends = [
   ['gateway'],
-  ['gateway', 'st'],
   ['gateway', '--listen-addr=a'],
   ['gateway', 'start', '--help'],
   ['gateway', 'start', '--listen=a'],

@@ -251,8 +251,9 @@ export abstract class BufferedBody implements Receiver {
     if (exchange.ended) return;
     this.#length += end - start;
     if (Math.max(this.#length, exchange.contentLength) <= this.bytesMax) {
-      if (this.#keepsBody) this.#pieces.push(bytes.slice(start, end));
-      if (this.#keepsBody && !exchange.buffering(this.#length)) this.#pieces = [];
+      if (!this.#keepsBody) return;
+      if (exchange.buffering(this.#length)) this.#pieces.push(bytes.slice(start, end));
+      else this.#pieces = [];
       return;
     }
     this.#pieces = [];

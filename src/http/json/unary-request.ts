@@ -48,10 +48,10 @@ export class UnaryRequest implements Receiver {
     if (this.#isHandled) return;
     this.#receivedBytes += end - start;
     if (!this.#isTruncated) {
-      this.#pieces.push(bytes.slice(start, end));
       this.#bufferedBytes += end - start;
       this.#isTruncated = this.#exceedsLimit;
       if (this.#isIncomplete && !this.#exchange.buffering(this.#bufferedBytes)) return;
+      this.#pieces.push(bytes.slice(start, end));
     }
     if (this.#bodyBytes > this.#exchange.bodyBytesMax + discardedBytesMax) this.received();
   }

@@ -40,8 +40,9 @@ export function timeCodec(): RunCodec<TimeBounds> {
   return {
     write(to, { notBeforeMs, notAfterMs }) {
       const stepMs = notAfterMs - previousMs;
-      to.varint(2 * Math.abs(stepMs) + Number(stepMs < 0));
-      to.varint(notBeforeMs === 0 ? 0 : notAfterMs - notBeforeMs + 1);
+      // Times are doubles in V8. Passing one to `varint` would slow that method down for every message.
+      to.uint64(BigInt(2 * Math.abs(stepMs) + Number(stepMs < 0)));
+      to.uint64(BigInt(notBeforeMs === 0 ? 0 : notAfterMs - notBeforeMs + 1));
       previousMs = notAfterMs;
     },
     read(from) {

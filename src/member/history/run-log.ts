@@ -35,7 +35,7 @@ export class RunLog<Value> {
   readonly #prefix: Bytes;
   readonly #newCodec: () => RunCodec<Value>;
   /** The newest record, its codec, and its last revision, which is 0 while it is empty. */
-  readonly #open = new Writer();
+  readonly #open = new Writer(2 * recordBytes);
   #codec: RunCodec<Value>;
   #last = 0;
   #isSaved = true;

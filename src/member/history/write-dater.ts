@@ -66,7 +66,9 @@ export class WriteDater {
   endTurn(): void {
     const last = this.#history.revision;
     if (last <= this.#datedRevision) return;
-    const [now, notBefore, newest] = [this.#deps.readClocks(), this.#notBefore, this.#unchecked.at(-1)];
+    const now = this.#deps.readClocks();
+    const notBefore = this.#notBefore;
+    const newest = this.#unchecked.at(-1);
     if (newest !== undefined && newest.notBefore === notBefore && now.monotonicMs < newest.openUntilMs) {
       newest.last = last;
       newest.notAfter = now;

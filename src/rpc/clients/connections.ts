@@ -30,12 +30,17 @@ export function kindOf(call: Headers): ClientKind {
 }
 
 class Activity {
-  agent = '';
-  kind: ClientKind = 'other';
+  readonly agent: string;
+  readonly kind: ClientKind;
   /** The number of the period that `current` counts. */
   period = 0;
   current = new Map<string, number>();
   previous = new Map<string, number>();
+
+  constructor(firstCall: Headers) {
+    this.agent = agentOf(firstCall);
+    this.kind = kindOf(firstCall);
+  }
 
   advance(nowMs: number): void {
     const period = Math.floor(nowMs / periodMs);
@@ -69,12 +74,8 @@ export class Connections {
     if (connection === undefined || path === undefined) return;
     let activity = this.#activities.get(connection);
     if (activity === undefined) {
-      activity = new Activity();
+      activity = new Activity(call);
       this.#activities.set(connection, activity);
-    }
-    if (activity.agent === '') {
-      activity.agent = agentOf(call);
-      activity.kind = kindOf(call);
     }
     if (weight === 0) return;
     activity.advance(this.#deps.nowMs());

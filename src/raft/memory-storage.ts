@@ -35,6 +35,10 @@ export class MemoryStorage implements Storage {
     return { hardState: this.#hardState, confState: this.#snapshot.metadata.confState };
   }
 
+  get hardState(): HardState | undefined {
+    return this.#hardState;
+  }
+
   setHardState(hardState: HardState): void {
     this.#hardState = hardState;
   }

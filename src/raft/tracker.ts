@@ -19,6 +19,13 @@ export interface Tally {
 
 const matchOf = ({ match }: Progress): number => match;
 
+/** Like `map`, whose results differ in layout between V8's tiers, and so deoptimize `committedIndex` again and again. */
+function indexesOf(voters: readonly Progress[], indexOf: (voter: Progress) => number): number[] {
+  const indexes: number[] = [];
+  for (const voter of voters) indexes.push(indexOf(voter));
+  return indexes;
+}
+
 export class Tracker {
   configuration: Configuration = noConfiguration;
   progresses: readonly Progress[] = [];
@@ -79,15 +86,13 @@ export class Tracker {
 
   /** Returns the highest index that a quorum of voters has acknowledged. */
   committed(): number {
-    return joint.committedIndex(this.#incoming.map(matchOf), this.#outgoing.map(matchOf));
+    return joint.committedIndex(indexesOf(this.#incoming, matchOf), indexesOf(this.#outgoing, matchOf));
   }
 
   /** Returns the highest value that a quorum has acknowledged. `acked` returns a voter's value, or 0 for none. */
   quorumOf(acked: (id: MemberId) => number): number {
-    return joint.committedIndex(
-      this.#incoming.map(({ id }) => acked(id)),
-      this.#outgoing.map(({ id }) => acked(id)),
-    );
+    const ackedOf = ({ id }: Progress) => acked(id);
+    return joint.committedIndex(indexesOf(this.#incoming, ackedOf), indexesOf(this.#outgoing, ackedOf));
   }
 
   quorumActive(): boolean {

@@ -74,7 +74,7 @@ export class LogWriter {
 
   constructor(deps: LogWriterDeps) {
     this.#deps = deps;
-    const { hardState } = deps.storage.initialState();
+    const { hardState } = deps.storage;
     this.storedCommit = hardState?.commit ?? 0;
     this.storedTerm = hardState?.term ?? 0;
   }
@@ -111,7 +111,9 @@ export class LogWriter {
     // log from the older one, and find a gap.
     if (snapshot.metadata.index < this.#receivedIndex) return durable();
     // Include the hard state, because recovery ignores a snapshot beyond the stored commit index.
-    const batch = { entries: [], hardState: this.takeUnwrittenHardState(), snapshot, mustSync: true };
+    const hardState = this.takeUnwrittenHardState();
+    // A batch of another shape would discard the optimized code of every write.
+    const batch = { entries: [], hardState, snapshot, mustSync: true, hasPeers: undefined };
     this.#persist({ batch, responses: [], received: undefined, durable });
   }
 
@@ -161,7 +163,7 @@ export class LogWriter {
     const { entries, term, vote, commit } = message;
     const { storage } = this.#deps;
     const hardState = term === 0 && commit === 0 ? this.#unwrittenHardState : { term, vote, commit };
-    const before = storage.initialState().hardState;
+    const before = storage.hardState;
     const mustSync = entries.length > 0 || (term !== 0 && (before?.term !== term || before.vote !== vote));
     if (hardState !== undefined) this.#setHardState(hardState);
     if (!mustSync) {
@@ -176,7 +178,7 @@ export class LogWriter {
 
   #setHardState(hardState: HardState): void {
     const { storage } = this.#deps;
-    const before = storage.initialState().hardState;
+    const before = storage.hardState;
     check(
       before === undefined || isSafeSuccessor(before, hardState),
       'terms, votes and the commit index are never taken back',
@@ -231,7 +233,7 @@ export class LogWriter {
     this.#unwrittenHardState = undefined;
     world.saveSnapshot(snapshot, () => {
       this.#receivedIndex = snapshot.metadata.index;
-      const batch = { entries, hardState, snapshot, mustSync: true };
+      const batch = { entries, hardState, snapshot, mustSync: true, hasPeers: undefined };
       this.#persist({ batch, responses, received: snapshot, durable: undefined });
     });
   }

@@ -35,7 +35,11 @@ export class AppliedWaits {
 
   /** Confirms or fails the waiters that are done. Called after entries were applied, and regularly for the timeouts. */
   check(applied = this.#progress.applied): void {
-    if (this.#waiting.length === 0) return;
+    if (this.#waiting.length > 0) this.#finish(applied);
+  }
+
+  /** Separate from `check`, because the closures here make each call allocate. */
+  #finish(applied: number): void {
     const nowMs = this.#progress.nowMs();
     const finished = this.#waiting.filter(({ index, untilMs }) => index <= applied || untilMs <= nowMs);
     this.#waiting = this.#waiting.filter(({ index, untilMs }) => index > applied && untilMs > nowMs);

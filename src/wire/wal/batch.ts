@@ -13,5 +13,5 @@ export interface WalBatch {
   /** False when only the commit index moved: the member can then go on before the batch is durable. */
   readonly mustSync: boolean;
   /** If true, write asynchronously, so that heartbeats and lease renewals are not blocked. Undefined if unchanged. */
-  readonly hasPeers?: boolean;
+  readonly hasPeers?: boolean | undefined;
 }

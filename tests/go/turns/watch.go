@@ -97,7 +97,8 @@ func (s *watchStream) open() {
 }
 
 func (s *watchStream) fail(err error) {
-	s.isRefused.Store(strings.Contains(err.Error(), "too many watchers"))
+	// A server that has too many connections closes each new one.
+	s.isRefused.Store(strings.Contains(err.Error(), "too many watchers") || err.Error() == errClosed.Error())
 	s.meter.fail(err)
 }
 

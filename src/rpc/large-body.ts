@@ -14,7 +14,7 @@ import { DeferredRanges } from './deferred-ranges.js';
 import { LargeResponse, type ResponseSlices, untilWritable } from './large-response.js';
 import { reject, rejectTooLarge } from './responder.js';
 
-/** A slice sends this much, and each step counts as at least `stepBytesMin`. A step that only plans takes half a slice. */
+/** A slice sends this much, and each step counts as at least `stepBytesMin`. A step that may scan takes half a slice. */
 const sliceBytes = 128 << 10;
 const stepBytesMin = 2 << 10;
 /** The memory of a range that has not been read yet. */
@@ -56,7 +56,8 @@ function* sendPieces(call: Call, pieces: Piece[], store: Store, lostError: Error
       if (piece === undefined) return void call.end();
       if (ranges !== undefined) ranges.progress++;
       const part = isDeferred(piece) ? ranges?.next(piece, call.roomBytes) : piece;
-      leftBytes -= part?.length === 0 ? sliceBytes / 2 : Math.max(stepBytesMin, part?.length ?? 0);
+      const mayScan = isDeferred(piece) && piece.request.rangeEnd.length > 0;
+      leftBytes -= mayScan ? sliceBytes / 2 : Math.max(stepBytesMin, part?.length ?? 0);
       if (part === undefined || part === piece) delete pieces[next++];
       if (part !== undefined && part.length > 0) call.sendPart(part);
     }

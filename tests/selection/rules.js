@@ -74,7 +74,7 @@ export const rules = [
   rule(
     'the gRPC services',
     'src/rpc/',
-    `twin corners drain grpc* gateway etcd-e2e etcd-common robustness* client* ctl auth leases members snapshot watch-framing
+    `twin corners drain patroni grpc* gateway etcd-e2e etcd-common robustness* client* ctl auth leases members snapshot watch-framing
      encodings costly-requests limits floods overload neighbors memory turns history renewals usage quotas* guards call-endings tracing metrics recipes applications kubernetes`,
   ),
   rule(

@@ -1,12 +1,11 @@
 /**
  * Keeps the kernel's buffers for client sockets within the memory limit, to which cgroup v2 charges them.
  *
- * 1. The sockets share 1/32 of the limit for unsent bytes. Bytes in flight are not limited, so a distant client is
- *    served as fast as before. While each share exceeds what the kernel would take anyway, nothing is set or measured.
+ * 1. The sockets share 1/32 of the limit for unsent bytes. Bytes in flight are not limited, because a distant client
+ *    needs many. While each share exceeds what the kernel would take anyway, nothing is set or measured.
  * 2. They share a quarter of the limit for input that nothing else bounds: see `ReceiveQueue`.
- * 3. That alone is no bound, because the kernel takes up to 64 KiB more in each direction.
- *    So the queues are measured. Above a quarter of the limit, the connections that have moved no byte for
- *    longest are reset.
+ * 3. That alone is no bound, because the kernel takes up to 64 KiB more in each direction. So the queues are
+ *    measured. Above a quarter of the limit, the connections that have moved no byte for longest are reset.
  */
 import { initialQueueBytes, ReceiveQueue } from './receive-queue.js';
 import { type SocketOptions, socketOptions } from './socket-options.js';

@@ -10,7 +10,7 @@ export interface ResponseMemory {
    * Counts `bytes` for the call, in place of any earlier figure. Returns false if there is no room now. The result of a
    * write may overdraw the budget, because its client cannot ask for it again. So may one that has had its turn.
    */
-  hold(bytes: number, isWrite?: boolean): boolean;
+  hold(bytes: number, mayOverdraw?: boolean): boolean;
   /** Moves the request out of its lane. Returns false if the pool has no room for it. */
   leaveLane(): boolean;
   /** Counts input that has arrived for the response and waits elsewhere, as in a proxy's connection to a member. */
@@ -190,8 +190,8 @@ export class CallMemory implements ResponseMemory {
     return !budget.isTight && bytes <= budget.poolBytesMax / 64;
   }
 
-  hold(bytes: number, isWrite = false): boolean {
-    return this.#take(bytes, isWrite ? 'overdraw' : 'tryReserve');
+  hold(bytes: number, mayOverdraw = false): boolean {
+    return this.#take(bytes, mayOverdraw ? 'overdraw' : 'tryReserve');
   }
 
   countInput(bytes: number): void {

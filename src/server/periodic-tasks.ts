@@ -51,7 +51,7 @@ export function periodicTasks(assembled: AssembledMember, services: MemberServic
   const drainedLeader = new DrainedLeader(assembled, () => services.mover.isDrained);
   return [
     // Dates writes: makes a linearizable read every 1.5 s, which a leader sends with the heartbeat below. Compares clocks
-    // with the peers each second while there are writes.
+    // with one peer as often while there are writes.
     { run: (nowMs) => services.dater.tick(nowMs) },
     // Raft sends a heartbeat, or campaigns after 1 to 2 election timeouts. Proposals and reads fail after the request timeout.
     { duringInstall: true, run: () => member.tick() },

@@ -13,10 +13,11 @@ class Scene {
   readonly comparisons: ((isTrusted: boolean) => void)[] = [];
   readonly #listeners = new Set<(began: ClockReading) => void>();
   readonly #readClocks = () => ({ wallMs: this.nowMs + this.offsetMs, monotonicMs: this.nowMs });
+  readonly #compare = (done: (isTrusted: boolean) => void) => this.comparisons.push(done);
   readonly dater = new WriteDater({
     history: this.history,
     confirmingRead: { listeners: this.#listeners, refresh() {} },
-    clockCheck: { isOnlyVoter: false, verify: (done) => this.comparisons.push(done) },
+    clockCheck: { isOnlyVoter: false, verify: this.#compare, verifyWithOne: this.#compare },
     mode: { current: 'running' },
     boundary: { run: (action) => action() },
     committer: { recordChanged() {} },
@@ -77,12 +78,12 @@ test('a jump loses the bounds that were read before it', () => {
   deepEqual(scene.timesOf(2, 3, 4), ['?', '0 1060300', '1060300 1060500']);
 });
 
-test('clocks are compared once a second while there are writes, and otherwise never', () => {
+test('clocks are compared every 1.5 s while there are writes, and otherwise never', () => {
   const scene = new Scene();
   for (let nowMs = 0; nowMs < 10_000; nowMs += 100) {
     if (nowMs < 3000) scene.writeAt(nowMs);
     scene.dater.tick(nowMs);
     scene.comparisons.at(-1)?.(true);
   }
-  equal(scene.comparisons.length, 4);
+  equal(scene.comparisons.length, 3);
 });

@@ -21,14 +21,14 @@ const confirmEveryMs = 1500;
 /** Revisions that are applied within this time share their bounds. */
 const runMsMax = 100;
 /** The shortest time between comparisons. There are none while nothing is written. */
-const checkEveryMs = 1000;
+const checkEveryMs = 1500;
 /** At least a minute of writes. Beyond that, the oldest unchecked times are given up. */
 const uncheckedRunsMax = 600;
 
 export interface WriteDaterDeps {
   readonly history: WriteHistory;
   readonly confirmingRead: Pick<ConfirmingRead, 'listeners' | 'refresh'>;
-  readonly clockCheck: Pick<ClockCheck, 'verify' | 'isOnlyVoter'>;
+  readonly clockCheck: Pick<ClockCheck, 'verify' | 'verifyWithOne' | 'isOnlyVoter'>;
   readonly mode: Pick<Mode, 'current'>;
   readonly boundary: { run(action: () => void): void };
   readonly committer: { recordChanged(): void };
@@ -84,16 +84,20 @@ export class WriteDater {
     this.#deps.confirmingRead.refresh(confirmEveryMs);
     if (this.#unchecked.length === 0 || (nowMs < this.#checkDueMs && !this.#deps.clockCheck.isOnlyVoter)) return;
     this.#checkDueMs = nowMs + checkEveryMs;
-    this.settle(() => {});
+    this.#check('verifyWithOne', () => {});
   }
 
   /** Records the times of all applied revisions, if the clock turns out to be trusted. Then calls `done` in any case. */
   settle(done: () => void): void {
+    this.#check('verify', done);
+  }
+
+  #check(comparison: 'verify' | 'verifyWithOne', done: () => void): void {
     this.endTurn();
     const newest = this.#unchecked.at(-1);
     if (newest === undefined) return done();
     newest.openUntilMs = 0;
-    this.#deps.clockCheck.verify((isTrusted) => {
+    this.#deps.clockCheck[comparison]((isTrusted) => {
       if (isTrusted && this.#deps.mode.current === 'running') this.#deps.boundary.run(() => this.#record(newest.last));
       done();
     });

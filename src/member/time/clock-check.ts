@@ -20,6 +20,7 @@ export interface ClockCheckDeps {
 export class ClockCheck {
   readonly #deps: ClockCheckDeps;
   readonly #clocks = new PeerClocks();
+  #turn = 0;
 
   constructor(deps: ClockCheckDeps) {
     this.#deps = deps;
@@ -48,6 +49,18 @@ export class ClockCheck {
    * Members that run etcd are not asked, because they do not report their time.
    */
   verify(done: (isTrusted: boolean) => void): void {
+    this.#compareWith(this.#connectedVoters, done);
+  }
+
+  /** Like `verify`, for a caller that can try again: asks only one of the voters that report their time, each in turn. */
+  verifyWithOne(done: (isTrusted: boolean) => void): void {
+    const connected = this.#connectedVoters;
+    const reporting = connected.filter((id) => this.#deps.peers.supports(id, 'pressure'));
+    const next = reporting[this.#turn++ % reporting.length];
+    this.#compareWith(next === undefined ? connected : [next], done);
+  }
+
+  #compareWith(voters: readonly MemberId[], done: (isTrusted: boolean) => void): void {
     if (this.isOnlyVoter) return done(this.status.isTrusted);
     let isVerified = false;
     const compare = (id: MemberId, onEnd: (result: undefined) => void) => {
@@ -61,7 +74,7 @@ export class ClockCheck {
       if (this.#deps.peers.supports(id, 'pressure')) this.query(id, (_, isCompared) => onCompared(isCompared));
       else onCompared(this.#record(id, this.#deps.readClocks().monotonicMs, undefined));
     };
-    fanOut(this.#connectedVoters, compare, () => isVerified || done(false));
+    fanOut(voters, compare, () => isVerified || done(false));
   }
 
   /** Requests a peer's status, and records its time. `isCompared` says whether the response has updated `status`. */

@@ -527,6 +527,8 @@ export const chinese = {
   replication: '复制',
   'the store': '存储',
   'the leader': '领导者',
+  'the first results': '首批结果',
+  sending: '发送',
   Configuration: '配置',
   'Search options': '搜索选项',
   'non-default': '非默认值',

@@ -73,6 +73,8 @@ const reasons = (): Readonly<Record<string, string>> => ({
   'process raft request': t('replication'),
   'apply the request': t('the store'),
   'agreement among raft nodes before linearized reading': t('the leader'),
+  'start the response': t('the first results'),
+  'send the response': t('sending'),
 });
 
 function Steps({ tookMs, steps, longest }: SlowRequest & { longest: number }) {

@@ -1,7 +1,7 @@
 /** What a member reports about its clients, and the decisions of `quoratectl rebalance`. */
 
-/** `go` is etcd's Go client, and `json` is a watch through the JSON gateway. */
-export type ClientKind = 'go' | 'quorate' | 'json' | 'other';
+/** `go` is etcd's Go client, `json` a client of the JSON gateway, and `v2` one of the v2 API. */
+export type ClientKind = 'go' | 'quorate' | 'json' | 'v2' | 'other';
 
 /** Whether a client is known to resume its watches. python-etcd3 never does, and npm's etcd3 not with an old token. */
 export const resumesWatches = (kind: ClientKind): boolean => kind === 'go' || kind === 'quorate';
@@ -44,9 +44,12 @@ export type ClientsReport = ClientsSummary & {
   readonly omitted: number;
 };
 
-/** Such as `go`, or `grpc-python/1.62.0` for a client that is known only by its header. */
-export const clientText = ({ kind, agent }: ClientConnection): string =>
-  kind === 'other' ? agent.split(' ')[0] || '-' : kind;
+/** Such as `go`, `json (Patroni/4.1.0)`, or `grpc-python/1.62.0` for a client that is known only by its header. */
+export function clientText({ kind, agent }: ClientConnection): string {
+  const [program] = agent.split(' ');
+  if (kind === 'other') return program || '-';
+  return (kind === 'json' || kind === 'v2') && program ? `${kind} (${program})` : kind;
+}
 
 export const methodsText = ({ methods }: ClientConnection): string =>
   methods.map(({ name, perSecond }) => `${name} ${perSecond < 10 ? perSecond : Math.round(perSecond)}/s`).join(', ');

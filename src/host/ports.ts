@@ -17,7 +17,6 @@ import { hasCertificate, type TlsSettings } from '../net/tls/tls-settings.js';
 import { tlsWarnings } from '../net/tls/tls-warnings.js';
 import type { Turn } from '../net/turn.js';
 import type { Server } from '../server/server.js';
-import type { TransitBudget } from '../wire/transit/budget.js';
 import { asListenerError } from './listener-error.js';
 import type { MemberUrls } from './logging/lifecycle-log.js';
 
@@ -141,10 +140,11 @@ export class Ports {
     listener.serveEarly({ http1: new Http1Server(once, this.#limits, this.#turn), servesPath });
   }
 
-  serveClients({ grpc, http, services: { transit } }: Server): void {
+  serveClients({ grpc, http, services: { transit, connections } }: Server): void {
     const hasHttpPort = this.clientHttpAddresses.length > 0;
-    this.#client.serve({ grpc, ...(!hasHttpPort && { http1: this.#http1(http.client, transit) }) });
-    this.#clientHttp.serve({ http1: this.#http1(http.client, transit), isForClients: true });
+    const newServer = () => new Http1Server(http.client, this.#limits, this.#turn, transit, connections.http1);
+    this.#client.serve({ grpc, ...(!hasHttpPort && { http1: newServer() }) });
+    this.#clientHttp.serve({ http1: newServer(), isForClients: true });
   }
 
   /** Serves only HTTP on the client ports until `serveClients`, so that gRPC clients choose another member. */
@@ -166,8 +166,8 @@ export class Ports {
     await Promise.all([this.closeClientPorts(0), this.#peer.close(0), this.#metrics.close(0)]);
   }
 
-  #http1(serve: Serve, transit?: TransitBudget): Http1Server {
-    return new Http1Server(serve, this.#limits, this.#turn, transit);
+  #http1(serve: Serve): Http1Server {
+    return new Http1Server(serve, this.#limits, this.#turn);
   }
 }
 

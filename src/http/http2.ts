@@ -37,7 +37,8 @@ class Http2Exchange extends Exchange {
     const target = parseTarget(stream.path);
     const headers = headersOf(stream);
     const { host = '' } = headers;
-    super({ method: stream.method, path: '', query: '', ...target, host, headers, ...stream.info }, bodyBytesMax);
+    const { method, connection } = stream;
+    super({ method, path: '', query: '', ...target, host, headers, ...connection.info, connection }, bodyBytesMax);
     this.#stream = stream;
     this.hasValidTarget = target !== undefined;
   }

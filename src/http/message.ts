@@ -23,6 +23,8 @@ export type HttpHead = {
   readonly secure: boolean;
   /** The client's address, such as `127.0.0.1:51312`; missing if the request did not come from a socket. */
   readonly peer?: string;
+  /** The same object for all requests of a connection. */
+  readonly connection?: object;
   /** From the client's verified certificate. */
   readonly commonName?: string | undefined;
   /** On the peer port, the user for whom a proven member asks. See `forwarded-user.ts`. */

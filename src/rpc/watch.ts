@@ -61,13 +61,10 @@ export interface WatchOptions {
 export interface OpenStream {
   readonly call: Call;
   readonly stream: WatchStream;
-  readonly caller: Caller | undefined;
-  readonly openedMs: number;
 }
 
 /** One client's stream. */
 class ClientWatch implements WatchSink, OpenStream {
-  openedMs = 0;
   readonly call: Call;
   readonly stream: WatchStream;
   readonly usage: Usage | undefined;
@@ -190,7 +187,6 @@ export class WatchMethod implements Method {
       this.#deps.answers.guard,
       this.#nextProgressMs(this.#member.nowMs()),
     );
-    client.openedMs = this.#member.nowMs();
     call.state = client;
     this.#clients.add(client);
     const caller = this.#deps.userLimits && this.#deps.answers.guard.identify(call);

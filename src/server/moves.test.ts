@@ -154,7 +154,6 @@ for (const way of ['stop', 'drain'])
     const call = new JsonCall(setup.server.gateway.serve, { path: '/v3/watch' });
     call.say('{"create_request":{"key":"YQ==","progress_notify":true}}');
     setup.put('other');
-    equal(setup.server.services.connections.list()[0]?.kind, 'json');
     if (way === 'stop') setup.server.drain(() => {});
     else setup.mover.drain();
     deepEqual([call.body.match(/(?<="revision":")\d+/g), call.ended], [['1', '2'], true]);

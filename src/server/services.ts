@@ -105,9 +105,14 @@ export function memberServices(
   const health = new Health(log, assembled.options.stopServingOnDefrag);
   const renewers = new Renewers(leases, () => member.nowMs());
   const nowMs = () => member.nowMs();
-  const connections = new Connections({ watch, leasesByAddress: () => renewers.leasesByAddress(), nowMs });
+  const connections = new Connections({
+    watch,
+    v2Watchers: () => assembled.v2.watchers.list(),
+    leasesByAddress: () => renewers.leasesByAddress(),
+    nowMs,
+  });
   const mover: Mover = new Mover({
-    connections: connections.open,
+    connections,
     watch,
     nowMs,
     servedWatch: (): Method => methods.get('/etcdserverpb.Watch/Watch') ?? watch,

@@ -12,6 +12,8 @@ export interface Watcher {
   readonly stream: boolean;
   /** The first index that it watches. */
   readonly since: number;
+  /** Identifies its client's connection. */
+  readonly connection?: object | undefined;
   notify(event: V2Event): void;
   /** Called when the watcher is removed because the store was replaced. */
   onClear(): void;
@@ -59,15 +61,19 @@ export class Watchers {
     this.#notify(node.path, event, true);
   }
 
+  list(): Watcher[] {
+    return [...this.#byPath.values()].flatMap((watchers) => [...watchers]);
+  }
+
   clear(): void {
-    const all = [...this.#byPath.values()];
+    const all = this.list();
     this.#byPath.clear();
     this.size = 0;
-    for (const watchers of all) for (const watcher of watchers) watcher.onClear();
+    for (const watcher of all) watcher.onClear();
   }
 
   stop(): void {
-    for (const watchers of [...this.#byPath.values()]) for (const watcher of [...watchers]) watcher.onShutdown();
+    for (const watcher of this.list()) watcher.onShutdown();
   }
 
   #notify(path: string, event: V2Event, isRemoved: boolean): void {

@@ -10,7 +10,6 @@ import type { Usage } from '../../base/metrics/usage.js';
 import type { Task } from '../../base/tasks/task-queue.js';
 import { jsonText } from '../../base/text/json.js';
 import { isV2Error, type V2Result } from '../../v2/store.js';
-import { isAuthEnabled } from '../../v2/users.js';
 import { defaultV2Request, type V2Request } from '../../wire/messages/v2-request.js';
 import { clientUsageOf } from '../audited-routes.js';
 import { BufferedBody, type Exchange } from '../exchange.js';
@@ -81,14 +80,14 @@ export class KeyCall extends BufferedBody implements Write {
   }
 
   #recordUsage({ path, value }: KeyRequest): void {
-    const { meter, guard, v2 } = this.#keys.deps;
+    const { meter } = this.#keys.deps;
+    const { isSecret } = this.#keys;
     const bytes = path.length + value.length;
-    // Without v3 users, everyone may see the usage, so it must not name v2's users, or keys that need their login.
-    const isSecret = guard.allowsAll && isAuthEnabled(v2);
     this.#usage = isSecret ? meter.identify(credentialsOf(this.exchange.head)) : clientUsageOf(meter, this.exchange);
     this.#usage.requests++;
     this.#usage.receivedBytes += bytes;
     const weight = meter.sampleWeight();
+    this.#keys.noteClient(this.exchange, this.#methodLabel, weight);
     if (weight > 0 && !isSecret) meter.prefixes.count(utf8(path), weight, bytes);
   }
 

@@ -12,6 +12,7 @@ import { idToHex } from '../../base/ids.js';
 import type { V2Error } from '../../v2/errors.js';
 import { isPrivate, isValidPath, levelsMax } from '../../v2/node.js';
 import { isV2Error } from '../../v2/store.js';
+import { isAuthEnabled } from '../../v2/users.js';
 import { bodiless, type Exchange, type Receiver, type ResponseHeaders, type Serve } from '../exchange.js';
 import type { HttpHead, HttpResponse } from '../message.js';
 import type { AccessControl } from './access.js';
@@ -78,6 +79,17 @@ export class KeysEndpoint {
     });
   }
 
+  /** Without v3 users, everyone may see the usage, so it must not name v2's users, or keys that need their login. */
+  get isSecret(): boolean {
+    return this.deps.guard.allowsAll && isAuthEnabled(this.deps.v2);
+  }
+
+  /** Describes the request's connection for `quoratectl clients`. */
+  noteClient({ head, login }: Exchange, method: string, weight: number): void {
+    const user = login?.isValid === true && !this.isSecret ? login.user : '';
+    this.deps.meter.connections?.noteV2(head, user, method, weight);
+  }
+
   /** Headers of a response that is not an error. */
   headers(): ResponseHeaders {
     return { ...this.#raftHeaders(), [indexHeader]: String(this.deps.v2.index) };
@@ -110,6 +122,7 @@ export class KeysEndpoint {
   #startWatch(exchange: Exchange, poll: LongPoll, waitIndex: bigint): void {
     const { v2 } = this.deps;
     v2.stats.watchRequests++;
+    this.noteClient(exchange, 'Watch', 1);
     const missed = v2.findPastEvent(poll.path, poll.recursive, Number(waitIndex));
     if (missed !== undefined && isV2Error(missed)) return exchange.respond(v2ErrorResponse(missed));
     poll.since = waitIndex === 0n ? v2.index + 1 : Number(waitIndex);

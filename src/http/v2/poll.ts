@@ -31,6 +31,10 @@ export class LongPoll implements Receiver, Watcher {
     this.stream = stream;
   }
 
+  get connection(): object | undefined {
+    return this.#exchange.head.connection;
+  }
+
   notify({ line }: V2Event): void {
     const exchange = this.#exchange;
     // Access was revoked. The status is already sent, so end the response; the next request gets the error.

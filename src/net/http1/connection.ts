@@ -11,6 +11,7 @@ import { performance } from 'node:perf_hooks';
 import type { Duplex } from 'node:stream';
 import { type Bytes, noBytes, plainBytes } from '../../base/bytes.js';
 import { errorResponse, type HttpHead, parseTarget } from '../../http/message.js';
+import type { Http1Client } from '../../rpc/clients/connections.js';
 import type { ConnectionInfo } from '../../wire/connection-info.js';
 import { headTooLarge, parseRequestHead, type RequestHead, withRequestLine } from '../../wire/http1/request-head.js';
 import { findTargetEnd, matchMethod, requestLineEnd } from '../../wire/http1/request-line.js';
@@ -52,14 +53,15 @@ const emptyBuffer: Buffer = Buffer.alloc(0);
 /** What the connection is waiting for. Every state except `response` has a timeout. */
 type Phase = 'request' | 'head' | 'body' | 'response' | 'end';
 
-export class Http1Connection implements Flushable, ExchangeConnection {
+export class Http1Connection implements Flushable, ExchangeConnection, Http1Client {
   isClosing = false;
   readonly responseHeads: ResponseHeadCache;
   readonly account: Account | undefined;
   readonly link: SocketLink;
+  readonly openedMs = performance.now();
+  agent = '';
   readonly #deps: Http1Deps;
   readonly #output: Http1Output;
-  readonly #info: ConnectionInfo;
   #exchange: Http1Exchange | undefined;
   #phase: Phase = 'request';
   #sinceMs: number;
@@ -82,11 +84,10 @@ export class Http1Connection implements Flushable, ExchangeConnection {
   constructor(
     deps: Http1Deps,
     readonly socket: Duplex,
-    info: ConnectionInfo,
+    readonly info: ConnectionInfo,
   ) {
     this.#deps = deps;
     this.responseHeads = deps.responseHeads;
-    this.#info = info;
     this.#sinceMs = deps.nowMs;
     this.link = new SocketLink(socket);
     this.account = deps.transit && new Account(deps.transit, info.secure, this.link);
@@ -217,6 +218,7 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     const request = parseRequestHead(input.toString('latin1', at, end).trimEnd());
     if ('statusLine' in request) this.#reject(request.statusLine);
     else {
+      this.agent = request.headers['user-agent'] ?? '';
       const newHead = CachedHead.of(input.subarray(at, end), request, this.#headOf(request));
       if (end - at <= cachedHeadBytesMax) this.#lastHead = newHead;
       this.#serve(newHead);
@@ -251,8 +253,9 @@ export class Http1Connection implements Flushable, ExchangeConnection {
     const parsedTarget = parseTarget(target);
     if (parsedTarget === undefined) return undefined;
     const { path, escapedPath, query } = parsedTarget;
-    const { secure, peer, commonName } = this.#info;
-    return { method, path, escapedPath, query, host: headers.host ?? '', headers, secure, peer, commonName };
+    const { secure, peer, commonName } = this.info;
+    const host = headers.host ?? '';
+    return { method, path, escapedPath, query, host, headers, secure, peer, commonName, connection: this };
   }
 
   #serve(cached: CachedHead): void {

@@ -8,6 +8,7 @@
 import { performance } from 'node:perf_hooks';
 import type { Duplex } from 'node:stream';
 import type { Receiver } from '../../http/exchange.js';
+import type { Http1Client } from '../../rpc/clients/connections.js';
 import type { TransitBudget } from '../../wire/transit/budget.js';
 import { connectionInfoOf } from '../socket-info.js';
 import { Turn } from '../turn.js';
@@ -75,6 +76,8 @@ export class Http1Server implements Http1Deps {
     readonly turn = new Turn(),
     /** Only ports for clients have a budget, because peers and probes must never wait. */
     readonly transit: TransitBudget | undefined = undefined,
+    /** The member's list of clients, which may include those of other ports. */
+    readonly clients: Set<Http1Client> | undefined = undefined,
   ) {}
 
   connect(socket: Duplex): void {
@@ -82,11 +85,13 @@ export class Http1Server implements Http1Deps {
     if (this.#connections.size === 0) this.#tick();
     const connection = new Http1Connection(this, socket, connectionInfoOf(socket));
     this.#connections.add(connection);
+    this.clients?.add(connection);
     if (this.#isClosing) connection.closeWhenIdle();
   }
 
   closed(connection: Http1Connection): void {
     this.#connections.delete(connection);
+    this.clients?.delete(connection);
   }
 
   /** Ends idle connections now, and the others after their current response. */

@@ -1,11 +1,10 @@
 /**
- * Describes the clients that are connected to this member. A request pays nothing for this: a connection's program is
- * noted when its user is identified, and its methods are counted from the meter's sample.
- *
- * The list has every HTTP/2 connection, and every watch stream of the JSON gateway. Other HTTP requests are too short.
+ * Describes the clients that are connected to this member. A gRPC or JSON request pays nothing for this: a connection's
+ * program is noted when its user is identified, and its methods are counted from the meter's sample.
  */
 import { Caller } from '../../auth/caller.js';
 import type { ClientConnection, ClientKind } from '../../diagnosis/clients.js';
+import type { ConnectionInfo } from '../../wire/connection-info.js';
 import { ServerConnection } from '../../wire/grpc/server-connection.js';
 import type { Call } from '../../wire/grpc/service.js';
 import type { WatchMethod } from '../watch.js';
@@ -16,6 +15,19 @@ const methodsMax = 3;
 const periodMs = 10_000;
 
 type Headers = Pick<Call, 'metadata'>;
+/** A gRPC call, a call of the JSON gateway, or the credentials of any other request. */
+type Request = Headers & Pick<Call, 'connection' | 'httpConnection'>;
+type V2Head = { readonly connection?: object; readonly headers: Readonly<Record<string, string | undefined>> };
+
+/** An HTTP/1 connection to a client port. */
+export interface Http1Client {
+  readonly info: ConnectionInfo;
+  readonly openedMs: number;
+  readonly isClosing: boolean;
+  /** The `user-agent` header of its latest request. */
+  readonly agent: string;
+  closeWhenIdle(): void;
+}
 
 /**
  * Other programs on grpc-go than etcd's client may not resume their watches. That client sends `client-api-version`,
@@ -30,16 +42,21 @@ export function kindOf(call: Headers): ClientKind {
 }
 
 class Activity {
-  readonly agent: string;
-  readonly kind: ClientKind;
+  /** The user of the latest HTTP request. A gRPC connection keeps its own. */
+  user = '';
   /** The number of the period that `current` counts. */
   period = 0;
   current = new Map<string, number>();
   previous = new Map<string, number>();
 
-  constructor(firstCall: Headers) {
-    this.agent = agentOf(firstCall);
-    this.kind = kindOf(firstCall);
+  constructor(
+    readonly kind: ClientKind,
+    readonly agent: string,
+  ) {}
+
+  count(method: string, weight: number, nowMs: number): void {
+    this.advance(nowMs);
+    this.current.set(method, (this.current.get(method) ?? 0) + weight);
   }
 
   advance(nowMs: number): void {
@@ -53,14 +70,16 @@ class Activity {
 
 export interface ConnectionsDeps {
   readonly watch: Pick<WatchMethod, 'openStreams'>;
+  readonly v2Watchers: () => Iterable<{ readonly connection?: object | undefined }>;
   /** Counts the leases that each address has granted or renewed last. */
   leasesByAddress(): ReadonlyMap<string, number>;
   nowMs(): number;
 }
 
 export class Connections {
-  /** The gRPC server adds and removes its connections. */
+  /** The gRPC server and the HTTP/1 servers add and remove their connections. */
   readonly open = new Set<ServerConnection>();
+  readonly http1 = new Set<Http1Client>();
   readonly #activities = new WeakMap<object, Activity>();
   readonly #deps: ConnectionsDeps;
 
@@ -68,65 +87,79 @@ export class Connections {
     this.#deps = deps;
   }
 
-  /** Notes which program has made the call, and counts it as `weight` requests. */
-  note(call: Headers & Partial<Pick<Call, 'connection' | 'path'>>, weight: number): void {
-    const { connection, path } = call;
-    if (connection === undefined || path === undefined) return;
-    let activity = this.#activities.get(connection);
-    if (activity === undefined) {
-      activity = new Activity(call);
-      this.#activities.set(connection, activity);
-    }
-    if (weight === 0) return;
-    activity.advance(this.#deps.nowMs());
-    activity.current.set(path, (activity.current.get(path) ?? 0) + weight);
+  /** Notes which program and which user have made a call. */
+  identified(call: Request, user: string): void {
+    const activity = this.#activityOf(call);
+    if (activity !== undefined) activity.user = user;
+  }
+
+  /** Counts a call as `weight` requests. */
+  count(call: Request & Pick<Call, 'path'>, weight: number): void {
+    this.#activityOf(call)?.count(call.path, weight, this.#deps.nowMs());
+  }
+
+  /** Notes a request to the v2 API, and counts it as `weight` requests. */
+  noteV2({ connection, headers }: V2Head, user: string, method: string, weight: number): void {
+    if (connection === undefined) return;
+    const activity = this.#activities.get(connection) ?? this.#begin(connection, 'v2', headers['user-agent'] ?? '');
+    activity.user = user;
+    if (weight > 0) activity.count(method, weight, this.#deps.nowMs());
+  }
+
+  #activityOf(call: Request): Activity | undefined {
+    const connection = call.connection ?? call.httpConnection;
+    if (connection === undefined) return undefined;
+    const known = this.#activities.get(connection);
+    return known ?? this.#begin(connection, call.connection === undefined ? 'json' : kindOf(call), agentOf(call));
+  }
+
+  #begin(connection: object, kind: ClientKind, agent: string): Activity {
+    const activity = new Activity(kind, agent);
+    this.#activities.set(connection, activity);
+    return activity;
   }
 
   list(): ClientConnection[] {
     const nowMs = this.#deps.nowMs();
     const leases = this.#deps.leasesByAddress();
-    const common = (address: string, openedMs: number) => ({
-      address,
-      ageSeconds: Math.floor((nowMs - openedMs) / 1000),
-      leases: leases.get(address) ?? 0,
-    });
-    const rows = new Map<object, ClientConnection>();
-    for (const connection of this.open) {
-      const { info, client, openedMs, http2 } = connection;
+    const rows = new Map<object | undefined, Row>();
+    for (const connection of [...this.open, ...this.http1]) {
+      const { info, openedMs } = connection;
       const activity = this.#activities.get(connection);
+      const isHttp2 = connection instanceof ServerConnection;
+      const caller = isHttp2 && connection.client instanceof Caller ? connection.client : undefined;
       rows.set(connection, {
-        ...common(info.peer, openedMs),
-        user: (client instanceof Caller && client.username) || info.commonName || '',
+        address: info.peer,
+        ageSeconds: Math.max(0, Math.floor((nowMs - openedMs) / 1000)),
+        leases: leases.get(info.peer) ?? 0,
+        user: (caller?.username ?? activity?.user) || info.commonName || '',
         kind: activity?.kind ?? 'other',
-        agent: activity?.agent ?? '',
-        isClosing: !http2.open,
+        agent: (isHttp2 ? (activity?.agent ?? '') : connection.agent).slice(0, agentLengthMax),
+        isClosing: isHttp2 ? !connection.http2.open : connection.isClosing,
         streams: 0,
         watches: 0,
         methods: activity === undefined ? [] : busiestMethods(activity, openedMs, nowMs),
       });
     }
-    for (const { call, stream, caller, openedMs } of this.#deps.watch.openStreams) {
-      if (call.ended) continue;
-      const owner = call.connection instanceof ServerConnection ? call.connection : call;
-      const row = rows.get(owner) ?? {
-        ...common(call.peer, openedMs),
-        user: caller?.username ?? '',
-        kind: 'json',
-        agent: agentOf(call),
-        isClosing: false,
-        streams: 0,
-        watches: 0,
-        methods: [],
-      };
-      const kind = row.kind === 'other' ? kindOf(call) : row.kind;
-      rows.set(owner, { ...row, kind, streams: row.streams + 1, watches: row.watches + stream.watchers.size });
+    for (const { call, stream } of this.#deps.watch.openStreams) {
+      const row = rows.get(call.connection ?? call.httpConnection);
+      if (call.ended || row === undefined) continue;
+      // A stream without watchers has not been identified yet.
+      if (row.kind === 'other') row.kind = call.connection === undefined ? 'json' : kindOf(call);
+      row.streams++;
+      row.watches += stream.watchers.size;
+    }
+    for (const { connection } of this.#deps.v2Watchers()) {
+      const row = rows.get(connection);
+      if (row !== undefined) row.watches++;
     }
     return [...rows.values()];
   }
 }
 
-const agentOf = (call: Headers): string =>
-  (call.metadata('user-agent') ?? call.metadata('grpcgateway-user-agent') ?? '').slice(0, agentLengthMax);
+type Row = { -readonly [Field in keyof ClientConnection]: ClientConnection[Field] };
+
+const agentOf = (call: Headers): string => call.metadata('user-agent') ?? call.metadata('grpcgateway-user-agent') ?? '';
 
 function busiestMethods(activity: Activity, openedMs: number, nowMs: number): ClientConnection['methods'] {
   activity.advance(nowMs);

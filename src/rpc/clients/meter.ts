@@ -17,13 +17,13 @@ export class Meter {
   readonly clients: UsageTable;
   readonly prefixes: PrefixMeter;
   readonly audit: AuditLog | undefined;
+  readonly connections: Connections | undefined;
   readonly #guard: Guard;
-  readonly #connections: Pick<Connections, 'note'> | undefined;
   #exactLeft = exactRequestsPerTick;
   #unsampled = 0;
 
-  constructor(guard: Guard, nowMs: number, audit?: AuditLog, connections?: Pick<Connections, 'note'>) {
-    this.#connections = connections;
+  constructor(guard: Guard, nowMs: number, audit?: AuditLog, connections?: Connections) {
+    this.connections = connections;
     this.#guard = guard;
     this.clients = new UsageTable(nowMs);
     this.prefixes = new PrefixMeter(nowMs);
@@ -41,7 +41,7 @@ export class Meter {
     const caller = typeof identified === 'string' ? callerOf(credentials, '', 0) : identified;
     if (caller.usage?.isTracked !== true) {
       caller.usage = this.#lookUp(caller, certificateName ?? credentials.commonName);
-      this.#connections?.note(credentials, 0);
+      this.connections?.identified(credentials, caller.username);
     }
     return caller.usage;
   }
@@ -60,7 +60,7 @@ export class Meter {
     const usage = this.countBytes(call, end - start);
     const weight = this.sampleWeight();
     if (weight > 0) {
-      this.#connections?.note(call, weight);
+      this.connections?.count(call, weight);
       const key = extractKey(call.path, bytes, start, end);
       if (key !== undefined) this.prefixes.count(key, weight, end - start);
     }

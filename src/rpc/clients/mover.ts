@@ -16,7 +16,7 @@ import { errors } from '../../wire/errors.js';
 import { ServerConnection } from '../../wire/grpc/server-connection.js';
 import type { Call, Method } from '../../wire/grpc/service.js';
 import type { WatchMethod } from '../watch.js';
-import { kindOf } from './connections.js';
+import { type Connections, kindOf } from './connections.js';
 
 const rejectionsMax = 3;
 /** How long a member rejects streams for one round of `rebalance`. It ends by itself, in case the tool does not return. */
@@ -26,7 +26,7 @@ export const roundMs = 5000;
 type Client = ServerConnection | Call;
 
 export interface MoverDeps {
-  readonly connections: ReadonlySet<ServerConnection>;
+  readonly connections: Pick<Connections, 'open' | 'http1'>;
   readonly watch: Pick<WatchMethod, 'openStreams'>;
   /** The Watch method with its admission checks. */
   servedWatch(): Method;
@@ -86,7 +86,11 @@ export class Mover {
     const clients = this.#clients().filter((each) => (isConnection(each) ? each.info : each).peer === address);
     for (const client of clients) this.#waiting.set(client, 'close');
     this.tick();
-    return clients.length;
+    // Such a connection closes after its current response, which may be a watch stream that is still catching up.
+    const http1 = [...this.#deps.connections.http1].filter(({ info }) => info.peer === address);
+    for (const connection of http1) connection.closeWhenIdle();
+    return new Set([...clients.map((each) => (isConnection(each) ? each : (each.httpConnection ?? each))), ...http1])
+      .size;
   }
 
   /** Begins a round of `rebalance`. A full member rejects the new streams of clients that are known to resume. */
@@ -128,7 +132,7 @@ export class Mover {
   }
 
   #clients(): Client[] {
-    return [...this.#deps.connections, ...this.streams.filter(({ connection }) => !isConnection(connection))];
+    return [...this.#deps.connections.open, ...this.streams.filter(({ connection }) => !isConnection(connection))];
   }
 
   /** Returns false if the client is still behind. */

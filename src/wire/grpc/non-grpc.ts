@@ -48,8 +48,8 @@ export class NonGrpcExchange {
     return this.#call.path;
   }
 
-  get info(): ConnectionInfo {
-    return this.#connection.info;
+  get connection(): { readonly info: ConnectionInfo } {
+    return this.#connection;
   }
 
   /** All headers in order, with `:authority` as `host`. */

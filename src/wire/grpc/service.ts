@@ -62,8 +62,10 @@ export interface Call {
   readonly writable: boolean;
   /** Bytes queued for this call that flow control holds back. */
   readonly queuedBytes: number;
-  /** The same object for all calls of a connection. */
+  /** The same object for all gRPC calls of a connection. */
   readonly connection?: object;
+  /** Takes the place of `connection` in a call of the JSON gateway. */
+  readonly httpConnection?: object | undefined;
   /** The size of a message or a part that can be sent now without asking `memory`. It is never 0. */
   readonly roomBytes: number;
   /** A larger message needs memory from here. If it is sent without, and none is free, the call fails. */

@@ -49,7 +49,7 @@ Name the member if several have a connection from the address.`,
 export const clientsCommand: Command = {
   use: 'clients',
   short: 'Lists the connections of all members',
-  long: 'Lists the gRPC connections and the JSON watches of all members. It exits with 1 if the list is incomplete.',
+  long: 'Lists the connections to the client ports of all members. It exits with 1 if the list is incomplete.',
   group: groups.maintenance,
   isExtension: true,
   flags: [],

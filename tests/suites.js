@@ -949,7 +949,7 @@ export const suites = [
   },
   {
     name: 'drain',
-    args: oneByOne('tests/e2e/drain/rolling.test.js', 'tests/e2e/drain/http-clients.test.js'),
+    args: oneByOne(...['rolling', 'http-clients', 'unhealthy'].map((name) => `tests/e2e/drain/${name}.test.js`)),
     needs: ['go', 'npm', 'micromamba'],
     proves:
       'drains, restarts and a rebalance cost real clients no event, lease or lock, and kube-apiserver no new list',

@@ -35,6 +35,12 @@ export type ClientsSummary = {
   readonly movableStreams: number;
   /** Connections and streams that will be moved once their watchers have caught up. */
   readonly waiting: number;
+  /** Why the member cannot be relied on, such as `is under repair`, or null. */
+  readonly problem: string | null;
+  /** The IDs of the members that it is not connected to. */
+  readonly unreached: readonly string[];
+  /** On a leader, the IDs of the followers that need a snapshot. */
+  readonly needingSnapshot: readonly string[];
 };
 
 export type ClientsReport = ClientsSummary & {

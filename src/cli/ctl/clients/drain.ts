@@ -7,12 +7,11 @@ import type { ClientsSummary } from '../../../diagnosis/clients.js';
 import type { Command } from '../../command-tree.js';
 import { resolveMemberId } from '../cluster/member-argument.js';
 import { connectionFlagsOf } from '../context/connection-flags.js';
-import { entriesBehind } from '../diagnostics/diagnosis.js';
-import { badFeature, exitCode, Failure, isExpected } from '../failure.js';
+import { badFeature, exitCode, Failure } from '../failure.js';
 import { inSession, type Session } from '../session.js';
-import { findMemberClients, type MemberClients } from './member-clients.js';
+import { whyNeeded } from './health-check.js';
+import { checkedMembers, findMemberClients, type MemberClients } from './member-clients.js';
 import { poll } from './poll.js';
-import { type StopCheckMember, whyNeeded } from './stop-check.js';
 
 /** How long to wait for the watchers to catch up, and for another member to lead. */
 const drainTimeoutMs = 10_000;
@@ -53,19 +52,10 @@ async function drain(member: MemberClients, mayHandOver: boolean): Promise<Clien
 }
 
 /** Returns why the member cannot be stopped now, if so. */
-async function checkStop(member: MemberClients, all: readonly MemberClients[]): Promise<string | undefined> {
-  const infos = all.map(({ info }) => info);
-  const describe = async (each: MemberClients): Promise<StopCheckMember> => {
-    const { status, isLearner } = each.info;
-    // An etcd member has no summary, and cannot be drained.
-    const summary = await each
-      .summary()
-      .catch((cause: unknown) => (isExpected(cause) ? undefined : Promise.reject(cause)));
-    const known = { behindEntries: entriesBehind(each.info, infos), isDrained: summary?.isDrained === true };
-    return { name: each.name, isLearner, state: status && { ...known, hasLeader: status.leader !== 0n } };
-  };
-  const others = await Promise.all(all.filter(({ info }) => info.id !== member.info.id).map(describe));
-  return whyNeeded({ name: member.name, isLearner: member.info.isLearner, state: undefined }, others);
+async function checkStop(session: Session, id: string): Promise<string | undefined> {
+  const all = await checkedMembers(await findMemberClients(session));
+  const member = all.find((each) => each.id === id);
+  return member && whyNeeded(member, all);
 }
 
 export const drainCommand: Command = {
@@ -83,14 +73,13 @@ It exits with 1 if stopping the member now would lose the quorum.`,
     const member = await memberIn(session, all, word);
     const mayHandOver = all.some(({ info }) => info !== member.info && !info.isLearner && info.status !== undefined);
     const summary = await drain(member, mayHandOver);
-    const reason = await checkStop(member, await findMemberClients(session));
+    const reason = await checkStop(session, summary.id);
     const { name } = member;
     const undrain = connectionFlagsOf(session)(shellCommand('quoratectl member undrain', summary.id));
     printResult(
       session,
       [
         `${name} is drained.`,
-        ...(summary.isLeader ? ['It still leads, because no other voter could take over.'] : []),
         ...(summary.streams > 0 ? [`Watch streams that remain: ${summary.streams}.`] : []),
         ...(summary.waiting > 0 ? [`Clients that move once their watches have caught up: ${summary.waiting}.`] : []),
         ...(reason === undefined ? [`${name} can be stopped without losing the quorum.`] : []),

@@ -3,10 +3,12 @@ import { idToHex } from '../../../base/ids.js';
 import { visibleText } from '../../../base/text/visible-text.js';
 import type { ClientsReport, ClientsSummary } from '../../../diagnosis/clients.js';
 import type { ClientAction } from '../../../http/ui-api/client-routes.js';
+import { entriesBehind } from '../diagnostics/diagnosis.js';
 import { fetchMemberInfo, findMembers, type MemberInfo, withoutForeign } from '../diagnostics/member-info.js';
 import { exitCode, Failure, goErrorText, isExpected } from '../failure.js';
 import { QuorateApi } from '../quorate-api.js';
 import type { Session } from '../session.js';
+import type { CheckedMember } from './health-check.js';
 
 type Parameters = Readonly<Record<string, string>>;
 
@@ -48,6 +50,23 @@ export async function findMemberClients(session: Session): Promise<MemberClients
   const infos = await fetchMemberInfo(session, await findMembers(session, timeoutMs), timeoutMs);
   const own = withoutForeign(infos);
   return infos.map((info) => new MemberClients(session, own.includes(info) ? info : { ...info, status: undefined }));
+}
+
+/** Adds each member's summary to its status. */
+export function checkedMembers(members: readonly MemberClients[]): Promise<CheckedMember[]> {
+  const infos = members.map(({ info }) => info);
+  const describe = async (member: MemberClients): Promise<CheckedMember> => {
+    const { id, isLearner, status } = member.info;
+    const leader = status?.leader ? idToHex(status.leader) : '';
+    return {
+      id: idToHex(id),
+      name: member.name,
+      isLearner,
+      status: status && { leader, term: status.raftTerm, behindEntries: entriesBehind(member.info, infos) },
+      summary: await member.summary().catch((cause: unknown) => (isExpected(cause) ? undefined : Promise.reject(cause))),
+    };
+  };
+  return Promise.all(members.map(describe));
 }
 
 /** Asks all members at once. It warns of each that fails, and rejects if all do. */

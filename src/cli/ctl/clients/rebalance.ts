@@ -6,7 +6,8 @@ import { exitCode, Failure } from '../failure.js';
 import { groups } from '../groups.js';
 import { inSession } from '../session.js';
 import { printResult, requireSimpleOrJson } from './drain.js';
-import { askEach, findMemberClients, type MemberClients } from './member-clients.js';
+import { whyUnsafeToMove } from './health-check.js';
+import { askEach, checkedMembers, findMemberClients, type MemberClients } from './member-clients.js';
 import { poll } from './poll.js';
 
 const roundsMax = 5;
@@ -40,7 +41,7 @@ export const rebalanceCommand: Command = {
   short: 'Evens out the watch streams among the voters',
   long: `Moves watch streams until each voter that is not drained is within 10% of an even share. It moves only those of etcd's Go client and of Quorate's, which are known to resume them.
 
-It exits with 1 if they are still uneven after ${roundsMax} rounds.`,
+It moves nothing while a voter is unhealthy. It exits with 1 then, or if the streams are still uneven after ${roundsMax} rounds.`,
   group: groups.maintenance,
   isExtension: true,
   flags: [],
@@ -48,10 +49,13 @@ It exits with 1 if they are still uneven after ${roundsMax} rounds.`,
     limitArguments('rebalance', session.args, 0);
     requireSimpleOrJson(session);
     const voters = (await findMemberClients(session)).filter(({ info }) => !info.isLearner);
+    const danger = whyUnsafeToMove(await checkedMembers(voters));
+    if (danger !== undefined)
+      throw new Failure(`nothing was moved, because a watch could end up at an unhealthy member: ${danger}`, exitCode.error);
     const found = (await askEach(session, voters, (member) => member.summary())).filter(
       ({ result }) => !result.isDrained,
     );
-    if (found.length === 0) throw new Failure('every voter that responds is drained', exitCode.error);
+    if (found.length === 0) throw new Failure('every voter is drained', exitCode.error);
     const members = found.map(({ member }) => member);
     const before = found.map(({ result }) => result.movableStreams);
     let [after, moved, rounds] = [before, 0, 0];

@@ -9,7 +9,8 @@ import type { MemberInfo } from './member-info.js';
 
 type Members = readonly Pick<MemberInfo, 'id' | 'name' | 'isLearner' | 'vitals'>[];
 
-export function clientFindings(members: Members, addFlags: AddConnectionFlags): Finding[] {
+/** An unhealthy member has few streams for a good reason, so `rebalance` is suggested only if `isHealthy`. */
+export function clientFindings(members: Members, addFlags: AddConnectionFlags, isHealthy: boolean): Finding[] {
   const drained = members.filter(({ vitals }) => vitals?.isDrained === 1);
   const findings = drained.map(({ id, name }): Finding => {
     const undrain = addFlags(shellCommand('quoratectl member undrain', idToHex(id)));
@@ -19,7 +20,7 @@ export function clientFindings(members: Members, addFlags: AddConnectionFlags): 
   const voters = members.flatMap(({ name, isLearner, vitals: { movableStreams, isDrained } = {} }) =>
     isLearner || isDrained === 1 || movableStreams === undefined ? [] : { name, movableStreams },
   );
-  if (!isSkewed(voters.map(({ movableStreams }) => movableStreams))) return findings;
+  if (!isHealthy || !isSkewed(voters.map(({ movableStreams }) => movableStreams))) return findings;
   const counts = voters.map(({ name, movableStreams }) => `${name} ${movableStreams}`).join(', ');
   const remedy = [`If their clients know all members, even them out: ${addFlags('quoratectl rebalance')}`];
   return [...findings, { level: 'risky', text: visibleText(`The watch streams are uneven: ${counts}.`), remedy }];

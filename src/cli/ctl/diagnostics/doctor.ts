@@ -148,12 +148,13 @@ async function backupProblems(session: Session, { members }: ClusterObservations
 
 async function findingsOf(session: Session, observed: ClusterObservations): Promise<readonly Finding[]> {
   const addFlags = connectionFlagsOf(session);
-  const findings = [...diagnose(observed, addFlags), ...clientFindings(withoutForeign(observed.members), addFlags)];
-  // Skip the readiness check, because an existing failure already explains why a member is not ready.
-  if (findings.some(({ level }) => level === 'broken')) return findings;
+  const isBroken = (findings: readonly Finding[]) => findings.some(({ level }) => level === 'broken');
+  const diagnosed = diagnose(observed, addFlags);
   const readyzAt = (endpoint: string) => fetchPage(session, endpoint, '/readyz', readyzMs + timeoutMsOf(session));
   const responsive = observed.members.filter(({ status }) => status !== undefined);
-  return [...(await readinessFindings(responsive, readyzAt)), ...findings];
+  // Skip the readiness check if a failure already explains why a member is not ready.
+  const findings = isBroken(diagnosed) ? diagnosed : [...(await readinessFindings(responsive, readyzAt)), ...diagnosed];
+  return [...findings, ...clientFindings(withoutForeign(observed.members), addFlags, !isBroken(findings))];
 }
 
 const timeoutMsOf = (session: Session): number => Math.max(timeoutMsMin, session.durationMs('dial-timeout'));

@@ -8,6 +8,7 @@ import { errorResponse, type Handler, methodNotAllowed } from './message.js';
 
 /** A revision takes at most 13 bytes, with its tags and its length. */
 const requestBytesMax = 13 * revisionsPerCallMax;
+const peer = { ended: false };
 const headers = { 'Content-Type': 'application/protobuf' };
 
 export function historyPeerRoutes(
@@ -16,10 +17,13 @@ export function historyPeerRoutes(
   const writes = handlerOf(historyService.writes, (request, done) =>
     lookup.localWrites(
       request.writes.map(({ revision }) => revision),
+      peer,
       (found) => done({ writes: found }),
     ),
   );
-  const revisionAt = handlerOf(historyService.revisionAt, ({ timeMs }, done) => lookup.localRevisionAt(timeMs, done));
+  const revisionAt = handlerOf(historyService.revisionAt, ({ timeMs }, done) =>
+    lookup.localRevisionAt(timeMs, peer, done),
+  );
   return [
     [peerWritesPath, writes],
     [peerRevisionAtPath, revisionAt],

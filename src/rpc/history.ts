@@ -25,7 +25,7 @@ export function historyMethods({ responder, lookup, wallMs }: HistoryDeps): [str
   const writes = generatedMethod(responder, WritesRequestSchema, WritesResponseSchema, (request, reply) => {
     const revisions = request.writes.map(({ revision }) => Number(revision));
     if (revisions.length > revisionsPerCallMax || !revisions.every(isRevision)) return reply.reject('invalidRevisions');
-    lookup.writes(revisions, (found) => {
+    lookup.writes(revisions, reply.call, (found) => {
       if (reply.call.ended) return;
       // Check for root only now, because the caller may have lost the role while the peers were asked.
       const isRoot = responder.checkRoot(reply.call) === undefined;
@@ -43,7 +43,7 @@ export function historyMethods({ responder, lookup, wallMs }: HistoryDeps): [str
   const revisionAt = generatedMethod(responder, RevisionAtRequestSchema, RevisionAtResponseSchema, (request, reply) => {
     const timeMs = Number(request.timeMs);
     if (timeMs > wallMs() + preciseMsMax) return reply.reject('futureTime');
-    lookup.revisionAt(Math.max(0, timeMs), ({ revision, minRevision }) => {
+    lookup.revisionAt(Math.max(0, timeMs), reply.call, ({ revision, minRevision }) => {
       if (reply.call.ended) return;
       reply.send({ header: generatedHeader(responder), revision: BigInt(revision), minRevision: BigInt(minRevision) });
     });

@@ -132,7 +132,7 @@ export function memberServices(
   const mayHaveEtcd = () =>
     members.list().some(({ id }) => id !== member.memberId && !assembled.peers.supports(id, 'pressure'));
   const dater = new WriteDater(assembled);
-  const historyLookup = new HistoryLookup({ ...assembled, dater });
+  const historyLookup = new HistoryLookup({ ...assembled, dater, taskQueue });
   const services = new Map([
     ...authMethods({
       responder,

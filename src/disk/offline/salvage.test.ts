@@ -74,7 +74,7 @@ function stage(t: TestContext, fileBytes = 1 << 20) {
       const [keys, revisions]: [string[], number[]] = [[], []];
       store.index.scan(noBytes, undefined, 0, (key) => keys.push(text(key)) > 0);
       saved.values.scan(0, 0, Infinity, (each) => revisions.push(each) > 0);
-      const [author] = new WriteHistory(saved.values, store.revision).authorsOf([2]);
+      const [author] = finish(new WriteHistory(saved.values, store.revision).authorsOf([2]));
       await saved.values.close();
       return {
         author,

@@ -2,11 +2,15 @@
  * Answers questions about the write history: from this member's own records, and where those have a gap, from the other
  * members'. They answer from their own records only.
  */
+
 import type { Bytes } from '../../base/bytes.js';
 import type { Init, Method } from '../../base/message-table.js';
+import type { Slices, TaskQueue } from '../../base/tasks/task-queue.js';
+import type { Work } from '../../base/tasks/work.js';
 import { preciseMsMax, widthMsOf, writesRequest } from '../../base/write-times.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import { historyService, type RevisionAtResponse, type WriteInfo, WriteInfoAuthor } from '../../gen/api.js';
+import type { Call } from '../../wire/grpc/service.js';
 import { encode, tryDecode } from '../../wire/proto/table-codec.js';
 import type { Mode } from '../ports/mode.js';
 import { fanOut, type Peers } from '../ports/peers.js';
@@ -22,7 +26,14 @@ export const peerRevisionAtPath = '/quorate/history/revision-at';
 /** Long enough for the peer to compare its clock first. */
 const peerTimeoutMs = 1500;
 
+/** A record has up to 340 runs, and takes about 0.1 ms to decode. */
+const recordsPerSlice = 16;
+
+/** The call that asks. A peer's request has no usage, and never ends early. */
+export type Asker = Pick<Call, 'usage' | 'ended'>;
+
 export interface HistoryLookupDeps {
+  readonly taskQueue: Pick<TaskQueue, 'start' | 'pauses'>;
   readonly history: WriteHistory;
   readonly dater: Pick<WriteDater, 'settle'>;
   readonly store: { readonly compactedRevision: number };
@@ -44,8 +55,8 @@ export class HistoryLookup {
   }
 
   /** Reports what is known about each revision, including its author. The caller decides who may see that. */
-  writes(revisions: readonly number[], done: (writes: readonly WriteInfo[]) => void): void {
-    this.localWrites(revisions, (own) => {
+  writes(revisions: readonly number[], asker: Asker, done: (writes: readonly WriteInfo[]) => void): void {
+    this.localWrites(revisions, asker, (own) => {
       const gaps = own.filter((write) => hasGap(write) && this.#isRetained(write.revision));
       if (gaps.length === 0) return done(own);
       const request = writesRequest(gaps.map(({ revision }) => revision));
@@ -56,12 +67,14 @@ export class HistoryLookup {
     });
   }
 
-  localWrites(revisions: readonly number[], done: (writes: readonly WriteInfo[]) => void): void {
-    const { history, dater } = this.#deps;
-    dater.settle(() => {
-      const sorted = revisions.filter((revision) => this.#isRetained(revision)).sort((a, b) => a - b);
-      const [times, authors] =
-        this.#read(() => [history.times.valuesOf(sorted), history.authorsOf(sorted)] as const) ?? [];
+  localWrites(revisions: readonly number[], asker: Asker, done: (writes: readonly WriteInfo[]) => void): void {
+    const { history } = this.#deps;
+    const sorted = revisions.filter((revision) => this.#isRetained(revision)).sort((a, b) => a - b);
+    function* steps() {
+      return [yield* history.times.valuesOf(sorted), yield* history.authorsOf(sorted)] as const;
+    }
+    this.#read(steps, asker, (found) => {
+      const [times, authors] = found ?? [];
       const positions = new Map(sorted.map((revision, at) => [revision, at]));
       done(
         revisions.map((revision) => {
@@ -72,8 +85,8 @@ export class HistoryLookup {
     });
   }
 
-  revisionAt(timeMs: number, done: (found: RevisionAtResponse) => void): void {
-    this.localRevisionAt(timeMs, (own) => {
+  revisionAt(timeMs: number, asker: Asker, done: (found: RevisionAtResponse) => void): void {
+    this.localRevisionAt(timeMs, asker, (own) => {
       if (own.revision > 0) return done(own);
       this.#askPeers(peerRevisionAtPath, historyService.revisionAt, { timeMs }, (responses) => {
         const newest = (field: 'revision' | 'minRevision') =>
@@ -85,29 +98,41 @@ export class HistoryLookup {
   }
 
   /** `timeMs` must not be in the future. */
-  localRevisionAt(timeMs: number, done: (found: RevisionAtResponse) => void): void {
+  localRevisionAt(timeMs: number, asker: Asker, done: (found: RevisionAtResponse) => void): void {
     const report = (revision: number, isCertain: boolean) =>
       done({ revision: isCertain ? revision : 0, minRevision: revision });
-    this.#search(timeMs, (first) => {
+    this.#search(timeMs, asker, (first) => {
       if (first.certainty !== 'latest') return report(first.revision, first.certainty === 'certain');
       this.#deps.confirmingRead.read((isConfirmed) => {
         if (!isConfirmed) return report(first.revision, false);
-        this.#search(timeMs, ({ revision, certainty }) => report(revision, certainty !== 'unknown'));
+        this.#search(timeMs, asker, ({ revision, certainty }) => report(revision, certainty !== 'unknown'));
       });
     });
   }
 
-  #search(timeMs: number, done: (found: TimeSearch) => void): void {
-    const { history, dater, store } = this.#deps;
-    dater.settle(() => {
-      const stored = { oldest: Math.max(1, store.compactedRevision), latest: history.revision };
-      done(this.#read(() => searchTime(history.times, timeMs, stored)) ?? notFound);
-    });
+  #search(timeMs: number, asker: Asker, done: (found: TimeSearch) => void): void {
+    const { history, store } = this.#deps;
+    const steps = () =>
+      searchTime(history.times, timeMs, { oldest: Math.max(1, store.compactedRevision), latest: history.revision });
+    this.#read(steps, asker, (found) => done(found ?? notFound));
   }
 
-  /** Reads the records. Checks the mode again, because a snapshot may have begun to replace them during a wait. */
-  #read<Result>(action: () => Result): Result | undefined {
-    return this.#deps.mode.current === 'running' ? this.#deps.boundary.run(action) : undefined;
+  /** Records the pending times, and then runs the steps as a task of the asker. Reports undefined if that is cut off. */
+  #read<Result>(steps: () => Work<Result>, asker: Asker, done: (found: Result | undefined) => void): void {
+    this.#deps.dater.settle(() => this.#deps.taskQueue.start(this.#slices(steps(), asker, done), asker.usage));
+  }
+
+  *#slices<Result>(steps: Work<Result>, asker: Asker, done: (found: Result | undefined) => void): Slices {
+    const { mode, boundary, taskQueue } = this.#deps;
+    const { pauses } = taskQueue;
+    for (let count = 0; !asker.ended; count++) {
+      // Even the first record waits for a slice, because one comparison of clocks can release hundreds of calls.
+      if (count % recordsPerSlice === 0) yield;
+      // A snapshot may have begun to replace the records during a wait.
+      const isIntact = mode.current === 'running' && taskQueue.pauses === pauses;
+      const step = isIntact ? boundary.run(() => steps.next()) : undefined;
+      if (step === undefined || step.done === true) return done(step?.value);
+    }
   }
 
   #isRetained(revision: number): boolean {

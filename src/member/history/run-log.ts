@@ -6,7 +6,9 @@
  *
  * A record is named after its last revision, so that a scan from any revision begins at the record that holds it.
  */
+
 import { type Bytes, concatBytes, uint64Bytes, uint64Of } from '../../base/bytes.js';
+import type { Work } from '../../base/tasks/work.js';
 import { buckets } from '../../mvcc/buckets.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
 import { Reader } from '../../wire/proto/reader.js';
@@ -85,14 +87,24 @@ export class RunLog<Value> {
     return closed ?? (revision <= this.#last ? this.#decode(this.#open.copy()) : []);
   }
 
-  /** Returns the value of each revision, or undefined for a gap. Ascending revisions read each record only once. */
-  valuesOf(revisions: readonly number[]): (Value | undefined)[] {
+  /** Returns the value of a revision, or undefined for a gap. */
+  valueAt(revision: number): Value | undefined {
+    return valueIn(this.recordFrom(revision), revision);
+  }
+
+  /** Like `valueAt` for many revisions. It yields before it reads a record. Ascending revisions read each only once. */
+  *valuesOf(revisions: readonly number[]): Work<(Value | undefined)[]> {
+    const values: (Value | undefined)[] = [];
     let [from, runs]: [number, Run<Value>[]] = [openRevision, []];
-    return revisions.map((revision) => {
+    for (const revision of revisions) {
       const isLoaded = revision >= from && revision <= (runs.at(-1)?.last ?? openRevision);
-      if (!isLoaded) [from, runs] = [revision, this.recordFrom(revision)];
-      return runs.find(({ first, last }) => first <= revision && revision <= last)?.value;
-    });
+      if (!isLoaded) {
+        yield;
+        [from, runs] = [revision, this.recordFrom(revision)];
+      }
+      values.push(valueIn(runs, revision));
+    }
+    return values;
   }
 
   /** Deletes up to `countMax` records that end before `revision`, and returns how many it has deleted. */
@@ -139,5 +151,8 @@ export class RunLog<Value> {
     return concatBytes([this.#prefix, uint64Bytes(revision)]);
   }
 }
+
+const valueIn = <Value>(runs: readonly Run<Value>[], revision: number): Value | undefined =>
+  runs.find(({ first, last }) => first <= revision && revision <= last)?.value;
 
 export const hasPrefix = (key: Bytes, prefix: Bytes): boolean => prefix.every((byte, at) => key[at] === byte);

@@ -1,4 +1,5 @@
 /** Finds the revision that was current at a given time. */
+import type { Work } from '../../base/tasks/work.js';
 import { preciseMsMax } from '../../base/write-times.js';
 import type { TimeBounds } from './run-codecs.js';
 import type { Run, RunLog } from './run-log.js';
@@ -15,16 +16,17 @@ export interface TimeSearch {
 
 /**
  * `oldest` and `latest` are the revisions that the store has. If a clock was set back and showed `timeMs` twice, the
- * result is right for one of those moments.
+ * result is right for one of those moments. It yields before it reads a record.
  */
-export function searchTime(
-  times: Pick<RunLog<TimeBounds>, 'recordFrom' | 'valuesOf'>,
+export function* searchTime(
+  times: Pick<RunLog<TimeBounds>, 'recordFrom' | 'valueAt'>,
   timeMs: number,
   { oldest, latest }: { readonly oldest: number; readonly latest: number },
-): TimeSearch {
+): Work<TimeSearch> {
   const isByThen = ({ value }: Run<TimeBounds>) => value.notAfterMs <= timeMs;
   let revision = 0;
   for (let [low, high] = [oldest, latest]; low <= high;) {
+    yield;
     const middle = Math.floor((low + high) / 2);
     const run = times.recordFrom(middle).find(({ last }) => last >= middle);
     if (run === undefined || !isByThen(run)) high = middle - 1;
@@ -32,7 +34,7 @@ export function searchTime(
   }
   if (revision === 0) return { revision, certainty: 'unknown' };
   if (revision === latest) return { revision, certainty: 'latest' };
-  const [next] = times.valuesOf([revision + 1]);
+  const next = times.valueAt(revision + 1);
   const isNextLater = next !== undefined && next.notBeforeMs > 0 && next.notBeforeMs >= timeMs - preciseMsMax;
   return { revision, certainty: isNextLater ? 'certain' : 'unknown' };
 }

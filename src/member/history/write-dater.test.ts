@@ -40,8 +40,8 @@ class Scene {
   }
 
   timesOf(...revisions: number[]): string[] {
-    return this.history.times
-      .valuesOf(revisions)
+    return revisions
+      .map((revision) => this.history.times.valueAt(revision))
       .map((time) => (time ? `${time.notBeforeMs} ${time.notAfterMs}` : '?'));
   }
 }

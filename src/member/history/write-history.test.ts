@@ -3,6 +3,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { forSeeds } from '../../base/fixtures/seeds.js';
+import { finish } from '../../base/tasks/work.js';
 import { buckets } from '../../mvcc/buckets.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import { type Author, leaseEnded, type TimeBounds } from './run-codecs.js';
@@ -45,11 +46,11 @@ test('the history agrees with a list', () => {
     const kept = Array.from({ length: history.revision + 2 - compacted }, (_, at) => compacted + at);
     for (const revisions of [kept, random.shuffle([...kept]).slice(0, 100)]) {
       deepEqual(
-        history.authorsOf(revisions),
+        finish(history.authorsOf(revisions)),
         revisions.map((revision) => authors[revision]),
       );
       deepEqual(
-        history.times.valuesOf(revisions),
+        finish(history.times.valuesOf(revisions)),
         revisions.map((revision) => times[revision]),
       );
     }
@@ -79,7 +80,8 @@ test('the revision at a time is certain only if the next one is known to be late
   add(6, 6, 25_000, 40_000);
   add(7, 7, 0, 50_000);
   add(9, 9, 59_000, 60_000);
-  const at = (timeMs: number, oldest = 1) => Object.values(searchTime(times, timeMs, { oldest, latest: 9 })).join(' ');
+  const at = (timeMs: number, oldest = 1) =>
+    Object.values(finish(searchTime(times, timeMs, { oldest, latest: 9 }))).join(' ');
   deepEqual(
     [9999, 10_000, 19_999, 27_000, 27_001, 45_000, 55_000, 60_000].map((timeMs) => at(timeMs)),
     ['0 unknown', '4 certain', '4 certain', '5 certain', '5 unknown', '6 unknown', '7 unknown', '9 latest'],

@@ -6,7 +6,9 @@
  *
  * Rule: whatever is recorded is true. What is in doubt is left out.
  */
+
 import type { Bytes } from '../../base/bytes.js';
+import type { Work } from '../../base/tasks/work.js';
 import { authorsPrefix, buckets, timesPrefix } from '../../mvcc/buckets.js';
 import { type Author, authorCodec, leaseEnded, type TimeBounds, timeCodec } from './run-codecs.js';
 import { hasPrefix, type Records, RunLog } from './run-log.js';
@@ -58,7 +60,7 @@ export class WriteHistory {
     this.times.save();
   }
 
-  authorsOf(revisions: readonly number[]): (Author | undefined)[] {
+  authorsOf(revisions: readonly number[]): Work<(Author | undefined)[]> {
     this.#endRun();
     return this.#authors.valuesOf(revisions);
   }

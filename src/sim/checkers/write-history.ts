@@ -7,6 +7,7 @@
  *     search    the revision found for a time was current then, to within two seconds
  */
 import type { MemberId } from '../../base/ids.js';
+import { finish } from '../../base/tasks/work.js';
 import { preciseMsMax } from '../../base/write-times.js';
 import type { InternalRaftRequest } from '../../gen/etcdserverpb/raft_internal_pb.js';
 import { type Author, leaseEnded, type TimeBounds } from '../../member/history/run-codecs.js';
@@ -59,7 +60,7 @@ export class WriteHistoryChecks {
     const stored = { oldest: Math.max(1, store.compactedRevision), latest: history.revision };
     // One revision more shows records that are ahead of the store.
     const revisions = Array.from({ length: stored.latest - stored.oldest + 2 }, (_, at) => stored.oldest + at);
-    const [authors, times] = [history.authorsOf(revisions), history.times.valuesOf(revisions)];
+    const [authors, times] = [finish(history.authorsOf(revisions)), finish(history.times.valuesOf(revisions))];
     revisions.forEach((revision, at) => {
       const [author, time, truth] = [authors[at], times[at], this.#truths.get(revision)];
       const subject = `write history of member ${host.id.toString(16)}: revision ${revision}`;
@@ -93,7 +94,7 @@ export class WriteHistoryChecks {
   }
 
   #checkSearch(host: SimHost, atMs: number, stored: Parameters<typeof searchTime>[2]): void {
-    const { revision, certainty } = searchTime(host.assembled.history.times, startedWallMs + atMs, stored);
+    const { revision, certainty } = finish(searchTime(host.assembled.history.times, startedWallMs + atMs, stored));
     if (certainty !== 'certain') return;
     const offsets = [...(this.#offsets.get(host.id)?.keys() ?? [])];
     const [fromMs = Number.NaN, toMs = Number.NaN] = [revision, revision + 1].map(

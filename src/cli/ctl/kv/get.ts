@@ -87,7 +87,10 @@ async function chosenRevision(session: Session): Promise<number> {
   if (session.isGiven('rev')) throw badArguments('`--time` and `--rev` cannot be set at the same time, choose one');
   const { revision, minRevision, time } = await revisionAt(session, 'time');
   if (revision === 0) {
-    const hint = minRevision > 0 ? `It was ${minRevision} or a later one.` : 'It may have been compacted.';
+    const hint =
+      minRevision > 0
+        ? `It was ${minRevision} or a later one.`
+        : 'It is before a compaction, or before the first write whose time was recorded.';
     throw new Failure(`the revision at ${time} is unknown\nHint: ${hint}`, exitCode.error);
   }
   session.output.err(`Reading revision ${revision}, which was current at ${time}.\n`);

@@ -1,0 +1,68 @@
+// Proves: a lookup reads a few records in each slice, and stops when its caller leaves or a snapshot replaces the data.
+import { deepEqual, equal, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { TaskQueue } from '../../base/tasks/task-queue.js';
+import type { WriteInfo } from '../../gen/api.js';
+import { MemoryValues } from '../../mvcc/memory-values.js';
+import { HistoryLookup, type HistoryLookupDeps } from './history-lookup.js';
+import { WriteHistory } from './write-history.js';
+
+const userOf = (revision: number) => (revision % 2 === 0 ? 'ada' : 'bob');
+const spread = Array.from({ length: 200 }, (_, i) => 2 + 499 * i);
+
+function start() {
+  const values = new MemoryValues();
+  const history = new WriteHistory(values, 1);
+  for (let revision = 2; revision < 100_000; revision++) history.wrote(revision, userOf(revision));
+  const scene = { taskQueue: new TaskQueue(), asker: { ended: false }, reads: 0, writes: [] as readonly WriteInfo[] };
+  const scanRecords = values.scanRecords.bind(values);
+  values.scanRecords = (...args) => {
+    scene.reads++;
+    scanRecords(...args);
+  };
+  const deps: Partial<HistoryLookupDeps> = {
+    history,
+    taskQueue: scene.taskQueue,
+    dater: { settle: (done) => done() },
+    store: { compactedRevision: 0 },
+    mode: { current: 'running' },
+    boundary: { run: (action) => action() },
+  };
+  new HistoryLookup(deps as HistoryLookupDeps).localWrites(spread, scene.asker, (writes) => {
+    scene.writes = writes;
+  });
+  return scene;
+}
+
+test('a lookup of spread revisions takes many slices', () => {
+  const scene = start();
+  equal(scene.reads, 0);
+  while (scene.writes.length === 0) {
+    scene.reads = 0;
+    scene.taskQueue.stepOwnTask();
+    ok(scene.reads <= 16, `${scene.reads} records in one slice`);
+  }
+  deepEqual(
+    scene.writes.map(({ user }) => user),
+    spread.map(userOf),
+  );
+});
+
+test('a lookup reads nothing for a caller that has left', () => {
+  const scene = start();
+  scene.asker.ended = true;
+  scene.taskQueue.stepOwnTask();
+  deepEqual([scene.reads, scene.writes], [0, []]);
+});
+
+test('a lookup that a snapshot interrupts knows nothing', () => {
+  const scene = start();
+  scene.taskQueue.stepOwnTask();
+  scene.taskQueue.pause();
+  scene.taskQueue.resume();
+  scene.taskQueue.stepOwnTask();
+  deepEqual(
+    scene.writes.map(({ user }) => user),
+    spread.map(() => ''),
+  );
+});

@@ -1,7 +1,7 @@
 // Proves: a rebalance moves the fewest streams that make the members even, and is suggested only if it would act.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { isEven, isSkewed, planRebalance } from './clients.js';
+import { hasLostStreams, isEven, isSkewed, planRebalance } from './clients.js';
 
 test('even means within 10 % of the mean, or as close as whole streams allow', () => {
   for (const streams of [[], [7], [0, 0, 0], [18, 20, 22], [1, 0, 0], [2, 2, 1]]) ok(isEven(streams), `${streams}`);
@@ -12,6 +12,11 @@ test('even means within 10 % of the mean, or as close as whole streams allow', (
     [46, 14, 0],
   ])
     ok(!isEven(streams), `${streams}`);
+});
+
+test('a round has lost streams if a quarter of the moved ones are missing', () => {
+  ok(hasLostStreams([6, 0, 0], 4, [2, 0, 0]) && hasLostStreams([3, 0, 0], 2, [1, 1, 0]));
+  ok(!hasLostStreams([60, 0, 0], 40, [20, 19, 19]) && !hasLostStreams([3, 0, 0], 0, [2, 0, 0]));
 });
 
 test('members above their share end the excess, and only those below it accept streams', () => {

@@ -1,10 +1,10 @@
 /** What a member reports about its clients, and the decisions of `quoratectl rebalance`. */
 
-/** `go` is etcd's Go client, `json` a client of the JSON gateway, and `v2` one of the v2 API. */
-export type ClientKind = 'go' | 'quorate' | 'json' | 'v2' | 'other';
+/** `go` is etcd's Go client, `proxy` our gRPC proxy, `json` a client of the JSON gateway, and `v2` one of the v2 API. */
+export type ClientKind = 'go' | 'quorate' | 'proxy' | 'json' | 'v2' | 'other';
 
 /** Whether a client is known to resume its watches. python-etcd3 never does, and npm's etcd3 not with an old token. */
-export const resumesWatches = (kind: ClientKind): boolean => kind === 'go' || kind === 'quorate';
+export const resumesWatches = (kind: ClientKind): boolean => kind === 'go' || kind === 'quorate' || kind === 'proxy';
 
 export type ClientConnection = {
   readonly address: string;
@@ -19,8 +19,8 @@ export type ClientConnection = {
   /** Watch streams, each of which carries any number of watches. */
   readonly streams: number;
   readonly watches: number;
-  /** The leases that it has granted or renewed within their TTL. */
-  readonly leases: number;
+  /** The leases that it has granted or renewed within their TTL. Null on a Unix socket, where clients have no address. */
+  readonly leases: number | null;
   /** Its busiest methods. On a busy member, the rates are estimated from a sample. */
   readonly methods: readonly { readonly name: string; readonly perSecond: number }[];
 };
@@ -69,6 +69,13 @@ export function isEven(streams: readonly number[]): boolean {
   const distances = streams.map((count) => Math.abs(count * streams.length - total));
   return distances.every((distance) => 10 * distance <= total || distance < streams.length);
 }
+
+/**
+ * Whether a round has lost streams. Clients also close streams by themselves, so a few that are missing prove nothing.
+ * `moved` streams have ended between the two counts.
+ */
+export const hasLostStreams = (before: readonly number[], moved: number, after: readonly number[]): boolean =>
+  moved > 0 && 4 * (sumOf(before) - sumOf(after)) >= moved;
 
 /** Whether `doctor` should suggest `rebalance`. Clients choose members at random, so small differences are normal. */
 export function isSkewed(streams: readonly number[]): boolean {

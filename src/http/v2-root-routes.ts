@@ -13,6 +13,8 @@ import { passwordCall } from './v2/access.js';
 const paths: ReadonlySet<string> = new Set([
   '/debug/pprof/heap.heapsnapshot',
   logLevelPath,
+  '/quorate/clients',
+  connectionsPath,
   ...clientActions.map((action) => `${connectionsPath}/${action}`),
 ]);
 

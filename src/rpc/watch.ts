@@ -18,7 +18,13 @@ import type { MemberApi } from '../member/ports/member-api.js';
 import type { EventBatch } from '../mvcc/watch/event-batch.js';
 import type { WatchHub } from '../mvcc/watch/hub.js';
 import { endOfGroup } from '../mvcc/watch/ranges.js';
-import { resumeRevisionOf, variantBit, type Watcher, type WatchSink, type WatchStream } from '../mvcc/watch/watcher.js';
+import {
+  needsProgressToResume,
+  variantBit,
+  type Watcher,
+  type WatchSink,
+  type WatchStream,
+} from '../mvcc/watch/watcher.js';
 import { type ErrorName, errors, statusText } from '../wire/errors.js';
 import { type Call, grpcCode, type Method } from '../wire/grpc/service.js';
 import { type WatchCreateRequest, WatchRequest } from '../wire/messages/watch-request.js';
@@ -261,13 +267,14 @@ export class WatchMethod implements Method {
 
   /**
    * Sends progress to each current watcher that has asked for it, or that could not resume without it. Others get none,
-   * because their programs may not expect a response without events. The ID -1 would crash npm's etcd3.
+   * because their programs may not expect a response without events: `etcdctl watch` prints it among the events.
+   * The ID -1 would crash npm's etcd3.
    */
   beforeEnd({ state: client }: Call): void {
     if (!(client instanceof ClientWatch) || !client.outbox.isEmpty) return;
     const { compactedRevision } = this.#hub.history;
     for (const watcher of client.stream.watchers.values()) {
-      const needsProgress = watcher.progressNotify || resumeRevisionOf(watcher) < compactedRevision;
+      const needsProgress = watcher.progressNotify || needsProgressToResume(watcher, compactedRevision);
       if (needsProgress && this.#hub.isCurrent(watcher))
         this.#responder.control(client.outbox, this.#member.revision, watcher.id, {});
     }

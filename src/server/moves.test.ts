@@ -1,6 +1,8 @@
 // Proves: a stop, a drain, a rebalance and a close end a watch only when its client can resume it without a loss.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
+import { thisMember, tokenOf } from '../auth/caller.js';
+import type { Guard } from '../auth/guard.js';
 import { utf8 } from '../base/bytes.js';
 import { WatchRequest, WatchResponse } from '../gen/api.js';
 import { KV, Lease } from '../gen/etcdserverpb/rpc_pb.js';
@@ -135,6 +137,21 @@ for (const [name, begin] of Object.entries(ways)) {
   });
 }
 
+test("a watcher that began directly after a change in its range gets progress, or Go's client would repeat that change", () => {
+  const setup = new Setup();
+  const stream = setup.watch(setup.open(setup.connect()), 'a');
+  setup.put('a');
+  setup.watch(stream, 'a');
+  setup.watch(stream, '', { key: Uint8Array.of(0), rangeEnd: utf8('b'), filters: [1] });
+  setup.watch(stream, 'b');
+  setup.put('c');
+  setup.watch(stream, 'c');
+  setup.put('c');
+  setup.mover.drain();
+  setup.pass(0);
+  deepEqual(stream.progress, ['1@4', '2@4']);
+});
+
 test('a stop waits only for a while, and sends no progress to a watcher that is behind', () => {
   const setup = new Setup();
   const pipe = setup.connect();
@@ -194,6 +211,32 @@ test('a drained member rejects three watch streams of a connection, and no keep-
   equal(setup.server.services.health.isServing, false);
   setup.mover.undrain();
   deepEqual([setup.open(setup.connect()).error, setup.server.services.health.isServing], [undefined, true]);
+});
+
+test('a drained member soon accepts a client that connects anew for each attempt', () => {
+  const setup = new Setup();
+  const attempt = (headers: Record<string, string>) => setup.open(setup.connect(), watchPath, headers).error;
+  attempt(agents.python);
+  setup.mover.drain();
+  equal(attempt(agents.python), moving);
+  setup.pass(roundMs);
+  deepEqual([attempt(agents.python), attempt(agents.go)], [undefined, moving]);
+});
+
+test('a rebalance spares a stream whose token has expired, and any that the proxy holds with a token', (t) => {
+  const setup = new Setup();
+  const { guard } = setup.server.assembled;
+  const proxy = { 'user-agent': 'quorate-proxy/1.0.0' };
+  const clients = [{ ...agents.go, token: 'old' }, { ...proxy, token: 'new' }, { ...agents.go, token: 'new' }, proxy];
+  const streams = clients.map((headers) => setup.open(setup.connect(), watchPath, headers));
+  const identify: Guard['identify'] = (call) => (tokenOf(call) === 'old' ? 'invalidAuthToken' : thisMember);
+  t.mock.method(guard, 'identify', identify);
+  setup.mover.shed(10);
+  setup.pass(0);
+  deepEqual(
+    streams.map(({ error }) => error),
+    [undefined, undefined, moving, moving],
+  );
 });
 
 test('undrain keeps a stream that had not caught up', () => {

@@ -114,6 +114,7 @@ export function memberServices(
   const mover: Mover = new Mover({
     connections,
     watch,
+    guard,
     nowMs,
     servedWatch: (): Method => methods.get('/etcdserverpb.Watch/Watch') ?? watch,
     drainedChanged(isDrained) {

@@ -52,7 +52,7 @@ export function Connections() {
                 <td>{visibleText(clientText(connection))}</td>
                 <td>{duration(connection.ageSeconds)}</td>
                 <td>{whole(connection.watches)}</td>
-                <td>{whole(connection.leases)}</td>
+                <td>{connection.leases === null ? '–' : whole(connection.leases)}</td>
                 <td>{methodsText(connection)}</td>
               </tr>
             ))}

@@ -9,6 +9,9 @@ import { exitCode, Failure, goErrorText } from './failure.js';
 import { requestAt } from './metrics.js';
 import type { Session } from './session.js';
 
+/** The first endpoint that was tried does not have the route. */
+export class RouteMissing extends Failure {}
+
 export class QuorateApi {
   readonly #session: Session;
   /** Names the requested information in error messages. */
@@ -26,6 +29,7 @@ export class QuorateApi {
 
   async fetch(method: string, path: string, timeoutMs = this.#session.durationMs('command-timeout')): Promise<unknown> {
     let [reason, isDenied] = ['', false];
+    let firstStatus: number | undefined;
     for (const endpoint of new Set([...this.#endpoints, ...(await endpointsOf(this.#session))])) {
       const send = () =>
         requestAt(this.#session, endpoint, {
@@ -37,6 +41,7 @@ export class QuorateApi {
         }).catch((cause: unknown) => ({ status: 0, body: goErrorText(cause) }));
       let reply = await send();
       if ([401, 403].includes(reply.status) && (await this.#logIn())) reply = await send();
+      firstStatus ??= reply.status;
       if (reply.status === 200) {
         this.#endpoints = [endpoint];
         return parseJson(reply.body);
@@ -48,7 +53,12 @@ export class QuorateApi {
       isDenied = reply.status === 403;
       reason = `${endpoint}: ${reply.status === 404 ? 'the endpoint is etcd or a proxy' : reply.body.trim().slice(0, 400)}`;
     }
-    throw new Failure(visibleText(`cannot fetch ${this.#subject} from ${reason}`), exitCode.error);
+    const text = visibleText(`cannot fetch ${this.#subject} from ${reason}`);
+    // A port that serves only gRPC responds in HTTP/2, or closes the connection.
+    const hint = /socket hang up$|Parse Error/.test(reason)
+      ? '\nHint: if members have --listen-client-http-urls, add those URLs to --endpoints.'
+      : '';
+    throw new (firstStatus === 404 ? RouteMissing : Failure)(text + hint, exitCode.error);
   }
 
   async #logIn(): Promise<boolean> {

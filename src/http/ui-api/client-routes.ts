@@ -47,7 +47,8 @@ function problemIn(report: RepairReport): string | null {
 }
 
 export function clientsReport(sources: ClientSources, deps: Member, limit: number): ClientsReport {
-  const loadOf = ({ watches, leases, methods }: ClientConnection) => watches + leases + (methods[0]?.perSecond ?? 0);
+  const loadOf = ({ watches, leases, methods }: ClientConnection) =>
+    watches + (leases ?? 0) + (methods[0]?.perSecond ?? 0);
   const all = sources.connections.list().sort((a, b) => loadOf(b) - loadOf(a));
   return { ...summaryOf(sources, deps), connections: all.slice(0, limit), omitted: Math.max(0, all.length - limit) };
 }
@@ -63,26 +64,30 @@ function ownConnections(sources: ClientSources, deps: Member, query: URLSearchPa
 
 /** Each returns the fields that it adds to the summary, or why the request is invalid. */
 const actions = {
-  drain: (mover) => {
+  drain: ({ mover }) => {
     mover.drain();
     return {};
   },
-  undrain: (mover) => {
+  undrain: ({ mover }) => {
     mover.undrain();
     return {};
   },
-  close: (mover, query) => {
+  close: ({ mover, connections }, query) => {
     const address = query.get('address');
-    return address === null ? 'address is missing' : { closed: mover.close(address) };
+    if (address === null) return 'address is missing';
+    const closed = connections.list().filter((each) => each.address === address).length;
+    if (closed > 1) return `${closed} connections have this address, so none was closed`;
+    mover.close(address);
+    return { closed };
   },
-  rebalance: (mover, query) => {
+  rebalance: ({ mover }, query) => {
     const [move, full] = [query.get('move') ?? '', query.get('full') ?? ''];
     if (!/^\d+$/.test(move)) return 'move is not a number';
     if (full !== 'true' && full !== 'false') return 'full must be true or false';
     mover.beginRound(full === 'true');
     return { moved: mover.shed(Number(move)) };
   },
-} satisfies Record<string, (mover: Mover, query: URLSearchParams) => Record<string, number> | string>;
+} satisfies Record<string, (sources: ClientSources, query: URLSearchParams) => Record<string, number> | string>;
 
 export type ClientAction = keyof typeof actions;
 export const clientActions = Object.keys(actions) as ClientAction[];
@@ -100,7 +105,7 @@ export function serveClients(
   const member = query.get('member') ?? (action === 'list' ? id : '');
   if (member !== id) return { status: 409, error: `the parameter member must be this member's ID, ${id}` };
   if (action === 'list') return { json: ownConnections(sources, deps, query) };
-  const fields = actions[action](sources.mover, query);
+  const fields = actions[action](sources, query);
   if (typeof fields === 'string') return { status: 400, error: fields };
   return { json: { ...summaryOf(sources, deps), ...fields } };
 }

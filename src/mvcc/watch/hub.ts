@@ -29,6 +29,7 @@ import { CatchUpRounds } from './catch-up-rounds.js';
 import { EventCollector } from './event-collector.js';
 import { EventSender, type UnreadMemory } from './event-sender.js';
 import { defaultHubLimits, type HubLimits } from './hub-limits.js';
+import { NewestKeys } from './newest-keys.js';
 import { Ranges } from './ranges.js';
 import { skipToNextChange } from './round-picker.js';
 import { Watcher, type WatcherGroup, type WatchSink, WatchStream } from './watcher.js';
@@ -63,6 +64,7 @@ export class WatchHub implements ChangeListener {
   watchers = 0;
   readonly rounds: CatchUpRounds;
   readonly history: History;
+  readonly #newestKeys: NewestKeys;
   readonly #sender: EventSender;
   readonly #ranges = new Ranges();
   /** Events of the current transaction. */
@@ -79,6 +81,7 @@ export class WatchHub implements ChangeListener {
   constructor(history: History, overrides: Partial<HubLimits> = {}, thread = new ThreadTime()) {
     const limits = { ...defaultHubLimits, ...overrides };
     this.history = history;
+    this.#newestKeys = new NewestKeys(history);
     this.#sender = new EventSender(limits, thread, (watcher, list, liveRev) =>
       this.rounds.postpone(watcher, list, liveRev),
     );
@@ -147,6 +150,7 @@ export class WatchHub implements ChangeListener {
     this.#updateCounts(watcher, 1);
     const revision = this.history.revision;
     watcher.firstRevision = startRevision || revision;
+    watcher.followsOwnChange = startRevision === 0 && this.#newestKeys.mayTouch(spec.key, spec.end);
     if (startRevision === 0 || startRevision > revision) {
       watcher.next = Math.max(startRevision, revision + 1);
       this.#markSynced(watcher);

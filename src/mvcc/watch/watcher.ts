@@ -46,6 +46,8 @@ export class Watcher {
   isIdle = true;
   /** The revision at which its client would resume if it had been sent nothing. */
   firstRevision = 0;
+  /** It began "now", directly after a change in its range. */
+  followsOwnChange = false;
 
   constructor(
     readonly stream: WatchStream,
@@ -62,10 +64,16 @@ export class Watcher {
   }
 }
 
-/** A lower bound of the revision at which the client of a synced watcher would resume. */
-export function resumeRevisionOf({ firstRevision, group, variant }: Watcher): number {
+/**
+ * Whether the client of a synced watcher needs a progress notification to resume it correctly. Without one, it resumes
+ * after its last event, which may be compacted. If it has had no event, Go's client resumes at the revision in the
+ * response that created the watcher, and so receives the change that came just before the watch.
+ */
+export function needsProgressToResume(watcher: Watcher, compactedRevision: number): boolean {
+  const { firstRevision, followsOwnChange, group, variant } = watcher;
   const isFiltered = (variant & (variantBit.noPut | variantBit.noDelete)) !== 0;
-  return Math.max(firstRevision, isFiltered ? 0 : group.lastRevision);
+  const resumesFrom = Math.max(firstRevision, isFiltered ? 0 : group.lastRevision);
+  return resumesFrom < compactedRevision || (followsOwnChange && resumesFrom === firstRevision);
 }
 
 /** A doubly linked list of watchers. Adding and removing one takes constant time. */

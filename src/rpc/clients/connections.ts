@@ -11,6 +11,8 @@ import type { WatchMethod } from '../watch.js';
 
 const agentLengthMax = 100;
 const methodsMax = 3;
+/** The address that all clients of a Unix socket have. */
+const unixPeer = '@';
 /** Rates cover the previous period and the current one. */
 const periodMs = 10_000;
 
@@ -36,6 +38,7 @@ export interface Http1Client {
 export function kindOf(call: Headers): ClientKind {
   const agent = call.metadata('user-agent') ?? '';
   if (agent.startsWith('quorate-client/')) return 'quorate';
+  if (agent.startsWith('quorate-proxy/')) return 'proxy';
   const isForEtcd = (call.metadata('client-api-version') ?? call.metadata('hasleader')) !== undefined;
   if (agent.includes('grpc-go/') && isForEtcd) return 'go';
   return 'other';
@@ -131,7 +134,7 @@ export class Connections {
       rows.set(connection, {
         address: info.peer,
         ageSeconds: Math.max(0, Math.floor((nowMs - openedMs) / 1000)),
-        leases: leases.get(info.peer) ?? 0,
+        leases: info.peer === unixPeer ? null : (leases.get(info.peer) ?? 0),
         user: (caller?.username ?? activity?.user) || info.commonName || '',
         kind: activity?.kind ?? 'other',
         agent: (isHttp2 ? (activity?.agent ?? '') : connection.agent).slice(0, agentLengthMax),
@@ -144,8 +147,9 @@ export class Connections {
     for (const { call, stream } of this.#deps.watch.openStreams) {
       const row = rows.get(call.connection ?? call.httpConnection);
       if (call.ended || row === undefined) continue;
-      // A stream without watchers has not been identified yet.
-      if (row.kind === 'other') row.kind = call.connection === undefined ? 'json' : kindOf(call);
+      // Other calls of the same client may lack the headers that identify it.
+      if (call.connection !== undefined) row.kind = kindOf(call);
+      else if (row.kind === 'other') row.kind = 'json';
       row.streams++;
       row.watches += stream.watchers.size;
     }

@@ -9,8 +9,12 @@
  * 4. End the Watch and LeaseKeepAlive streams as unavailable.
  *
  * A member that wants no watches rejects only the first few streams of each connection, because a client that keeps
- * trying has no other member. It never rejects another call, or such a client would lose its leases.
+ * trying has no other member. Clients such as npm's etcd3 make a new connection for each attempt, so those that are not
+ * known are rejected only for a few seconds. A member never rejects another call, or a client with
+ * one endpoint would lose its leases.
  */
+import { tokenOf } from '../../auth/caller.js';
+import type { Guard } from '../../auth/guard.js';
 import { resumesWatches } from '../../diagnosis/clients.js';
 import { errors } from '../../wire/errors.js';
 import { ServerConnection } from '../../wire/grpc/server-connection.js';
@@ -28,6 +32,7 @@ type Client = ServerConnection | Call;
 export interface MoverDeps {
   readonly connections: Pick<Connections, 'open' | 'http1'>;
   readonly watch: Pick<WatchMethod, 'openStreams'>;
+  readonly guard: Pick<Guard, 'identify'>;
   /** The Watch method with its admission checks. */
   servedWatch(): Method;
   drainedChanged(isDrained: boolean): void;
@@ -41,6 +46,8 @@ export class Mover {
   #rejections = new WeakMap<object, number>();
   #isDrained = false;
   #fullUntilMs = Number.NEGATIVE_INFINITY;
+  /** When a drain last moved a client. */
+  #movedMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: MoverDeps) {
     this.#deps = deps;
@@ -81,16 +88,14 @@ export class Mover {
     this.#deps.drainedChanged(isDrained);
   }
 
-  /** Moves the clients at this address, and returns their number. */
-  close(address: string): number {
+  /** Moves the client at this address. */
+  close(address: string): void {
     const clients = this.#clients().filter((each) => (isConnection(each) ? each.info : each).peer === address);
     for (const client of clients) this.#waiting.set(client, 'close');
     this.tick();
     // Such a connection closes after its current response, which may be a watch stream that is still catching up.
     const http1 = [...this.#deps.connections.http1].filter(({ info }) => info.peer === address);
     for (const connection of http1) connection.closeWhenIdle();
-    return new Set([...clients.map((each) => (isConnection(each) ? each : (each.httpConnection ?? each))), ...http1])
-      .size;
   }
 
   /** Begins a round of `rebalance`. A full member rejects the new streams of clients that are known to resume. */
@@ -105,7 +110,12 @@ export class Mover {
    */
   shed(count: number): number {
     const method = this.#deps.servedWatch();
-    const chosen = new Set(this.movableStreams.filter((call) => !method.isBehind?.(call)).slice(0, count));
+    const chosen = new Set<Call>();
+    for (const call of this.movableStreams) {
+      if (chosen.size === count) break;
+      // A stream outlives its token, and its client may be unable to get another. The check renews a simple token.
+      if (!method.isBehind?.(call) && typeof this.#deps.guard.identify(call) !== 'string') chosen.add(call);
+    }
     const staying = new Set(this.streams.filter((call) => !chosen.has(call)).map(({ connection }) => connection));
     for (const call of chosen) {
       // Behind a load balancer, only a new connection can reach another member.
@@ -118,7 +128,10 @@ export class Mover {
   /** Rejects a new watch stream if its client should try another member. */
   rejectIfUnwanted(call: Call): boolean {
     const { connection } = call;
-    const isUnwanted = this.#isDrained || (this.#deps.nowMs() < this.#fullUntilMs && isMovable(call));
+    const nowMs = this.#deps.nowMs();
+    const isUnwanted = this.#isDrained
+      ? resumesWatches(kindOf(call)) || nowMs < this.#movedMs + roundMs
+      : nowMs < this.#fullUntilMs && isMovable(call);
     if (!isUnwanted || connection === undefined) return false;
     const rejections = this.#rejections.get(connection) ?? 0;
     if (rejections >= rejectionsMax) return false;
@@ -128,7 +141,11 @@ export class Mover {
   }
 
   tick(): void {
-    for (const client of this.#waiting.keys()) if (this.#tryMove(client)) this.#waiting.delete(client);
+    for (const [client, reason] of this.#waiting) {
+      if (!this.#tryMove(client)) continue;
+      this.#waiting.delete(client);
+      if (reason === 'drain') this.#movedMs = this.#deps.nowMs();
+    }
   }
 
   #clients(): Client[] {
@@ -147,7 +164,11 @@ export class Mover {
 
 const isConnection = (client: unknown): client is ServerConnection => client instanceof ServerConnection;
 
-const isMovable = (call: Call): boolean => isConnection(call.connection) && resumesWatches(kindOf(call));
+/** If another member rejects a token, the proxy passes the move on to its own client, which may be of any kind. */
+function isMovable(call: Call): boolean {
+  const kind = kindOf(call);
+  return isConnection(call.connection) && resumesWatches(kind) && !(kind === 'proxy' && tokenOf(call) !== undefined);
+}
 
 /** Watch and LeaseKeepAlive are the only bidirectional methods. */
 const streamsOf = ({ http2 }: ServerConnection) =>

@@ -1,5 +1,5 @@
 // Proves: `quoratectl clients` lists and closes the clients of the JSON gateway and of v2, also on a separate HTTP port.
-import { deepEqual, equal, match } from 'node:assert/strict';
+import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { once } from 'node:events';
 import { Agent, request } from 'node:http';
 import { text } from 'node:stream/consumers';
@@ -66,7 +66,7 @@ for (const hasHttpPort of [false, true])
     deepEqual([left['writer/1'], left['watcher/1'], left['scraper/1'].isClosing], [undefined, undefined, false]);
   });
 
-test("v2's clients are listed, but not its users while everyone may see the list", async (t) => {
+test("v2's clients are listed, but only to its root", async (t) => {
   const { url, list } = await start(t, false);
   const [admin, writer, watcher] = ['admin/1', 'writer/1', 'watcher/1'].map((name) => httpClient(t, url, name));
   await text(
@@ -78,7 +78,8 @@ test("v2's clients are listed, but not its users while everyone may see the list
   const asRoot = { Authorization: `Basic ${btoa('root:secret')}` };
   await text(await writer('PUT', '/v2/keys/a?value=1', '', asRoot));
   (await watcher('GET', '/v2/keys/b?wait=true', '', asRoot)).on('error', () => {});
-  const rows = await list();
+  await rejects(list(), /needs the name and password of a v2 user/);
+  const rows = await list('--user=root:secret ');
   deepEqual(
     ['writer/1', 'watcher/1'].map((name) => summaryOf(rows[name])),
     ['v2 user= streams=0 watches=0 leases=0 PUT', 'v2 user= streams=0 watches=1 leases=0 Watch'],

@@ -1,7 +1,8 @@
 // Proves: `member drain` and `rebalance` notice a voter that responds to clients, but cannot help or serve them.
 import { equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
-import { startCluster } from '../../harness/cluster.js';
+import { createCluster, startCluster } from '../../harness/cluster.js';
+import { freePort } from '../../harness/member.js';
 import { run } from '../../harness/processes.js';
 import { commandOf } from '../../harness/programs.js';
 import { waitFor } from '../../harness/wait.js';
@@ -32,4 +33,19 @@ test('no watch is moved while a voter is cut off', async (t) => {
     return result.code === 1 && result;
   });
   match(stderr, new RegExp(`nothing was moved.*: ${lonely.name} (has no leader|is not connected)`));
+  match((await ctl(cluster, `member drain ${other.name}`)).stderr, /do not stop .*\nIt was not drained/);
+  equal((await fetch(`${other.url}/readyz`)).status, 200);
+});
+
+test('a voter whose state cannot be read does not count', async (t) => {
+  const cluster = await createCluster(t);
+  const httpUrls = [];
+  for (const member of cluster.members) {
+    httpUrls.push(`http://127.0.0.1:${await freePort()}`);
+    member.flags = [...member.flags, `--listen-client-http-urls=${httpUrls.at(-1)}`];
+  }
+  await cluster.boot();
+  const { code, stderr } = await ctl({ urls: [cluster.urls[0], httpUrls[0]] }, 'member drain m1');
+  match(stderr, /do not stop m1: .*m2 is in an unknown state.*--listen-client-http-urls/s);
+  equal(code, 1);
 });

@@ -69,7 +69,7 @@ export const clientsCommand: Command = {
           clientText(each),
           methodsText(each) || '-',
           durationParts(each.ageSeconds).join(' '),
-          ...[each.streams, each.watches, each.leases].map(String),
+          ...[each.streams, each.watches, each.leases ?? '-'].map(String),
         ]),
       ),
       json: { members: reports.map(({ member, result }) => ({ name: member.info.name, ...result })) },

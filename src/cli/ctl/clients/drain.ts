@@ -9,7 +9,7 @@ import { resolveMemberId } from '../cluster/member-argument.js';
 import { connectionFlagsOf } from '../context/connection-flags.js';
 import { badFeature, exitCode, Failure } from '../failure.js';
 import { inSession, type Session } from '../session.js';
-import { whyNeeded } from './health-check.js';
+import { whyNeeded, whyStillNeeded } from './health-check.js';
 import { checkedMembers, findMemberClients, type MemberClients } from './member-clients.js';
 import { poll } from './poll.js';
 
@@ -38,9 +38,9 @@ export function printResult(session: Session, lines: readonly string[], json: ob
   );
 }
 
-async function drain(member: MemberClients, mayHandOver: boolean): Promise<ClientsSummary> {
+async function drain(member: MemberClients): Promise<ClientsSummary> {
   await member.act('drain');
-  const isDone = ({ waiting, isLeader }: ClientsSummary) => waiting === 0 && !(isLeader && mayHandOver);
+  const isDone = ({ waiting, isLeader }: ClientsSummary) => waiting === 0 && !isLeader;
   await poll(() => member.summary(), isDone, drainTimeoutMs);
   // Go's client takes its endpoints in turn, so a few of its streams come back although they have a choice.
   for (let round = 0; ; round++) {
@@ -51,19 +51,12 @@ async function drain(member: MemberClients, mayHandOver: boolean): Promise<Clien
   }
 }
 
-/** Returns why the member cannot be stopped now, if so. */
-async function checkStop(session: Session, id: string): Promise<string | undefined> {
-  const all = await checkedMembers(await findMemberClients(session));
-  const member = all.find((each) => each.id === id);
-  return member && whyNeeded(member, all);
-}
-
 export const drainCommand: Command = {
   use: 'drain <member>',
   short: 'Moves the leadership and the watches away from a member',
   long: `Hands over the member's leadership, moves its watches to other members, and makes its /readyz fail. This lasts until "member undrain" or a restart.
 
-It exits with 1 if stopping the member now would lose the quorum.`,
+It exits with 1 if stopping the member would lose the quorum. If that is clear from the start, it changes nothing.`,
   isExtension: true,
   flags: [],
   run: inSession(async (session) => {
@@ -71,10 +64,11 @@ It exits with 1 if stopping the member now would lose the quorum.`,
     requireSimpleOrJson(session);
     const all = await findMemberClients(session);
     const member = await memberIn(session, all, word);
-    const mayHandOver = all.some(({ info }) => info !== member.info && !info.isLearner && info.status !== undefined);
-    const summary = await drain(member, mayHandOver);
-    const reason = await checkStop(session, summary.id);
     const { name } = member;
+    const before = whyNeeded(idToHex(member.info.id), await checkedMembers(all));
+    if (before !== undefined) throw new Failure(`do not stop ${name}: ${before}\nIt was not drained.`, exitCode.error);
+    const summary = await drain(member);
+    const reason = whyStillNeeded(summary.id, await checkedMembers(await findMemberClients(session)));
     const undrain = connectionFlagsOf(session)(shellCommand('quoratectl member undrain', summary.id));
     printResult(
       session,

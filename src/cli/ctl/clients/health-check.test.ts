@@ -1,7 +1,7 @@
 // Proves: `member drain` allows a stop only if the other voters are a working quorum, and `rebalance` needs them all.
 import { equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
-import { type CheckedMember, whyNeeded, whyUnsafeToMove } from './health-check.js';
+import { type CheckedMember, whyNeeded, whyStillNeeded, whyUnsafeToMove } from './health-check.js';
 
 const status = { leader: 'a', term: 2, behindEntries: 0 };
 const summary = { isDrained: false, problem: null, unreached: [], needingSnapshot: [] };
@@ -12,16 +12,16 @@ const voter = (id: string, fields: Partial<CheckedMember> = {}): CheckedMember =
 const [a, b, c] = [voter('a'), voter('b'), voter('c')];
 
 test('three voters can spare one, and five a second', () => {
-  equal(whyNeeded(c, [a, b, c]), undefined);
-  equal(whyNeeded(c, [a, b, c, voter('d'), voter('e', { status: undefined })]), undefined);
-  equal(whyNeeded(c, [voter('a', { summary: undefined }), voter('b', { summary: undefined }), c]), undefined);
+  equal(whyNeeded('c', [a, b, c]), undefined);
+  equal(whyNeeded('c', [a, b, c, voter('d'), voter('e', { status: undefined })]), undefined);
+  equal(whyNeeded('c', [voter('a', { summary: undefined }), voter('b', { summary: undefined }), c]), undefined);
 });
 
 test('a learner is never needed, and never helps', () => {
   const learner = voter('l', { isLearner: true });
-  equal(whyNeeded(learner, [voter('a', { status: undefined }), learner]), undefined);
-  equal(whyNeeded(b, [a, b, learner]), 'the quorum is 2 of 2 voters, and 1 would be left');
-  equal(whyNeeded(a, [a]), 'the quorum is 1 of 1 voters, and 0 would be left');
+  equal(whyNeeded('l', [voter('a', { status: undefined }), learner]), undefined);
+  equal(whyNeeded('b', [a, b, learner]), 'the quorum is 2 of 2 voters, and 1 would be left');
+  equal(whyNeeded('a', [a]), 'the quorum is 1 of 1 voters, and 0 would be left');
   equal(whyUnsafeToMove([a, b, c, { ...learner, status: undefined }]), undefined);
 });
 
@@ -40,16 +40,17 @@ const faults: Record<string, readonly [leader: Partial<CheckedMember>, follower:
 test('a voter that does not keep up with the leader prevents a stop and a rebalance', () => {
   for (const [reason, [leader, follower]] of Object.entries(faults)) {
     const all = [voter('a', leader), voter('b', follower), c];
-    for (const found of [whyNeeded(c, all), whyUnsafeToMove(all)]) match(found ?? '', new RegExp(reason));
+    for (const found of [whyNeeded('c', all), whyUnsafeToMove(all)]) match(found ?? '', new RegExp(reason));
   }
 });
 
 test('a drained voter prevents a stop, but no rebalance', () => {
   const all = [a, voter('b', { summary: { ...summary, isDrained: true } }), c];
-  match(whyNeeded(c, all) ?? '', /b is drained too/);
+  match(whyNeeded('c', all) ?? '', /b is drained too/);
   equal(whyUnsafeToMove(all), undefined);
 });
 
 test('a member that still leads must not be stopped', () => {
-  match(whyNeeded(a, [a, b, c]) ?? '', /it still leads/);
+  equal(whyNeeded('a', [a, b, c]), undefined);
+  match(whyStillNeeded('a', [a, b, c]) ?? '', /it still leads/);
 });

@@ -36,22 +36,25 @@ function whyUnhealthy({ id, status, summary }: CheckedMember, leader: CheckedMem
   return status.behindEntries > thresholds.lagEntries ? `is ${status.behindEntries} entries behind` : undefined;
 }
 
-/** Returns why `member` must keep running, or undefined if it can be stopped. `all` includes it. */
-export function whyNeeded(member: CheckedMember, all: readonly CheckedMember[]): string | undefined {
-  if (member.isLearner) return undefined;
+/** Returns why the member `memberId` must keep running, or undefined if the other voters are a healthy quorum. */
+export function whyNeeded(memberId: string, all: readonly CheckedMember[]): string | undefined {
+  if (all.some(({ id, isLearner }) => id === memberId && isLearner)) return undefined;
   const leader = leaderAmong(all);
-  const voters = all.filter(({ id, isLearner }) => !isLearner && id !== member.id);
+  const voters = all.filter(({ id, isLearner }) => !isLearner && id !== memberId);
   const reasons = voters.flatMap((voter) => {
     // A drained voter still votes, but someone is about to stop it.
     const reason = whyUnhealthy(voter, leader) ?? (voter.summary?.isDrained ? 'is drained too' : undefined);
     return reason === undefined ? [] : `${voter.name} ${reason}`;
   });
   const [left, needed] = [voters.length - reasons.length, quorumOf(voters.length + 1)];
-  if (left < needed)
-    return [`the quorum is ${needed} of ${voters.length + 1} voters, and ${left} would be left`, ...reasons].join('; ');
-  // That the others reach this member does not show that they reach each other.
-  return leader?.id === member.id ? 'it still leads, because no other voter could take over' : undefined;
+  if (left >= needed) return undefined;
+  return [`the quorum is ${needed} of ${voters.length + 1} voters, and ${left} would be left`, ...reasons].join('; ');
 }
+
+/** Like `whyNeeded`, after a drain. That the others follow this member does not show that they reach each other. */
+export const whyStillNeeded = (memberId: string, all: readonly CheckedMember[]): string | undefined =>
+  whyNeeded(memberId, all) ??
+  (leaderAmong(all)?.id === memberId ? 'it still leads, because no other voter could take over' : undefined);
 
 /**
  * Returns why no watch may be moved now, or undefined. A client chooses its next member itself. At one that is cut off

@@ -6,7 +6,7 @@ import type { ClientAction } from '../../../http/ui-api/client-routes.js';
 import { entriesBehind } from '../diagnostics/diagnosis.js';
 import { fetchMemberInfo, findMembers, type MemberInfo, withoutForeign } from '../diagnostics/member-info.js';
 import { exitCode, Failure, goErrorText, isExpected } from '../failure.js';
-import { QuorateApi } from '../quorate-api.js';
+import { QuorateApi, RouteMissing } from '../quorate-api.js';
 import type { Session } from '../session.js';
 import type { CheckedMember } from './health-check.js';
 
@@ -52,6 +52,18 @@ export async function findMemberClients(session: Session): Promise<MemberClients
   return infos.map((info) => new MemberClients(session, own.includes(info) ? info : { ...info, status: undefined }));
 }
 
+/** etcd and older releases have no summary, and cannot be drained. After any other error, the state is unknown. */
+function unknownSummary(cause: unknown): CheckedMember['summary'] {
+  if (!isExpected(cause)) throw cause;
+  if (cause instanceof RouteMissing) return undefined;
+  return {
+    isDrained: false,
+    problem: `is in an unknown state: ${goErrorText(cause)}`,
+    unreached: [],
+    needingSnapshot: [],
+  };
+}
+
 /** Adds each member's summary to its status. */
 export function checkedMembers(members: readonly MemberClients[]): Promise<CheckedMember[]> {
   const infos = members.map(({ info }) => info);
@@ -63,7 +75,7 @@ export function checkedMembers(members: readonly MemberClients[]): Promise<Check
       name: member.name,
       isLearner,
       status: status && { leader, term: status.raftTerm, behindEntries: entriesBehind(member.info, infos) },
-      summary: await member.summary().catch((cause: unknown) => (isExpected(cause) ? undefined : Promise.reject(cause))),
+      summary: await member.summary().catch(unknownSummary),
     };
   };
   return Promise.all(members.map(describe));

@@ -1,5 +1,5 @@
 /** `quoratectl rebalance`. `diagnosis/clients.ts` decides what moves. */
-import { isEven, planRebalance } from '../../../diagnosis/clients.js';
+import { hasLostStreams, isEven, planRebalance } from '../../../diagnosis/clients.js';
 import type { Command } from '../../command-tree.js';
 import { limitArguments } from '../argument-limit.js';
 import { exitCode, Failure } from '../failure.js';
@@ -51,16 +51,20 @@ It moves nothing while a voter is unhealthy. It exits with 1 then, or if the str
     const voters = (await findMemberClients(session)).filter(({ info }) => !info.isLearner);
     const danger = whyUnsafeToMove(await checkedMembers(voters));
     if (danger !== undefined)
-      throw new Failure(`nothing was moved, because a watch could end up at an unhealthy member: ${danger}`, exitCode.error);
+      throw new Failure(
+        `nothing was moved, because a watch could end up at an unhealthy member: ${danger}`,
+        exitCode.error,
+      );
     const found = (await askEach(session, voters, (member) => member.summary())).filter(
       ({ result }) => !result.isDrained,
     );
     if (found.length === 0) throw new Failure('every voter is drained', exitCode.error);
     const members = found.map(({ member }) => member);
     const before = found.map(({ result }) => result.movableStreams);
-    let [after, moved, rounds] = [before, 0, 0];
-    for (; rounds < roundsMax && !isEven(after); rounds++) {
+    let [after, moved, rounds, hasLost] = [before, 0, 0, false];
+    for (; rounds < roundsMax && !isEven(after) && !hasLost; rounds++) {
       const round = await runRound(members, after);
+      hasLost = hasLostStreams(after, round.moved, round.after);
       after = round.after;
       moved += round.moved;
     }
@@ -77,9 +81,14 @@ It moves nothing while a voter is unhealthy. It exits with 1 then, or if the str
         rounds,
       },
     );
+    if (hasLost)
+      throw new Failure(
+        `stopped, because ${sumOf(before) - sumOf(after)} of the moved streams have not come back to these members\nHint: check the logs of their clients, which may have failed to resume.`,
+        exitCode.error,
+      );
     if (!isEven(after))
       throw new Failure(
-        'the streams are still uneven\nHint: a stream moves only when it has caught up, and only to an endpoint that its client knows.',
+        'the streams are still uneven\nHint: a stream moves only when it has caught up and its token is still valid, and only to an endpoint that its client knows.',
         exitCode.error,
       );
   }),

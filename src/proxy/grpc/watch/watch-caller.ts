@@ -1,9 +1,13 @@
 /** Makes the upstream calls for watches. Applies the proxy's namespace to requests, and leaves events encoded. */
 import type { Bytes } from '../../../base/bytes.js';
 import type { Init, Method } from '../../../base/message-table.js';
+import { productVersion } from '../../../base/version.js';
 import type { Caller, CallOptions, Stream, StreamEvents } from '../../../client/caller.js';
 import type { Namespace } from '../namespace.js';
 import { decodeUpstream } from './event-batch.js';
+
+/** Tells members that a stream's token may be that of a client, which the proxy cannot renew. */
+const headers = { 'user-agent': `quorate-proxy/${productVersion}` };
 
 export class WatchCaller implements Caller {
   constructor(
@@ -23,7 +27,7 @@ export class WatchCaller implements Caller {
     options?: CallOptions,
   ): Stream<Request> {
     const decoding = { ...method, decodeResponse: (bytes: Bytes) => decodeUpstream(bytes, this.namespace) };
-    const stream = this.caller.open(decoding, events, options);
+    const stream = this.caller.open(decoding, events, { ...options, headers });
     return {
       send: (request) => stream.send(this.#withNamespace(request)),
       halfClose: () => stream.halfClose(),

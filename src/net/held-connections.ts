@@ -4,10 +4,11 @@
  * before the server's preface, such as Go's, stay connected.
  */
 import type { Socket } from 'node:net';
+import { tlsHandshake } from './tls/client-hello.js';
 
 /** The default request timeout: any write may be in flight this long. */
 const staleMs = 7_000;
-const [tlsHandshake, prefaceBytes, frameHeadBytes, headersFrame] = [0x16, 24, 9, 1];
+const [prefaceBytes, frameHeadBytes, headersFrame] = [24, 9, 1];
 
 interface Held {
   readonly sinceMs: number;
@@ -63,12 +64,6 @@ export class HeldConnections {
   close(): void {
     for (const socket of this.#held.keys()) socket.destroy();
   }
-}
-
-/** Whether `bytes` is a complete TLS ClientHello that permits HTTP/1.1. That of a gRPC client offers only HTTP/2. */
-export function offersHttp1(bytes: Buffer): boolean {
-  const isHello = bytes[0] === tlsHandshake && bytes.length > 5 && bytes.length >= 5 + bytes.readUInt16BE(3);
-  return isHello && (bytes.includes('\x08http/1.1') || !bytes.includes('\x02h2'));
 }
 
 /** The path of the HTTP/1 request in `bytes`, if that is a GET or a HEAD. */

@@ -23,13 +23,14 @@ import { takeOver } from './accepted-socket.js';
 import { addressKey, addressOfUrl, isSecure, type NetAddress, printAddress, resolveAddress } from './address.js';
 import { bind } from './bind.js';
 import type { ConnectionLimiter } from './connection-limiter.js';
-import { HeldConnections, offersHttp1, readPathOf } from './held-connections.js';
+import { HeldConnections, readPathOf } from './held-connections.js';
 import type { Http1Server } from './http1/server.js';
 import { Http2Socket } from './http2-socket.js';
 import { IdleTicker } from './idle-ticker.js';
 import { ProtocolSniffer, type SniffedProtocol } from './protocol-sniffer.js';
 import { connectionInfoOf, isEncrypted } from './socket-info.js';
 import { SocketLink } from './socket-link.js';
+import { isBrowserHello } from './tls/client-hello.js';
 import { Handshakes } from './tls/handshakes.js';
 import { rawSocketOf } from './tls/tls-alert.js';
 import { hasCertificate, type TlsSettings } from './tls/tls-settings.js';
@@ -141,9 +142,12 @@ export class Listener {
     this.#early = undefined;
   }
 
-  /** A TLS connection is released twice: for its handshake, and when its request is known. */
+  /**
+   * A browser's TLS connection is released twice: for its handshake, and when its request is known. Other clients wait
+   * in the handshake. Past it they would send their write, which could be applied after they have given up.
+   */
   #releaseEarly({ servesPath }: EarlyServer): void {
-    this.#held.releaseIf((received) => offersHttp1(received) || servesPath(readPathOf(received) ?? ''));
+    this.#held.releaseIf((received) => isBrowserHello(received) || servesPath(readPathOf(received) ?? ''));
   }
 
   /** Sets whether connections are held until `serve`. If false, both held and new connections are closed. */

@@ -143,6 +143,74 @@ onPage('a rename lists the new names, and only Stop interrupts it', async (given
   equal(await countIn('p/web'), 8);
 });
 
+onPage('a rename shows each name that its prefix matches, and takes no key that comes later', async (given) => {
+  const { dialog, open, press, sees, listed, look } = given;
+  await putAll([...Array.from({ length: 30 }, (_, i) => `q/app-${10 + i}`), 'q/apple']);
+  await open('keys');
+  await press('Copy or rename…');
+  await dialog.getByLabel('Action').selectOption('move');
+  await type(dialog.getByLabel('Source'), 'q/app');
+  await type(dialog.getByLabel('Destination'), 'q/web');
+  await press('Preview');
+  await sees('Keys: 31');
+  deepEqual((await listed()).slice(-2), ['and more', 'q/apple → q/weble']);
+  await look('rename-many');
+  await client.put('q/app-99', '');
+  await press('Rename');
+  await sees('Nothing was changed.');
+  equal(await client.get('q/weble'), undefined);
+});
+
+onPage('a save that never left does not make the same value of somebody else our own', async (given) => {
+  const { page, editor, open, press, sees } = given;
+  await open('keys');
+  await press('New key…');
+  await type(page.getByLabel('New key'), 'flag');
+  await type(editor, 'on');
+  await page.route('**/settings.json', (route) => route.abort());
+  await press('Create key');
+  await page.locator('.editor').getByText('The member did not respond.').waitFor();
+  await page.unroute('**/settings.json');
+  await client.put('flag', 'on');
+  await type(editor, 'off');
+  await press('Create key');
+  await sees('This key already exists.');
+  equal(await client.get('flag'), 'on');
+});
+
+onPage('text that is typed during a slow save stays in the editor', async ({ page, editor, open, press, sees }) => {
+  await client.put('slow', 'a');
+  await open('keys', 'slow');
+  await press('Edit');
+  await type(editor, 'ab');
+  const { promise: held, resolve: goOn } = Promise.withResolvers();
+  await page.route('**/v3/kv/txn', (route) => held.then(() => route.continue()), { times: 1 });
+  await press('Save');
+  await type(editor, 'abc');
+  goOn();
+  await sees('version 2');
+  await read();
+  deepEqual([await editor.inputValue(), await client.get('slow')], ['abc', 'ab']);
+  await press('Save');
+  await editor.waitFor({ state: 'detached' });
+  equal(await client.get('slow'), 'abc');
+});
+
+onPage('a draft outlasts the deletion and compaction of its key', async ({ page, editor, open, press, sees }) => {
+  await client.put('short-lived', 'a');
+  await open('keys', 'short-lived');
+  await press('Edit');
+  await type(editor, 'typed');
+  await open('usage');
+  await client.remove('short-lived');
+  await client.ask('kv/compaction', { revision: (await client.put('later', '')).header.revision, physical: true });
+  await page.goBack();
+  await read();
+  await press('Save');
+  await sees('Saving will recreate it.');
+  equal(await editor.inputValue(), 'typed');
+});
+
 onPage('a folder is deleted as its preview showed it', async ({ page, open, press, sees, listed, look }) => {
   await putAll(['doomed/a', 'doomed/b/c', 'doomedness']);
   await open('keys');

@@ -109,3 +109,50 @@ test('a tab becomes read-only when its member restarts without --ui=on', async (
   }
   await picture(page, 'read-only');
 });
+
+test('the login form covers an open dialog, which keeps its text', async (t) => {
+  const { member, page, enable } = await start(t, 'keys');
+  await enable();
+  await logIn(page, 'ada');
+  await page.getByRole('button', { name: 'Delete folder…' }).click();
+  const folder = page.getByLabel('Folder', { exact: true });
+  await type(folder, 'app/');
+  await member.restart();
+  await loginForm(page).waitFor();
+  for (const key of ['Escape', 'Escape', 'Control+k']) await page.keyboard.press(key);
+  await picture(page, 'login-over-dialog');
+  await type(loginForm(page).getByLabel('Password'), 'ada');
+  await page.keyboard.press('Enter');
+  await loginForm(page).waitFor({ state: 'detached' });
+  equal(await folder.inputValue(), 'app/');
+  await page.getByRole('button', { name: 'Preview' }).click();
+  await page.getByText('Keys to delete: 1.').waitFor();
+});
+
+test('a job that a logout interrupts leaves a notice', async (t) => {
+  const { page, enable } = await start(t, 'keys/app%2Fx');
+  await enable();
+  await logIn(page, 'root');
+  const second = await duplicateTab(page);
+  await page.getByRole('button', { name: 'Copy or rename…' }).click();
+  await type(page.getByLabel('Destination'), 'app/y');
+  await page.getByRole('button', { name: 'Preview' }).click();
+  await page.getByText('Keys: 1').waitFor();
+  await page.route('**/v3/kv/txn', () => {});
+  await page.getByRole('dialog').getByRole('button', { name: 'Copy', exact: true }).last().click();
+  await page.getByText('0 / 1').waitFor();
+  await second.getByRole('button', { name: 'Log out' }).click();
+  await loginForm(page).getByText('has interrupted a job').waitFor();
+  await picture(page, 'interrupted-job');
+  await loginForm(second).waitFor();
+  equal(await second.getByText('has interrupted a job').count(), 0);
+});
+
+test('the login form lets the user in once authentication is off', async (t) => {
+  const { page, enable } = await start(t, 'keys');
+  const root = await enable();
+  await loginForm(page).waitFor();
+  await root.ask('auth/disable', {});
+  await logIn(page, 'ada');
+  await page.getByRole('treeitem', { name: 'secret/' }).waitFor();
+});

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { shellWord } from '../../dist/base/text/shell-word.js';
 import { freePorts } from '../../dist/net/fixtures/free-ports.js';
-import { openBrowser, openPage } from '../harness/browser.js';
+import { openBrowser, openPage, type } from '../harness/browser.js';
 import { startMember } from '../harness/member.js';
 import { commandOf, root } from '../harness/programs.js';
 import { defer, tempDir } from '../harness/scope.js';
@@ -58,7 +58,7 @@ async function runDialog(button, words, fields = {}, input = '') {
     const field = dialog.getByLabel(label, { exact: true });
     await ((await field.evaluate(({ tagName }) => tagName)) === 'SELECT'
       ? field.selectOption(value)
-      : field.fill(value));
+      : type(field, value));
   }
   const output = await run(await shown(words, dialog), input);
   await page.reload();
@@ -150,8 +150,8 @@ test('users and roles', async () => {
   await page.keyboard.press('Escape');
   const logIn = async (name) => {
     const form = page.getByRole('dialog', { name: 'Log in' });
-    await form.getByLabel('Name').fill(name);
-    await form.getByLabel('Password').fill('secret');
+    await type(form.getByLabel('Name'), name);
+    await type(form.getByLabel('Password'), 'secret');
     await form.getByRole('button', { name: 'Log in' }).click();
   };
   await logIn('ada');
@@ -169,9 +169,9 @@ test('members', async (t) => {
   const fill = async () => {
     await open('members');
     await page.getByRole('columnheader', { name: 'a' }).waitFor();
-    await page.getByLabel('Name').fill('b');
-    await page.getByLabel('Peer URL').fill(`http://127.0.0.1:${port + 1}`);
-    await page.getByLabel('Client URL').fill(`http://127.0.0.1:${port}`);
+    await type(page.getByLabel('Name'), 'b');
+    await type(page.getByLabel('Peer URL'), `http://127.0.0.1:${port + 1}`);
+    await type(page.getByLabel('Client URL'), `http://127.0.0.1:${port}`);
   };
   await fill();
   await run(await shown(`member add b --learner --peer-urls=http://127.0.0.1:${port + 1}`));

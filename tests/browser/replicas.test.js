@@ -2,7 +2,7 @@
 // console checks the limit of learners.
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { openBrowser, openContext } from '../harness/browser.js';
+import { openBrowser, openContext, type } from '../harness/browser.js';
 import { startWithReplicas } from '../harness/replicas.js';
 import { defer } from '../harness/scope.js';
 
@@ -25,7 +25,10 @@ test('a replica on the dashboard', async (t) => {
   await page.getByRole('button', { name: 'English' }).click();
 
   await page.goto(`${voters[0].url}/ui/#/console`);
-  await page.getByRole('textbox', { name: 'quoratectl' }).fill('member add r --peer-urls=http://127.0.0.1:1 --replica');
+  await type(
+    page.getByRole('textbox', { name: 'quoratectl' }),
+    'member add r --peer-urls=http://127.0.0.1:1 --replica',
+  );
   await page.getByRole('button', { name: 'Run' }).click();
   await page.getByRole('log').filter({ hasText: 'm2 has 2' }).waitFor();
 

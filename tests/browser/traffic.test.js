@@ -1,11 +1,13 @@
 // Proves: under the demo's traffic, the dashboard keeps what a person types, says what is true, and outlasts restarts.
 import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict';
+import { rmSync } from 'node:fs';
 import { after, test } from 'node:test';
 import { picture } from '../e2e/diagnosis/pictures.js';
-import { closePage, openBrowser, openPage, read, type } from '../harness/browser.js';
+import { closePage, duplicateTab, openBrowser, openPage, read, type } from '../harness/browser.js';
+import { Certificates } from '../harness/certificates.js';
 import { startCluster } from '../harness/cluster.js';
-import { freePort } from '../harness/member.js';
-import { defer } from '../harness/scope.js';
+import { freePort, startMember } from '../harness/member.js';
+import { defer, tempDir } from '../harness/scope.js';
 import { waitFor } from '../harness/wait.js';
 import { clientOf, startCluster as startDev } from './dashboard/cluster.js';
 import { base64 } from './dashboard/visitor.js';
@@ -33,6 +35,7 @@ test('fields keep their text while changes arrive, and after Back', async (t) =>
   for (const [name, label, text] of [
     ['Watch', 'Key prefix', 'orders/'],
     ['Watch', 'From revision', '1234'],
+    ['Leases', 'Part of a lease ID', '7f'],
     ['Members', 'Name', 'm4'],
     ['Configuration', 'Search options', 'quota'],
     ['Console', 'quoratectl', 'get a'],
@@ -47,17 +50,21 @@ test('fields keep their text while changes arrive, and after Back', async (t) =>
   }
 });
 
-test('Watch says that its list is cut short, and gives replayed changes no time and no rate', async (t) => {
+test('Watch says that its list is cut short, and gives replayed changes their own time and no rate', async (t) => {
   const success = Array.from({ length: 100 }, (_, i) => ({ request_put: { key: base64(`burst/${i}`) } }));
   const { header } = await client.ask('kv/txn', { success });
   for (let i = 0; i < 5; i++) await client.ask('kv/txn', { success });
-  const page = await open(t, 'watch');
+  const writtenMs = Date.now();
+  await read(3);
+  const page = await open(t, 'watch', demo.url, { timezoneId: 'UTC' });
   await type(page.getByLabel('Key prefix'), 'burst/');
   await type(page.getByLabel('From revision'), header.revision);
   await page.keyboard.press('Enter');
   await page.getByText('Showing the newest 500 of 600.').waitFor();
   await read();
-  doesNotMatch(await page.getByRole('log').textContent(), /\d\d:\d\d/);
+  // A busy member may know only wide bounds, and the list then shows no time.
+  const [, shown = '00:00:00'] = /^(?:–|(\d\d:\d\d:\d\d))/.exec(await page.getByRole('log').textContent());
+  ok(Date.parse(`${new Date(writtenMs).toISOString().slice(0, 11)}${shown}Z`) <= writtenMs + 2000, shown);
   equal(await page.locator('.bars li').count(), 0);
   await client.put('burst/live', '1');
   match(await page.getByRole('button', { name: 'burst/live' }).textContent(), /^\d\d:\d\d/);
@@ -138,6 +145,87 @@ test('Watch misses nothing while its member restarts, cleanly or not', async (t)
     await page.getByRole('button', { name: `during/${signal}` }).waitFor();
   }
   equal(await page.locator('.tail > *').count(), 2);
+});
+
+test('Watch resumes past a compaction, and says when it may have missed changes', async (t) => {
+  const cluster = await startCluster(t);
+  const [member, other] = cluster.members;
+  const page = await open(t, 'watch', member.url);
+  await type(page.getByLabel('Key prefix'), 'quiet/');
+  await page.keyboard.press('Enter');
+  await page.getByText('No changes under quiet/ yet.').waitFor();
+  const compact = async () => {
+    const others = await clientOf(other.url);
+    for (const value of ['1', '2']) await others.put('busy', value);
+    await others.ask('kv/compaction', { revision: (await others.put('busy', '3')).header.revision });
+  };
+  const seesNew = async (key) => {
+    await other.connect().put(key, '');
+    await page.getByRole('button', { name: key }).waitFor();
+  };
+  await compact();
+  await member.restart();
+  await seesNew('quiet/a');
+  equal(await page.locator('.tail > *').count(), 1);
+  await member.stop('SIGKILL');
+  await cluster.leader();
+  await other.connect().put('warm-up', '');
+  await compact();
+  await member.start().ready();
+  await seesNew('quiet/b');
+  await page.getByText(/^Changes before revision \d+ may be missing/).waitFor();
+  await picture(page, 'watch-gap');
+});
+
+test('an open key and Watch follow a member that comes back with older data', async (t) => {
+  const member = await startMember(t);
+  for (let i = 0; i < 20; i++) await member.connect().put('a', `bad ${i}`);
+  const [keys, watch] = [await open(t, 'keys/a', member.url), await open(t, 'watch', member.url)];
+  await keys.locator('.text', { hasText: 'bad 19' }).waitFor();
+  await watch.getByText('Still watching.').waitFor();
+  await member.stop();
+  rmSync(member.dataDir, { recursive: true });
+  await member.start().ready();
+  await watch.getByText('The cluster was restored or replaced.').waitFor();
+  await watch.getByText('Still watching.').waitFor();
+  await member.connect().put('a', 'good');
+  await keys.locator('.text', { hasText: 'good' }).waitFor();
+  await watch.getByRole('button', { name: 'good' }).waitFor();
+});
+
+test('open tabs leave a connection for a new one while their member starts', async (t) => {
+  const cluster = await startCluster(t);
+  const [member] = cluster.members;
+  await member.connect().put('a', 'value');
+  const page = await open(t, 'keys/a', member.url);
+  await page.locator('.text', { hasText: 'value' }).waitFor();
+  for (const name of ['Usage', 'Leases']) await go(await duplicateTab(page), name);
+  await cluster.stop('SIGKILL');
+  await read();
+  member.start();
+  await read(6);
+  const late = await page.context().newPage();
+  await late.goto(`${member.url}/ui/#/members`);
+  await late.getByText('waiting for a quorum of 2 of 3 members').waitFor();
+  for (const name of ['Members', 'Maintenance', 'Keys']) {
+    await go(late, name);
+    doesNotMatch(await late.locator('main').innerText(), /of 0 members|compaction 0|revision 1/);
+  }
+  await cluster.stop('SIGKILL');
+});
+
+test('a browser gets the page of a starting member over TLS', async (t) => {
+  const certificates = new Certificates(tempDir(t));
+  const cluster = await startCluster(t, { certificates });
+  const [member] = cluster.members;
+  await cluster.stop('SIGKILL');
+  // Playwright presents a client certificate through a proxy, whose handshake is not the browser's.
+  member.flags = ['--client-cert-auth=false', '--trusted-ca-file='];
+  member.start();
+  await waitFor('the member to listen', () => fetch(`http://127.0.0.1:${member.metricsPort}/livez`).catch(() => false));
+  const page = await open(t, 'live', member.url, { ignoreHTTPSErrors: true });
+  await page.getByText('waiting for a quorum of 2 of 3 members').waitFor();
+  await cluster.stop('SIGKILL');
 });
 
 test('Live counts leaders that have restarted since, and a member without a quorum says what it waits for', async (t) => {

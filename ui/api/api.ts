@@ -2,10 +2,10 @@
 import { signal } from '@preact/signals';
 import { dashboardHeader } from '../../src/http/dashboard-requests';
 import type { Cluster, PageSettings, Startup } from '../../src/http/ui-api/views';
-import { checkAccess, mustLogIn, startLogin, token, wantsLogin } from '../app/session';
+import { checkAccess, logOut, mustLogIn, startLogin, token, wantsLogin } from '../app/session';
 import { t } from '../app/texts';
 import { canChange, isChange, offersChanges } from './can-change';
-import { ApiError, isDenial } from './errors';
+import { ApiError, errorMessage, isDenial, NoChange } from './errors';
 import { endPauses } from './pause';
 
 /** The API's base URL. It is relative to `.../ui/`, because a proxy may add a path prefix. */
@@ -19,10 +19,27 @@ export async function fetchJson<Answer>(path: string, body?: unknown, signal?: A
 /** Set while the member is starting, and serves nothing but this page. */
 export const startup = signal<Startup | undefined>(undefined);
 
+/**
+ * A starting member holds every request for data, and a browser opens only six connections to it, for all tabs. So after
+ * a failed request, reads first share one request for the settings, and those that are under way end if it shows a start.
+ */
+let isInDoubt = false;
+let sharedCheck: Promise<void> | undefined;
+let reads = new AbortController();
+
 export async function readSettings(signal?: AbortSignal): Promise<void> {
   const settings = await fetchJson<PageSettings>('ui/settings.json', undefined, signal);
   offersChanges.value = settings.canChange;
   startup.value = settings.startup;
+  isInDoubt = false;
+  if (settings.startup === undefined) return;
+  reads.abort();
+  reads = new AbortController();
+}
+
+function checkMember(): Promise<void> {
+  sharedCheck ??= readSettings().finally(() => (sharedCheck = undefined));
+  return sharedCheck;
 }
 
 /** Asks before each change, because the member may have restarted without `--ui=on` since the last poll. */
@@ -33,9 +50,12 @@ async function requireChanges(signal: AbortSignal | undefined): Promise<void> {
 
 export async function send(path: string, body?: unknown, signal?: AbortSignal, more = {}): Promise<Response> {
   const changes = isChange(path, body);
+  const isForData = !path.startsWith('ui/');
   if (changes) await requireChanges(signal);
-  // A starting member would hold the request, and a browser opens only six connections to it.
-  if (startup.peek() !== undefined && !path.startsWith('ui/')) throw new ApiError(t('This member is starting.'));
+  else if (isForData && isInDoubt) await checkMember();
+  const starting = () => new ApiError(t('This member is starting.'));
+  if (isForData && startup.peek() !== undefined) throw starting();
+  const untilStart = isForData && !changes ? reads.signal : undefined;
   const sent = token.value;
   const response = await fetch(new URL(path, base), {
     method: body === undefined ? 'GET' : 'POST',
@@ -44,12 +64,14 @@ export async function send(path: string, body?: unknown, signal?: AbortSignal, m
     // With 'omit', a browser would present no client certificate.
     credentials: 'same-origin',
     cache: 'no-store',
-    signal: signal ?? null,
+    signal: AbortSignal.any([signal, untilStart].filter((each) => each !== undefined)),
   }).catch((cause) => {
     signal?.throwIfAborted();
+    if (untilStart?.aborted) throw starting();
     startup.value = undefined;
-    const text = changes ? 'The member did not respond. It may have made the change.' : 'The member did not respond.';
-    throw new Error(t(text), { cause });
+    isInDoubt = true;
+    if (changes) throw new Error(t('The member did not respond. It may have made the change.'), { cause });
+    throw new NoChange(t('The member did not respond.'), { cause });
   });
   if (response.ok) return response;
   const reason = reasonIn(await response.text());
@@ -128,7 +150,11 @@ async function tokenFor(account: { readonly name: string; readonly password: str
 }
 
 export async function logIn(name: string, password: string): Promise<void> {
-  startLogin(name, await tokenFor({ name, password }));
+  const newToken = await tokenFor({ name, password }).catch((cause) => {
+    if (!errorMessage(cause).includes('authentication is not enabled')) throw cause;
+  });
+  if (newToken === undefined) return logOut();
+  startLogin(name, newToken);
   // The form covers the page until it is known that this user may see it.
   checkAccess((await fetchJson<Cluster>('quorate/cluster?seconds=0&minutes=0')).access);
   mustLogIn.value = false;

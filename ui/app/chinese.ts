@@ -774,6 +774,11 @@ export const chinese = {
   'No backup has been verified for {agoSeconds}.': '已有 {agoSeconds}没有通过验证的备份。',
   'Backups are being written, but they may not be restorable.': '备份仍在写入，但不确定能否恢复。',
   'Run the verification manually to see the error:': '手动验证，查看失败原因：',
+  'The cluster was restored or replaced. The watch has started again.': '集群已被恢复或替换。监听已重新开始。',
+  'Changes before revision {n} may be missing: they were compacted while the watch was interrupted.':
+    '修订版 {n} 之前的变更可能缺失：监听中断期间它们已被压缩清除。',
+  'A change of login has interrupted a job. It may be only partly done.':
+    '登录变更中断了一项任务，该任务可能只完成了一部分。',
   'Old revisions are not being compacted.': '旧修订版本未被压缩。',
   'At least {n} are retained. The database will grow with every write until it is full.':
     '至少保留了 {n} 个。数据库会随每次写入增长，直至写满。',
@@ -1092,7 +1097,7 @@ export const chinese = {
   'This does not fit one transaction. Nothing was changed. Use the command instead.':
     '一个事务放不下。没有任何改动。请改用命令。',
   'Other clients are changing these keys. Nothing was changed.': '其他客户端正在修改这些键。没有任何改动。',
-  'Keys left, because other clients changed them or they are too large: {n}.':
+  'Keys left, because other clients created or changed them, or they are too large: {n}.':
     '还剩 {n} 个键，因为其他客户端修改了它们，或它们太大。',
   'this key': '这个键',
   'all keys with this prefix': '带此前缀的所有键',

@@ -9,7 +9,7 @@ export function keepFocus(): void {
   addEventListener('focusin', ({ target }) => {
     if (!(target instanceof HTMLElement)) return;
     focused = target;
-    if (target.closest('dialog, .editor, .login') === null) opener = target;
+    if (target.closest('dialog, .editor') === null) opener = target;
   });
   const isLost = () => document.activeElement === document.body && focused?.isConnected === false;
   new MutationObserver(() => {

@@ -10,6 +10,7 @@ const letterMs = 1500;
 let goingSinceMs = Number.NEGATIVE_INFINITY;
 
 export function onKeyDown(event: KeyboardEvent): void {
+  if (mustLogIn.value) return;
   if ((event.ctrlKey || event.metaKey) && event.key.toLowerCase() === 'k') {
     overlay.value = 'find';
     return event.preventDefault();
@@ -19,7 +20,6 @@ export function onKeyDown(event: KeyboardEvent): void {
   if (
     isTyping ||
     !areShortcutsOn() ||
-    mustLogIn.value ||
     document.querySelector('dialog[open]') !== null ||
     event.ctrlKey ||
     event.metaKey ||

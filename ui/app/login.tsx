@@ -1,7 +1,8 @@
 /** The login form. The dashboard then has the permissions of that etcd user. */
 import { logIn } from '../api/api';
+import { Dialog } from '../components/dialog';
 import { useSubmission } from '../components/submission';
-import { takeFocus } from './focus';
+import { InterruptedJob } from './notices';
 import { mustLogIn, user, wantsLogin } from './session';
 import { t } from './texts';
 
@@ -10,7 +11,8 @@ export function Login() {
     logIn(String(form.get('name')), String(form.get('password'))),
   );
   return (
-    <div class="login" role="dialog" aria-modal="true" aria-label={t('Log in')}>
+    // A modal dialog, because nothing else can cover one that is already open.
+    <Dialog kind="login" name={t('Log in')} closedBy="none" onClose={() => {}}>
       <form onSubmit={submit}>
         <svg class="mark" width="40" height="40" viewBox="0 0 24 24" aria-hidden="true">
           <path d="M2 6h5v16H2zM17 6h5v16h-5z" />
@@ -20,9 +22,10 @@ export function Login() {
         <p class="quiet">
           {t('Log in as an etcd user. The permissions of that user determine what you can see and change.')}
         </p>
+        <InterruptedJob />
         <label>
           {t('User name')}
-          <input type="text" name="name" autocomplete="username" required ref={takeFocus} defaultValue={user.value} />
+          <input type="text" name="name" autocomplete="username" required autofocus defaultValue={user.value} />
         </label>
         <label>
           {t('Password')}
@@ -42,6 +45,6 @@ export function Login() {
           </button>
         )}
       </form>
-    </div>
+    </Dialog>
   );
 }

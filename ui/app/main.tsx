@@ -29,10 +29,10 @@ function App() {
       <a class="skip" href={location.hash || '#/live'} onClick={() => document.querySelector('main')?.focus()}>
         {t('Skip to content')}
       </a>
-      <div class="side" inert={isAsked}>
+      <div class="side">
         <Sidebar />
       </div>
-      <main tabIndex={-1} inert={isAsked} data-old={connectionLoss.value !== undefined}>
+      <main tabIndex={-1} data-old={connectionLoss.value !== undefined}>
         <Notices page={page} />
         {page !== undefined && (
           <IfAvailable page={page}>

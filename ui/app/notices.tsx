@@ -1,4 +1,5 @@
 /** The banners above a page. */
+import type { Signal } from '@preact/signals';
 import type { Startup } from '../../src/http/ui-api/views';
 import { startup } from '../api/api';
 import { isReadOnly } from '../api/can-change';
@@ -8,13 +9,14 @@ import { dashboardUrlOf, MemberLink } from '../components/member-link';
 import { verdict } from '../live/facts';
 import type { Page } from './pages';
 import { linkTo, route } from './route';
-import { reloadCause } from './session';
+import { interruptedJob, reloadCause } from './session';
 import { t } from './texts';
 
 export function Notices({ page }: { page: Page | undefined }) {
   return (
     <>
-      <ReloadNotice />
+      <Dismissible cause={reloadCause} text={t('You have lost a permission, so this tab was cleared.')} />
+      <InterruptedJob />
       <ProblemNotice isLive={page?.id === 'live'} />
       {page?.hasActions && isReadOnly.value && (
         <p class="notice quiet read-only">{t('Read-only. To make changes here, start the member with --ui=on.')}</p>
@@ -23,12 +25,19 @@ export function Notices({ page }: { page: Page | undefined }) {
   );
 }
 
-function ReloadNotice() {
-  if (reloadCause.value === '') return null;
+export const InterruptedJob = () => (
+  <Dismissible
+    cause={interruptedJob}
+    text={t('A change of login has interrupted a job. It may be only partly done.')}
+  />
+);
+
+function Dismissible({ cause, text }: { cause: Signal<string>; text: string }) {
+  if (cause.value === '') return null;
   return (
     <div class="notice" data-severity="warn" role="status">
-      <b>{t('You have lost a permission, so this tab was cleared.')}</b>
-      <button type="button" onClick={() => (reloadCause.value = '')}>
+      <b>{text}</b>
+      <button type="button" onClick={() => (cause.value = '')}>
         {t('Close')}
       </button>
     </div>

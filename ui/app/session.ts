@@ -24,6 +24,11 @@ export function askForLogin(): void {
 /** Why this tab was last reloaded, until the user dismisses that. */
 export const reloadCause = storedSignal(() => sessionStorage, 'quorate.reloaded');
 
+/** Set by a dialog while its job runs. */
+export const job = { isRunning: false };
+/** Not empty if a reload has ended a job, until the user dismisses that. */
+export const interruptedJob = storedSignal(() => sessionStorage, 'quorate.interrupted');
+
 let isReloading = false;
 // Nobody may cancel the reload for the sake of a draft, and then read it. Chromium calls a window's listeners in the
 // order in which they were added, so `main.tsx` imports this module first.
@@ -31,6 +36,7 @@ addEventListener('beforeunload', (event) => isReloading && event.stopImmediatePr
 
 function reload(): void {
   isReloading = true;
+  if (job.isRunning) interruptedJob.value = 'yes';
   document.body.style.display = 'none';
   location.reload();
 }

@@ -8,6 +8,8 @@ import { askForLogin } from './session';
 import { t } from './texts';
 
 export function IfAvailable({ page, children }: { page: Page; children: ComponentChildren }) {
+  // Without the cluster's state, a page would show zeros as facts. A notice says why there is none.
+  if (cluster.value === undefined && page.id !== 'live') return null;
   const isLocal = cluster.value?.access.login === 'local';
   const isBarred = page.needs !== undefined && (isLocal || (page.needs === 'quorum' && !hasQuorum.value));
   if (!isBarred) return <>{children}</>;

@@ -24,7 +24,7 @@ export type Describe = (form: FormData) => Effect;
 /** What a change would do, and to what. */
 export interface Effect {
   readonly text: string;
-  /** The affected keys, users or permissions. Only the first few are shown, but all are compared. */
+  /** The affected keys, users or permissions. A long list is cut short, but all items are compared. */
   readonly items?: readonly string[];
   /** True if the change has lost its object, so the dialog no longer offers it. */
   readonly isObsolete?: boolean;
@@ -47,7 +47,7 @@ export interface Operation {
   setProgress(progress: string): void;
 }
 
-const itemsShown = 20;
+const itemsShown = 500;
 
 /** The items to show, and a last one that counts the others. */
 export const shownItems = ({ items = [] }: Effect): readonly string[] =>

@@ -1,6 +1,7 @@
 /** The confirmation dialog for a change. It shows the consequences and the equivalent command. */
 import { signal } from '@preact/signals';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { job } from '../app/session';
 import { t } from '../app/texts';
 import { type Action, type Effect, shownItems, useAction } from './action';
 import { Command } from './command';
@@ -66,6 +67,12 @@ function ConfirmationForm(confirmation: Confirmation) {
   // A stray click or Back must not end a job, or discard typed text.
   const mayDiscard = !isSending && (isOver || !isEdited);
   useListener('hashchange', mayDiscard, close);
+  useLayoutEffect(() => {
+    job.isRunning = isSending && review !== undefined;
+    return () => {
+      job.isRunning = false;
+    };
+  }, [isSending, review]);
   useListener('beforeunload', progress !== '', (event) => event.preventDefault());
   return (
     <Dialog name={title} closedBy={isSending ? 'none' : mayDiscard && !isOver ? 'any' : 'closerequest'} onClose={close}>

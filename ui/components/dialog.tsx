@@ -28,6 +28,7 @@ export function Dialog({ name, kind = '', closedBy = 'any', onClose, children }:
       ref={element}
       class={kind}
       aria-label={name}
+      closedby={closedBy === 'none' ? 'none' : undefined}
       onClose={onClose}
       onMouseDown={(event) => closedBy === 'any' && event.target === element.current && element.current?.close()}
     >

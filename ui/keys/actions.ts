@@ -7,11 +7,12 @@ import { hexOf } from '../api/ids';
 import { t } from '../app/texts';
 import { type Confirmation, textIn } from '../components/confirmation';
 import { whole } from '../components/format';
+import { KeyWriter, type WriteResult } from './key-writer';
 import { showNewest } from './open-key';
-import { attach, isDeletion, put, remove, type Version, type WriteResult } from './store';
+import { isDeletion, type Version } from './store';
 
 export function deleteDialog({ key, revision }: Version, onGone: () => void): Confirmation {
-  const name = shownKey(key);
+  const [name, writer] = [shownKey(key), new KeyWriter()];
   return {
     title: t('Delete {name}?', { name }),
     consequence: t(
@@ -21,7 +22,7 @@ export function deleteDialog({ key, revision }: Version, onGone: () => void): Co
     label: t('Delete key'),
     isDanger: true,
     async run() {
-      const done = await remove(key, revision);
+      const done = await writer.remove(key, revision);
       if (!done.ok) throw new Error(t('The key was modified by someone else. It was not deleted.'));
       onGone();
     },
@@ -31,6 +32,7 @@ export function deleteDialog({ key, revision }: Version, onGone: () => void): Co
 export function restoreDialog(old: Version, now: Version): Confirmation {
   const get = shellCommand('quoratectl get -w json', { rev: old.revision }, now.key);
   const value = `${get} | jq -j '.kvs[0].value // ""' | base64 -d`;
+  const writer = new KeyWriter();
   return {
     title: t('Restore the value from revision {n}?', { n: whole(old.revision) }),
     consequence: isDeletion(now)
@@ -38,12 +40,12 @@ export function restoreDialog(old: Version, now: Version): Confirmation {
       : t('The old value is written as a new version, byte for byte. The current value stays in the history.'),
     command: `${value} | ${shellCommand('quoratectl put', { 'ignore-lease': now.lease !== '0' }, now.key)}`,
     label: t('Restore'),
-    run: async () => show(await put(now.key, old.value, isDeletion(now) ? 0 : now.revision)),
+    run: async () => show(await writer.put(now.key, old.value, isDeletion(now) ? 0 : now.revision)),
   };
 }
 
 export function ttlDialog(now: Version): Confirmation {
-  const name = shownKey(now.key);
+  const [name, writer] = [shownKey(now.key), new KeyWriter()];
   const secondsIn = (form: FormData) =>
     textIn(form, 'seconds')
       .trim()
@@ -61,7 +63,7 @@ export function ttlDialog(now: Version): Confirmation {
       const TTL = secondsIn(form);
       if (!/^[1-9]\d*$/.test(TTL)) throw new Error(t('{text} is not a number of seconds.', { text: `"${TTL}"` }));
       const { ID } = await fetchJson<{ ID: string }>('v3/lease/grant', { TTL });
-      const done = await attach(now, ID);
+      const done = await writer.attach(now, ID);
       if (!done.ok) await fetchJson('v3/lease/revoke', { ID });
       await show(done);
     },
@@ -69,12 +71,13 @@ export function ttlDialog(now: Version): Confirmation {
 }
 
 export function permanentDialog(now: Version): Confirmation {
+  const writer = new KeyWriter();
   return {
     title: t('Make {name} permanent?', { name: shownKey(now.key) }),
     consequence: leaving(now),
     command: shellCommand('quoratectl put --ignore-value', now.key),
     label: t('Make permanent'),
-    run: async () => show(await attach(now, '0')),
+    run: async () => show(await writer.attach(now, '0')),
   };
 }
 

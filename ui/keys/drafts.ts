@@ -2,6 +2,7 @@
  * Unsaved editor text. A draft survives navigation and a new login. It records the version that it is based on, and is
  * saved only over that version.
  */
+import type { KeyWriter } from './key-writer';
 import type { Merge } from './merge';
 import type { Version } from './store';
 
@@ -11,6 +12,7 @@ export interface Draft {
   readonly name: string;
   readonly text: string;
   readonly version: Version | undefined;
+  readonly writer: KeyWriter;
   /** What someone else did meanwhile: the version that they saved, or a deletion. The next save overwrites it. */
   readonly theirs?: Version | 'deleted' | undefined;
   readonly merging?: Merging | undefined;

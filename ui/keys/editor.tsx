@@ -13,13 +13,14 @@ import { whole } from '../components/format';
 import { useSubmission } from '../components/submission';
 import { type Draft, drafts, isUnresolved, mergedText, newKeyDraft } from './drafts';
 import { faultOf, isJson } from './json';
+import { KeyWriter } from './key-writer';
 import { isHidden } from './kubernetes';
 import { asStored, editable, hasMixedLineEnds, indentedLike } from './layout';
 import { mergeLines } from './line-merge';
 import { type Merge, merged } from './merge';
 import { MergeNotice } from './merge-notice';
 import { RevealButton } from './object';
-import { put, type Version } from './store';
+import type { Version } from './store';
 import { ValueText } from './value-text';
 
 export interface EditorProps {
@@ -35,9 +36,10 @@ const storedText = (version: Version | undefined): string => (version && textOf(
 
 function firstDraft(id: string, newest: Version | undefined, folder: string): Draft {
   const begun = drafts.get(id);
-  if (newest !== undefined) return begun ?? { name: id, text: editable(storedText(newest)), version: newest };
+  const writer = begun?.writer ?? new KeyWriter();
+  if (newest !== undefined) return begun ?? { name: id, text: editable(storedText(newest)), version: newest, writer };
   // A draft of a new key must not reopen as an edit of the key that it once collided with.
-  return { name: begun?.name ?? folder, text: begun?.text ?? '', version: undefined };
+  return { name: begun?.name ?? folder, text: begun?.text ?? '', version: undefined, writer };
 }
 
 export function Editor({ version: newest, folder = '', onSaved, onClose }: EditorProps) {
@@ -53,7 +55,7 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
     drafts.delete(id);
     onClose();
   };
-  const { name, text, version, merging, earlier, isPlain = false } = draft;
+  const { name, text, version, writer, merging, earlier, isPlain = false } = draft;
   const isGone = draft.theirs === 'deleted';
   const theirs = draft.theirs === 'deleted' ? undefined : draft.theirs;
   const wasJson = isJson(storedText(version));
@@ -66,13 +68,29 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
   const { refusal, isSending, submit } = useSubmission(async () => {
     if (isBlocked) return;
     const key = version?.key ?? typedKey(name);
-    const done = await put(key, bytesOf(asStored(text, storedText(version))), over);
-    if (done.ok) {
-      drafts.delete(id);
-      return onSaved(key);
-    }
+    const value = bytesOf(asStored(text, storedText(version)));
+    const done = await writer.put(key, value, over);
     // The user may have typed on while the request was under way.
     const typed = latest.current.text;
+    if (done.ok) {
+      const before = over === 0 ? undefined : (theirs ?? version);
+      const saved = {
+        key,
+        value,
+        revision: done.revision,
+        version: (before?.version ?? 0) + 1,
+        lease: before?.lease ?? '0',
+      };
+      const rest = { name: shownKey(key), text: typed, version: saved, writer, isPlain };
+      const isOpen = drafts.delete(id);
+      // That text stays in an editor, as a change to the saved version.
+      if (isOpen && typed !== text) {
+        latest.current = rest;
+        drafts.set(rest.name, rest);
+        setDraft(rest);
+      }
+      return onSaved(key);
+    }
     const merge = version && done.theirs && mergeOf(version, typed, done.theirs);
     if (merge === undefined) return update({ theirs: done.theirs ?? 'deleted', merging: undefined });
     const fresh = { merge, typed, choices: new Map() };

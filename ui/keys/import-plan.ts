@@ -3,11 +3,16 @@ import { equalBytes } from '../../src/base/bytes';
 import { batchesOf, type ParsedPair } from '../../src/cli/ctl/data/pair-file';
 import type { KeyValue } from '../../src/gen/api';
 import { binaryStringOf } from '../api/bytes';
-import type { ConditionalPut } from './store';
+
+interface PlannedPut extends Pick<ParsedPair, 'key' | 'value'> {
+  /** The revision that the key must have, or 0 if it must not exist. */
+  readonly revision: number;
+  readonly losesLease: boolean;
+}
 
 export interface ImportPlan {
   readonly keepsExisting: boolean;
-  readonly puts: readonly (ConditionalPut & { readonly losesLease: boolean })[];
+  readonly puts: readonly PlannedPut[];
   /** The number of pairs that are skipped because they had a lease. */
   readonly leased: number;
   /** The number of pairs that are skipped because they are stored already. */
@@ -27,7 +32,7 @@ export async function planToOverwrite(pairs: readonly ParsedPair[], lookUp: Look
   const { puts: wanted, leased } = planToKeep(pairs);
   // If the file has a key twice, its last value wins.
   const unique = new Map(wanted.map((pair) => [binaryStringOf(pair.key), pair]));
-  const puts: ImportPlan['puts'][number][] = [];
+  const puts: PlannedPut[] = [];
   for await (const batch of batchesOf(unique.values())) {
     const stored = await lookUp(batch.map(({ key }) => key));
     for (const [at, { key, value }] of batch.entries()) {

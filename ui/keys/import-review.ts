@@ -1,7 +1,7 @@
 /** Shows what an import would write, before it does. It is loaded on first use. */
 import { lookUp, runSteps } from '../../src/cli/ctl/data/relocation';
-import { paced } from '../api/api';
 import { shownKey } from '../api/bytes';
+import { callGateway } from '../api/gateway-call';
 import { t } from '../app/texts';
 import type { Operation, Review } from '../components/action';
 import { whole } from '../components/format';
@@ -9,7 +9,6 @@ import { refresh } from './entries';
 import { Import } from './import';
 import { type ImportPlan, type LookUp, planToKeep, planToOverwrite } from './import-plan';
 import { pairsIn } from './key-file';
-import { putAll } from './store';
 import { txnSender } from './txn-sender';
 
 export async function reviewOf(file: Uint8Array, keepsExisting: boolean, running: Operation): Promise<Review> {
@@ -25,7 +24,8 @@ export async function reviewOf(file: Uint8Array, keepsExisting: boolean, running
   const plan = keepsExisting ? planToKeep(pairs) : await planToOverwrite(pairs, readKeys);
   return {
     ...describe(plan),
-    run: (job) => new Import(plan, (batch) => paced(() => putAll(batch), job.stopped), job).run().finally(refresh),
+    run: (job) =>
+      new Import(plan, { call: (method, request) => callGateway(method, request) }, job).run().finally(refresh),
   };
 }
 

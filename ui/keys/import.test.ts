@@ -2,11 +2,17 @@
 import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { Init } from '../../src/base/message-table';
+import { EtcdError } from '../../src/client/errors';
+import type { TxnRequest } from '../../src/gen/api';
+import { grpcCode } from '../../src/wire/grpc/service';
 import { bytesOf, shownKey } from '../api/bytes';
-import { ApiError } from '../api/errors';
 import { Import } from './import';
 import { planToKeep, planToOverwrite } from './import-plan';
 
+const rejected = (text: string) =>
+  new EtcdError(grpcCode.unknown, text, { isOutcomeUnknown: text.endsWith('timed out') });
+const lost = () => new EtcdError(grpcCode.unavailable, 'no response', { isOutcomeUnknown: true });
 const numbered = (count: number) => Array.from({ length: count }, (_, i) => `k${i}`);
 
 /** A store that keeps existing keys. `before` sees each transaction first, and may throw. */
@@ -16,12 +22,16 @@ function importOf(keys: readonly string[], before: (batch: readonly string[]) =>
   const progress: string[] = [];
   const job = new Import(
     planToKeep(keys.map((key) => ({ key: bytesOf(key), value: bytesOf(''), hasLease: key === 'leased' }))),
-    async (pairs) => {
-      const [batch, size] = [pairs.map(({ key }) => shownKey(key)), stored.size];
-      batches.push(batch.length);
-      before(batch);
-      for (const key of batch) stored.add(key);
-      return stored.size - size;
+    {
+      async call<Response>(_: unknown, request: unknown) {
+        const { compare = [], success = [] } = request as Init<TxnRequest>;
+        const compares = compare.length > 0 ? compare : success.flatMap(({ requestTxn }) => requestTxn?.compare ?? []);
+        const batch = compares.map(({ key = new Uint8Array() }) => shownKey(key));
+        batches.push(batch.length);
+        before(batch);
+        const results = batch.map((key) => ({ succeeded: !stored.has(key) && stored.add(key).has(key) }));
+        return { ...results[0], responses: results.map((responseTxn) => ({ responseTxn })) } as Response;
+      },
     },
     { stopped: stop.signal, setProgress: (text) => progress.push(text) },
   );
@@ -66,7 +76,7 @@ test('a stopped import sends no further transaction', async () => {
 test('the key that is refused is named, and all before it are put', async () => {
   for (const at of [0, 1, 126, 127, 199]) {
     const job = importOf(numbered(200), (batch) => {
-      if (batch.includes(`k${at}`)) throw new ApiError('etcdserver: permission denied');
+      if (batch.includes(`k${at}`)) throw rejected('etcdserver: permission denied');
     });
     await rejects(job.run(), new RegExp(`^Error: k${at}: etcdserver: permission denied. Imported ${at} of 200 keys.`));
     deepEqual(job.stored(), numbered(at));
@@ -74,12 +84,19 @@ test('the key that is refused is named, and all before it are put', async () => 
 });
 
 test('an election and a lost connection are outlasted', async (t) => {
-  const failures = [new ApiError('etcdserver: request timed out'), new TypeError('Failed to fetch')];
+  const failures = [rejected('etcdserver: request timed out'), lost()];
   const job = importOf(['a', 'b'], () => {
     if (failures.length > 0) throw failures.shift();
   });
   equal(await withoutPauses(t, job.run), 'Imported 2 of 2 keys.');
   deepEqual(job.batches, [2, 2, 2]);
+});
+
+test('a rate limit never ends the import', async (t) => {
+  const job = importOf(['a'], () => {
+    if (job.batches.length < 30) throw rejected('quorate: rate limit exceeded: 5 writes a second');
+  });
+  equal(await withoutPauses(t, job.run), 'Imported 1 of 1 keys.');
 });
 
 for (const [reason, attempts] of [
@@ -88,7 +105,7 @@ for (const [reason, attempts] of [
 ] as const)
   test(`"${reason}" ends the import at attempt ${attempts}`, async (t) => {
     const job = importOf(['a', 'b'], () => {
-      throw new ApiError(`etcdserver: ${reason}`);
+      throw rejected(`etcdserver: ${reason}`);
     });
     await rejects(withoutPauses(t, job.run), new RegExp(`a: etcdserver: ${reason}. Imported 0 of 2 keys.`));
     equal(job.batches.length, attempts);
@@ -96,13 +113,13 @@ for (const [reason, attempts] of [
 
 test('a transaction that timed out is reported as possibly written', async (t) => {
   const job = importOf(['a', 'b'], () => {
-    throw new ApiError('etcdserver: request timed out');
+    throw rejected('etcdserver: request timed out');
   });
   await rejects(withoutPauses(t, job.run), /Imported 0 of 2 keys. The next 2 may also have been written./);
 });
 
 test('keys that a retry finds written are not said to have existed', async (t) => {
-  const failures = [new TypeError('Failed to fetch')];
+  const failures = [lost()];
   const job = importOf(['exists'], () => {
     if (failures.length > 0) throw failures.shift();
   });

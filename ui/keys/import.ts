@@ -1,27 +1,27 @@
-/** Imports the keys of a file in order. It always reports how many were imported, even after a failure. */
+/**
+ * Imports the keys of a file in order, with the writer of `quoratectl import`. It adds the retries that the command gets
+ * from its client, and always reports how many keys were imported, even after a failure.
+ */
+import { BatchWriter } from '../../src/cli/ctl/batch-writer';
 import { batchesOf } from '../../src/cli/ctl/data/pair-file';
+import type { Caller } from '../../src/client/caller';
+import { EtcdError } from '../../src/client/errors';
+import { grpcCode } from '../../src/wire/grpc/service';
 import { shownKey } from '../api/bytes';
-import { ApiError, errorMessage } from '../api/errors';
+import { errorMessage } from '../api/errors';
 import { t } from '../app/texts';
 import type { Operation } from '../components/action';
 import { whole } from '../components/format';
 import type { ImportPlan } from './import-plan';
-import type { ConditionalPut } from './store';
 
 /** Enough to outlast an election. */
 const attemptsMax = 10;
 const retryMs = 1000;
 const transient = /timed out|deadline exceeded|no leader|leader changed|too many requests|proposal dropped/;
-const mayHaveApplied = /timed out|deadline exceeded|leader changed|server stopped/;
-/** Errors that a single pair can cause. */
-const aboutOneKey = /permission denied|too large|larger than max|too many operations/;
-
-/** Sends one transaction. Returns how many pairs were put; the conditions of the others failed. */
-export type PutBatch = (batch: readonly ConditionalPut[]) => Promise<number>;
 
 export class Import {
   readonly #plan: ImportPlan;
-  readonly #putBatch: PutBatch;
+  readonly #writer: BatchWriter;
   readonly #running: Operation;
   #put = 0;
   #kept = 0;
@@ -30,10 +30,15 @@ export class Import {
   /** The number of pairs in a transaction whose outcome is unknown. */
   #uncertain = 0;
 
-  constructor(plan: ImportPlan, putBatch: PutBatch, running: Operation) {
+  constructor(plan: ImportPlan, caller: Pick<Caller, 'call'>, running: Operation) {
     this.#plan = plan;
-    this.#putBatch = putBatch;
     this.#running = running;
+    this.#writer = new BatchWriter(caller, (_, outcome) => {
+      if (outcome === 'written') this.#put++;
+      else if (this.#uncertain > 0) this.#unknown++;
+      else this.#kept++;
+      this.#uncertain = Math.max(0, this.#uncertain - 1);
+    });
   }
 
   get #sent(): number {
@@ -56,25 +61,28 @@ export class Import {
     }
   }
 
-  async #send(batch: readonly ConditionalPut[], attempt = 1): Promise<void> {
+  async #send(batch: ImportPlan['puts'], attempt = 1): Promise<void> {
+    const first = this.#sent;
     try {
-      const put = await this.#putBatch(batch);
-      this.#put += put;
-      if (this.#uncertain > 0) this.#unknown += batch.length - put;
-      else this.#kept += batch.length - put;
-      this.#uncertain = 0;
+      await this.#writer.send(
+        batch.map(({ key, value, revision }) => ({ key, modRevision: revision, put: { value } })),
+      );
     } catch (cause) {
-      if (batch.length > 1 && aboutOneKey.test(errorMessage(cause))) {
+      if (!(cause instanceof EtcdError)) throw cause;
+      const rest = batch.slice(this.#sent - first);
+      if (rest.length > 1 && cause.is('permissionDenied')) {
         // Bisect the batch to find the rejected pair.
-        await this.#send(batch.slice(0, batch.length >> 1));
-        return this.#send(batch.slice(batch.length >> 1));
+        await this.#send(rest.slice(0, rest.length >> 1));
+        return this.#send(rest.slice(rest.length >> 1));
       }
-      if (!(cause instanceof ApiError) || mayHaveApplied.test(cause.message)) this.#uncertain = batch.length;
-      const isTransient = !(cause instanceof ApiError) || transient.test(cause.message);
-      if (!isTransient || attempt === attemptsMax) throw cause;
+      if (cause.is('outcomeUnknown')) this.#uncertain = rest.length;
+      // A rate limit only slows the import down, however long it takes.
+      const isPaced = cause.is('rateExceeded');
+      const isTransient = cause.code === grpcCode.unavailable || transient.test(cause.text);
+      if (!isPaced && (!isTransient || attempt === attemptsMax)) throw cause;
       await new Promise((resolve) => setTimeout(resolve, retryMs));
       if (this.#running.stopped.aborted) throw cause;
-      await this.#send(batch, attempt + 1);
+      await this.#send(rest, isPaced ? attempt : attempt + 1);
     }
   }
 

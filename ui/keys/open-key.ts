@@ -1,5 +1,6 @@
 /** The state of the open key: its loaded versions, and the one being shown. */
 import { signal } from '@preact/signals';
+import { equalBytes } from '../../src/base/bytes';
 import { errorMessage } from '../api/errors';
 import { get, type HistoryPage, historyOf, type Version } from './store';
 
@@ -31,30 +32,41 @@ export async function showNewest(): Promise<void> {
   if (openKey.value !== undefined) await reread(openKey.value.key);
 }
 
+/** Reads are ordered by their start, and not by the revisions that they find, because a restore takes those back. */
+const reads = { started: 0, shown: 0 };
+
 /** Reads the key again, and its history if it has changed. */
 export async function reread(key: Uint8Array): Promise<void> {
+  const number = ++reads.started;
+  const show = (update: (known: OpenKey) => Partial<OpenKey>) => {
+    const known = openKey.value;
+    if (known?.key !== key || number < reads.shown) return;
+    reads.shown = number;
+    openKey.value = { ...known, ...update(known), refusal: '' };
+  };
   try {
     const revision = openKey.value?.revision ?? 0;
     const now = (await get(key, revision)) ?? (await historyOf(key, revision, 1)).versions[0];
     const opened = openKey.value;
     if (opened?.key !== key) return;
-    if (now === undefined) openKey.value = { ...opened, versions: [], end: 'all', refusal: '' };
-    else if (now.revision !== opened.versions[0]?.revision) {
-      if (opened.versions.length === 0) openKey.value = { ...opened, versions: [now], end: 'reading', refusal: '' };
+    if (now === undefined) show(() => ({ versions: [], end: 'all' }));
+    else if (!isSame(now, opened.versions[0])) {
+      if (opened.versions.length === 0) show(() => ({ versions: [now], end: 'reading' }));
       const past = await historyOf(key, now.revision - 1, readAtOnce);
-      const known = openKey.value;
-      // A concurrent read may have found a later version.
-      if (known?.key !== key || (known.versions[0]?.revision ?? 0) > now.revision) return;
-      openKey.value = { ...known, ...joined({ ...past, versions: [now, ...past.versions] }, known), refusal: '' };
+      const fresh = { ...past, versions: [now, ...past.versions] };
+      show((known) => joined(fresh, known));
     } else if (opened.refusal !== '') openKey.value = { ...opened, refusal: '' };
   } catch (cause) {
     recordError(key, cause);
   }
 }
 
+const isSame = (a: Version | undefined, b: Version | undefined): boolean =>
+  a !== undefined && a.revision === b?.revision && a.lease === b.lease && equalBytes(a.value, b.value);
+
 /** Appends the older versions that were already loaded, unless that would leave a gap. */
 function joined(fresh: HistoryPage, known: OpenKey): Pick<OpenKey, 'versions' | 'end'> {
-  const at = known.versions.findIndex(({ revision }) => revision === fresh.versions.at(-1)?.revision);
+  const at = known.versions.findIndex((each) => isSame(each, fresh.versions.at(-1)));
   const older = at < 0 || fresh.end === 'all' ? [] : known.versions.slice(at + 1);
   return older.length === 0 ? fresh : { versions: [...fresh.versions, ...older], end: known.end };
 }

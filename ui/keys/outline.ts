@@ -3,12 +3,21 @@ import { t } from '../app/texts';
 import { readEntries } from './entries';
 
 const entriesShown = 9;
+const slash = 0x2f;
 
 /**
- * Lists what a prefix matches, for a preview. A folder stands for its keys, so that a thousand keys in `app/` do not
- * hide that the prefix `app` also matches `apple`.
+ * Lists what a prefix matches, for a preview. The prefix `app` also matches `apple`, and a thousand keys in `app/` or
+ * after `app-` must not hide that. So a folder stands for its keys, and each character that follows gets its lines.
  */
 export async function outlineOf(prefix: Uint8Array, lineOf: (key: Uint8Array) => string): Promise<readonly string[]> {
-  const { entries, next } = await readEntries(`under=${percentEncoded(prefix)}`, entriesShown);
-  return [...entries.map(({ bytes }) => lineOf(bytes)), ...(next === undefined ? [] : [t('and more')])];
+  const lines: string[] = [];
+  for (let from = prefix, limit = entriesShown; ; limit = 2) {
+    const { entries, next } = await readEntries(`under=${percentEncoded(prefix)}&from=${percentEncoded(from)}`, limit);
+    lines.push(...entries.map(({ bytes }) => lineOf(bytes)));
+    if (next === undefined) return lines;
+    const following = entries.at(-1)?.bytes[prefix.length] ?? 0xff;
+    if (prefix.at(-1) === slash || following === 0xff) return [...lines, t('and more')];
+    if (next[prefix.length] === following) lines.push(t('and more'));
+    from = Uint8Array.of(...prefix, following + 1);
+  }
 }

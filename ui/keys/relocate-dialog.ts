@@ -11,6 +11,7 @@ const jobIn = (form: FormData): Relocation => ({
   from: typedKey(textIn(form, 'from')),
   to: typedKey(textIn(form, 'to')),
   isPrefix: form.get('scope') === 'prefix',
+  onlyPlanned: true,
 });
 
 /** `from` is the selected key or folder, as it is shown. It may be empty. */

@@ -41,21 +41,16 @@ export async function reviewOf(job: Relocation, { stopped }: Operation, onChange
     'Some keys belong to locks or elections: {names}. A waiter would take over while the holder goes on working.',
     { names },
   );
-  const renamed = await namesOf(job);
   return {
     text: `${how} ${loss}${locks.length > 0 ? ` ${warning}` : ''}`,
     items: [
-      ...renamed,
       ...replaced.slice(0, replacedShown).map(({ key }) => t('overwrites {key}', { key: shownKey(key) })),
       ...(replaced.length > replacedShown ? [t('and {n} more', { n: whole(replaced.length - replacedShown) })] : []),
+      ...(await namesOf(job)),
     ],
     label: replaced.length > 0 ? t('Overwrite') : job.kind === 'copy' ? t('Copy') : t('Rename'),
     isDanger: replaced.length + locks.length > 0,
-    async run(running) {
-      if ((await namesOf(job)).join('\n') !== renamed.join('\n'))
-        throw new Error(t('Other clients are changing these keys. Nothing was changed.'));
-      return carryOut(job, plan, running).finally(onChanged);
-    },
+    run: (running) => carryOut(job, plan, running).finally(onChanged),
   };
 }
 
@@ -80,6 +75,6 @@ async function carryOut(job: Relocation, plan: Plan, { stopped, setProgress }: O
     );
   if (outcome.kind === 'atomic' || outcome.left === 0) return done();
   throw new Error(
-    `${done()} ${t('Keys left, because other clients changed them or they are too large: {n}.', { n: whole(outcome.left) })}`,
+    `${done()} ${t('Keys left, because other clients created or changed them, or they are too large: {n}.', { n: whole(outcome.left) })}`,
   );
 }

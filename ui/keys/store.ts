@@ -1,5 +1,4 @@
-/** Reads and writes keys through `/v3/`, with the permissions of the user. */
-import { equalBytes } from '../../src/base/bytes';
+/** Reads keys and deletes folders through `/v3/`, with the permissions of the user. */
 import { rangeEndOfPrefix } from '../../src/base/keys/range-ends';
 import type { KeyHistory } from '../../src/http/ui-api/views';
 import { fetchJson, send } from '../api/api';
@@ -35,7 +34,7 @@ interface RangeAnswer {
   readonly count?: string;
 }
 
-const versionOf = (kv: KeyValue): Version => ({
+export const versionOf = (kv: KeyValue): Version => ({
   key: fromBase64(kv.key),
   value: fromBase64(kv.value ?? ''),
   revision: Number(kv.mod_revision),
@@ -71,48 +70,13 @@ export async function* rangeOf(prefix: Uint8Array, revision: number): AsyncItera
   }
 }
 
-interface TxnAnswer {
+export interface TxnAnswer {
+  readonly header?: { readonly revision?: string };
   readonly succeeded?: boolean;
   readonly responses?: readonly {
     readonly response_range?: RangeAnswer;
     readonly response_delete_range?: { readonly deleted?: string };
-    readonly response_txn?: { readonly succeeded?: boolean };
   }[];
-}
-
-export interface ConditionalPut extends Pick<Version, 'key' | 'value'> {
-  /** The revision that the key must have, or 0 if it must not exist. */
-  readonly revision: number;
-}
-
-const isAt = (key: Uint8Array, revision: number) => ({
-  key: toBase64(key),
-  target: 'MOD',
-  result: 'EQUAL',
-  mod_revision: String(revision),
-});
-
-/** Writes the pairs whose condition holds, and returns how many those were. */
-export async function putAll(pairs: readonly ConditionalPut[]): Promise<number> {
-  try {
-    return await putInTxn(pairs);
-  } catch (cause) {
-    const [pair] = pairs;
-    if (pair === undefined || pairs.length > 1 || !/too large|larger than max/.test(errorMessage(cause))) throw cause;
-    // A pair at the size limit fits in a put but not in a transaction, so this check cannot be atomic.
-    if (((await get(pair.key))?.revision ?? 0) !== pair.revision) return 0;
-    await fetchJson('v3/kv/put', { key: toBase64(pair.key), value: toBase64(pair.value) });
-    return 1;
-  }
-}
-
-async function putInTxn(pairs: readonly ConditionalPut[]): Promise<number> {
-  const success = pairs.map(({ key, value, revision }) => {
-    const put = { request_put: { key: toBase64(key), value: toBase64(value) } };
-    return { request_txn: { compare: [isAt(key, revision)], success: [put] } };
-  });
-  const { responses = [] } = await fetchJson<TxnAnswer>('v3/kv/txn', { success });
-  return responses.filter(({ response_txn: inner }) => inner?.succeeded === true).length;
 }
 
 const prefixRange = (prefix: Uint8Array) => ({ key: toBase64(prefix), range_end: toBase64(rangeEndOfPrefix(prefix)) });
@@ -131,59 +95,6 @@ export async function removeUnder(prefix: Uint8Array, revision: number): Promise
   });
   return succeeded === true ? Number(responses?.[0]?.response_delete_range?.deleted ?? 0) : undefined;
 }
-
-export type WriteResult = { readonly ok: true } | { readonly ok: false; readonly theirs: Version | undefined };
-
-interface Write {
-  readonly request: object;
-  /** Whether a key looks as this write would leave it. */
-  readonly explains: (found: Version | undefined) => boolean;
-}
-
-/** The writes that failed and may still have been applied, by their condition. */
-const unconfirmed = new Map<string, readonly Write[]>();
-
-/**
- * Writes only if the key is still at `revision`, where 0 means that it must not exist. Otherwise returns the
- * conflicting version. The user's own earlier attempt, whose response was lost, is no conflict.
- */
-async function change(key: Uint8Array, revision: number, write: Write): Promise<WriteResult> {
-  const condition = `${toBase64(key)} ${revision}`;
-  const earlier = unconfirmed.get(condition) ?? [];
-  unconfirmed.set(condition, [...earlier, write]);
-  const answer = await fetchJson<TxnAnswer>('v3/kv/txn', {
-    compare: [isAt(key, revision)],
-    success: [write.request],
-    failure: [{ request_range: { key: toBase64(key) } }],
-  });
-  unconfirmed.delete(condition);
-  if (answer.succeeded === true) return { ok: true };
-  const found = answer.responses?.[0]?.response_range?.kvs?.[0];
-  const theirs = found && versionOf(found);
-  if (!earlier.some(({ explains }) => explains(theirs))) return { ok: false, theirs };
-  if (write.explains(theirs)) return { ok: true };
-  return theirs === undefined ? { ok: false, theirs } : change(key, theirs.revision, write);
-}
-
-export const put = (key: Uint8Array, value: Uint8Array, revision: number): Promise<WriteResult> =>
-  change(key, revision, {
-    // Preserve the key's existing lease.
-    request: { request_put: { key: toBase64(key), value: toBase64(value), ignore_lease: revision !== 0 } },
-    explains: (found) => found !== undefined && equalBytes(found.value, value),
-  });
-
-/** Attaches a key to a lease. Lease `0` detaches it. */
-export const attach = ({ key, value, revision }: Version, lease: string): Promise<WriteResult> =>
-  change(key, revision, {
-    request: { request_put: { key: toBase64(key), lease, ignore_value: true } },
-    explains: (found) => found?.lease === lease && equalBytes(found.value, value),
-  });
-
-export const remove = (key: Uint8Array, revision: number): Promise<WriteResult> =>
-  change(key, revision, {
-    request: { request_delete_range: { key: toBase64(key) } },
-    explains: (found) => found === undefined,
-  });
 
 export interface HistoryPage {
   readonly versions: readonly Version[];

@@ -34,8 +34,11 @@ export function Value({ opened, onGone }: { opened: OpenKey; onGone: () => void 
     return () => clearInterval(timer);
   }, [key, isEditing]);
 
-  const now = versions[0];
-  const [shown, ...older] = shownPast.value ?? versions;
+  // A draft outlasts a key that was deleted and compacted.
+  const edited = isEditing && end !== 'reading' ? drafts.get(name)?.version : undefined;
+  const known = versions.length === 0 && edited !== undefined ? [edited] : versions;
+  const now = known[0];
+  const [shown, ...older] = shownPast.value ?? known;
   if (now === undefined || shown === undefined)
     return <Missing name={name} isReading={end === 'reading'} refusal={refusal} isPast={revision !== 0} />;
   const isPast = shown !== now || revision !== 0;
@@ -82,7 +85,7 @@ export function Value({ opened, onGone }: { opened: OpenKey; onGone: () => void 
         <Editor
           version={now}
           onClose={() => setIsEditing(false)}
-          onSaved={() => showNewest().then(() => setIsEditing(false))}
+          onSaved={() => showNewest().then(() => setIsEditing(drafts.has(name)))}
         />
       ) : isDeletion(shown) ? (
         <p class="empty">{t('This key was deleted.')}</p>

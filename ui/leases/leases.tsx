@@ -1,4 +1,5 @@
 /** The leases page, with the holders and waiters of locks. */
+import { signal } from '@preact/signals';
 import { Fragment } from 'preact';
 import { useState } from 'preact/hooks';
 import { visibleText } from '../../src/base/text/visible-text';
@@ -10,6 +11,7 @@ import { t } from '../app/texts';
 import { Command } from '../components/command';
 import { showConfirmation } from '../components/confirmation';
 import { whole } from '../components/format';
+import { TextInput } from '../components/text-input';
 import { agoOf } from '../keys/value-text';
 import type { Contender, Coordination, Service, WaitList } from './locks';
 import { type Revocation, revokeDialog } from './revoke-dialog';
@@ -24,8 +26,10 @@ const readCoordination = async () => (await import('./locks')).readCoordination(
 /** Opens the dialog that revokes a lease. */
 type End = (revocation: Revocation) => void;
 
+const typedPart = signal('');
+
 export function Leases() {
-  const [part, setPart] = useState('');
+  const [part, setPart] = useState(typedPart.peek());
   const [progress, setProgress] = useState<readonly [done: number, all: number]>([0, 0]);
   const read = async () => ({ ...(await readLeases(part, (done, count) => setProgress([done, count]))), part });
   const [all, locks] = [usePolled(read, part), usePolled(readCoordination)];
@@ -41,8 +45,9 @@ export function Leases() {
       <header>
         <h1>{t('Leases and locks')}</h1>
         <span class="quiet grow">{all.data !== undefined && t('{n} leases', { n: whole(all.data.total) })}</span>
-        <input
+        <TextInput
           type="search"
+          text={typedPart}
           aria-label={t('Part of a lease ID')}
           placeholder={t('Part of a lease ID')}
           onChange={(event) => setPart(event.currentTarget.value)}

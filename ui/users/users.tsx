@@ -1,5 +1,6 @@
 /** The users and roles page, with an access check. */
 
+import { signal } from '@preact/signals';
 import { useRef, useState } from 'preact/hooks';
 import { shellCommand } from '../../src/base/text/shell-word';
 import { canManage } from '../api/access';
@@ -10,6 +11,7 @@ import { t } from '../app/texts';
 import { Command } from '../components/command';
 import { showConfirmation } from '../components/confirmation';
 import { Refusal } from '../components/list-notes';
+import { TextInput } from '../components/text-input';
 import { type Form, roleForms, switchForm, userForms } from './forms';
 import { type Accounts, readAccounts, roleThatAllows, shownAccess, shownRange } from './store';
 
@@ -55,11 +57,13 @@ export function Users() {
   );
 }
 
+const typedKey = signal('');
+
 function AccessCheck({ found }: { found: Accounts }) {
   const [chosen, setName] = useState('');
   const { name = '' } = found.users.find((each) => each.name === chosen) ?? found.users[0] ?? {};
   const [access, setAccess] = useState<'READ' | 'WRITE'>('READ');
-  const [key, setKey] = useState('');
+  const key = typedKey.value;
   const role = roleThatAllows(found, name, access, key);
   return (
     <section class="ask">
@@ -80,14 +84,7 @@ function AccessCheck({ found }: { found: Accounts }) {
           <option value="READ">{t('read')}</option>
           <option value="WRITE">{t('write')}</option>
         </select>
-        <input
-          type="text"
-          aria-label={t('Key')}
-          placeholder={t('a key')}
-          spellcheck={false}
-          value={key}
-          onInput={(event) => setKey(event.currentTarget.value)}
-        />
+        <TextInput aria-label={t('Key')} placeholder={t('a key')} spellcheck={false} text={typedKey} />
         <span>?</span>
       </div>
       {key !== '' && (

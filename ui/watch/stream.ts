@@ -1,8 +1,8 @@
-/** A watch over a streaming request. It resumes from its last revision after any error but a compaction or a denial. */
+/** A watch over a streaming request. It resumes after any error but a denial, and says if it may have missed changes. */
 
 import { signal } from '@preact/signals';
 import { rangeEndOfPrefix } from '../../src/base/keys/range-ends';
-import { resultsIn, send } from '../api/api';
+import { fetchJson, resultsIn, send } from '../api/api';
 import { fromBase64, shownKey, toBase64 } from '../api/bytes';
 import { errorMessage, isDenial } from '../api/errors';
 import { pauseFor } from '../api/pause';
@@ -34,7 +34,7 @@ interface WatchEvent {
 }
 
 interface Result {
-  readonly header?: { readonly revision?: string };
+  readonly header?: { readonly revision?: string; readonly cluster_id?: string };
   readonly created?: boolean;
   readonly events?: readonly WatchEvent[];
   readonly compact_revision?: string;
@@ -57,6 +57,14 @@ export type WatchState =
   | { readonly is: 'interrupted' | 'denied'; readonly reason: string }
   | { readonly is: 'compacted'; readonly oldest: number };
 export const state = signal<WatchState>({ is: 'opening' });
+/** Why the list is not continuous: changes were compacted during an interruption, or the cluster has other data now. */
+export const gap = signal<{ readonly oldest: number } | 'replaced' | undefined>(undefined);
+
+/** Where a watch resumes. The cluster's ID is set once the cluster has confirmed that position. */
+interface Position {
+  revision: number;
+  clusterId: string | undefined;
+}
 
 let pending: Change[] = [];
 
@@ -81,13 +89,14 @@ export function watch(prefix: Uint8Array, revision: number): () => void {
   pending = [];
   changes.value = [];
   seen.value = 0;
+  gap.value = undefined;
   state.value = { is: 'opening' };
   void listen(prefix, revision, abort.signal);
   return () => abort.abort();
 }
 
 async function listen(prefix: Uint8Array, first: number, signal: AbortSignal): Promise<void> {
-  const next = { revision: first };
+  const next: Position = { revision: first, clusterId: undefined };
   for (; !signal.aborted; await pauseFor(retryMs)) {
     if (mustLogIn.value) continue;
     const end = await follow(prefix, next, signal).catch((cause) => endedBy(errorMessage(cause)));
@@ -100,25 +109,38 @@ async function listen(prefix: Uint8Array, first: number, signal: AbortSignal): P
 const endedBy = (reason: string): WatchState => ({ is: isDenial(reason) ? 'denied' : 'interrupted', reason });
 
 /** Reads one stream to its end, and advances `next` past each change. */
-async function follow(prefix: Uint8Array, next: { revision: number }, signal: AbortSignal): Promise<WatchState> {
-  const request = {
-    key: toBase64(prefix.length === 0 ? new Uint8Array(1) : prefix),
-    range_end: toBase64(rangeEndOfPrefix(prefix)),
-    start_revision: String(next.revision),
-    prev_kv: true,
-  };
+async function follow(prefix: Uint8Array, next: Position, signal: AbortSignal): Promise<WatchState> {
+  const key = toBase64(prefix.length === 0 ? new Uint8Array(1) : prefix);
+  const range = { key, range_end: toBase64(rangeEndOfPrefix(prefix)) };
+  if (next.clusterId !== undefined) {
+    // A linearizable read, because a member that only lags has a lower revision too.
+    const { header } = await fetchJson<Result>('v3/kv/range', { key, count_only: true }, signal);
+    if (header?.cluster_id !== next.clusterId || Number(header.revision) + 1 < next.revision) {
+      gap.value = 'replaced';
+      Object.assign(next, { revision: 0, clusterId: undefined });
+    }
+  }
+  // Progress keeps the position of a quiet watch ahead of the compactions.
+  const request = { ...range, start_revision: String(next.revision), prev_kv: true, progress_notify: true };
   let openedAt = 0;
   for await (const result of resultsIn<Result>(await send('v3/watch', { create_request: request }, signal))) {
-    if (result.compact_revision !== undefined) return { is: 'compacted', oldest: Number(result.compact_revision) };
+    const { header, created, events = [], compact_revision: oldest } = result;
+    if (oldest !== undefined && next.clusterId === undefined) return { is: 'compacted', oldest: Number(oldest) };
+    if (oldest !== undefined) {
+      gap.value = { oldest: Number(oldest) };
+      next.revision = Number(oldest);
+      return follow(prefix, next, signal);
+    }
     if (result.cancel_reason) return endedBy(result.cancel_reason);
-    if (result.created) {
-      openedAt = Number(result.header?.revision ?? 0);
-      next.revision ||= openedAt + 1;
+    const found = events.map((event) => changeOf(event, openedAt));
+    if (created) {
+      openedAt = Number(header?.revision ?? 0);
       rates.value = new ChangeRates(performance.now());
       state.value = { is: 'open' };
+      if (next.revision !== 0 && next.revision !== openedAt + 1) continue;
     }
-    const found = (result.events ?? []).map((event) => changeOf(event, openedAt));
-    next.revision = Math.max(next.revision, (found.at(-1)?.revision ?? -1) + 1);
+    next.revision = Math.max(next.revision, (found.at(-1)?.revision ?? Number(header?.revision ?? 0)) + 1);
+    next.clusterId = header?.cluster_id;
     if (found.length > 0) add(found);
   }
   return endedBy('');

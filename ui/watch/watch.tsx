@@ -15,7 +15,7 @@ import { changesOf } from '../keys/changes';
 import { FieldChanges } from '../keys/field-changes';
 import { labelOf, recognize } from '../keys/kubernetes';
 import { RevealButton } from '../keys/object';
-import { type Change, changes, rates, seen, state, watch } from './stream';
+import { type Change, changes, gap, rates, seen, state, watch } from './stream';
 
 /** The list as it was when the user pressed Pause. */
 const paused = signal<{ readonly shown: readonly Change[]; readonly seen: number } | undefined>(undefined);
@@ -90,6 +90,7 @@ export function Watch() {
             <p class="empty bad">{t('{text} is not a revision. Watching from now.', { text: from })}</p>
           )}
           <Trouble onFrom={startAt} />
+          <Gap />
           {shown.length === 0 && state.value.is === 'open' && (
             <p class="empty quiet">
               {prefix === ''
@@ -163,6 +164,20 @@ function Trouble({ onFrom }: { onFrom: (revision: number) => void }) {
     <p class="empty bad">
       {found.is === 'denied' ? t('The watch ended.') : t('The watch was interrupted. It will resume where it stopped.')}{' '}
       <code>{found.reason}</code>
+    </p>
+  );
+}
+
+function Gap() {
+  const found = gap.value;
+  if (found === undefined) return null;
+  return (
+    <p class="empty bad">
+      {found === 'replaced'
+        ? t('The cluster was restored or replaced. The watch has started again.')
+        : t('Changes before revision {n} may be missing: they were compacted while the watch was interrupted.', {
+            n: whole(found.oldest),
+          })}
     </p>
   );
 }

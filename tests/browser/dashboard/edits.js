@@ -1,5 +1,7 @@
 /** People change keys, also when others do so at the same time. */
+
 import { deepEqual, equal } from 'node:assert/strict';
+import { type } from '../../harness/browser.js';
 import { base64, confirm, end, limits, limitsHash, limitsKey, logIn, picture, putLimits, visit } from './visitor.js';
 
 /** Opens a value to change it. */
@@ -15,7 +17,7 @@ export const edits = {
   async 'nothing is saved over what somebody else has saved meanwhile'(given) {
     const { opened, page, editor } = await editLimits(given);
     // A list and an object cannot be joined.
-    await editor.fill('["mine"]');
+    await type(editor, '["mine"]');
     await given.root.put(limitsKey, limits(1));
     await page.getByRole('button', { name: 'Save' }).click();
     await page.getByText(/^Someone else saved first/).waitFor();
@@ -29,7 +31,7 @@ export const edits = {
 
   async 'two changes of one value are joined, and where both changed a field, somebody chooses'(given) {
     const { opened, page, editor } = await editLimits(given);
-    await editor.fill((await editor.inputValue()).replace('8000', '1').replace('false', 'true'));
+    await type(editor, (await editor.inputValue()).replace('8000', '1').replace('false', 'true'));
     await given.root.put(limitsKey, limits(9000).replace('2500', '2'));
     await page.getByRole('button', { name: 'Save' }).click();
     await page.getByText(/^Someone else saved first/).waitFor();
@@ -46,12 +48,12 @@ export const edits = {
 
   async 'after going on from their value, only what was changed since then counts as a change'(given) {
     const { opened, page, editor } = await editLimits(given);
-    await editor.fill('["mine"]');
+    await type(editor, '["mine"]');
     await given.root.put(limitsKey, limits(1));
     await page.getByRole('button', { name: 'Save' }).click();
     await page.getByRole('button', { name: 'Edit their value' }).click();
     await page.locator('.theirs', { hasText: /Your version.*mine/ }).waitFor();
-    await editor.fill((await editor.inputValue()).replace('false', 'true'));
+    await type(editor, (await editor.inputValue()).replace('false', 'true'));
     // They go back to the value that was there at first.
     await given.root.put(limitsKey, limits(8000));
     await page.getByRole('button', { name: /^Overwrite revision/ }).click();
@@ -68,14 +70,14 @@ export const edits = {
     const opened = await visit(given, 'root', '#/keys');
     const { page } = opened;
     await page.getByRole('button', { name: 'New key…' }).click();
-    await page.getByRole('textbox', { name: 'Value' }).fill('mine');
+    await type(page.getByRole('textbox', { name: 'Value' }), 'mine');
     for (const name of ['taken/a', 'taken/b']) {
-      await page.getByLabel('New key').fill(name);
+      await type(page.getByLabel('New key'), name);
       await page.getByRole('button', { name: 'Create key' }).click();
       await page.getByText('This key already exists. Your value was not saved.').waitFor();
       equal(await given.root.get(name), 'theirs');
     }
-    await page.getByLabel('New key').fill('taken/c');
+    await type(page.getByLabel('New key'), 'taken/c');
     await page.getByRole('button', { name: 'Create key' }).click();
     await page.getByRole('heading', { name: 'taken/c' }).waitFor();
     equal(await given.root.get('taken/c'), 'mine');
@@ -94,7 +96,7 @@ export const edits = {
     await page.getByRole('button', { name: 'Cancel' }).click();
     await page.locator('.history li').first().getByText('daily: 8000 → 1').waitFor();
     await page.getByRole('button', { name: 'Edit' }).click();
-    await page.getByRole('textbox', { name: 'Value' }).fill(limits(2));
+    await type(page.getByRole('textbox', { name: 'Value' }), limits(2));
     await given.root.remove(limitsKey);
     await page.getByRole('button', { name: 'Save' }).click();
     await page.getByText(/^Someone else deleted this key/).waitFor();
@@ -110,7 +112,7 @@ export const edits = {
     const { page } = opened;
     await page.getByRole('button', { name: 'Edit' }).click();
     const editor = page.locator('textarea');
-    await editor.fill('{"kept": true}');
+    await type(editor, '{"kept": true}');
     await page.route('**/quorate/cluster?*', (route) =>
       route.fulfill({ status: 401, body: 'etcdserver: invalid auth token\n' }),
     );
@@ -129,7 +131,7 @@ export const edits = {
 
   async 'a broken value is not saved'(given) {
     const { opened, page, editor } = await editLimits(given);
-    await editor.fill('{"mine": tru}');
+    await type(editor, '{"mine": tru}');
     await page.getByText(/^Invalid JSON:/).waitFor();
     equal(await page.getByRole('button', { name: 'Save' }).isDisabled(), true);
     await page.getByRole('button', { name: 'Cancel' }).click();
@@ -141,7 +143,7 @@ export const edits = {
     const opened = await visit(given, 'root', '#/keys/hosts');
     const { page } = opened;
     await page.getByRole('button', { name: 'Edit' }).click();
-    await page.getByRole('textbox', { name: 'Value' }).fill('mine\nb\nc\n');
+    await type(page.getByRole('textbox', { name: 'Value' }), 'mine\nb\nc\n');
     await given.root.put('hosts', 'a\r\nb\r\ntheirs\r\n');
     await page.getByRole('button', { name: 'Save' }).click();
     await page.getByRole('button', { name: /^Overwrite revision/ }).click();

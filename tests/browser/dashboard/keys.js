@@ -1,6 +1,6 @@
 /** People look for keys, and read them with their history. */
 import { deepEqual, equal } from 'node:assert/strict';
-import { closePage, openPage } from '../../harness/browser.js';
+import { closePage, openPage, type } from '../../harness/browser.js';
 import { clientOf } from './cluster.js';
 import { base64, end, limits, limitsHash, limitsKey, picture, putLimits, visit } from './visitor.js';
 
@@ -26,17 +26,17 @@ export const keys = {
     await page.locator('.history li').first().getByText('daily: 5000 → 8000').waitFor();
     await page.getByRole('button', { name: 'Edit' }).click();
     const editor = page.getByRole('textbox', { name: 'Value' });
-    await editor.fill((await editor.inputValue()).replace('8000', '9000'));
+    await type(editor, (await editor.inputValue()).replace('8000', '9000'));
     await editor.press('Control+Enter');
     await page.locator('.history li').first().getByText('daily: 8000 → 9000').waitFor();
     equal(await given.root.get(limitsKey), limits(9000));
     await picture(page, given.shots, 'keys');
     await page.keyboard.press('Control+k');
-    await page.getByRole('combobox').fill('config/pay');
+    await type(page.getByRole('combobox'), 'config/pay');
     await page.getByRole('option', { name: 'keys with this prefix' }).click();
     await page.getByRole('treeitem', { name: 'config/payments/' }).waitFor();
     equal(await page.getByRole('searchbox').inputValue(), 'config/pay');
-    await page.getByRole('searchbox').fill('');
+    await type(page.getByRole('searchbox'), '');
     await end(opened);
   },
 
@@ -49,7 +49,7 @@ export const keys = {
     const { page } = opened;
     const rows = page.getByRole('treeitem');
     const search = page.getByRole('searchbox');
-    await search.fill('und/');
+    await type(search, 'und/');
     // There are 0 until the page knows the member, and its revisions.
     await page.getByText(/^1 of [1-9][\d,]* keys$/).waitFor();
     await page.getByRole('slider').fill(String(header.revision - 1));
@@ -61,9 +61,9 @@ export const keys = {
     await page.getByRole('button', { name: 'Back to now' }).click();
     await page.getByRole('region', { name: 'Value' }).getByText('new').waitFor();
     await page.getByRole('button', { name: 'regex' }).click();
-    await search.fill('(un');
+    await type(search, '(un');
     await page.getByText(/invalid pattern/).waitFor();
-    await search.fill('^lo.t$');
+    await type(search, '^lo.t$');
     await page.getByRole('treeitem', { name: 'lost' }).waitFor();
     await end(opened);
   },
@@ -96,7 +96,7 @@ export const keys = {
     const opened = await openPage(browser, `${lone.url}/ui/#/keys`);
     const { page } = opened;
     await page.getByRole('button', { name: 'New key…' }).click();
-    await page.getByLabel('New key').fill('new');
+    await type(page.getByLabel('New key'), 'new');
     await page.getByRole('button', { name: 'Create key' }).click();
     await page.locator('.history').getByText(/ ago$/).waitFor();
     const time = await page
@@ -105,7 +105,7 @@ export const keys = {
       .innerText();
     const revision = /revision (\S+)/.exec(await page.locator('.history li').innerText())[1];
     await page.getByRole('link', { name: 'Watch' }).click();
-    await page.getByLabel('From revision').fill(revision);
+    await type(page.getByLabel('From revision'), revision);
     await page.getByLabel('From revision').press('Enter');
     await page.locator('.tail > button', { hasText: /^\d\d:\d\d:\d\d.*PUTnew/ }).click();
     await page.locator('.detail').getByText(time).waitFor();

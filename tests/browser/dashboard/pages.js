@@ -1,7 +1,7 @@
 /** What people do with the pages that show the cluster, its members and its users. */
 import { equal, rejects } from 'node:assert/strict';
 import { createServer, request } from 'node:http';
-import { closePage, openPage } from '../../harness/browser.js';
+import { closePage, openPage, type } from '../../harness/browser.js';
 import { clientOf } from './cluster.js';
 import { told } from './troubles.js';
 import { base64, confirm, end, logIn, picture, putLimits, visit } from './visitor.js';
@@ -43,7 +43,7 @@ export const pages = {
     const opened = await openPage(browser, `${lone.url}/ui/#/watch`);
     const { page } = opened;
     await page.getByText(`quoratectl --endpoints=${lone.url} watch --prefix '' --prev-kv`).waitFor();
-    await page.getByRole('searchbox').fill("it's");
+    await type(page.getByRole('searchbox'), "it's");
     await page.getByRole('searchbox').press('Enter');
     await page.getByText(String.raw` watch --prefix 'it'\''s' --prev-kv`).waitFor();
     await end(opened);
@@ -66,7 +66,7 @@ export const pages = {
     await row.getByText(given.cluster.url, { exact: true }).waitFor();
     // A busy member may miss the first question.
     await row.getByText('--advertise-client-urls', { exact: true }).nth(2).waitFor();
-    await page.getByRole('searchbox').fill('quota-backend');
+    await type(page.getByRole('searchbox'), 'quota-backend');
     await page.getByText('default', { exact: true }).first().waitFor();
     await end(opened);
     await given.root.ask('auth/user/add', { name: 'eve', password: 'eve' });
@@ -90,7 +90,7 @@ export const pages = {
     await confirm(page, row('bob').getByRole('button', { name: /Roles…/ }), { Role: 'jobs' });
     await row('bob').getByRole('cell', { name: 'jobs', exact: true }).waitFor();
     await page.getByLabel('User', { exact: true }).selectOption('bob');
-    await page.getByRole('textbox', { name: 'Key' }).fill('jobs/1');
+    await type(page.getByRole('textbox', { name: 'Key' }), 'jobs/1');
     await page.getByText('The role jobs allows this access.').waitFor();
     const bob = await clientOf(given.cluster.url, 'bob');
     await bob.put('jobs/1', 'x');
@@ -225,8 +225,8 @@ export const pages = {
 
   async 'it speaks Chinese to those who do'(given) {
     const { page, faults } = await openPage(given.browser, `${given.cluster.url}/ui/`, { locale: 'zh-CN' });
-    await page.getByLabel('用户名').fill('root');
-    await page.getByLabel('密码').fill('root');
+    await type(page.getByLabel('用户名'), 'root');
+    await type(page.getByLabel('密码'), 'root');
     await page.getByRole('button', { name: '登录' }).click();
     await page.getByRole('heading', { name: /一切正常/ }).waitFor();
     await picture(page, given.shots, 'chinese');

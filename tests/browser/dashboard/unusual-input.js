@@ -1,7 +1,9 @@
 // @ts-check
 /** Names that need quoting, and values at the size limit. */
+
 import { equal, ok } from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
+import { type } from '../../harness/browser.js';
 import { base64, end, visit } from './visitor.js';
 
 /** @typedef {Awaited<ReturnType<typeof import('./cluster.js').clientOf>>} Client */
@@ -13,9 +15,9 @@ export const unusualInput = {
     const opened = await visit(given, 'root', '#/members');
     const { page } = opened;
     await page.route('**/v3/cluster/member/add', accept);
-    await page.getByLabel('Name').fill('-a $(b)');
-    await page.getByLabel('Peer URL').fill('http://[::1]:1');
-    await page.getByLabel('Client URL').fill('http://[::1]:2');
+    await type(page.getByLabel('Name'), '-a $(b)');
+    await type(page.getByLabel('Peer URL'), 'http://[::1]:1');
+    await type(page.getByLabel('Client URL'), 'http://[::1]:2');
     await page.getByText("member add --learner --peer-urls='http://[::1]:1' -- '-a $(b)'").waitFor();
     await page.getByRole('button', { name: 'Add as learner' }).click();
     await page.route('**/quorate/cluster*', async (route) => {
@@ -26,14 +28,14 @@ export const unusualInput = {
     });
     await page.getByText(/--initial-cluster='-a \$\(b\)=http:\/\/\[::1\]:1,[^']*'$/).waitFor();
     await page.evaluate("location.hash = '#/watch'");
-    await page.getByLabel('Key prefix').fill('-a\\x01');
+    await type(page.getByLabel('Key prefix'), '-a\\x01');
     await page.getByLabel('Key prefix').press('Enter');
     await page
       .getByText(/^ETCDCTL_WATCH_KEY=\$'-a\\x01' quoratectl --endpoints=.* watch --prefix --prev-kv$/)
       .waitFor();
     await page.evaluate("location.hash = '#/users'");
     await page.getByRole('button', { name: 'Add user…' }).click();
-    await page.getByRole('dialog').getByLabel('Name').fill('-a');
+    await type(page.getByRole('dialog').getByLabel('Name'), '-a');
     await page.getByText('user add -- -a').waitFor();
     await end(opened);
   },
@@ -43,8 +45,8 @@ export const unusualInput = {
     const opened = await visit(given, 'root', '#/keys');
     const { page } = opened;
     await page.getByRole('button', { name: 'New key…' }).first().click();
-    await page.fill('.editor input', 'twice');
-    await page.fill('textarea', 'mine');
+    await type(page.locator('.editor input'), 'twice');
+    await type(page.locator('textarea'), 'mine');
     await page.getByRole('button', { name: 'Create key' }).click();
     await page.getByRole('button', { name: /^Overwrite/ }).hover();
     await page.evaluate("addEventListener('submit', () => { window.hasSubmitted = true; }, true)");
@@ -65,7 +67,7 @@ export const unusualInput = {
     const opened = await visit(given, 'root', '#/keys');
     const { page } = opened;
     await page.getByRole('button', { name: 'Export…' }).click();
-    await page.getByLabel('Key prefix').fill('large/');
+    await type(page.getByLabel('Key prefix'), 'large/');
     const downloading = page.waitForEvent('download');
     await page.getByRole('button', { name: 'Export', exact: true }).click();
     const path = await (await downloading).path();

@@ -69,10 +69,13 @@ class Model {
     const succeeded = this.#holds(txn);
     const responses = (succeeded ? (txn.success ?? []) : []).map((op) => {
       const { requestRange: range, requestPut: put, requestDeleteRange: deletion, requestTxn } = op;
-      if (put?.key) this.pairs.set(text(put.key), { ...put, modRevision: this.revision } as KeyValue);
+      if (put?.key) {
+        const createRevision = this.pairs.get(text(put.key))?.createRevision ?? this.revision;
+        this.pairs.set(text(put.key), { ...put, createRevision, modRevision: this.revision } as KeyValue);
+      }
       for (const { key } of deletion ? this.#range(deletion) : []) this.pairs.delete(text(key));
       const found = range ? this.#range(range) : [];
-      const kvs = found.slice(0, range?.limit);
+      const kvs = found.filter((each) => each.createRevision >= (range?.minCreateRevision ?? 0)).slice(0, range?.limit);
       return {
         responseRange: { kvs, more: kvs.length < found.length, count: found.length },
         responseTxn: requestTxn && this.#apply(requestTxn),
@@ -166,6 +169,25 @@ test('without other clients, all keys arrive with their leases, atomically if th
       const { outcome, done } = runAlone(model, jobOf(kind));
       deepEqual([outcome.kind, done], [keys <= atomicKeysMax ? 'atomic' : 'inSteps', keys]);
       deepEqual([model.under('a/'), model.under('b/')], [kind === 'copy' ? before : {}, before]);
+    }
+});
+
+test('a reviewed run leaves a key alone that is created after its plan, at whichever step', () => {
+  for (const keys of [3, 200])
+    for (let step = 0; step < 3; step++) {
+      const [model, job] = [filled(keys), { ...jobOf('move'), onlyPlanned: true }];
+      const plan = finish(planOf(job), (txn) => model.send(txn));
+      let sent = 0;
+      const outcome = finish(new RelocationRun(job, plan).steps(plan.fitsOneTxn), (txn) => {
+        if (sent++ === step) model.put('a/new', 'unseen');
+        return model.send(txn);
+      });
+      const isUntouched = step === 0 || plan.fitsOneTxn;
+      deepEqual(
+        [outcome.kind, Object.keys(model.under('b/')).length],
+        isUntouched ? ['rejected', 0] : ['inSteps', keys],
+      );
+      deepEqual([model.under('a/').new, model.under('b/').new], ['unseen 0', undefined]);
     }
 });
 

@@ -7,6 +7,7 @@
  *   `keepsNewer` by one that finds a later value there.
  * - A destination key is replaced only if the user has seen that version in the plan, if this run wrote it, or if it
  *   already has the same value and lease. With `keepsNewer`, it is replaced if it is older than its source.
+ * - With `onlyPlanned`, a source key that was created after the plan stays where it is.
  * - A value is put at the destination only while it is the source's current one, so the later revision is the later value.
  */
 import { type Bytes, compareBytes, concatBytes, equalBytes, noBytes } from '../../../base/bytes.js';
@@ -30,6 +31,8 @@ export interface Relocation {
   readonly isPrefix: boolean;
   /** A destination key that was written after its source keeps its value and lease. A move still deletes that source. */
   readonly keepsNewer?: boolean;
+  /** The user has reviewed the plan, and has agreed to its keys only. */
+  readonly onlyPlanned?: boolean;
 }
 
 /** The errors after which a transaction is known to have changed nothing, and a different one may succeed. */
@@ -38,6 +41,8 @@ export type Steps<T> = Generator<Init<TxnRequest>, T, TxnResponse | TxnError>;
 
 export interface Plan {
   readonly keys: number;
+  /** The revision at which the keys were counted. */
+  readonly revision: number;
   /** The existing destination keys whose value or lease differs from their source's. */
   readonly replaced: readonly (Pick<KeyValue, 'key' | 'modRevision'> & { readonly isNewer: boolean })[];
   /** Whether the entire job fits in one transaction on a server with the default limits. */
@@ -48,7 +53,7 @@ export interface Plan {
 
 export type Outcome =
   | { readonly kind: 'atomic'; readonly revision: number }
-  /** Nothing was changed. With `changed`, another client has written to the destination since the plan was made. */
+  /** Nothing was changed. With `changed`, another client has overtaken the plan: see `#mayWrite`. */
   | { readonly kind: 'rejected'; readonly reason: 'changed' | 'busy' | 'tooLarge' }
   /** `left` counts the source keys that were not copied, or that still exist after a move. */
   | { readonly kind: 'inSteps'; readonly left: number; readonly skipped: readonly SkippedKey[] };
@@ -90,9 +95,9 @@ export const destinationOf = ({ from, to }: Relocation, key: Bytes): Bytes =>
 
 /** Plans a copy or a move. It only reads. */
 export function* planOf(job: Relocation): Steps<Plan> {
-  const [keys, existing] = [yield* countOf(job, job.from), yield* countOf(job, job.to)];
-  if (job.kind === 'copy' && keys > atomicKeysMax && existing === 0)
-    return { keys, replaced: [], fitsOneTxn: false, locks: [] };
+  const [{ keys, revision }, existing] = [yield* countOf(job, job.from), yield* countOf(job, job.to)];
+  if (job.kind === 'copy' && keys > atomicKeysMax && existing.keys === 0)
+    return { keys, revision, replaced: [], fitsOneTxn: false, locks: [] };
   const locks = new Map<string, Bytes>();
   const replaced: Plan['replaced'][number][] = [];
   let bytes = 0;
@@ -108,7 +113,7 @@ export function* planOf(job: Relocation): Steps<Plan> {
     next = page.next;
   }
   const fitsOneTxn = keys <= atomicKeysMax && (keys === 1 || bytes <= txnBytesMax);
-  return { keys, replaced, fitsOneTxn, locks: [...locks.values()] };
+  return { keys, revision, replaced, fitsOneTxn, locks: [...locks.values()] };
 }
 
 /** Executes a plan. It overwrites the keys that the plan lists, so the caller must have the user's consent. */
@@ -137,6 +142,8 @@ export class RelocationRun {
 
   /** Runs the job in one transaction if possible. Falls back to one key at a time, unless `mustBeAtomic`. */
   *steps(mustBeAtomic: boolean): Steps<Outcome> {
+    if (this.#job.onlyPlanned === true && (yield* hasNewKeys(this.#job, this.#plan)))
+      return { kind: 'rejected', reason: 'changed' };
     const outcome: Outcome = this.#plan.fitsOneTxn ? yield* this.#atomic() : { kind: 'rejected', reason: 'tooLarge' };
     const canSplit = outcome.kind === 'rejected' && outcome.reason !== 'changed' && this.#job.isPrefix;
     return canSplit && !mustBeAtomic ? yield* this.#inSteps() : outcome;
@@ -169,7 +176,7 @@ export class RelocationRun {
       }
       const skipped = this.#skipped;
       const left =
-        job.kind === 'move' && !this.#isDry ? yield* countOf(job, job.from) : skipped.length + this.#conflicts;
+        job.kind === 'move' && !this.#isDry ? (yield* countOf(job, job.from)).keys : skipped.length + this.#conflicts;
       if (left <= skipped.length || pass === passesMax) return { kind: 'inSteps', left, skipped };
     }
   }
@@ -218,6 +225,7 @@ export class RelocationRun {
   }
 
   #mayWrite(item: Item): boolean {
+    if (this.#job.onlyPlanned === true && item.source.createRevision > this.#plan.revision) return false;
     if (this.#job.keepsNewer === true || item.existing === undefined || isInSync(item) || this.#isOurWrite(item))
       return true;
     return this.#approved.get(item.key.join()) === item.existing.modRevision;
@@ -315,9 +323,14 @@ export function* lookUp(keys: readonly Bytes[]): Steps<(KeyValue | undefined)[]>
   return [...(yield* lookUp(keys.slice(0, keys.length >> 1))), ...(yield* lookUp(keys.slice(keys.length >> 1)))];
 }
 
-function* countOf(job: Relocation, key: Bytes): Steps<number> {
-  const { responses } = yield* read([{ requestRange: { ...rangeOf(job, key), countOnly: true } }]);
-  return responses[0]?.responseRange?.count ?? 0;
+function* countOf(job: Relocation, key: Bytes): Steps<Pick<Plan, 'keys' | 'revision'>> {
+  const result = yield* read([{ requestRange: { ...rangeOf(job, key), countOnly: true } }]);
+  return { keys: result.responses[0]?.responseRange?.count ?? 0, revision: revisionOf(result) };
+}
+
+function* hasNewKeys(job: Relocation, { revision }: Plan): Steps<boolean> {
+  const request = { ...rangeOf(job, job.from), minCreateRevision: revision + 1, keysOnly: true, limit: 1 };
+  return (yield* read([{ requestRange: request }])).responses[0]?.responseRange?.kvs.length === 1;
 }
 
 function* read(success: readonly Init<RequestOp>[]): Steps<TxnResponse> {

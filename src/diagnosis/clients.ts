@@ -33,7 +33,7 @@ export type ClientsSummary = {
   readonly streams: number;
   /** The streams of clients that are known to resume. */
   readonly movableStreams: number;
-  /** Connections and streams that will be moved once their watchers have caught up. */
+  /** Connections and streams that have yet to be moved. */
   readonly waiting: number;
   /** Why the member cannot be relied on, such as `is under repair`, or null. */
   readonly problem: string | null;

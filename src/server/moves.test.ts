@@ -1,12 +1,12 @@
 // Proves: a stop, a drain, a rebalance and a close end a watch only when its client can resume it without a loss.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { thisMember, tokenOf } from '../auth/caller.js';
+import { callerOf, thisMember, tokenOf } from '../auth/caller.js';
 import type { Guard } from '../auth/guard.js';
 import { utf8 } from '../base/bytes.js';
 import { WatchRequest, WatchResponse } from '../gen/api.js';
 import { KV, Lease } from '../gen/etcdserverpb/rpc_pb.js';
-import { roundMs } from '../rpc/clients/mover.js';
+import { roundMs, userPauseMs, usersPerRoundMax } from '../rpc/clients/mover.js';
 import { errors } from '../wire/errors.js';
 import { CallHead, type ClientCall } from '../wire/grpc/client.js';
 import { catchUpMs } from '../wire/grpc/service.js';
@@ -237,6 +237,24 @@ test('a rebalance spares a stream whose token has expired, and any that the prox
     streams.map(({ error }) => error),
     [undefined, undefined, moving, moving],
   );
+});
+
+test('users with a password move one after the other, each with all of its clients', (t) => {
+  const setup = new Setup();
+  const identify: Guard['identify'] = (call) => callerOf(call, tokenOf(call) ?? '', 0);
+  t.mock.method(setup.server.assembled.guard, 'identify', identify);
+  const open = (token: string) => setup.watch(setup.open(setup.connect(), watchPath, { ...agents.go, token }), 'a');
+  const streams = Array.from({ length: 40 }, (_, i) => open(`user ${i % 20}`));
+  const moved = () => streams.filter(({ error }) => error === moving).length;
+  equal(setup.mover.shed(40), 2 * usersPerRoundMax);
+  const anonymous = open('');
+  setup.mover.drain();
+  setup.pass(0);
+  deepEqual([moved() - 2 * usersPerRoundMax <= 2, anonymous.error], [true, moving]);
+  setup.pass(4 * userPauseMs);
+  ok(moved() - 2 * usersPerRoundMax <= 10 && moved() % 2 === 0, `${moved()} have moved`);
+  setup.pass(30 * userPauseMs);
+  deepEqual([moved(), setup.mover.waiting], [40, 0]);
 });
 
 test('undrain keeps a stream that had not caught up', () => {

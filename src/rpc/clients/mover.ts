@@ -8,12 +8,16 @@
  * 3. Send progress to the watchers that need it to resume.
  * 4. End the Watch and LeaseKeepAlive streams as unavailable.
  *
+ * Go's client logs in for each stream that it opens, and a password takes about 70 ms to check. If hundreds of users came
+ * at once, their keep-alives would wait behind those checks until the leases expired. So users move one after the other.
+ * The clients of one user move together, because a member checks identical passwords only once.
+ *
  * A member that wants no watches rejects only the first few streams of each connection, because a client that keeps
  * trying has no other member. Clients such as npm's etcd3 make a new connection for each attempt, so those that are not
  * known are rejected only for a few seconds. A member never rejects another call, or a client with
  * one endpoint would lose its leases.
  */
-import { tokenOf } from '../../auth/caller.js';
+import { Caller, tokenOf } from '../../auth/caller.js';
 import type { Guard } from '../../auth/guard.js';
 import { resumesWatches } from '../../diagnosis/clients.js';
 import { errors } from '../../wire/errors.js';
@@ -23,6 +27,9 @@ import type { WatchMethod } from '../watch.js';
 import { type Connections, kindOf } from './connections.js';
 
 const rejectionsMax = 3;
+/** The pause after a drain has moved a user's clients, and the number of users in a round of `rebalance`. */
+export const userPauseMs = 250;
+export const usersPerRoundMax = 8;
 /** How long a member rejects streams for one round of `rebalance`. It ends by itself, in case the tool does not return. */
 export const roundMs = 5000;
 
@@ -41,13 +48,14 @@ export interface MoverDeps {
 
 export class Mover {
   readonly #deps: MoverDeps;
-  /** The clients that wait for step 1, and why they are moved. */
+  /** The clients that wait for step 1 or for their turn, and why they are moved. */
   readonly #waiting = new Map<Client, 'drain' | 'close'>();
   #rejections = new WeakMap<object, number>();
   #isDrained = false;
   #fullUntilMs = Number.NEGATIVE_INFINITY;
   /** When a drain last moved a client. */
   #movedMs = Number.NEGATIVE_INFINITY;
+  #nextUserMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: MoverDeps) {
     this.#deps = deps;
@@ -110,11 +118,16 @@ export class Mover {
    */
   shed(count: number): number {
     const method = this.#deps.servedWatch();
-    const chosen = new Set<Call>();
+    const [chosen, users] = [new Set<Call>(), new Set<string>()];
     for (const call of this.movableStreams) {
       if (chosen.size === count) break;
+      const user = passwordUserOf(call.connection);
+      if (method.isBehind?.(call) || (user !== undefined && users.size === usersPerRoundMax && !users.has(user)))
+        continue;
       // A stream outlives its token, and its client may be unable to get another. The check renews a simple token.
-      if (!method.isBehind?.(call) && typeof this.#deps.guard.identify(call) !== 'string') chosen.add(call);
+      if (typeof this.#deps.guard.identify(call) === 'string') continue;
+      chosen.add(call);
+      if (user !== undefined) users.add(user);
     }
     const staying = new Set(this.streams.filter((call) => !chosen.has(call)).map(({ connection }) => connection));
     for (const call of chosen) {
@@ -141,10 +154,15 @@ export class Mover {
   }
 
   tick(): void {
+    const nowMs = this.#deps.nowMs();
+    let movingUser: string | undefined;
     for (const [client, reason] of this.#waiting) {
-      if (!this.#tryMove(client)) continue;
+      const user = reason === 'drain' ? passwordUserOf(client) : undefined;
+      const mustPause = user !== undefined && user !== movingUser && nowMs < this.#nextUserMs;
+      if (mustPause || !this.#tryMove(client)) continue;
       this.#waiting.delete(client);
-      if (reason === 'drain') this.#movedMs = this.#deps.nowMs();
+      if (reason === 'drain') this.#movedMs = nowMs;
+      if (user !== undefined) [movingUser, this.#nextUserMs] = [user, nowMs + userPauseMs];
     }
   }
 
@@ -163,6 +181,12 @@ export class Mover {
 }
 
 const isConnection = (client: unknown): client is ServerConnection => client instanceof ServerConnection;
+
+/** The user of a connection's latest call, if that has logged in for a token. */
+function passwordUserOf(client: unknown): string | undefined {
+  const caller = isConnection(client) ? client.client : undefined;
+  return caller instanceof Caller && caller.source === 'token' && caller.username !== '' ? caller.username : undefined;
+}
 
 /** If another member rejects a token, the proxy passes the move on to its own client, which may be of any kind. */
 function isMovable(call: Call): boolean {

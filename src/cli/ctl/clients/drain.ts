@@ -13,7 +13,7 @@ import { whyNeeded, whyStillNeeded } from './health-check.js';
 import { checkedMembers, findMemberClients, type MemberClients } from './member-clients.js';
 import { poll } from './poll.js';
 
-/** How long to wait for the watchers to catch up, and for another member to lead. */
+/** How long to wait for the next client to move, and for another member to lead. */
 const drainTimeoutMs = 10_000;
 /** The time in which a client that has no other member comes back. */
 const returnMs = 500;
@@ -41,7 +41,12 @@ export function printResult(session: Session, lines: readonly string[], json: ob
 async function drain(member: MemberClients): Promise<ClientsSummary> {
   await member.act('drain');
   const isDone = ({ waiting, isLeader }: ClientsSummary) => waiting === 0 && !isLeader;
-  await poll(() => member.summary(), isDone, drainTimeoutMs);
+  await poll(
+    () => member.summary(),
+    isDone,
+    drainTimeoutMs,
+    ({ waiting }) => -waiting,
+  );
   // Go's client takes its endpoints in turn, so a few of its streams come back although they have a choice.
   for (let round = 0; ; round++) {
     await sleep(returnMs);

@@ -10,8 +10,9 @@ import { whyUnsafeToMove } from './health-check.js';
 import { askEach, checkedMembers, findMemberClients, type MemberClients } from './member-clients.js';
 import { poll } from './poll.js';
 
-const roundsMax = 5;
-/** How long the moved streams have to come back. It is shorter than the time for which a full member rejects them. */
+/** The number of rounds that may bring the streams no closer to even. */
+const failedRoundsMax = 3;
+/** How long to wait for the next moved stream to come back. */
 const resumeTimeoutMs = 3000;
 
 const sumOf = (counts: readonly number[]) => counts.reduce((sum, count) => sum + count, 0);
@@ -33,7 +34,7 @@ async function runRound(members: readonly MemberClients[], before: readonly numb
   await order(false);
   const moved = sumOf((await order(true)).map(({ moved = 0 }) => moved));
   const haveResumed = (counts: readonly number[]) => moved > 0 && sumOf(counts) >= sumOf(before);
-  return { moved, after: await poll(() => countStreams(members), haveResumed, resumeTimeoutMs) };
+  return { moved, after: await poll(() => countStreams(members), haveResumed, resumeTimeoutMs, sumOf) };
 }
 
 export const rebalanceCommand: Command = {
@@ -41,7 +42,7 @@ export const rebalanceCommand: Command = {
   short: 'Evens out the watch streams among the voters',
   long: `Moves watch streams until each voter that is not drained is within 10% of an even share. It moves only those of etcd's Go client and of Quorate's, which are known to resume them.
 
-It moves nothing while a voter is unhealthy. It exits with 1 then, or if the streams are still uneven after ${roundsMax} rounds.`,
+It moves nothing while a voter is unhealthy. It exits with 1 then, or if the streams stay uneven.`,
   group: groups.maintenance,
   isExtension: true,
   flags: [],
@@ -62,11 +63,18 @@ It moves nothing while a voter is unhealthy. It exits with 1 then, or if the str
     const members = found.map(({ member }) => member);
     const before = found.map(({ result }) => result.movableStreams);
     let [after, moved, rounds, hasLost] = [before, 0, 0, false];
-    for (; rounds < roundsMax && !isEven(after) && !hasLost; rounds++) {
+    const excessOf = (counts: readonly number[]) => sumOf(planRebalance(counts).map(({ move }) => move));
+    for (
+      let [least, failed] = [excessOf(before), 0];
+      failed < failedRoundsMax && !isEven(after) && !hasLost;
+      rounds++
+    ) {
       const round = await runRound(members, after);
       hasLost = hasLostStreams(after, round.moved, round.after);
       after = round.after;
       moved += round.moved;
+      if (excessOf(after) < least) least = excessOf(after);
+      else failed++;
     }
     if (rounds > 0) await Promise.all(members.map((member) => member.act('rebalance', { move: '0', full: 'false' })));
     const text = (counts: readonly number[]) => members.map(({ name }, i) => `${name} ${counts[i]}`).join(', ');

@@ -30,6 +30,7 @@ export class ResponseWatch implements StreamWatch {
   #retry: NodeJS.Timeout | undefined;
   /** `wantsProgress` defers a progress request, which the stream only forwards once the watch is created. */
   #state: 'creating' | 'wantsProgress' | 'created' = 'creating';
+  #hasAskedForProgress: boolean;
 
   /** The estimated memory use of the buffered responses. */
   #unreadBytes = 0;
@@ -37,6 +38,7 @@ export class ResponseWatch implements StreamWatch {
   constructor(caller: Caller, request: Init<WatchCreateRequest>) {
     this.#caller = caller;
     this.#request = request;
+    this.#hasAskedForProgress = request.progressNotify === true;
     this.#stream = this.#open();
   }
 
@@ -80,6 +82,8 @@ export class ResponseWatch implements StreamWatch {
 
   receive(response: WatchResponse): void {
     const events = this.#position?.take(response) ?? [];
+    // A member that ends the stream may send progress unasked. That moves the position, and is no output.
+    if (events.length === 0 && !response.canceled && !this.#hasAskedForProgress) return;
     this.#unreadBytes += bytesOf(events);
     this.#responses.push({ ...response, events });
     if (this.#unreadBytes >= readAheadBytes) this.#stream.pause();
@@ -94,6 +98,7 @@ export class ResponseWatch implements StreamWatch {
   }
 
   requestProgress(): void {
+    this.#hasAskedForProgress = true;
     if (this.#state === 'created') this.#stream.requestProgress();
     else this.#state = 'wantsProgress';
   }

@@ -8,6 +8,8 @@ import { tlsHandshake } from './tls/client-hello.js';
 
 /** The default request timeout: any write may be in flight this long. */
 const staleMs = 7_000;
+/** The size of the largest TLS record. */
+const examinedBytesMax = 5 + 16_384;
 const [prefaceBytes, frameHeadBytes, headersFrame] = [24, 9, 1];
 
 interface Held {
@@ -39,6 +41,8 @@ export class HeldConnections {
   /** Releases the connections whose first bytes `matches` accepts. Call it repeatedly, because bytes arrive later. */
   releaseIf(matches: (received: Buffer) => boolean): void {
     for (const [socket, held] of this.#held) {
+      // Each read makes Node take more from the kernel, so a connection that has sent enough is left alone.
+      if (held.seenBytes >= examinedBytesMax) continue;
       socket.read(0);
       if (socket.readableLength === held.seenBytes || socket.destroyed) continue;
       const received: Buffer = socket.read();

@@ -6,7 +6,7 @@ import { type Bytes, noBytes } from '../../../base/bytes.js';
 import { countText } from '../../../base/text/count-text.js';
 import { visibleText } from '../../../base/text/visible-text.js';
 import { EtcdError } from '../../../client/errors.js';
-import { kvService } from '../../../gen/api.js';
+import { kvService, RangeRequestSortTarget } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { bool } from '../../flags.js';
 import { BatchWriter } from '../batch-writer.js';
@@ -89,13 +89,22 @@ async function* pairsIn(input: Readable): AsyncIterable<ParsedPair> {
   }
 }
 
-/** The keys that have a lease, which a put removes. A user who may only write cannot find out. */
-async function leasedAmong(session: Session, keys: readonly Bytes[], signal: AbortSignal): Promise<Set<Bytes>> {
+/** etcd 3.7 leaves the lease out of a response without values, unless that is sorted by value. */
+const leasesOnly = { keysOnly: true, sortTarget: RangeRequestSortTarget.VALUE };
+
+/** The keys that have a lease, which a put removes. Undefined if the user may not read all of them. */
+async function leasedAmong(
+  session: Session,
+  keys: readonly Bytes[],
+  signal: AbortSignal,
+): Promise<Set<Bytes> | undefined> {
   try {
-    const stored = await runSteps(lookUp(keys), (txn) => session.bulkCaller(signal).call(kvService.txn, txn));
+    const stored = await runSteps(lookUp(keys, leasesOnly), (txn) =>
+      session.bulkCaller(signal).call(kvService.txn, txn),
+    );
     return new Set(keys.filter((_, at) => (stored[at]?.lease ?? 0n) !== 0n));
   } catch (cause) {
-    if (cause instanceof EtcdError && cause.is('permissionDenied')) return new Set();
+    if (cause instanceof EtcdError && cause.is('permissionDenied')) return undefined;
     throw cause;
   }
 }
@@ -105,11 +114,12 @@ async function writeAll(session: Session, pairs: AsyncIterable<ParsedPair>): Pro
   await session.channel();
   const signal = cancelSignal();
   const modRevision = session.isOn('keep-existing') ? 0 : undefined;
-  const counts = { put: 0, kept: 0, leased: 0, detached: 0 };
+  const counts = { put: 0, kept: 0, leased: 0, detached: 0, unchecked: 0 };
   let pending: ParsedPair[] = [];
-  let detaching = new Set<Bytes>();
+  let detaching: Set<Bytes> | undefined = new Set();
   const writer = new BatchWriter(session.bulkCaller(signal), ({ key }, outcome) => {
-    if (detaching.has(key)) counts.detached++;
+    if (detaching === undefined) counts.unchecked++;
+    else if (detaching.has(key)) counts.detached++;
     counts[outcome === 'written' ? 'put' : 'kept']++;
     pending.shift();
   });
@@ -138,6 +148,10 @@ async function writeAll(session: Session, pairs: AsyncIterable<ParsedPair>): Pro
     if (counts.detached > 0)
       session.output.err(
         `Warning: overwriting removed the lease of ${countText(counts.detached, 'key')}, which will no longer expire.\n`,
+      );
+    if (counts.unchecked > 0)
+      session.output.err(
+        `Warning: without read permission, ${countText(counts.unchecked, 'key')} could not be checked for a lease. Overwriting removes it.\n`,
       );
     const skipped = [counts.kept && `${counts.kept} already existed`, counts.leased && `${counts.leased} had a lease`]
       .filter(Boolean)

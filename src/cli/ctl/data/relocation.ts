@@ -19,6 +19,7 @@ import {
   CompareCompareResult,
   CompareCompareTarget,
   type KeyValue,
+  type RangeRequest,
   type RequestOp,
   type TxnRequest,
   type TxnResponse,
@@ -315,12 +316,13 @@ function* readPage(job: Relocation, { key, limit }: Cursor): Steps<Page> {
   return { items, revision: revisionOf(result), next };
 }
 
-export function* lookUp(keys: readonly Bytes[]): Steps<(KeyValue | undefined)[]> {
+export function* lookUp(keys: readonly Bytes[], fields: Init<RangeRequest> = {}): Steps<(KeyValue | undefined)[]> {
   if (keys.length === 0) return [];
-  const ranges = keys.map((key) => ({ requestRange: { key } }));
+  const ranges = keys.map((key) => ({ requestRange: { ...fields, key } }));
   const result = keys.length === 1 ? yield* read(ranges) : yield { success: ranges };
   if (typeof result !== 'string') return result.responses.map(({ responseRange }) => responseRange?.kvs[0]);
-  return [...(yield* lookUp(keys.slice(0, keys.length >> 1))), ...(yield* lookUp(keys.slice(keys.length >> 1)))];
+  const half = keys.length >> 1;
+  return [...(yield* lookUp(keys.slice(0, half), fields)), ...(yield* lookUp(keys.slice(half), fields))];
 }
 
 function* countOf(job: Relocation, key: Bytes): Steps<Pick<Plan, 'keys' | 'revision'>> {

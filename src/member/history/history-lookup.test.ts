@@ -23,7 +23,7 @@ function start() {
   const deps: Partial<HistoryLookupDeps> = {
     history,
     taskQueue: scene.taskQueue,
-    dater: { settle: (done) => done() },
+    dater: { settle: (done) => done(), checkOrder: () => true },
     store: { compactedRevision: 0 },
     mode: { current: 'running' },
     boundary: { run: (action) => action() },

@@ -35,7 +35,7 @@ export type Asker = Pick<Call, 'usage' | 'ended'>;
 export interface HistoryLookupDeps {
   readonly taskQueue: Pick<TaskQueue, 'start' | 'pauses'>;
   readonly history: WriteHistory;
-  readonly dater: Pick<WriteDater, 'settle'>;
+  readonly dater: Pick<WriteDater, 'settle' | 'checkOrder'>;
   readonly store: { readonly compactedRevision: number };
   readonly confirmingRead: Pick<ConfirmingRead, 'read'>;
   readonly members: Pick<MembershipStore, 'list'>;
@@ -111,9 +111,12 @@ export class HistoryLookup {
   }
 
   #search(timeMs: number, asker: Asker, done: (found: TimeSearch) => void): void {
-    const { history, store } = this.#deps;
-    const steps = () =>
-      searchTime(history.times, timeMs, { oldest: Math.max(1, store.compactedRevision), latest: history.revision });
+    const { history, dater, store } = this.#deps;
+    function* steps() {
+      if (!dater.checkOrder()) return notFound;
+      const stored = { oldest: Math.max(1, store.compactedRevision), latest: history.revision };
+      return yield* searchTime(history.times, timeMs, stored);
+    }
     this.#read(steps, asker, (found) => done(found ?? notFound));
   }
 

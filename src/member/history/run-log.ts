@@ -33,6 +33,8 @@ const recordBytes = 1024;
 const openRevision = Number.MAX_SAFE_INTEGER;
 
 export class RunLog<Value> {
+  /** The value of the newest run. */
+  newest: Value | undefined;
   readonly #records: Records;
   readonly #prefix: Bytes;
   readonly #newCodec: () => RunCodec<Value>;
@@ -61,14 +63,17 @@ export class RunLog<Value> {
   /** Adds a run, which must follow all others. */
   append(first: number, last: number, value: Value): void {
     const open = this.#open;
+    // A full record is closed only now, so that `load` always finds the newest run.
+    if (open.at > recordBytes) {
+      this.#records.setRecord(buckets.local, this.#keyOf(this.#last), open.copy());
+      this.#beginRecord();
+    }
     open.varint(first - this.#last - 1);
     open.varint(last - first + 1);
     this.#codec.write(open, value);
     this.#last = last;
+    this.newest = value;
     this.#isSaved = false;
-    if (open.at <= recordBytes) return;
-    this.#records.setRecord(buckets.local, this.#keyOf(last), open.copy());
-    this.#beginRecord();
   }
 
   /** Writes the newest record. Must be called before each commit of the store. */
@@ -120,6 +125,18 @@ export class RunLog<Value> {
     return lasts.length;
   }
 
+  /** Deletes the runs that end after `revision`. */
+  dropAfter(revision: number): void {
+    if (revision >= this.#last) return;
+    const kept = this.recordFrom(revision).filter(({ last }) => last <= revision);
+    const lasts: number[] = [];
+    this.#scanClosed(revision, (last) => lasts.push(last) > 0);
+    for (const last of lasts) this.#records.deleteRecord(buckets.local, this.#keyOf(last));
+    this.#beginRecord();
+    for (const { first, last, value } of kept) this.append(first, last, value);
+    this.#isSaved = false;
+  }
+
   #scanClosed(from: number, visit: (last: number, value: Bytes) => boolean): void {
     const visitOwn = (key: Bytes, value: Bytes) => {
       if (!hasPrefix(key, this.#prefix)) return false;
@@ -133,6 +150,7 @@ export class RunLog<Value> {
     this.#open.reset();
     this.#codec = this.#newCodec();
     this.#last = 0;
+    this.newest = undefined;
   }
 
   #decode(bytes: Bytes): Run<Value>[] {

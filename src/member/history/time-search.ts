@@ -15,8 +15,7 @@ export interface TimeSearch {
 }
 
 /**
- * `oldest` and `latest` are the revisions that the store has. If a clock was set back and showed `timeMs` twice, the
- * result is right for one of those moments. It yields before it reads a record.
+ * `oldest` and `latest` are the revisions that the store has. The times must be in order. It yields before it reads a record.
  */
 export function* searchTime(
   times: Pick<RunLog<TimeBounds>, 'recordFrom' | 'valueAt'>,

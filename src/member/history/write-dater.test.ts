@@ -78,6 +78,40 @@ test('a jump loses the bounds that were read before it', () => {
   deepEqual(scene.timesOf(2, 3, 4), ['?', '0 1060300', '1060300 1060500']);
 });
 
+/** Writes revision 2 by the true clock, 3 by one that is off by `errorMs`, and corrects the clock. */
+function afterWrongClock(errorMs: number): Scene {
+  const scene = new Scene();
+  for (const [nowMs, stepMs] of [
+    [1000, errorMs],
+    [2000, -errorMs],
+  ] as const) {
+    scene.confirm();
+    scene.writeAt(nowMs);
+    scene.compare(true);
+    scene.offsetMs += stepMs;
+    scene.dater.tick(nowMs);
+  }
+  scene.confirm();
+  scene.writeAt(3000);
+  scene.compare(true);
+  return scene;
+}
+
+test('a clock that is behind the records adds none, and costs none once it is corrected', () => {
+  const scene = afterWrongClock(-60_000);
+  deepEqual(scene.timesOf(2, 3, 4), ['1000000 1001000', '?', '1002000 1003000']);
+  equal(scene.dater.checkOrder(), true);
+});
+
+test('records that are ahead of the clock stop the search, and are deleted before they look plausible', () => {
+  const scene = afterWrongClock(60_000);
+  equal(scene.dater.checkOrder(), false);
+  scene.writeAt(70_000);
+  scene.compare(true);
+  deepEqual(scene.timesOf(2, 3, 4, 5), ['1000000 1001000', '?', '?', '1002000 1070000']);
+  equal(scene.dater.checkOrder(), true);
+});
+
 test('clocks are compared every 1.5 s while there are writes, and otherwise never', () => {
   const scene = new Scene();
   for (let nowMs = 0; nowMs < 10_000; nowMs += 100) {

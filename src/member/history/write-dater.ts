@@ -9,11 +9,19 @@
  * Rule: a bound is recorded only if a comparison that began later has found the clock trusted, and the clock has not
  * jumped in between. An earlier comparison is not enough, because a machine that was suspended applies its backlog
  * before it can notice that its clock is behind.
+ *
+ * Rule: recorded times are in order, because the search for a time relies on that. If the clock is behind the newest
+ * record, one of the two is wrong, and nothing is recorded or searched until that ends:
+ *
+ *     the clock jumps past the record      the clock was wrong, as after a boot without a battery
+ *     the clock runs past the record       the records that were ahead of it may be wrong, and are deleted
  */
+import { finish } from '../../base/tasks/work.js';
 import type { Mode } from '../ports/mode.js';
 import type { ClockCheck } from '../time/clock-check.js';
-import { type ClockReading, hasJumped } from '../time/clock-reading.js';
+import { type ClockReading, clockStepMsMax, hasJumped } from '../time/clock-reading.js';
 import type { ConfirmingRead } from '../time/confirming-read.js';
+import { searchTime } from './time-search.js';
 import type { WriteHistory } from './write-history.js';
 
 /** Keeps the bounds within the two seconds that count as a precise time, with few messages between idle members. */
@@ -51,6 +59,8 @@ export class WriteDater {
   #datedRevision: number;
   #notBefore: ClockReading | undefined;
   #checkDueMs = 0;
+  /** When the clock was first seen behind the newest record, since it last jumped. */
+  #behindSince: ClockReading | undefined;
 
   constructor(deps: WriteDaterDeps) {
     this.#deps = deps;
@@ -82,9 +92,30 @@ export class WriteDater {
 
   tick(nowMs: number): void {
     this.#deps.confirmingRead.refresh(confirmEveryMs);
+    this.checkOrder();
     if (this.#unchecked.length === 0 || (nowMs < this.#checkDueMs && !this.#deps.clockCheck.isOnlyVoter)) return;
     this.#checkDueMs = nowMs + checkEveryMs;
     this.#check('verifyWithOne', () => {});
+  }
+
+  /** Returns false while the clock is behind the recorded times. */
+  checkOrder(): boolean {
+    const now = this.#deps.readClocks();
+    if (this.#behindSince !== undefined && hasJumped(this.#behindSince, now)) this.#behindSince = undefined;
+    if (this.#precedesRecords(now)) {
+      this.#behindSince ??= now;
+      return false;
+    }
+    if (this.#behindSince === undefined) return true;
+    const { times, revision: latest } = this.#history;
+    times.dropAfter(finish(searchTime(times, this.#behindSince.wallMs, { oldest: 1, latest })).revision);
+    this.#deps.committer.recordChanged();
+    this.#behindSince = undefined;
+    return true;
+  }
+
+  #precedesRecords({ wallMs }: ClockReading): boolean {
+    return wallMs + clockStepMsMax < (this.#history.times.newest?.notAfterMs ?? 0);
   }
 
   /** Records the times of all applied revisions, if the clock turns out to be trusted. Then calls `done` in any case. */
@@ -104,11 +135,12 @@ export class WriteDater {
   }
 
   #record(checkedRevision: number): void {
+    this.checkOrder();
     const now = this.#deps.readClocks();
     const checked = this.#unchecked.filter(({ last }) => last <= checkedRevision);
     this.#unchecked = this.#unchecked.slice(checked.length);
     for (const { first, last, notBefore, notAfter } of checked) {
-      if (hasJumped(notAfter, now) || notAfter.wallMs <= 0) continue;
+      if (hasJumped(notAfter, now) || notAfter.wallMs <= 0 || this.#precedesRecords(notAfter)) continue;
       const notAfterMs = Math.ceil(notAfter.wallMs);
       const notBeforeMs = notBefore === undefined || hasJumped(notBefore, now) ? 0 : Math.floor(notBefore.wallMs);
       // The clock may have stepped back by less than a jump.

@@ -38,6 +38,13 @@ test('the history agrees with a list', () => {
       if (isDated) history.times.append(first, last, time);
       if (random.oneIn(500)) compacted += random.below(last - compacted + 1);
       history.dropBefore(compacted);
+      if (random.oneIn(400)) {
+        // The cut is at the end of a run.
+        let kept = compacted + random.below(last - compacted + 1);
+        while (kept < last && times[kept] !== undefined && times[kept] === times[kept + 1]) kept++;
+        history.times.dropAfter(kept);
+        times.length = kept + 1;
+      }
       if (!random.oneIn(50)) continue;
       history.save();
       // A release without the history may have added revisions before the restart.

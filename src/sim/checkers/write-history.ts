@@ -4,6 +4,7 @@
  *     author    is the user in the entry that created the revision; a revocation has none
  *     time      the first member applied the revision between the two bounds, by a clock that this member has had
  *     clock     another member's clock has agreed with that clock, unless there was none to compare it with
+ *     order     no time is earlier than that of an older revision, by more than a step of the clock
  *     search    the revision found for a time was current then, to within two seconds
  */
 import type { MemberId } from '../../base/ids.js';
@@ -61,11 +62,15 @@ export class WriteHistoryChecks {
     // One revision more shows records that are ahead of the store.
     const revisions = Array.from({ length: stored.latest - stored.oldest + 2 }, (_, at) => stored.oldest + at);
     const [authors, times] = [finish(history.authorsOf(revisions)), finish(history.times.valuesOf(revisions))];
+    let previousMs = 0;
     revisions.forEach((revision, at) => {
       const [author, time, truth] = [authors[at], times[at], this.#truths.get(revision)];
       const subject = `write history of member ${host.id.toString(16)}: revision ${revision}`;
       if (author !== undefined) assertEq(`${subject} has the author`, String(author), String(truth?.author));
-      if (time !== undefined) this.#checkTime(subject, host.id, time, truth);
+      if (time === undefined) return;
+      this.#checkTime(subject, host.id, time, truth);
+      assert(time.notAfterMs + clockStepMsMax >= previousMs, () => `${subject} is older than the one before it`);
+      previousMs = time.notAfterMs;
     });
     for (const secondsAgo of [0, 1, 3, 10]) this.#checkSearch(host, this.#nowMs() - 1000 * secondsAgo, stored);
   }

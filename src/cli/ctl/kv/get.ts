@@ -90,7 +90,7 @@ async function chosenRevision(session: Session): Promise<number> {
     const hint =
       minRevision > 0
         ? `It was ${minRevision} or a later one.`
-        : 'It is before a compaction, or before the first write whose time was recorded.';
+        : 'It is before a compaction or the first recorded write, or the clock of the member was set back.';
     throw new Failure(`the revision at ${time} is unknown\nHint: ${hint}`, exitCode.error);
   }
   session.output.err(`Reading revision ${revision}, which was current at ${time}.\n`);

@@ -949,7 +949,9 @@ export const suites = [
   },
   {
     name: 'drain',
-    args: oneByOne(...['rolling', 'http-clients', 'unhealthy'].map((name) => `tests/e2e/drain/${name}.test.js`)),
+    args: oneByOne(
+      ...['rolling', 'http-clients', 'unhealthy', 'tools'].map((name) => `tests/e2e/drain/${name}.test.js`),
+    ),
     needs: ['go', 'npm', 'micromamba'],
     proves:
       'drains, restarts and a rebalance cost real clients no event, lease or lock, and kube-apiserver no new list',

@@ -1,0 +1,40 @@
+// Proves: a move adds nothing to the output of `quoratectl watch`, and `clients close` ends only the client it names.
+import { equal, match } from 'node:assert/strict';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { connect } from '../../../dist/client/index.js';
+import { startCluster } from '../../harness/cluster.js';
+import { startMember } from '../../harness/member.js';
+import { outputOf, run, startProcess } from '../../harness/processes.js';
+import { commandOf } from '../../harness/programs.js';
+import { defer, tempDir } from '../../harness/scope.js';
+import { waitFor } from '../../harness/wait.js';
+
+test('a watch that began directly after a change does not see it when it is moved', async (t) => {
+  const cluster = await startCluster(t);
+  const [member] = cluster.members;
+  const command = (program, ...words) => commandOf(program, `--endpoints=${member.url}`, ...words);
+  await member.connect().put('a', 'before');
+  const [ours, etcds] = ['quoratectl', 'etcdctl'].map((program) => startProcess(t, command(program, 'watch', 'a')));
+  const watching = async () => (await outputOf(command('quoratectl', 'clients', '-w', 'json'))).match(/"watches":1/g);
+  await waitFor('both watches', async () => (await watching())?.length === 2);
+  await outputOf(command('quoratectl', 'member', 'drain', member.name));
+  await member.connect().put('a', 'after');
+  await waitFor('the change', () => [ours, etcds].every(({ stdout }) => stdout.includes('after')));
+  equal(ours.stdout, 'PUT\na\nafter\n');
+  match(etcds.stdout, /^(progress notify: 2\n)+PUT\na\nafter\n$/);
+});
+
+test('the clients of a Unix socket share an address, so none of them is closed', async (t) => {
+  const socket = `unix://${join(tempDir(t), 'socket')}`;
+  const member = await startMember(t);
+  member.flags = [`--listen-client-urls=${member.url},${socket}`];
+  await member.restart();
+  for (const etcd of [connect(socket), connect(socket)]) {
+    defer(t, () => etcd.close());
+    await etcd.put('a', '');
+  }
+  const { code, stderr } = await run(commandOf('quoratectl', `--endpoints=${member.url}`, 'clients', 'close', '@'));
+  match(stderr, /2 connections have this address, so none was closed/);
+  equal(code, 1);
+});

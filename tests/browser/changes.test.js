@@ -136,6 +136,8 @@ onPage('a rename lists the new names, and only Stop interrupts it', async (given
   await page.mouse.click(5, 5);
   for (let times = 0; times < 3; times++) await page.keyboard.press('Escape');
   await page.goBack();
+  // This is what Back does on a phone.
+  await dialog.evaluate((element) => element.requestClose());
   await read();
   await press('Stop');
   goOn();
@@ -209,6 +211,70 @@ onPage('a draft outlasts the deletion and compaction of its key', async ({ page,
   await press('Save');
   await sees('Saving will recreate it.');
   equal(await editor.inputValue(), 'typed');
+});
+
+onPage('a stopped rename says that a transaction without a response may have been applied', async (given) => {
+  const { page, dialog, open, press, sees, look } = given;
+  await client.put('lost/a', 'x');
+  await open('keys', 'lost/a');
+  await press('Copy or rename…');
+  await dialog.getByLabel('Action').selectOption('move');
+  await type(dialog.getByLabel('Destination'), 'lost/b');
+  await press('Preview');
+  const [sent, stopped] = [Promise.withResolvers(), Promise.withResolvers()];
+  await page.route('**/v3/kv/txn', async (route) => {
+    if (!route.request().postData().includes('requestPut')) return route.continue();
+    sent.resolve(await route.fetch());
+    await stopped.promise;
+    await route.abort();
+  });
+  await press('Rename');
+  await sent.promise;
+  await press('Stop');
+  stopped.resolve();
+  await sees('Stopped. Keys done: 0 of 1. The last transaction may also have been applied.');
+  await look('rename-uncertain');
+});
+
+onPage('a change that could not be sent in time is never sent', async ({ page, dialog, open, press }) => {
+  await client.put('spared', 'x');
+  await open('keys', 'spared');
+  await press('Delete…');
+  const { promise: held, resolve: goOn } = Promise.withResolvers();
+  await page.route('**/settings.json', (route) => held.then(() => route.continue().catch(() => {})));
+  await press('Delete key');
+  await dialog.getByText('The member did not respond.').waitFor();
+  goOn();
+  await read();
+  equal(await client.get('spared'), 'x');
+});
+
+onPage('a merge keeps the layout of the lines that nobody changed', async ({ editor, page, open, press, sees }) => {
+  const textWith = (a, c) => `{\n  "a": ${a},\n  "b": [1, 2],\n  "c": ${c}\n}`;
+  await client.put('laid-out', textWith(1, 1));
+  await open('keys', 'laid-out');
+  await press('Edit');
+  await type(editor, textWith(2, 1));
+  await client.put('laid-out', textWith(1, 2));
+  await press('Save');
+  await page.getByRole('button', { name: /^Overwrite/ }).click();
+  await sees('version 3');
+  equal(await client.get('laid-out'), textWith(2, 2));
+});
+
+onPage('a renewed lease does not look expired while the list is slow', async ({ page, open }) => {
+  const ID = await grant(6);
+  const renewing = setInterval(() => client.ask('lease/keepalive', { ID }).catch(() => {}), 500);
+  try {
+    await open('leases');
+    const row = page.getByRole('row', { name: BigInt(ID).toString(16) });
+    await row.waitFor();
+    await page.route('**/v3/lease/leases', () => {});
+    await read(7);
+    await row.getByText(/^[1-6] of 6 s$/).waitFor();
+  } finally {
+    clearInterval(renewing);
+  }
 });
 
 onPage('a folder is deleted as its preview showed it', async ({ page, open, press, sees, listed, look }) => {
@@ -424,9 +490,14 @@ onPage('Users follows the cluster, and a grant takes nothing away', async (given
   await sees('ada has no role that allows this access.');
   await client.ask('auth/user/grant', { user: 'ada', role: 'app' });
   await sees('The role app allows this access.');
+  await open('usage');
+  await page.goBack();
+  await sees('The role app allows this access.');
 
   await press('Grant… app');
   await dialog.getByLabel('Access').selectOption('WRITE');
+  await type(dialog.getByLabel('Key'), '*');
+  await sees('write all keys');
   await type(dialog.getByLabel('Key'), 'app/*');
   await sees('Users with this role: ada.');
   deepEqual(await listed(), ['read and write app/…']);

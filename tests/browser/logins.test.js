@@ -127,6 +127,10 @@ test('the login form covers an open dialog, which keeps its text', async (t) => 
   equal(await folder.inputValue(), 'app/');
   await page.getByRole('button', { name: 'Preview' }).click();
   await page.getByText('Keys to delete: 1.').waitFor();
+  await member.restart();
+  await loginForm(page).getByRole('button', { name: 'Log out' }).click();
+  await page.getByText('Authentication required').waitFor();
+  doesNotMatch(await page.content(), /app\/x/);
 });
 
 test('a job that a logout interrupts leaves a notice', async (t) => {

@@ -71,6 +71,8 @@ test('Watch says that its list is cut short, and gives replayed changes their ow
   await page.locator('.bars li').waitFor();
   await picture(page, 'watch');
   await page.locator('.bars li').waitFor({ state: 'detached' });
+  await page.getByLabel('Key prefix').press('Escape');
+  await page.locator('.tail > button:not(:has-text("burst/"))').first().waitFor();
 });
 
 test('the console runs a transaction, renews a lease, and says when its output is cut short', async (t) => {
@@ -279,11 +281,15 @@ test("a new member's command outlasts a lost response and a reload, and removing
   }
   // The members refuse changes until they have been connected for a few seconds.
   const accepted = (route) => waitFor('the change', async () => (await route.fetch()).ok());
+  const second = await duplicateTab(page);
+  await second.getByLabel('Peer URL').waitFor();
   await page.route('**/member/add', (route) => accepted(route).then(() => route.abort()));
   await add('m4');
   await page.getByText('It may have made the change.').waitFor();
   const command = page.locator('.command code', { hasText: /--name=m4 --ui=on .*--initial-cluster=.*m4=/ });
   await command.waitFor();
+  await second.locator('.command code', { hasText: '--name=m4' }).waitFor();
+  await second.close();
   await page.reload();
   await command.waitFor();
   await picture(page, 'members');

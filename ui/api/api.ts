@@ -42,9 +42,15 @@ function checkMember(): Promise<void> {
   return sharedCheck;
 }
 
+/** A change that cannot be sent within this time is given up, because its user has stopped waiting for it. */
+const unsentMsMax = 5000;
+
 /** Asks before each change, because the member may have restarted without `--ui=on` since the last poll. */
 async function requireChanges(signal: AbortSignal | undefined): Promise<void> {
-  await readSettings(signal);
+  const timeout = AbortSignal.timeout(unsentMsMax);
+  await readSettings(AbortSignal.any(signal === undefined ? [timeout] : [timeout, signal])).catch((cause) => {
+    throw timeout.aborted ? new NoChange(t('The member did not respond.')) : cause;
+  });
   if (!canChange.value) throw new ApiError('the dashboard is read-only: the member was started without --ui=on');
 }
 

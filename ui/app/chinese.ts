@@ -779,6 +779,9 @@ export const chinese = {
     '修订版 {n} 之前的变更可能缺失：监听中断期间它们已被压缩清除。',
   'A change of login has interrupted a job. It may be only partly done.':
     '登录变更中断了一项任务，该任务可能只完成了一部分。',
+  'all keys': '所有键',
+  'all keys from {key} on': '从 {key} 起的所有键',
+  'The last transaction may also have been applied.': '最后一个事务也可能已生效。',
   'Old revisions are not being compacted.': '旧修订版本未被压缩。',
   'At least {n} are retained. The database will grow with every write until it is full.':
     '至少保留了 {n} 个。数据库会随每次写入增长，直至写满。',

@@ -3,7 +3,7 @@ import { logIn } from '../api/api';
 import { Dialog } from '../components/dialog';
 import { useSubmission } from '../components/submission';
 import { InterruptedJob } from './notices';
-import { mustLogIn, user, wantsLogin } from './session';
+import { logOut, mustLogIn, token, user, wantsLogin } from './session';
 import { t } from './texts';
 
 export function Login() {
@@ -39,6 +39,11 @@ export function Login() {
         <button type="submit" class="main" aria-disabled={isSending}>
           {t('Log in')}
         </button>
+        {mustLogIn.value && token.value !== '' && (
+          <button type="button" onClick={logOut}>
+            {t('Log out')}
+          </button>
+        )}
         {!mustLogIn.value && (
           <button type="button" onClick={() => (wantsLogin.value = false)}>
             {t('Cancel')}

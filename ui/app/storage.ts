@@ -23,3 +23,12 @@ export function storedSignal(storage: () => Storage, name: string) {
   });
   return value;
 }
+
+/** Like `storedSignal`, for a value that all tabs share. */
+export function sharedSignal(name: string) {
+  const value = storedSignal(() => localStorage, name);
+  addEventListener('storage', ({ key, newValue }) => {
+    if (key === name) value.value = newValue ?? '';
+  });
+  return value;
+}

@@ -75,7 +75,7 @@ function ConfirmationForm(confirmation: Confirmation) {
   }, [isSending, review]);
   useListener('beforeunload', progress !== '', (event) => event.preventDefault());
   return (
-    <Dialog name={title} closedBy={isSending ? 'none' : mayDiscard && !isOver ? 'any' : 'closerequest'} onClose={close}>
+    <Dialog name={title} closedBy={isSending ? 'none' : mayDiscard && !isOver ? 'any' : 'escape'} onClose={close}>
       <form
         class="inside"
         ref={form}

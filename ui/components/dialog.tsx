@@ -4,8 +4,8 @@ import { useLayoutEffect, useRef } from 'preact/hooks';
 interface DialogProps {
   readonly name: string;
   readonly kind?: string;
-  /** What closes it besides its own buttons: `Esc` and a click outside, only `Esc`, or nothing. */
-  readonly closedBy?: 'any' | 'closerequest' | 'none';
+  /** What closes it besides its own buttons: `Esc`, a phone's Back and a click outside; only `Esc`; or nothing. */
+  readonly closedBy?: 'any' | 'escape' | 'none';
   readonly onClose: () => void;
   readonly children: ComponentChildren;
 }
@@ -18,17 +18,23 @@ export function Dialog({ name, kind = '', closedBy = 'any', onClose, children }:
   }, []);
   // Listen on the window, because the focus may be outside the dialog.
   useLayoutEffect(() => {
-    if (closedBy !== 'none') return;
-    const ignoreEscape = (event: KeyboardEvent) => event.key === 'Escape' && event.preventDefault();
-    addEventListener('keydown', ignoreEscape);
-    return () => removeEventListener('keydown', ignoreEscape);
+    if (closedBy === 'any') return;
+    const onKeyDown = (event: KeyboardEvent) => {
+      if (event.key !== 'Escape' || event.isComposing) return;
+      event.preventDefault();
+      const isCovered = document.querySelector('dialog.login') !== null;
+      if (closedBy === 'escape' && !isCovered) element.current?.close();
+    };
+    addEventListener('keydown', onKeyDown);
+    return () => removeEventListener('keydown', onKeyDown);
   }, [closedBy]);
   return (
     <dialog
       ref={element}
       class={kind}
       aria-label={name}
-      closedby={closedBy === 'none' ? 'none' : undefined}
+      closedby={closedBy === 'any' ? undefined : 'none'}
+      onCancel={(event) => closedBy !== 'any' && event.preventDefault()}
       onClose={onClose}
       onMouseDown={(event) => closedBy === 'any' && event.target === element.current && element.current?.close()}
     >

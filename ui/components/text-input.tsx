@@ -5,11 +5,17 @@ type Props = Omit<ComponentProps<'input'>, 'value' | 'defaultValue' | 'onInput'>
 
 /**
  * A text field that no redraw can erase, because each keystroke goes to `text`. If that signal belongs to a module, the
- * text also survives Back. `onChange` reports Enter, and the loss of the focus.
+ * text also survives Back. `onChange` reports Enter, the loss of the focus, and the clearing of a search field.
  */
 export function TextInput({ text, ...props }: Props) {
   const onInput = ({ currentTarget }: { currentTarget: HTMLInputElement }) => {
     text.value = currentTarget.value;
   };
-  return <input {...({ type: 'text', ...props } as ComponentProps<'input'>)} value={text.value} onInput={onInput} />;
+  return (
+    <input
+      {...({ type: 'text', onSearch: props.onChange, ...props } as ComponentProps<'input'>)}
+      value={text.value}
+      onInput={onInput}
+    />
+  );
 }

@@ -12,7 +12,7 @@ import { Command } from '../components/command';
 import { whole } from '../components/format';
 import { useSubmission } from '../components/submission';
 import { type Draft, drafts, isUnresolved, mergedText, newKeyDraft } from './drafts';
-import { faultOf, isJson } from './json';
+import { compact, faultOf, isJson } from './json';
 import { KeyWriter } from './key-writer';
 import { isHidden } from './kubernetes';
 import { asStored, editable, hasMixedLineEnds, indentedLike } from './layout';
@@ -216,7 +216,15 @@ function mergeOf(base: Version, mine: string, theirs: Version): Merge | undefine
   const [before, other] = [editable(storedText(base)), editable(storedText(theirs))];
   if (!isJson(before)) return mergeLines(before, mine, other);
   const merge = merged(before, mine, other);
-  return merge && { ...merge, text: (fromThem) => indentedLike(merge.text(fromThem), other) };
+  const lines = mergeLines(before, mine, other);
+  const text: Merge['text'] = (fromThem) => {
+    const [byField, byLine] = [merge?.text(fromThem) ?? '', lines?.text(new Set())];
+    // A merge of lines keeps their layout, so it is taken if it has the same content.
+    return byLine !== undefined && isJson(byLine) && compact(byLine) === compact(byField)
+      ? byLine
+      : indentedLike(byField, other);
+  };
+  return merge && { ...merge, text };
 }
 
 const putCommand = (key: string, over: number): string =>

@@ -9,7 +9,7 @@ import {
   validateRelocation,
 } from '../../src/cli/ctl/data/relocation';
 import { shownKey } from '../api/bytes';
-import { errorMessage } from '../api/errors';
+import { errorMessage, mayHaveApplied } from '../api/errors';
 import { t } from '../app/texts';
 import type { Operation, Review } from '../components/action';
 import { whole } from '../components/format';
@@ -59,14 +59,22 @@ async function carryOut(job: Relocation, plan: Plan, { stopped, setProgress }: O
   const done = () => t('Keys done: {n}.', { n: whole(run.done) });
   const send = txnSender(stopped);
   const partly = () => t('Keys done: {n} of {all}.', { n: whole(run.done), all: whole(plan.keys) });
-  // The user has agreed to one transaction if the plan promised that.
-  const outcome = await runSteps(run.steps(plan.fitsOneTxn), (txn) => {
+  let isUncertain = false;
+  const sendTracked: typeof send = async (txn) => {
     setProgress(`${whole(run.done)} / ${whole(plan.keys)}`);
-    return send(txn);
-  }).catch((cause: unknown) => {
-    if (!stopped.aborted) throw new Error(`${errorMessage(cause)}. ${partly()} ${t('You can safely do it again.')}`);
+    stopped.throwIfAborted();
+    return send(txn).catch((cause: unknown) => {
+      isUncertain = mayHaveApplied(cause);
+      throw cause;
+    });
+  };
+  const account = () =>
+    `${partly()} ${isUncertain ? `${t('The last transaction may also have been applied.')} ` : ''}${t('You can safely do it again.')}`;
+  // The user has agreed to one transaction if the plan promised that.
+  const outcome = await runSteps(run.steps(plan.fitsOneTxn), sendTracked).catch((cause: unknown) => {
+    if (!stopped.aborted) throw new Error(`${errorMessage(cause)}. ${account()}`);
   });
-  if (outcome === undefined) return `${t('Stopped.')} ${partly()} ${t('You can safely do it again.')}`;
+  if (outcome === undefined) return `${t('Stopped.')} ${account()}`;
   if (outcome.kind === 'rejected')
     throw new Error(
       outcome.reason === 'tooLarge'

@@ -1,10 +1,11 @@
 /** The leases page, with the holders and waiters of locks. */
 import { signal } from '@preact/signals';
 import { Fragment } from 'preact';
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import { visibleText } from '../../src/base/text/visible-text';
 import { shownKey } from '../api/bytes';
 import { canChange } from '../api/can-change';
+import { decimalOf } from '../api/ids';
 import { usePolled } from '../api/polled';
 import { linkTo } from '../app/route';
 import { t } from '../app/texts';
@@ -15,7 +16,7 @@ import { TextInput } from '../components/text-input';
 import { agoOf } from '../keys/value-text';
 import type { Contender, Coordination, Service, WaitList } from './locks';
 import { type Revocation, revokeDialog } from './revoke-dialog';
-import { type Lease, type LeaseList, leasesMax, readLeases, secondsLeft } from './store';
+import { type Lease, type LeaseList, leaseOf, leasesMax, readLeases, secondsLeft } from './store';
 
 /** How many keys are listed per lease. The rest are shown as a count. */
 const keysShown = 3;
@@ -216,9 +217,21 @@ function All({ found, isFiltered, end }: { found: LeaseList; isFiltered: boolean
   );
 }
 
+/** Reads a TTL again as often as clients renew it. A long list is read too rarely, so its leases would seem to expire. */
+function useRenewals(listed: Lease): Lease {
+  const [own, setOwn] = useState(listed);
+  const newest = own.readMs > listed.readMs ? own : listed;
+  const isOld = newest.ttl >= 0 && performance.now() - newest.readMs > Math.max(1000, (1000 * listed.granted) / 3);
+  useEffect(() => {
+    // The page reports a failed read of the list, and the next one ends this state.
+    if (isOld) leaseOf(decimalOf(listed.id), false).then(setOwn, () => {});
+  }, [isOld, newest]);
+  return newest;
+}
+
 function LeaseRow({ lease, end }: { lease: Lease; end: End }) {
   const { id, granted, keys } = lease;
-  const left = secondsLeft(lease);
+  const left = secondsLeft(useRenewals(lease));
   return (
     <tr>
       <th scope="row" class="mono">

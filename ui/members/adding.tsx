@@ -6,7 +6,7 @@ import { checkLearnerLimit, limitForNewMember, unknownLimitNames } from '../../s
 import type { Member } from '../../src/http/ui-api/views';
 import { fetchJson } from '../api/api';
 import { cluster } from '../api/cluster';
-import { storedSignal } from '../app/storage';
+import { sharedSignal } from '../app/storage';
 import { t } from '../app/texts';
 import { Command } from '../components/command';
 import { useSubmission } from '../components/submission';
@@ -25,7 +25,7 @@ interface NewMember {
 
 const [typedName, typedPeerUrl, typedClientUrl] = [signal(''), signal('http://'), signal('')];
 /** A list of `NewMember`. Each is stored before it is added, because the response may be lost. */
-const requested = storedSignal(() => localStorage, 'quorate.new-members');
+const requested = sharedSignal('quorate.new-members');
 
 function requestFor({ name, peerUrls }: Member): NewMember | undefined {
   const all: readonly NewMember[] = JSON.parse(requested.value || '[]');

@@ -173,7 +173,6 @@ function actionsFor(member: Member): readonly Confirmation[] {
   found.push({
     title: t('Remove {name} from the cluster?', { name: visibleText(fullNameOf(member)) }),
     consequence: [
-      afterRemoval(member),
       t('{name} will shut down, and its data directory cannot be reused.', { name }),
       ...(id === cluster.value?.seenFrom
         ? [t('It serves this page, so you will have to continue on another member.')]
@@ -182,6 +181,10 @@ function actionsFor(member: Member): readonly Confirmation[] {
     command: shellCommand('quoratectl member remove', id),
     label: t('Remove {name}', { name }),
     isDanger: true,
+    async readEffect() {
+      const effect = { text: afterRemoval(member) };
+      return () => effect;
+    },
     async run() {
       await fetchJson('v3/cluster/member/remove', { ID: decimalOf(id) });
       removedId.value = id;

@@ -64,8 +64,9 @@ export function Slow() {
 
 /** Describes a request: its keys, then its counts and sizes. */
 const aboutOf = ({ details }: SlowRequest): string => {
-  const [first = '', ...rest] = details.filter(([, value]) => value !== '');
-  return [first[1], ...rest.map(([name, value]) => `${name.replaceAll('_', ' ')} ${value}`)].join(', ');
+  const given = details.filter(([, value]) => value !== '');
+  const isKey = (name: string) => name === 'key' || name === 'range_begin';
+  return given.map(([name, value]) => (isKey(name) ? value : `${name.replaceAll('_', ' ')} ${value}`)).join(', ');
 };
 
 /** Readable labels for etcd's trace steps. */

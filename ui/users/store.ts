@@ -67,7 +67,8 @@ export function shownRange({ key, end }: Permission): string {
   const from = shownKey(key);
   if (end.length === 0) return from;
   if (toBase64(end) === toBase64(rangeEndOfPrefix(key))) return `${from}…`;
-  if (end.length === 1 && end[0] === 0) return key.length === 1 && key[0] === 0 ? '…' : `${from} …`;
+  if (end.length === 1 && end[0] === 0)
+    return key.length === 1 && key[0] === 0 ? t('all keys') : t('all keys from {key} on', { key: from });
   return `${from} – ${shownKey(end)}`;
 }
 

@@ -73,6 +73,15 @@ onPage('an import says what it overwrites, and spares a key that changes after t
   await dialog.getByLabel('File').setInputFiles(fileOf([{ key: base64('in/plain'), mod_revision: 2 }]));
   await press('Preview');
   await sees('The file has no values.');
+  const kvs = [{ key: base64('in/plain'), mod_revision: 2 }];
+  await dialog.getByLabel('File').setInputFiles(
+    fileOf([
+      { key: 'in/new', value: 'x' },
+      { header: {}, kvs, more: true },
+    ]),
+  );
+  await press('Preview');
+  await sees('Keys that get an empty value: 1. The file has only the first keys of its range.');
   const keys = ['in/new', 'in/plain', 'in/raced', 'in/leased'];
   await dialog.getByLabel('File').setInputFiles(fileOf(keys.map((key) => ({ key, value: 'new' }))));
   await press('Preview');
@@ -294,6 +303,24 @@ onPage('a folder is deleted as its preview showed it', async ({ page, open, pres
   await press('Delete 3 keys');
   await sees('Keys deleted: 3.');
   deepEqual([await countIn('doomed'), await client.get('doomedness')], [0, '']);
+});
+
+onPage('a deletion warns of locks, and is not offered again after a conflict', async (given) => {
+  const { dialog, button, open, press, sees } = given;
+  await client.put('raced', 'a');
+  await open('keys', 'raced');
+  await press('Delete…');
+  await client.put('raced', 'b');
+  await press('Delete key');
+  await sees('It was not deleted.');
+  equal(await button('Delete key').count(), 0);
+  await press('Close');
+  const lease = await grant();
+  await putLeased(`held/jobs/${BigInt(lease).toString(16)}`, '', lease);
+  await press('Delete folder…');
+  await type(dialog.getByLabel('Folder'), 'held');
+  await press('Preview');
+  await sees('Some keys belong to locks or elections: held/jobs.');
 });
 
 onPage('an empty TTL changes nothing, and a key leaves its lease by a button of its own', async (given) => {

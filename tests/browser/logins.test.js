@@ -160,3 +160,18 @@ test('the login form lets the user in once authentication is off', async (t) => 
   await logIn(page, 'ada');
   await page.getByRole('treeitem', { name: 'secret/' }).waitFor();
 });
+
+test('a login works after a start that the tab has waited for', async (t) => {
+  const { page, enable } = await start(t, 'keys');
+  await enable();
+  await loginForm(page).waitFor();
+  const starting = { json: { canChange: true, startup: { waitsFor: 'election' } } };
+  await page.route('**/settings.json', (route) => route.fulfill(starting), { times: 1 });
+  await page.route('**/authenticate', (route) => route.abort(), { times: 1 });
+  for (const label of ['Name', 'Password']) await type(page.getByLabel(label), 'ada');
+  for (const error of ['The member did not respond.', 'This member is starting.']) {
+    await page.keyboard.press('Enter');
+    await loginForm(page).getByText(error).waitFor();
+  }
+  await logIn(page, 'ada');
+});

@@ -21,7 +21,7 @@ export const startup = signal<Startup | undefined>(undefined);
 
 /**
  * A starting member holds every request for data, and a browser opens only six connections to it, for all tabs. So after
- * a failed request, reads first share one request for the settings, and those that are under way end if it shows a start.
+ * a failed request and during a start, reads first share one request for the settings. A start ends the reads under way.
  */
 let isInDoubt = false;
 let sharedCheck: Promise<void> | undefined;
@@ -31,8 +31,8 @@ export async function readSettings(signal?: AbortSignal): Promise<void> {
   const settings = await fetchJson<PageSettings>('ui/settings.json', undefined, signal);
   offersChanges.value = settings.canChange;
   startup.value = settings.startup;
-  isInDoubt = false;
-  if (settings.startup === undefined) return;
+  isInDoubt = settings.startup !== undefined;
+  if (!isInDoubt) return;
   reads.abort();
   reads = new AbortController();
 }

@@ -782,6 +782,9 @@ export const chinese = {
   'all keys': '所有键',
   'all keys from {key} on': '从 {key} 起的所有键',
   'The last transaction may also have been applied.': '最后一个事务也可能已生效。',
+  'The file has no keys.': '文件中没有键。',
+  'Keys that get an empty value: {n}.': '值将变为空的键：{n}。',
+  'The file has only the first keys of its range.': '文件只包含其范围内靠前的部分键。',
   'Old revisions are not being compacted.': '旧修订版本未被压缩。',
   'At least {n} are retained. The database will grow with every write until it is full.':
     '至少保留了 {n} 个。数据库会随每次写入增长，直至写满。',

@@ -23,8 +23,7 @@ export function deleteDialog({ key, revision }: Version, onGone: () => void): Co
     isDanger: true,
     async run() {
       const done = await writer.remove(key, revision);
-      if (!done.ok) throw new Error(t('The key was modified by someone else. It was not deleted.'));
-      onGone();
+      return done.ok ? onGone() : t('The key was modified by someone else. It was not deleted.');
     },
   };
 }
@@ -65,7 +64,7 @@ export function ttlDialog(now: Version): Confirmation {
       const { ID } = await fetchJson<{ ID: string }>('v3/lease/grant', { TTL });
       const done = await writer.attach(now, ID);
       if (!done.ok) await fetchJson('v3/lease/revoke', { ID });
-      await show(done);
+      return show(done);
     },
   };
 }
@@ -84,7 +83,8 @@ export function permanentDialog(now: Version): Confirmation {
 const leaving = ({ lease }: Version): string =>
   lease === '0' ? '' : t('It leaves lease {id}, so it stays when the owner of that lease stops.', { id: hexOf(lease) });
 
-async function show({ ok }: WriteResult): Promise<void> {
-  if (!ok) throw new Error(t('The key was modified by someone else. Your change was not saved.'));
+/** A conflict ends the dialog, because each further attempt would have the same outdated condition. */
+async function show({ ok }: WriteResult): Promise<string | undefined> {
   await showNewest();
+  return ok ? undefined : t('The key was modified by someone else. Your change was not saved.');
 }

@@ -1,11 +1,14 @@
 /** The dialog that deletes a folder. It deletes nothing if one of the keys was written after the preview. */
 import { shellCommand } from '../../src/base/text/shell-word';
-import { shownKey, typedKey } from '../api/bytes';
+import type { Locks } from '../../src/http/ui-api/views';
+import { fetchJson } from '../api/api';
+import { bytesOf, shownKey, typedKey } from '../api/bytes';
 import { t } from '../app/texts';
 import type { Review } from '../components/action';
 import { type Confirmation, textIn } from '../components/confirmation';
 import { whole } from '../components/format';
 import { refresh } from './entries';
+import { lockWarning } from './lock-warning';
 import { outlineOf } from './outline';
 import { countUnder, removeUnder } from './store';
 
@@ -26,8 +29,12 @@ export function deleteFolderDialog(folder: string): Confirmation {
 async function reviewOf(prefix: Uint8Array): Promise<Review> {
   const { keys, revision } = await countUnder(prefix);
   if (keys === 0) throw new Error(t('No key has this prefix.'));
+  const { locks } = await fetchJson<Locks>('quorate/locks?limit=1000');
+  const affected = locks
+    .map((name) => shownKey(bytesOf(name)))
+    .filter((name) => `${name}/`.startsWith(shownKey(prefix)));
   return {
-    text: t('Keys to delete: {n}.', { n: whole(keys) }),
+    text: t('Keys to delete: {n}.', { n: whole(keys) }) + lockWarning(affected),
     items: await outlineOf(prefix, shownKey),
     label: t('Delete {name}', { name: t('{n} keys', { n: whole(keys) }) }),
     isDanger: true,

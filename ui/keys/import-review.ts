@@ -1,4 +1,5 @@
 /** Shows what an import would write, before it does. It is loaded on first use. */
+import { PairReader } from '../../src/cli/ctl/data/pair-file';
 import { lookUp, runSteps } from '../../src/cli/ctl/data/relocation';
 import { shownKey } from '../api/bytes';
 import { callGateway } from '../api/gateway-call';
@@ -12,8 +13,10 @@ import { pairsIn } from './key-file';
 import { txnSender } from './txn-sender';
 
 export async function reviewOf(file: Uint8Array, keepsExisting: boolean, running: Operation): Promise<Review> {
-  const pairs = pairsIn(file);
-  if (pairs.length > 0 && pairs.every(({ value }) => value.length === 0))
+  const reader = new PairReader();
+  const pairs = pairsIn(file, reader);
+  if (pairs.length === 0) throw new Error(t('The file has no keys.'));
+  if (pairs.every(({ value }) => value.length === 0))
     throw new Error(t('The file has no values. To store empty values, use "quoratectl import --allow-empty-values".'));
   let read = 0;
   const readKeys: LookUp = (keys) => {
@@ -23,14 +26,14 @@ export async function reviewOf(file: Uint8Array, keepsExisting: boolean, running
   };
   const plan = keepsExisting ? planToKeep(pairs) : await planToOverwrite(pairs, readKeys);
   return {
-    ...describe(plan),
+    ...describe(plan, reader.isCutShort),
     run: (job) =>
       new Import(plan, { call: (method, request) => callGateway(method, request) }, job).run().finally(refresh),
   };
 }
 
 /** Lists the most harmful writes first. */
-function describe({ puts, leased, keepsExisting }: ImportPlan): Omit<Review, 'run'> {
+function describe({ puts, leased, keepsExisting }: ImportPlan, isCutShort: boolean): Omit<Review, 'run'> {
   const created = puts.filter(({ revision }) => revision === 0);
   const detached = puts.filter(({ losesLease }) => losesLease);
   const replaced = puts.filter(({ revision, losesLease }) => revision !== 0 && !losesLease);
@@ -39,6 +42,9 @@ function describe({ puts, leased, keepsExisting }: ImportPlan): Omit<Review, 'ru
     t(keepsExisting ? 'Keys to create, unless they exist: {n}.' : 'Keys to create: {n}.', { n: whole(created.length) }),
     overwritten === 0 ? t('Nothing is overwritten.') : t('Keys to overwrite: {n}.', { n: whole(overwritten) }),
   ];
+  const emptied = puts.filter(({ revision, value }) => revision !== 0 && value.length === 0).length;
+  if (emptied > 0) sentences.push(t('Keys that get an empty value: {n}.', { n: whole(emptied) }));
+  if (isCutShort) sentences.push(t('The file has only the first keys of its range.'));
   if (detached.length > 0)
     sentences.push(t('Keys that lose their lease, and no longer expire: {n}.', { n: whole(detached.length) }));
   if (leased > 0) sentences.push(t('Keys to skip, because they had a lease: {n}.', { n: whole(leased) }));

@@ -20,10 +20,9 @@ function named(name: string, bytes: Uint8Array): object {
 }
 
 /** Parses the whole file, so that a syntax error is found before any key is written. */
-export function pairsIn(file: Uint8Array): readonly ParsedPair[] {
+export function pairsIn(file: Uint8Array, reader = new PairReader()): readonly ParsedPair[] {
   const text = decodeTextFile(file);
   if (!text.ok) throw new Error(`${t('The file is not UTF-8. Nothing was imported.')} (${text.why})`);
-  const reader = new PairReader();
   try {
     const pairs = text.value.split(/\r\n?|\n/).flatMap((line) => [...reader.add(line)]);
     reader.end();

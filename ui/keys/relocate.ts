@@ -13,11 +13,11 @@ import { errorMessage, mayHaveApplied } from '../api/errors';
 import { t } from '../app/texts';
 import type { Operation, Review } from '../components/action';
 import { whole } from '../components/format';
+import { lockWarning } from './lock-warning';
 import { outlineOf } from './outline';
 import { txnSender } from './txn-sender';
 
 const replacedShown = 10;
-const locksShown = 3;
 
 /** Lists the old and the new names. A folder stands for its keys. */
 async function namesOf(job: Relocation): Promise<readonly string[]> {
@@ -36,13 +36,8 @@ export async function reviewOf(job: Relocation, { stopped }: Operation, onChange
     : t('Keys: {n}, in several transactions. This is not atomic.', { n: whole(keys) });
   const loss =
     replaced.length === 0 ? t('Nothing is overwritten.') : t('Keys to overwrite: {n}.', { n: whole(replaced.length) });
-  const names = locks.slice(0, locksShown).map(shownKey).join(', ') + (locks.length > locksShown ? ', …' : '');
-  const warning = t(
-    'Some keys belong to locks or elections: {names}. A waiter would take over while the holder goes on working.',
-    { names },
-  );
   return {
-    text: `${how} ${loss}${locks.length > 0 ? ` ${warning}` : ''}`,
+    text: `${how} ${loss}${lockWarning(locks.map(shownKey))}`,
     items: [
       ...replaced.slice(0, replacedShown).map(({ key }) => t('overwrites {key}', { key: shownKey(key) })),
       ...(replaced.length > replacedShown ? [t('and {n} more', { n: whole(replaced.length - replacedShown) })] : []),

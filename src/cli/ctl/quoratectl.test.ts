@@ -167,6 +167,8 @@ test('exported keys can be imported, and bytes stay as they are', async () => {
   const many = Array.from({ length: 300 }, (_, i) => `{"key":"many/${i}","value":"é"}\r\n`).join('');
   equal((await type(`\ufeff${many}`, 'import', '--keep-existing')).out, 'put 300 keys\n');
   const ofEtcdctl = await out('get', 'many/', '--prefix', '-w', 'json');
+  writeFileSync(file, await out('get', 'many/', '--prefix', '--limit=1', '-w', 'json'));
+  match((await run('import', file)).err, /only the first keys of its range/);
   await out('del', 'many/', '--prefix');
   equal((await type(ofEtcdctl, 'import')).out, 'put 300 keys\n');
   equal(await out('get', 'many/299'), 'many/299\né\n');

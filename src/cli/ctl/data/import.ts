@@ -39,8 +39,9 @@ Keys that had a lease are skipped, because without it they would never expire.`,
     if (session.args.length > 1) throw badArguments('import takes at most one file');
     const open = await reopenableInput(file);
     let [hasKeys, hasValues] = [false, false];
+    const reader = new PairReader();
     try {
-      for await (const { value } of pairsIn(open())) {
+      for await (const { value } of pairsIn(open(), reader)) {
         hasKeys = true;
         hasValues ||= value.length > 0;
       }
@@ -54,6 +55,8 @@ Keys that had a lease are skipped, because without it they would never expire.`,
       throw invalidInput(
         'the input has no values, as if it was made with --keys-only. Nothing was imported. To store empty values, pass --allow-empty-values',
       );
+    if (reader.isCutShort)
+      session.output.err('Warning: the input has only the first keys of its range, as after --limit.\n');
     await warnOfQuotas(session, {
       under: noBytes,
       async *writes() {
@@ -72,8 +75,7 @@ async function reopenableInput(file: string): Promise<() => Readable> {
   return () => Readable.from(chunks);
 }
 
-async function* pairsIn(input: Readable): AsyncIterable<ParsedPair> {
-  const reader = new PairReader();
+async function* pairsIn(input: Readable, reader = new PairReader()): AsyncIterable<ParsedPair> {
   let lineNumber = 0;
   try {
     for await (const line of textLines(input)) {

@@ -35,6 +35,8 @@ export class InvalidRecord extends Error {
 
 /** Finds the records in a file, line by line, however they are indented. It throws `InvalidRecord`. */
 export class PairReader {
+  /** Whether the last response of etcdctl says that its range has more keys, as after `--limit`. */
+  isCutShort = false;
   #line = 0;
   /** The unfinished record, and the line on which it started. */
   #record = '';
@@ -74,7 +76,9 @@ export class PairReader {
     const record = this.#record + rest;
     this.#record = '';
     try {
-      return pairsOf(readJson(record) as Fields);
+      const fields = readJson(record) as Fields;
+      this.isCutShort = fields.more === true;
+      return pairsOf(fields);
     } catch (cause) {
       const reason = cause instanceof InvalidJson ? cause.reason : (cause as Error).message;
       // One record may be a whole pretty-printed dump.

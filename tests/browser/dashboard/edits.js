@@ -93,7 +93,7 @@ export const edits = {
     await page.getByRole('button', { name: 'Delete key' }).click();
     await page.getByText('The key was modified by someone else. It was not deleted.').waitFor();
     equal(await given.root.get(limitsKey), limits(1));
-    await page.getByRole('button', { name: 'Cancel' }).click();
+    await page.getByRole('button', { name: 'Close' }).click();
     await page.locator('.history li').first().getByText('daily: 8000 → 1').waitFor();
     await page.getByRole('button', { name: 'Edit' }).click();
     await type(page.getByRole('textbox', { name: 'Value' }), limits(2));

@@ -10,6 +10,18 @@ import { WriteHistory } from './write-history.js';
 const userOf = (revision: number) => (revision % 2 === 0 ? 'ada' : 'bob');
 const spread = Array.from({ length: 200 }, (_, i) => 2 + 499 * i);
 
+function depsOf(history: WriteHistory, taskQueue: TaskQueue): HistoryLookupDeps {
+  const deps: Partial<HistoryLookupDeps> = {
+    history,
+    taskQueue,
+    dater: { settle: (done) => done(), checkOrder: () => true },
+    store: { compactedRevision: 0 },
+    mode: { current: 'running' },
+    boundary: { run: (action) => action() },
+  };
+  return deps as HistoryLookupDeps;
+}
+
 function start() {
   const values = new MemoryValues();
   const history = new WriteHistory(values, 1);
@@ -20,15 +32,7 @@ function start() {
     scene.reads++;
     scanRecords(...args);
   };
-  const deps: Partial<HistoryLookupDeps> = {
-    history,
-    taskQueue: scene.taskQueue,
-    dater: { settle: (done) => done(), checkOrder: () => true },
-    store: { compactedRevision: 0 },
-    mode: { current: 'running' },
-    boundary: { run: (action) => action() },
-  };
-  new HistoryLookup(deps as HistoryLookupDeps).localWrites(spread, scene.asker, (writes) => {
+  new HistoryLookup(depsOf(history, scene.taskQueue)).localWrites(spread, scene.asker, (writes) => {
     scene.writes = writes;
   });
   return scene;
@@ -65,4 +69,25 @@ test('a lookup that a snapshot interrupts knows nothing', () => {
     scene.writes.map(({ user }) => user),
     spread.map(() => ''),
   );
+});
+
+test('the revision of this moment is found although writes arrive before each search', () => {
+  const [history, taskQueue] = [new WriteHistory(new MemoryValues(), 1), new TaskQueue()];
+  const write = () => history.wrote(history.revision + 1, '');
+  let [dated, nowMs, found] = [1, 1000, 0];
+  const settle = (done: () => void) => {
+    history.times.append(dated + 1, history.revision, { notBeforeMs: 900, notAfterMs: nowMs });
+    dated = history.revision;
+    done();
+    write();
+  };
+  write();
+  const confirmingRead = { read: (done: (isConfirmed: boolean) => void) => done(true) };
+  const deps = { ...depsOf(history, taskQueue), dater: { settle, checkOrder: () => true }, confirmingRead };
+  new HistoryLookup(deps).localRevisionAt(nowMs, { ended: false }, ({ revision }) => {
+    found = revision;
+  });
+  nowMs += 5;
+  while (taskQueue.hasActiveTasks) taskQueue.stepOwnTask();
+  equal(found, 2);
 });

@@ -112,9 +112,11 @@ export class HistoryLookup {
 
   #search(timeMs: number, asker: Asker, done: (found: TimeSearch) => void): void {
     const { history, dater, store } = this.#deps;
+    // Later revisions may have no time yet when the search runs.
+    const latest = history.revision;
     function* steps() {
       if (!dater.checkOrder()) return notFound;
-      const stored = { oldest: Math.max(1, store.compactedRevision), latest: history.revision };
+      const stored = { oldest: Math.max(1, store.compactedRevision), latest };
       return yield* searchTime(history.times, timeMs, stored);
     }
     this.#read(steps, asker, (found) => done(found ?? notFound));

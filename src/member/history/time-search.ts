@@ -32,7 +32,7 @@ export function* searchTime(
     else [revision, low] = [run.last, run.last + 1];
   }
   if (revision === 0) return { revision, certainty: 'unknown' };
-  if (revision === latest) return { revision, certainty: 'latest' };
+  if (revision >= latest) return { revision, certainty: 'latest' };
   const next = times.valueAt(revision + 1);
   const isNextLater = next !== undefined && next.notBeforeMs > 0 && next.notBeforeMs >= timeMs - preciseMsMax;
   return { revision, certainty: isNextLater ? 'certain' : 'unknown' };

@@ -28,12 +28,17 @@ function compareThrice(offsetsMs: readonly (number | undefined)[]): string[] {
   return log;
 }
 
-test('the voters are asked in turn, and a majority outvotes a wrong clock', () => {
-  deepEqual(compareThrice([60_000, 0]), ['ask 2', 'false', 'ask 3', 'true', 'ask 2', 'true']);
+test('all voters are asked until the clock is trusted, and then one at a time', () => {
+  deepEqual(compareThrice([60_000, 0]), ['ask 2', 'ask 3', 'true', 'ask 3', 'true', 'ask 2', 'true']);
 });
 
 test('an etcd member does not stand in for one that reports its time', () => {
   deepEqual(compareThrice([undefined, 60_000]), ['ask 3', 'false', 'ask 3', 'false', 'ask 3', 'false']);
+});
+
+test('two of five voters are no majority, even while only their clocks are known', () => {
+  const results = compareThrice([0, 60_000, 60_000, 60_000]).filter((line) => !line.startsWith('ask'));
+  deepEqual(results, ['false', 'false', 'false']);
 });
 
 test('among etcd members, the own clock is the only one', () => {

@@ -27,7 +27,7 @@ export class ClockCheck {
   }
 
   get status(): ClockStatus {
-    return this.#clocks.status(this.#deps.readClocks(), this.isOnlyVoter);
+    return this.#clocks.status(this.#deps.readClocks(), this.isOnlyVoter, this.#reportingVoters.length);
   }
 
   get isOnlyVoter(): boolean {
@@ -44,20 +44,23 @@ export class ClockCheck {
     return this.#otherVoters.filter((id) => this.#deps.peers.activeSinceMs(id) !== undefined);
   }
 
+  /** Members that run etcd do not report their time. */
+  get #reportingVoters(): MemberId[] {
+    return this.#connectedVoters.filter((id) => this.#deps.peers.supports(id, 'pressure'));
+  }
+
   /**
    * Calls `done` once: with true as soon as a comparison that begins now finds the clock trusted, otherwise with false.
-   * Members that run etcd are not asked, because they do not report their time.
    */
   verify(done: (isTrusted: boolean) => void): void {
     this.#compareWith(this.#connectedVoters, done);
   }
 
-  /** Like `verify`, for a caller that can try again: asks only one of the voters that report their time, each in turn. */
+  /** Like `verify`, for a caller that can try again. While the clock is trusted, it asks only one voter, each in turn. */
   verifyWithOne(done: (isTrusted: boolean) => void): void {
-    const connected = this.#connectedVoters;
-    const reporting = connected.filter((id) => this.#deps.peers.supports(id, 'pressure'));
+    const reporting = this.#reportingVoters;
     const next = reporting[this.#turn++ % reporting.length];
-    this.#compareWith(next === undefined ? connected : [next], done);
+    this.#compareWith(next !== undefined && this.status.isTrusted ? [next] : this.#connectedVoters, done);
   }
 
   #compareWith(voters: readonly MemberId[], done: (isTrusted: boolean) => void): void {

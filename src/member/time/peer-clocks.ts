@@ -7,7 +7,7 @@ export const clockDifferenceMsMax = 1000;
 export const roundTripMsMax = 500;
 
 export interface ClockStatus {
-  /** True if a majority of the known clocks, counting the local one, agree with the local clock. */
+  /** True if a majority of the clocks that are known or within reach, counting the local one, agree with the local clock. */
   readonly isTrusted: boolean;
   /** Bounds on the true time. If the local clock is trusted, both equal its reading. */
   readonly earliestMs: number;
@@ -45,12 +45,17 @@ export class PeerClocks {
     this.#hasReadings = true;
   }
 
-  /** Decides whether the local clock can be trusted. A sole voter needs no peer readings. */
-  status({ wallMs, monotonicMs }: ClockReading, isOnlyVoter: boolean): ClockStatus {
-    if (!this.#hasReadings && !isOnlyVoter) return { isTrusted: false, earliestMs: 0, latestMs: wallMs };
+  /**
+   * Decides whether the local clock can be trusted. A sole voter needs no peer readings. `reporting` is the number of
+   * peers that could be asked: two of five voters that share a wrong clock must not confirm each other meanwhile.
+   */
+  status({ wallMs, monotonicMs }: ClockReading, isOnlyVoter: boolean, reporting = 0): ClockStatus {
+    const unknown = { isTrusted: false, earliestMs: 0, latestMs: wallMs };
+    if (!this.#hasReadings && !isOnlyVoter) return unknown;
     const times = [wallMs, ...[...this.#clocks.values()].map(({ offsetMs }) => Math.round(monotonicMs + offsetMs))];
     const close = times.filter((timeMs) => Math.abs(timeMs - wallMs) <= clockDifferenceMsMax);
-    if (2 * close.length > times.length) return { isTrusted: true, earliestMs: wallMs, latestMs: wallMs };
+    if (2 * close.length > times.length)
+      return 2 * close.length > reporting + 1 ? { isTrusted: true, earliestMs: wallMs, latestMs: wallMs } : unknown;
     times.sort((a, b) => a - b);
     return {
       isTrusted: false,

@@ -35,12 +35,8 @@ export type ClientsSummary = {
   readonly movableStreams: number;
   /** Connections and streams that have yet to be moved. */
   readonly waiting: number;
-  /** Why the member cannot be relied on, such as `is under repair`, or null. */
-  readonly problem: string | null;
   /** The IDs of the members that it is not connected to. */
   readonly unreached: readonly string[];
-  /** On a leader, the IDs of the followers that need a snapshot. */
-  readonly needingSnapshot: readonly string[];
 };
 
 export type ClientsReport = ClientsSummary & {

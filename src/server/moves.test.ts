@@ -1,7 +1,7 @@
 // Proves: a stop, a drain, a rebalance and a close end a watch only when its client can resume it without a loss.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { callerOf, thisMember, tokenOf } from '../auth/caller.js';
+import { callerOf, tokenOf } from '../auth/caller.js';
 import type { Guard } from '../auth/guard.js';
 import { utf8 } from '../base/bytes.js';
 import { WatchRequest, WatchResponse } from '../gen/api.js';
@@ -223,19 +223,16 @@ test('a drained member soon accepts a client that connects anew for each attempt
   deepEqual([attempt(agents.python), attempt(agents.go)], [undefined, moving]);
 });
 
-test('a rebalance spares a stream whose token has expired, and any that the proxy holds with a token', (t) => {
+test('a rebalance spares the streams that the proxy holds with a token', () => {
   const setup = new Setup();
-  const { guard } = setup.server.assembled;
   const proxy = { 'user-agent': 'quorate-proxy/1.0.0' };
-  const clients = [{ ...agents.go, token: 'old' }, { ...proxy, token: 'new' }, { ...agents.go, token: 'new' }, proxy];
+  const clients = [{ ...proxy, token: 'any' }, { ...agents.go, token: 'any' }, proxy];
   const streams = clients.map((headers) => setup.open(setup.connect(), watchPath, headers));
-  const identify: Guard['identify'] = (call) => (tokenOf(call) === 'old' ? 'invalidAuthToken' : thisMember);
-  t.mock.method(guard, 'identify', identify);
   setup.mover.shed(10);
   setup.pass(0);
   deepEqual(
     streams.map(({ error }) => error),
-    [undefined, undefined, moving, moving],
+    [undefined, moving, moving],
   );
 });
 

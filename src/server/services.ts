@@ -114,7 +114,6 @@ export function memberServices(
   const mover: Mover = new Mover({
     connections,
     watch,
-    guard,
     nowMs,
     servedWatch: (): Method => methods.get('/etcdserverpb.Watch/Watch') ?? watch,
     drainedChanged(isDrained) {

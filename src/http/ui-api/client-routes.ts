@@ -2,10 +2,9 @@
  * The routes that list and move this member's clients. All of them need root. None is forwarded, so each member checks
  * the caller's own login.
  */
-import { idToHex } from '../../base/ids.js';
+import { idToHex, type MemberId } from '../../base/ids.js';
 import type { JsonOut } from '../../base/text/json.js';
 import type { ClientConnection, ClientsReport, ClientsSummary } from '../../diagnosis/clients.js';
-import { parseReport, type RepairReport, reportJson } from '../../member/repair/survey.js';
 import type { Connections } from '../../rpc/clients/connections.js';
 import type { Mover } from '../../rpc/clients/mover.js';
 import type { ViewDeps } from './view-deps.js';
@@ -15,16 +14,15 @@ export interface ClientSources {
   readonly mover: Mover;
 }
 
-type Member = Pick<ViewDeps, 'member' | 'repair'>;
+type Member = Pick<ViewDeps, 'member' | 'members' | 'peers'>;
 type Result = { readonly json: JsonOut } | { readonly status: number; readonly error: string };
 
 /** The size of the dashboard's list, and the most that a tool gets. A member may have 100,000 connections. */
 export const connectionsDefault = 100;
 const connectionsMax = 10_000;
 
-function summaryOf({ mover }: ClientSources, { member, repair }: Member): ClientsSummary {
-  const report = repair.describe();
-  const { members, connected = [], needingSnapshot = [] } = report;
+function summaryOf({ mover }: ClientSources, { member, members, peers }: Member): ClientsSummary {
+  const isReached = (id: MemberId) => id === member.memberId || peers.activeSinceMs(id) !== undefined;
   return {
     id: idToHex(member.memberId),
     isDrained: mover.isDrained,
@@ -32,18 +30,8 @@ function summaryOf({ mover }: ClientSources, { member, repair }: Member): Client
     streams: mover.streams.length,
     movableStreams: mover.movableStreams.length,
     waiting: mover.waiting,
-    problem: problemIn(report),
-    unreached: members.flatMap(({ id }) => (id === member.memberId || connected.includes(id) ? [] : idToHex(id))),
-    needingSnapshot: needingSnapshot.map(idToHex),
+    unreached: members.list().flatMap(({ id }) => (isReached(id) ? [] : idToHex(id))),
   };
-}
-
-/** Reads the member's own report as its peers do when they ask whether it counts toward a quorum. */
-function problemIn(report: RepairReport): string | null {
-  const { isHealthy, isStarting } = parseReport(reportJson(report), report);
-  if (report.isStalled) return 'cannot store entries, because its disk is full or has stalled';
-  if (!isHealthy) return 'is under repair';
-  return isStarting ? 'is still catching up' : null;
 }
 
 export function clientsReport(sources: ClientSources, deps: Member, limit: number): ClientsReport {

@@ -20,7 +20,7 @@ export interface ViewDeps extends Pick<ReplicatedState, 'guard' | 'store' | 'lea
   readonly peers: Peers;
   readonly summary: StateSummary;
   readonly hub: WatchHub;
-  readonly repair: Pick<Repair, 'status' | 'describe'>;
+  readonly repair: Pick<Repair, 'status'>;
   readonly mode: Pick<Mode, 'current'>;
   readonly options: MemberOptions;
   readonly counters: Counters;

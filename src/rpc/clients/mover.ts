@@ -18,7 +18,6 @@
  * one endpoint would lose its leases.
  */
 import { Caller, tokenOf } from '../../auth/caller.js';
-import type { Guard } from '../../auth/guard.js';
 import { resumesWatches } from '../../diagnosis/clients.js';
 import { errors } from '../../wire/errors.js';
 import { ServerConnection } from '../../wire/grpc/server-connection.js';
@@ -39,7 +38,6 @@ type Client = ServerConnection | Call;
 export interface MoverDeps {
   readonly connections: Pick<Connections, 'open' | 'http1'>;
   readonly watch: Pick<WatchMethod, 'openStreams'>;
-  readonly guard: Pick<Guard, 'identify'>;
   /** The Watch method with its admission checks. */
   servedWatch(): Method;
   drainedChanged(isDrained: boolean): void;
@@ -124,8 +122,6 @@ export class Mover {
       const user = passwordUserOf(call.connection);
       if (method.isBehind?.(call) || (user !== undefined && users.size === usersPerRoundMax && !users.has(user)))
         continue;
-      // A stream outlives its token, and its client may be unable to get another. The check renews a simple token.
-      if (typeof this.#deps.guard.identify(call) === 'string') continue;
       chosen.add(call);
       if (user !== undefined) users.add(user);
     }

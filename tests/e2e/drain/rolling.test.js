@@ -162,14 +162,14 @@ test('members are drained and restarted in turn', async (t) => {
     match(await ctl('clients', 'close', address), /is closed/);
   });
 
-  await t.test('a second drain warns of the quorum, and undrain ends it', async () => {
+  await t.test('a second drain is rejected, and undrain ends the first', async () => {
     await ctl('member', 'drain', 'm1');
     match(await ctl('doctor'), /m1 is drained/);
     const { code, stderr } = await run(commandAs('root', ['member', 'drain', 'm2']));
     equal(code, 1);
     match(stderr, /do not stop m2: .*m1 is drained too/);
-    equal((await cluster.leader()).name, 'm3');
-    for (const name of ['m1', 'm2']) await ctl('member', 'undrain', name);
+    deepEqual(await Promise.all(cluster.members.map(readyz)), [503, 200, 200]);
+    await ctl('member', 'undrain', 'm1');
     deepEqual(await Promise.all(cluster.members.map(readyz)), [200, 200, 200]);
     deepEqual(clients.losses(), []);
   });

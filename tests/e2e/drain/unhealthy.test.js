@@ -1,10 +1,12 @@
 // Proves: `member drain` and `rebalance` notice a voter that responds to clients, but cannot help or serve them.
 import { equal, match } from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { createCluster, startCluster } from '../../harness/cluster.js';
 import { freePort } from '../../harness/member.js';
 import { run } from '../../harness/processes.js';
-import { commandOf } from '../../harness/programs.js';
+import { commandOf, root } from '../../harness/programs.js';
 import { waitFor } from '../../harness/wait.js';
 
 const ctl = (cluster, line) => run(commandOf('quoratectl', `--endpoints=${cluster.urls}`, ...line.split(' ')));
@@ -18,8 +20,13 @@ test('a leader must not be stopped while its followers cannot reach each other',
   const cluster = await startCluster(t, { faultyLinks: true });
   const leader = await cluster.leader();
   cut(cluster, ...cluster.members.filter((member) => member !== leader));
+  const unreached = async ({ url }) => (await (await fetch(`${url}/quorate/connections?summary`)).json()).unreached;
+  await waitFor(
+    'a follower to notice',
+    async () => (await Promise.all(cluster.members.map(unreached))).flat().length > 0,
+  );
   const { code, stderr } = await ctl(cluster, `member drain ${leader.name}`);
-  match(stderr, new RegExp(`do not stop ${leader.name}: `));
+  match(stderr, /do not stop m\d: m\d cannot reach m\d\nIt was not drained/);
   equal(code, 1);
 });
 
@@ -28,14 +35,29 @@ test('no watch is moved while a voter is cut off', async (t) => {
   const leader = await cluster.leader();
   const [lonely, other] = cluster.members.filter((member) => member !== leader);
   for (const member of [leader, other]) cut(cluster, lonely, member);
-  const { stderr } = await waitFor('a rejection', async () => {
-    const result = await ctl(cluster, 'rebalance');
-    return result.code === 1 && result;
-  });
-  match(stderr, new RegExp(`nothing was moved.*: ${lonely.name} (has no leader|is not connected)`));
+  match(
+    (await ctl(cluster, 'rebalance')).stderr,
+    new RegExp(`nothing was moved.*: ${lonely.name} cannot complete a write`),
+  );
   match((await ctl(cluster, `member drain ${other.name}`)).stderr, /do not stop .*\nIt was not drained/);
   equal((await fetch(`${other.url}/readyz`)).status, 200);
 });
+
+for (const role of ['leader', 'follower'])
+  test(`a ${role} whose disk has frozen does not count, although nothing has been written since`, async (t) => {
+    const slowDisk = join(root, 'tests/harness/slow-disk.cjs');
+    const cluster = await startCluster(t, { env: { NODE_OPTIONS: `--require ${slowDisk}` } });
+    const leader = await cluster.leader();
+    const [drained, follower] = cluster.members.filter((member) => member !== leader);
+    const frozen = role === 'leader' ? leader : follower;
+    writeFileSync(`${frozen.dataDir}.slow`, '600000');
+    const { stderr } = await ctl(cluster, `member drain ${drained.name}`);
+    match(
+      stderr,
+      new RegExp(`do not stop ${drained.name}: .*${frozen.name} (cannot complete a write|does not respond)`),
+    );
+    await cluster.stop('SIGKILL');
+  });
 
 test('a voter whose state cannot be read does not count', async (t) => {
   const cluster = await createCluster(t);

@@ -1,56 +1,42 @@
-// Proves: `member drain` allows a stop only if the other voters are a working quorum, and `rebalance` needs them all.
+// Proves: `member drain` allows a stop only if the other voters are a working quorum, and no watch is moved while an
+// unhealthy voter could accept it.
 import { equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
-import { type CheckedMember, whyNeeded, whyStillNeeded, whyUnsafeToMove } from './health-check.js';
+import { type Voter, whyNeeded, whyUnsafeToMove } from './health-check.js';
 
-const status = { leader: 'a', term: 2, behindEntries: 0 };
-const summary = { isDrained: false, problem: null, unreached: [], needingSnapshot: [] };
-const voter = (id: string, fields: Partial<CheckedMember> = {}): CheckedMember => ({
-  ...{ id, name: id, isLearner: false, status, summary },
+const voter = (id: string, fields: Partial<Voter> = {}): Voter => ({
+  ...{ id, name: id, responds: true, problem: undefined, isDrained: false, unreached: [] },
   ...fields,
 });
-const [a, b, c] = [voter('a'), voter('b'), voter('c')];
+const [a, b, c, d] = [voter('a'), voter('b'), voter('c'), voter('d')];
+const down = voter('e', { responds: false, problem: 'does not respond' });
+const stalled = voter('e', { problem: 'has stalled' });
 
-test('three voters can spare one, and five a second', () => {
-  equal(whyNeeded('c', [a, b, c]), undefined);
-  equal(whyNeeded('c', [a, b, c, voter('d'), voter('e', { status: undefined })]), undefined);
-  equal(whyNeeded('c', [voter('a', { summary: undefined }), voter('b', { summary: undefined }), c]), undefined);
-});
-
-test('a learner is never needed, and never helps', () => {
-  const learner = voter('l', { isLearner: true });
-  equal(whyNeeded('l', [voter('a', { status: undefined }), learner]), undefined);
-  equal(whyNeeded('b', [a, b, learner]), 'the quorum is 2 of 2 voters, and 1 would be left');
-  equal(whyNeeded('a', [a]), 'the quorum is 1 of 1 voters, and 0 would be left');
-  equal(whyUnsafeToMove([a, b, c, { ...learner, status: undefined }]), undefined);
-});
-
-const faults: Record<string, readonly [leader: Partial<CheckedMember>, follower: Partial<CheckedMember>]> = {
-  'b does not respond': [{}, { status: undefined }],
-  'b has no leader': [{}, { status: { ...status, leader: '' } }],
-  'b is 9000 entries behind': [{}, { status: { ...status, behindEntries: 9000 } }],
-  'b has stalled': [{}, { summary: { ...summary, problem: 'has stalled' } }],
-  'b needs a snapshot': [{ summary: { ...summary, needingSnapshot: ['b'] } }, {}],
-  'b is not connected to the leader, a': [{}, { status: { ...status, leader: 'c', term: 1 } }],
-  'b is not connected to the leader': [{}, { status: { ...status, leader: 'b', term: 1 } }],
-  'b is not connected to': [{ summary: { ...summary, unreached: ['b'] } }, {}],
-  'b is not connected': [{}, { summary: { ...summary, unreached: ['a'] } }],
-};
-
-test('a voter that does not keep up with the leader prevents a stop and a rebalance', () => {
-  for (const [reason, [leader, follower]] of Object.entries(faults)) {
-    const all = [voter('a', leader), voter('b', follower), c];
-    for (const found of [whyNeeded('c', all), whyUnsafeToMove(all)]) match(found ?? '', new RegExp(reason));
-  }
-});
-
-test('a drained voter prevents a stop, but no rebalance', () => {
-  const all = [a, voter('b', { summary: { ...summary, isDrained: true } }), c];
-  match(whyNeeded('c', all) ?? '', /b is drained too/);
-  equal(whyUnsafeToMove(all), undefined);
-});
-
-test('a member that still leads must not be stopped', () => {
+test('three voters can spare one, and five a second that is down', () => {
   equal(whyNeeded('a', [a, b, c]), undefined);
-  match(whyStillNeeded('a', [a, b, c]) ?? '', /it still leads/);
+  equal(whyNeeded('a', [a, { ...b, unreached: ['e', 'a'] }, c, d, down]), undefined);
+  equal(whyNeeded('e', [a, b, stalled]), undefined);
+});
+
+test('one or two voters can spare none', () => {
+  equal(whyNeeded('a', [a, b]), 'the quorum is 2 of 2 voters, and 1 would be left');
+  equal(whyNeeded('a', [a]), 'the quorum is 1 of 1 voters, and 0 would be left');
+});
+
+test('a voter that is down, unhealthy or drained does not count', () => {
+  match(whyNeeded('a', [a, b, down]) ?? '', /1 would be left; e does not respond/);
+  match(whyNeeded('a', [a, b, stalled]) ?? '', /1 would be left; e has stalled/);
+  match(whyNeeded('a', [a, b, { ...c, isDrained: true }]) ?? '', /1 would be left; c is drained too/);
+});
+
+test('the voters that are left must reach each other', () => {
+  equal(whyNeeded('a', [a, b, { ...c, unreached: ['b'] }]), 'c cannot reach b');
+});
+
+test('an unhealthy voter that accepts clients prevents every move, also from a learner', () => {
+  const voters = [a, b, c, d, stalled];
+  for (const reason of [whyUnsafeToMove(voters), whyNeeded('a', voters), whyNeeded('learner', voters)])
+    match(reason ?? '', /unhealthy member: e has stalled/);
+  equal(whyUnsafeToMove([a, { ...b, isDrained: true }, down]), undefined);
+  equal(whyNeeded('learner', [a, b, down]), undefined);
 });

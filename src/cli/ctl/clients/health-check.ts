@@ -1,70 +1,50 @@
-/** Decides whether a member can be stopped without losing the quorum, and whether watches can be moved without harm. */
+/**
+ * Decides whether a member can be stopped without losing the quorum, and whether watches can be moved without harm.
+ *
+ * Rule: a voter is healthy only if it has just applied a new entry. Its status proves nothing, because a member with a
+ * frozen disk or a broken link goes on reporting a leader and a current log until something is written.
+ */
 import type { ClientsSummary } from '../../../diagnosis/clients.js';
 import { quorumOf } from '../../../diagnosis/state.js';
-import { thresholds } from '../../../diagnosis/thresholds.js';
 
-export interface CheckedMember {
-  /** In hex. */
-  readonly id: string;
+export interface Voter extends Pick<ClientsSummary, 'id' | 'isDrained' | 'unreached'> {
   readonly name: string;
-  readonly isLearner: boolean;
-  /** Undefined if it does not respond. `leader` is an ID in hex, or empty. */
-  readonly status: { readonly leader: string; readonly term: number; readonly behindEntries: number } | undefined;
-  /** Undefined for an etcd member, too. */
-  readonly summary: Pick<ClientsSummary, 'isDrained' | 'problem' | 'unreached' | 'needingSnapshot'> | undefined;
+  readonly responds: boolean;
+  /** Why it is not healthy, such as `does not respond`. */
+  readonly problem: string | undefined;
 }
-
-/** The member that leads by its own account. One that was cut off may still claim an older term. */
-const leaderAmong = (members: readonly CheckedMember[]): CheckedMember | undefined =>
-  members
-    .filter(({ id, status }) => status?.leader === id)
-    .sort((a, b) => (b.status?.term ?? 0) - (a.status?.term ?? 0))[0];
 
 /**
- * Explains why a member does not keep up with `leader`, or returns undefined if it does.
- *
- * To know a leader is not enough. If the link between two followers is down and one of them takes over, the other goes
- * on naming the old leader for a while.
+ * Returns why no watch may be moved to these voters, or undefined. A client chooses its next member itself. At one that
+ * accepts it but is cut off or has stalled, its watch would get neither events nor an error.
  */
-function whyUnhealthy({ id, status, summary }: CheckedMember, leader: CheckedMember | undefined): string | undefined {
-  if (status === undefined) return 'does not respond';
-  if (summary?.problem) return summary.problem;
-  if (leader === undefined || status.leader === '') return 'has no leader';
-  const isCutOff = summary?.unreached.includes(leader.id) || leader.summary?.unreached.includes(id);
-  if (status.leader !== leader.id || isCutOff) return `is not connected to the leader, ${leader.name}`;
-  if (leader.summary?.needingSnapshot.includes(id)) return 'needs a snapshot';
-  return status.behindEntries > thresholds.lagEntries ? `is ${status.behindEntries} entries behind` : undefined;
+export function whyUnsafeToMove(voters: readonly Voter[]): string | undefined {
+  const reasons = voters.flatMap(({ name, responds, problem }) => (responds && problem ? `${name} ${problem}` : []));
+  return reasons.length === 0 ? undefined : `a watch could end up at an unhealthy member: ${reasons.join('; ')}`;
 }
 
-/** Returns why the member `memberId` must keep running, or undefined if the other voters are a healthy quorum. */
-export function whyNeeded(memberId: string, all: readonly CheckedMember[]): string | undefined {
-  if (all.some(({ id, isLearner }) => id === memberId && isLearner)) return undefined;
-  const leader = leaderAmong(all);
-  const voters = all.filter(({ id, isLearner }) => !isLearner && id !== memberId);
-  const reasons = voters.flatMap((voter) => {
-    // A drained voter still votes, but someone is about to stop it.
-    const reason = whyUnhealthy(voter, leader) ?? (voter.summary?.isDrained ? 'is drained too' : undefined);
-    return reason === undefined ? [] : `${voter.name} ${reason}`;
-  });
-  const [left, needed] = [voters.length - reasons.length, quorumOf(voters.length + 1)];
-  if (left >= needed) return undefined;
-  return [`the quorum is ${needed} of ${voters.length + 1} voters, and ${left} would be left`, ...reasons].join('; ');
+/** Returns why the member `memberId`, which may be a learner, must be neither drained nor stopped, or undefined. */
+export function whyNeeded(memberId: string, voters: readonly Voter[]): string | undefined {
+  const others = voters.filter(({ id }) => id !== memberId);
+  return (others.length < voters.length ? whyNoQuorum(others) : undefined) ?? whyUnsafeToMove(others);
 }
 
-/** Like `whyNeeded`, after a drain. That the others follow this member does not show that they reach each other. */
-export const whyStillNeeded = (memberId: string, all: readonly CheckedMember[]): string | undefined =>
-  whyNeeded(memberId, all) ??
-  (leaderAmong(all)?.id === memberId ? 'it still leads, because no other voter could take over' : undefined);
-
-/**
- * Returns why no watch may be moved now, or undefined. A client chooses its next member itself. At one that is cut off
- * or has stalled, its watch would get neither events nor an error.
- */
-export function whyUnsafeToMove(all: readonly CheckedMember[]): string | undefined {
-  const leader = leaderAmong(all);
-  const reasons = all.flatMap((member) => {
-    const reason = member.isLearner ? undefined : whyUnhealthy(member, leader);
-    return reason === undefined ? [] : `${member.name} ${reason}`;
-  });
-  return reasons.length === 0 ? undefined : reasons.join('; ');
+function whyNoQuorum(others: readonly Voter[]): string | undefined {
+  // A drained voter still votes, but someone is about to stop it.
+  const problemOf = ({ problem, isDrained }: Voter) => problem ?? (isDrained ? 'is drained too' : undefined);
+  const left = others.filter((voter) => problemOf(voter) === undefined);
+  const needed = quorumOf(others.length + 1);
+  if (left.length < needed) {
+    const reasons = others.filter((voter) => !left.includes(voter)).map((voter) => `${voter.name} ${problemOf(voter)}`);
+    return [
+      `the quorum is ${needed} of ${others.length + 1} voters, and ${left.length} would be left`,
+      ...reasons,
+    ].join('; ');
+  }
+  // Both follow the present leader. If either took over, the other would be left without one.
+  for (const voter of left) {
+    const cutOff = left.find(({ id }) => voter.unreached.includes(id));
+    if (cutOff !== undefined) return `${voter.name} cannot reach ${cutOff.name}`;
+  }
+  return undefined;
 }

@@ -2,13 +2,13 @@
 import { idToHex } from '../../../base/ids.js';
 import { visibleText } from '../../../base/text/visible-text.js';
 import type { ClientsReport, ClientsSummary } from '../../../diagnosis/clients.js';
+import { maintenanceService } from '../../../gen/api.js';
 import type { ClientAction } from '../../../http/ui-api/client-routes.js';
-import { entriesBehind } from '../diagnostics/diagnosis.js';
 import { fetchMemberInfo, findMembers, type MemberInfo, withoutForeign } from '../diagnostics/member-info.js';
 import { exitCode, Failure, goErrorText, isExpected } from '../failure.js';
 import { QuorateApi, RouteMissing } from '../quorate-api.js';
 import type { Session } from '../session.js';
-import type { CheckedMember } from './health-check.js';
+import type { Voter } from './health-check.js';
 
 type Parameters = Readonly<Record<string, string>>;
 
@@ -16,9 +16,11 @@ export class MemberClients {
   readonly info: MemberInfo;
   /** Safe to print. */
   readonly name: string;
+  readonly #session: Session;
   readonly #api: QuorateApi;
 
   constructor(session: Session, info: MemberInfo) {
+    this.#session = session;
     this.info = info;
     this.name = visibleText(info.name);
     this.#api = new QuorateApi(session, `the clients of ${info.name}`, [info.endpoint]);
@@ -34,6 +36,33 @@ export class MemberClients {
 
   async act(action: ClientAction, parameters: Parameters = {}): Promise<ClientsSummary & { readonly moved?: number }> {
     return (await this.#request('POST', `/${action}`, parameters)) as ClientsSummary;
+  }
+
+  async examine(): Promise<Voter> {
+    const responds = this.info.status !== undefined;
+    const voter = { id: idToHex(this.info.id), name: this.name, responds, isDrained: false, unreached: [] };
+    const failed = (problem: string, cause: unknown) =>
+      isExpected(cause) ? { ...voter, problem: `${problem}: ${goErrorText(cause)}` } : Promise.reject(cause);
+    if (!responds) return { ...voter, problem: 'does not respond' };
+    try {
+      await this.#applyEntry();
+    } catch (cause) {
+      return failed('cannot complete a write', cause);
+    }
+    return this.summary().then(
+      ({ isDrained, unreached }) => ({ ...voter, isDrained, unreached, problem: undefined }),
+      // etcd and older releases have no summary, and cannot be drained.
+      (cause) =>
+        cause instanceof RouteMissing ? { ...voter, problem: undefined } : failed('is in an unknown state', cause),
+    );
+  }
+
+  /** Lists the alarms. That changes nothing, but goes through the log, and ends when this member has applied it. */
+  async #applyEntry(): Promise<void> {
+    const channel = await this.#session.channel();
+    await channel.logIn(this.#session.connectTimeoutMs);
+    const options = { endpoint: this.info.endpoint, timeoutMs: this.#session.durationMs('command-timeout') };
+    await channel.call(maintenanceService.alarm, {}, options);
   }
 
   async #request(method: string, path: string, parameters: Parameters): Promise<unknown> {
@@ -52,34 +81,9 @@ export async function findMemberClients(session: Session): Promise<MemberClients
   return infos.map((info) => new MemberClients(session, own.includes(info) ? info : { ...info, status: undefined }));
 }
 
-/** etcd and older releases have no summary, and cannot be drained. After any other error, the state is unknown. */
-function unknownSummary(cause: unknown): CheckedMember['summary'] {
-  if (!isExpected(cause)) throw cause;
-  if (cause instanceof RouteMissing) return undefined;
-  return {
-    isDrained: false,
-    problem: `is in an unknown state: ${goErrorText(cause)}`,
-    unreached: [],
-    needingSnapshot: [],
-  };
-}
-
-/** Adds each member's summary to its status. */
-export function checkedMembers(members: readonly MemberClients[]): Promise<CheckedMember[]> {
-  const infos = members.map(({ info }) => info);
-  const describe = async (member: MemberClients): Promise<CheckedMember> => {
-    const { id, isLearner, status } = member.info;
-    const leader = status?.leader ? idToHex(status.leader) : '';
-    return {
-      id: idToHex(id),
-      name: member.name,
-      isLearner,
-      status: status && { leader, term: status.raftTerm, behindEntries: entriesBehind(member.info, infos) },
-      summary: await member.summary().catch(unknownSummary),
-    };
-  };
-  return Promise.all(members.map(describe));
-}
+/** Examines the voters among `members`. */
+export const examineVoters = (members: readonly MemberClients[]): Promise<Voter[]> =>
+  Promise.all(members.filter(({ info }) => !info.isLearner).map((member) => member.examine()));
 
 /** Asks all members at once. It warns of each that fails, and rejects if all do. */
 export async function askEach<Result>(

@@ -7,7 +7,7 @@ import { groups } from '../groups.js';
 import { inSession } from '../session.js';
 import { printResult, requireSimpleOrJson } from './drain.js';
 import { whyUnsafeToMove } from './health-check.js';
-import { askEach, checkedMembers, findMemberClients, type MemberClients } from './member-clients.js';
+import { askEach, examineVoters, findMemberClients, type MemberClients } from './member-clients.js';
 import { poll } from './poll.js';
 
 /** The number of rounds that may bring the streams no closer to even. */
@@ -50,16 +50,12 @@ It moves nothing while a voter is unhealthy. It exits with 1 then, or if the str
     limitArguments('rebalance', session.args, 0);
     requireSimpleOrJson(session);
     const voters = (await findMemberClients(session)).filter(({ info }) => !info.isLearner);
-    const danger = whyUnsafeToMove(await checkedMembers(voters));
-    if (danger !== undefined)
-      throw new Failure(
-        `nothing was moved, because a watch could end up at an unhealthy member: ${danger}`,
-        exitCode.error,
-      );
+    const danger = whyUnsafeToMove(await examineVoters(voters));
+    if (danger !== undefined) throw new Failure(`nothing was moved, because ${danger}`, exitCode.error);
     const found = (await askEach(session, voters, (member) => member.summary())).filter(
       ({ result }) => !result.isDrained,
     );
-    if (found.length === 0) throw new Failure('every voter is drained', exitCode.error);
+    if (found.length === 0) throw new Failure('every voter that responds is drained', exitCode.error);
     const members = found.map(({ member }) => member);
     const before = found.map(({ result }) => result.movableStreams);
     let [after, moved, rounds, hasLost] = [before, 0, 0, false];
@@ -96,7 +92,7 @@ It moves nothing while a voter is unhealthy. It exits with 1 then, or if the str
       );
     if (!isEven(after))
       throw new Failure(
-        'the streams are still uneven\nHint: a stream moves only when it has caught up and its token is still valid, and only to an endpoint that its client knows.',
+        'the streams are still uneven\nHint: a stream moves only when it has caught up, and only to an endpoint that its client knows.',
         exitCode.error,
       );
   }),

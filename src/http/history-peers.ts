@@ -8,21 +8,20 @@ import { errorResponse, type Handler, methodNotAllowed } from './message.js';
 
 /** A revision takes at most 13 bytes, with its tags and its length. */
 const requestBytesMax = 13 * revisionsPerCallMax;
-const peer = { ended: false };
 const headers = { 'Content-Type': 'application/protobuf' };
 
 export function historyPeerRoutes(
-  lookup: Pick<HistoryLookup, 'localWrites' | 'localRevisionAt'>,
+  lookup: Pick<HistoryLookup, 'localWrites' | 'localRevisionAt' | 'peerAsker'>,
 ): (readonly [string, Handler])[] {
   const writes = handlerOf(historyService.writes, (request, done) =>
     lookup.localWrites(
       request.writes.map(({ revision }) => revision),
-      peer,
+      lookup.peerAsker(),
       (found) => done({ writes: found }),
     ),
   );
   const revisionAt = handlerOf(historyService.revisionAt, ({ timeMs }, done) =>
-    lookup.localRevisionAt(timeMs, peer, done),
+    lookup.localRevisionAt(timeMs, lookup.peerAsker(), done),
   );
   return [
     [peerWritesPath, writes],

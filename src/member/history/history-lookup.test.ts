@@ -56,7 +56,23 @@ test('a lookup reads nothing for a caller that has left', () => {
   const scene = start();
   scene.asker.ended = true;
   scene.taskQueue.stepOwnTask();
-  deepEqual([scene.reads, scene.writes], [0, []]);
+  deepEqual([scene.reads, scene.taskQueue.hasActiveTasks], [0, false]);
+});
+
+test("a peer's lookup is a client's task, and ends when the peer has given up", () => {
+  const [history, taskQueue] = [new WriteHistory(new MemoryValues(), 1), new TaskQueue()];
+  history.wrote(2, 'ada');
+  let nowMs = 0;
+  const lookup = new HistoryLookup({ ...depsOf(history, taskQueue), member: { nowMs: () => nowMs } });
+  const users: string[] = [];
+  for (const startMs of [0, 1000]) {
+    nowMs = startMs;
+    lookup.localWrites([2], lookup.peerAsker(), (writes) => users.push(...writes.map(({ user }) => user)));
+  }
+  nowMs = 2000;
+  equal(taskQueue.isOwnTaskDue, false);
+  while (taskQueue.isClientTaskDue) taskQueue.stepClientTask();
+  deepEqual(users, ['', 'ada']);
 });
 
 test('a lookup that a snapshot interrupts knows nothing', () => {

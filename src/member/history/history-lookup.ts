@@ -5,6 +5,7 @@
 
 import type { Bytes } from '../../base/bytes.js';
 import type { Init, Method } from '../../base/message-table.js';
+import { Usage } from '../../base/metrics/usage.js';
 import type { Slices, TaskQueue } from '../../base/tasks/task-queue.js';
 import type { Work } from '../../base/tasks/work.js';
 import { preciseMsMax, widthMsOf, writesRequest } from '../../base/write-times.js';
@@ -29,11 +30,12 @@ const peerTimeoutMs = 1500;
 /** A record has up to 340 runs, and takes about 0.1 ms to decode. */
 const recordsPerSlice = 16;
 
-/** The call that asks. A peer's request has no usage, and never ends early. */
+/** The call that asks. */
 export type Asker = Pick<Call, 'usage' | 'ended'>;
 
 export interface HistoryLookupDeps {
   readonly taskQueue: Pick<TaskQueue, 'start' | 'pauses'>;
+  readonly member: { nowMs(): number };
   readonly history: WriteHistory;
   readonly dater: Pick<WriteDater, 'settle' | 'checkOrder'>;
   readonly store: { readonly compactedRevision: number };
@@ -49,16 +51,29 @@ const notFound: TimeSearch = { revision: 0, certainty: 'unknown' };
 
 export class HistoryLookup {
   readonly #deps: HistoryLookupDeps;
+  readonly #peersUsage = new Usage('peers');
 
   constructor(deps: HistoryLookupDeps) {
     this.#deps = deps;
+  }
+
+  /** Stands for a peer's request. All peers count as one client, and each gives up after its timeout. */
+  peerAsker(): Asker {
+    const { member } = this.#deps;
+    const untilMs = member.nowMs() + peerTimeoutMs;
+    return {
+      usage: this.#peersUsage,
+      get ended() {
+        return member.nowMs() > untilMs;
+      },
+    };
   }
 
   /** Reports what is known about each revision, including its author. The caller decides who may see that. */
   writes(revisions: readonly number[], asker: Asker, done: (writes: readonly WriteInfo[]) => void): void {
     this.localWrites(revisions, asker, (own) => {
       const gaps = own.filter((write) => hasGap(write) && this.#isRetained(write.revision));
-      if (gaps.length === 0) return done(own);
+      if (gaps.length === 0 || asker.ended) return done(own);
       const request = writesRequest(gaps.map(({ revision }) => revision));
       this.#askPeers(peerWritesPath, historyService.writes, request, (responses) => {
         const told = responses.map(({ writes }) => new Map(writes.map((write) => [write.revision, write])));
@@ -87,7 +102,7 @@ export class HistoryLookup {
 
   revisionAt(timeMs: number, asker: Asker, done: (found: RevisionAtResponse) => void): void {
     this.localRevisionAt(timeMs, asker, (own) => {
-      if (own.revision > 0) return done(own);
+      if (own.revision > 0 || asker.ended) return done(own);
       this.#askPeers(peerRevisionAtPath, historyService.revisionAt, { timeMs }, (responses) => {
         const newest = (field: 'revision' | 'minRevision') =>
           Math.max(own[field], ...responses.map((each) => each[field]));
@@ -130,12 +145,12 @@ export class HistoryLookup {
   *#slices<Result>(steps: Work<Result>, asker: Asker, done: (found: Result | undefined) => void): Slices {
     const { mode, boundary, taskQueue } = this.#deps;
     const { pauses } = taskQueue;
-    for (let count = 0; !asker.ended; count++) {
+    for (let count = 0; ; count++) {
       // Even the first record waits for a slice, because one comparison of clocks can release hundreds of calls.
       if (count % recordsPerSlice === 0) yield;
       // A snapshot may have begun to replace the records during a wait.
       const isIntact = mode.current === 'running' && taskQueue.pauses === pauses;
-      const step = isIntact ? boundary.run(() => steps.next()) : undefined;
+      const step = isIntact && !asker.ended ? boundary.run(() => steps.next()) : undefined;
       if (step === undefined || step.done === true) return done(step?.value);
     }
   }

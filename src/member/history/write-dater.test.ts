@@ -11,11 +11,13 @@ class Scene {
   offsetMs = 1_000_000;
   readonly history = new WriteHistory(new MemoryValues(), 1);
   readonly comparisons: ((isTrusted: boolean) => void)[] = [];
+  readonly warnings: string[] = [];
   readonly #listeners = new Set<(began: ClockReading) => void>();
   readonly #readClocks = () => ({ wallMs: this.nowMs + this.offsetMs, monotonicMs: this.nowMs });
   readonly #compare = (done: (isTrusted: boolean) => void) => this.comparisons.push(done);
   readonly dater = new WriteDater({
     history: this.history,
+    log: { warn: (text) => this.warnings.push(text) },
     confirmingRead: { listeners: this.#listeners, refresh() {} },
     clockCheck: { isOnlyVoter: false, verify: this.#compare, verifyWithOne: this.#compare },
     mode: { current: 'running' },
@@ -106,6 +108,7 @@ test('a clock that is behind the records adds none, and costs none once it is co
 test('records that are ahead of the clock stop the search, and are deleted before they look plausible', () => {
   const scene = afterWrongClock(60_000);
   equal(scene.dater.checkOrder(), false);
+  equal(scene.warnings.length, 1);
   scene.writeAt(70_000);
   scene.compare(true);
   deepEqual(scene.timesOf(2, 3, 4, 5), ['1000000 1001000', '?', '?', '1002000 1070000']);

@@ -16,7 +16,9 @@
  *     the clock jumps past the record      the clock was wrong, as after a boot without a battery
  *     the clock runs past the record       the records that were ahead of it may be wrong, and are deleted
  */
+import type { Logger } from '../../base/logger.js';
 import { finish } from '../../base/tasks/work.js';
+import { printDuration } from '../../base/text/go-text.js';
 import type { Mode } from '../ports/mode.js';
 import type { ClockCheck } from '../time/clock-check.js';
 import { type ClockReading, clockStepMsMax, hasJumped } from '../time/clock-reading.js';
@@ -35,6 +37,7 @@ const uncheckedRunsMax = 600;
 
 export interface WriteDaterDeps {
   readonly history: WriteHistory;
+  readonly log: Pick<Logger, 'warn'>;
   readonly confirmingRead: Pick<ConfirmingRead, 'listeners' | 'refresh'>;
   readonly clockCheck: Pick<ClockCheck, 'verify' | 'verifyWithOne' | 'isOnlyVoter'>;
   readonly mode: Pick<Mode, 'current'>;
@@ -103,6 +106,11 @@ export class WriteDater {
     const now = this.#deps.readClocks();
     if (this.#behindSince !== undefined && hasJumped(this.#behindSince, now)) this.#behindSince = undefined;
     if (this.#precedesRecords(now)) {
+      if (this.#behindSince === undefined)
+        this.#deps.log.warn('the clock is behind the time of the last write, so no times are recorded or searched', {
+          behind: printDuration((this.#history.times.newest?.notAfterMs ?? 0) - now.wallMs),
+          'what-to-do': 'correct the clock; if it is right, compact past that write',
+        });
       this.#behindSince ??= now;
       return false;
     }

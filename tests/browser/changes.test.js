@@ -245,17 +245,37 @@ onPage('a stopped rename says that a transaction without a response may have bee
   await look('rename-uncertain');
 });
 
-onPage('a change that could not be sent in time is never sent', async ({ page, dialog, open, press }) => {
-  await client.put('spared', 'x');
-  await open('keys', 'spared');
+onPage(
+  'a change that could not be sent in time, or before its dialog was closed, is never sent',
+  async ({ page, dialog, open, press }) => {
+    await client.put('spared', 'x');
+    await open('keys', 'spared');
+    await press('Delete…');
+    const { promise: held, resolve: goOn } = Promise.withResolvers();
+    await page.route('**/settings.json', (route) => held.then(() => route.continue().catch(() => {})));
+    await press('Delete key');
+    await dialog.getByText('The member did not respond.').waitFor();
+    await press('Delete key');
+    await press('Close');
+    await dialog.waitFor({ state: 'detached' });
+    await read(0.3);
+    goOn();
+    await read();
+    equal(await client.get('spared'), 'x');
+  },
+);
+
+onPage("a reverse proxy's error counts as a lost response", async ({ page, dialog, open, press, sees }) => {
+  await client.put('proxied', 'x');
+  await open('keys', 'proxied');
   await press('Delete…');
-  const { promise: held, resolve: goOn } = Promise.withResolvers();
-  await page.route('**/settings.json', (route) => held.then(() => route.continue().catch(() => {})));
+  await page.keyboard.press('Control+k');
+  equal(await dialog.count(), 1);
+  await page.route('**/v3/kv/txn', (route) => route.fetch().then(() => route.fulfill({ status: 502 })), { times: 1 });
   await press('Delete key');
-  await dialog.getByText('The member did not respond.').waitFor();
-  goOn();
-  await read();
-  equal(await client.get('spared'), 'x');
+  await sees('The member did not respond. It may have made the change.');
+  await press('Delete key');
+  await dialog.waitFor({ state: 'detached' });
 });
 
 onPage('a merge keeps the layout of the lines that nobody changed', async ({ editor, page, open, press, sees }) => {

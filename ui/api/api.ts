@@ -44,12 +44,19 @@ function checkMember(): Promise<void> {
 
 /** A change that cannot be sent within this time is given up, because its user has stopped waiting for it. */
 const unsentMsMax = 5000;
+let unsent = new AbortController();
+
+/** Gives up the changes that have not been sent yet. */
+export function dropUnsentChanges(): void {
+  unsent.abort();
+  unsent = new AbortController();
+}
 
 /** Asks before each change, because the member may have restarted without `--ui=on` since the last poll. */
 async function requireChanges(signal: AbortSignal | undefined): Promise<void> {
-  const timeout = AbortSignal.timeout(unsentMsMax);
-  await readSettings(AbortSignal.any(signal === undefined ? [timeout] : [timeout, signal])).catch((cause) => {
-    throw timeout.aborted ? new NoChange(t('The member did not respond.')) : cause;
+  const givenUp = AbortSignal.any([AbortSignal.timeout(unsentMsMax), unsent.signal]);
+  await readSettings(signal === undefined ? givenUp : AbortSignal.any([givenUp, signal])).catch((cause) => {
+    throw givenUp.aborted ? new NoChange(t('The member did not respond.')) : cause;
   });
   if (!canChange.value) throw new ApiError('the dashboard is read-only: the member was started without --ui=on');
 }
@@ -73,14 +80,12 @@ export async function send(path: string, body?: unknown, signal?: AbortSignal, m
     signal: AbortSignal.any([signal, untilStart].filter((each) => each !== undefined)),
   }).catch((cause) => {
     signal?.throwIfAborted();
-    if (untilStart?.aborted) throw starting();
-    startup.value = undefined;
-    isInDoubt = true;
-    if (changes) throw new Error(t('The member did not respond. It may have made the change.'), { cause });
-    throw new NoChange(t('The member did not respond.'), { cause });
+    throw untilStart?.aborted ? starting() : noResponse(changes, cause);
   });
   if (response.ok) return response;
-  const reason = reasonIn(await response.text());
+  const text = await response.text();
+  if (isFromProxy(path, response.status, text)) throw noResponse(changes, text);
+  const reason = reasonIn(text) || `HTTP ${response.status}`;
   if (isAboveRate(reason) && path.endsWith('kv/range')) {
     await pause();
     return send(path, body, signal, more);
@@ -95,6 +100,17 @@ export async function send(path: string, body?: unknown, signal?: AbortSignal, m
   if (!isOld && (isStranger || (isEnded && !isLimited))) mustLogIn.value = true;
   throw new ApiError(reason);
 }
+
+function noResponse(changes: boolean, cause: unknown): Error {
+  startup.value = undefined;
+  isInDoubt = true;
+  if (changes) return new Error(t('The member did not respond. It may have made the change.'), { cause });
+  return new NoChange(t('The member did not respond.'), { cause });
+}
+
+/** Whether a reverse proxy reports that it has lost the member, whose own errors below `v3/` are JSON with a code. */
+const isFromProxy = (path: string, status: number, text: string): boolean =>
+  path.startsWith('v3/') ? status >= 500 && !/"(grpc_)?code":\d{1,2}\b/.test(text) : status === 502 || status === 504;
 
 const isAboveRate = (reason: string) => reason.startsWith('quorate: rate limit exceeded');
 const pause = () => new Promise((resolve) => setTimeout(resolve, 500));

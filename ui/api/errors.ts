@@ -6,10 +6,10 @@ export class ApiError extends Error {}
 /** The member did not respond to a read, such as the one that precedes each change. */
 export class NoChange extends Error {}
 
-/** Whether a write that failed may have taken effect. The last two words are those of reverse proxies. */
+/** Whether a write that failed may have taken effect. */
 export function mayHaveApplied(cause: unknown): boolean {
   if (!(cause instanceof ApiError)) return !(cause instanceof NoChange);
-  return /timed out|deadline exceeded|leader changed|server stopped|gateway|upstream/i.test(cause.message);
+  return /timed out|deadline exceeded|leader changed|server stopped/.test(cause.message);
 }
 
 /** Formats an error for display. */

@@ -3,16 +3,14 @@ import { overlay } from './command-palette';
 import { pages } from './pages';
 import { areShortcutsOn, changeTheme } from './preferences';
 import { navigate } from './route';
-import { mustLogIn } from './session';
 
 /** The timeout for the second key of a `g` shortcut. */
 const letterMs = 1500;
 let goingSinceMs = Number.NEGATIVE_INFINITY;
 
 export function onKeyDown(event: KeyboardEvent): void {
-  if (mustLogIn.value) return;
   if ((event.ctrlKey || event.metaKey) && event.key.toLowerCase() === 'k') {
-    overlay.value = 'find';
+    if (document.querySelector('dialog[open]') === null) overlay.value = 'find';
     return event.preventDefault();
   }
   const { target } = event;

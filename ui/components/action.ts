@@ -7,6 +7,7 @@
  *   before `run`. If the two differ, the dialog shows the new effect instead of running.
  */
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { dropUnsentChanges } from '../api/api';
 import { errorMessage } from '../api/errors';
 import { t } from '../app/texts';
 import { whole } from './format';
@@ -94,7 +95,13 @@ export function useAction({ readEffect, run }: Action, form: FormData, close: ()
     stopping.current?.abort();
     setIsStopping(true);
   };
-  useEffect(() => () => stopping.current?.abort(), []);
+  useEffect(
+    () => () => {
+      stopping.current?.abort();
+      if (stopping.current !== undefined) dropUnsentChanges();
+    },
+    [],
+  );
   const { refusal, isSending, submit } = useSubmission(async (sent) => {
     if (isOver) return close();
     if (isReading) return;

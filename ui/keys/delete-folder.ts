@@ -2,7 +2,7 @@
 import { shellCommand } from '../../src/base/text/shell-word';
 import type { Locks } from '../../src/http/ui-api/views';
 import { fetchJson } from '../api/api';
-import { bytesOf, shownKey, typedKey } from '../api/bytes';
+import { percentEncoded, shownKey, typedKey } from '../api/bytes';
 import { t } from '../app/texts';
 import type { Review } from '../components/action';
 import { type Confirmation, textIn } from '../components/confirmation';
@@ -29,12 +29,9 @@ export function deleteFolderDialog(folder: string): Confirmation {
 async function reviewOf(prefix: Uint8Array): Promise<Review> {
   const { keys, revision } = await countUnder(prefix);
   if (keys === 0) throw new Error(t('No key has this prefix.'));
-  const { locks } = await fetchJson<Locks>('quorate/locks?limit=1000');
-  const affected = locks
-    .map((name) => shownKey(bytesOf(name)))
-    .filter((name) => `${name}/`.startsWith(shownKey(prefix)));
+  const { locks } = await fetchJson<Locks>(`quorate/locks?under=${percentEncoded(prefix)}`);
   return {
-    text: t('Keys to delete: {n}.', { n: whole(keys) }) + lockWarning(affected),
+    text: t('Keys to delete: {n}.', { n: whole(keys) }) + lockWarning(locks),
     items: await outlineOf(prefix, shownKey),
     label: t('Delete {name}', { name: t('{n} keys', { n: whole(keys) }) }),
     isDanger: true,

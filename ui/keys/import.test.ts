@@ -92,6 +92,13 @@ test('an election and a lost connection are outlasted', async (t) => {
   deepEqual(job.batches, [2, 2, 2]);
 });
 
+test('a value that is too large is named once, without advice to try again', async () => {
+  const job = importOf(['a', 'huge'], (batch) => {
+    if (batch.length !== 1 || batch[0] === 'huge') throw rejected('etcdserver: request is too large');
+  });
+  await rejects(job.run(), /^Error: huge: [^/]*too large\. Imported 1 of 2 keys\.$/);
+});
+
 test('a rate limit never ends the import', async (t) => {
   const job = importOf(['a'], () => {
     if (job.batches.length < 30) throw rejected('quorate: rate limit exceeded: 5 writes a second');

@@ -4,6 +4,7 @@
  */
 import { BatchWriter } from '../../src/cli/ctl/batch-writer';
 import { batchesOf } from '../../src/cli/ctl/data/pair-file';
+import { Failure } from '../../src/cli/ctl/failure';
 import type { Caller } from '../../src/client/caller';
 import { EtcdError } from '../../src/client/errors';
 import { grpcCode } from '../../src/wire/grpc/service';
@@ -54,6 +55,8 @@ export class Import {
       }
       return this.#account();
     } catch (cause) {
+      // The writer has named a key that is too large, and another attempt would fail there again.
+      if (cause instanceof Failure) throw new Error(`${cause.message}. ${this.#account()}`);
       const key = shownKey(this.#plan.puts[this.#sent]?.key ?? new Uint8Array());
       throw new Error(
         `${key}: ${errorMessage(cause)}. ${this.#account()} ${t('You can safely import the same file again.')}`,

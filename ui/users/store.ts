@@ -17,6 +17,7 @@ export interface Permission {
 export interface Accounts {
   /** It changes with each change of a user or a role. */
   readonly revision: string | undefined;
+  readonly readMs: number;
   readonly users: readonly { readonly name: string; readonly roles: readonly string[] }[];
   readonly roles: readonly { readonly name: string; readonly permissions: readonly Permission[] }[];
 }
@@ -27,12 +28,16 @@ interface Perm {
   readonly range_end?: string;
 }
 
+/** A cluster that was replaced or restored may have other users at the same revision. */
+const trustedMs = 20_000;
+
 /** Reads all users and roles. That takes a request for each, so `known` is returned if it is still current. */
 export async function readAccounts(known?: Accounts): Promise<Accounts> {
   const { authRevision: revision } = await fetchJson<{ authRevision?: string }>('v3/auth/status', {});
   // This also fails if the caller may no longer see `known`.
   const { users = [] } = await fetchJson<{ users?: string[] }>('v3/auth/user/list', {});
-  if (revision !== undefined && known?.revision === revision) return known;
+  if (revision !== undefined && known?.revision === revision && performance.now() - known.readMs < trustedMs)
+    return known;
   const { roles = [] } = await fetchJson<{ roles?: string[] }>('v3/auth/role/list', {});
   const readUser = async (name: string) => ({
     name,
@@ -44,7 +49,12 @@ export async function readAccounts(known?: Accounts): Promise<Accounts> {
       permissionOf,
     ),
   });
-  return { revision, users: await readEach(users, readUser), roles: await readEach(roles, readRole) };
+  return {
+    revision,
+    readMs: performance.now(),
+    users: await readEach(users, readUser),
+    roles: await readEach(roles, readRole),
+  };
 }
 
 /** Skips the names that have been deleted since they were listed. */

@@ -6,7 +6,7 @@
  *     NAME/HOST:PORT             is an instance of a service, if its value has that address
  *     NAME/worker/ITEM           works on the item `NAME/taken/ITEM` of a queue
  */
-import { type Bytes, noBytes, text, utf8 } from '../../base/bytes.js';
+import { type Bytes, equalBytes, noBytes, text, utf8 } from '../../base/bytes.js';
 import { noLease } from '../../base/ids.js';
 import { endOfPrefix } from '../../base/keys/range-ends.js';
 import { type Budget, cost, type Work } from '../../base/tasks/work.js';
@@ -16,6 +16,7 @@ import { KeyState } from '../../mvcc/key-index.js';
 import { KeyValue } from '../../wire/messages/key-value.js';
 import { pageKeyBytesMax } from './key-tree.js';
 import { covers, type KeyView, type KeyViewDeps } from './key-view.js';
+import type { Query } from './query.js';
 import type { Locks } from './views.js';
 
 /** A lease with more keys mostly holds expiring data, such as Kubernetes events, so only a sample of them is examined. */
@@ -23,13 +24,14 @@ const keysMax = 500;
 const sampleSize = 16;
 const workerKey = /^(.+)\/worker\/(.+)$/s;
 
-export const locksView: KeyView = (deps, { limit }, done) =>
+export const locksView: KeyView = (deps, query, done) =>
   deps.taskQueue.compute(
-    (budget) => locksOf(deps, limit, budget),
+    (budget) => locksOf(deps, query, budget),
     (json) => done({ json }),
   );
 
-function* locksOf({ leases, store, readable }: KeyViewDeps, limit: number, budget: Budget): Work<Locks> {
+function* locksOf({ leases, store, readable }: KeyViewDeps, query: Query, budget: Budget): Work<Locks> {
+  const [{ limit }, under] = [query, query.get('under') ?? noBytes];
   const [locks, queues, services] = [new Set<string>(), new Set<string>(), new Set<string>()];
   let [nameBytes, isPartial] = [0, false];
   const isFull = () => locks.size + queues.size + services.size >= limit || nameBytes >= pageKeyBytesMax;
@@ -45,6 +47,7 @@ function* locksOf({ leases, store, readable }: KeyViewDeps, limit: number, budge
     const id = leases.idOf(slot);
     const { keys, isAll } = id === noLease ? { keys: [], isAll: true } : leases.sampleKeysOf(slot, keysMax, sampleSize);
     for (const bytes of keys) {
+      if (!equalBytes(bytes.subarray(0, under.length), under)) continue;
       const key = text(bytes);
       const [, queue, item] = workerKey.exec(key) ?? [];
       const lock = lockKeyOf(bytes, id, () => valueAt(store, bytes, budget));

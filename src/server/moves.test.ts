@@ -245,12 +245,15 @@ test('users with a password move one after the other, each with all of its clien
   const moved = () => streams.filter(({ error }) => error === moving).length;
   equal(setup.mover.shed(40), 2 * usersPerRoundMax);
   const anonymous = open('');
+  const keepsToken = setup.watch(setup.open(setup.connect(), watchPath, { ...agents.python, token: 'other' }), 'a');
   setup.mover.drain();
   setup.pass(0);
-  deepEqual([moved() - 2 * usersPerRoundMax <= 2, anonymous.error], [true, moving]);
+  deepEqual([moved() - 2 * usersPerRoundMax <= 2, anonymous.error, keepsToken.error], [true, moving, moving]);
   setup.pass(4 * userPauseMs);
   ok(moved() - 2 * usersPerRoundMax <= 10 && moved() % 2 === 0, `${moved()} have moved`);
-  setup.pass(30 * userPauseMs);
+  setup.pass(roundMs - 3 * userPauseMs);
+  equal(setup.open(setup.connect(), watchPath, agents.python).error, undefined);
+  setup.pass(10 * userPauseMs);
   deepEqual([moved(), setup.mover.waiting], [40, 0]);
 });
 

@@ -14,7 +14,7 @@
  *
  * A member that wants no watches rejects only the first few streams of each connection, because a client that keeps
  * trying has no other member. Clients such as npm's etcd3 make a new connection for each attempt, so those that are not
- * known are rejected only for a few seconds. A member never rejects another call, or a client with
+ * known are rejected only in a drain's first seconds. A member never rejects another call, or a client with
  * one endpoint would lose its leases.
  */
 import { Caller, tokenOf } from '../../auth/caller.js';
@@ -51,8 +51,8 @@ export class Mover {
   #rejections = new WeakMap<object, number>();
   #isDrained = false;
   #fullUntilMs = Number.NEGATIVE_INFINITY;
-  /** When a drain last moved a client. */
-  #movedMs = Number.NEGATIVE_INFINITY;
+  /** When the last drain began. */
+  #drainedMs = Number.NEGATIVE_INFINITY;
   #nextUserMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: MoverDeps) {
@@ -78,6 +78,7 @@ export class Mover {
 
   drain(): void {
     this.#setDrained(true);
+    this.#drainedMs = this.#deps.nowMs();
     for (const client of this.#clients()) if (!this.#waiting.has(client)) this.#waiting.set(client, 'drain');
     this.tick();
   }
@@ -139,7 +140,7 @@ export class Mover {
     const { connection } = call;
     const nowMs = this.#deps.nowMs();
     const isUnwanted = this.#isDrained
-      ? resumesWatches(kindOf(call)) || nowMs < this.#movedMs + roundMs
+      ? resumesWatches(kindOf(call)) || nowMs < this.#drainedMs + roundMs
       : nowMs < this.#fullUntilMs && isMovable(call);
     if (!isUnwanted || connection === undefined) return false;
     const rejections = this.#rejections.get(connection) ?? 0;
@@ -157,7 +158,6 @@ export class Mover {
       const mustPause = user !== undefined && user !== movingUser && nowMs < this.#nextUserMs;
       if (mustPause || !this.#tryMove(client)) continue;
       this.#waiting.delete(client);
-      if (reason === 'drain') this.#movedMs = nowMs;
       if (user !== undefined) [movingUser, this.#nextUserMs] = [user, nowMs + userPauseMs];
     }
   }
@@ -178,10 +178,12 @@ export class Mover {
 
 const isConnection = (client: unknown): client is ServerConnection => client instanceof ServerConnection;
 
-/** The user of a connection's latest call, if that has logged in for a token. */
+/** The user who must log in again if this connection of Go's client is moved. Other clients keep their tokens. */
 function passwordUserOf(client: unknown): string | undefined {
-  const caller = isConnection(client) ? client.client : undefined;
-  return caller instanceof Caller && caller.source === 'token' && caller.username !== '' ? caller.username : undefined;
+  if (!isConnection(client) || !(client.client instanceof Caller)) return undefined;
+  const { source, username } = client.client;
+  const logsIn = source === 'token' && username !== '' && streamsOf(client).some(({ call }) => kindOf(call) === 'go');
+  return logsIn ? username : undefined;
 }
 
 /** If another member rejects a token, the proxy passes the move on to its own client, which may be of any kind. */

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { createCluster, startCluster } from '../../harness/cluster.js';
-import { freePort } from '../../harness/member.js';
+import { freePort, Member } from '../../harness/member.js';
 import { run } from '../../harness/processes.js';
 import { commandOf, root } from '../../harness/programs.js';
 import { waitFor } from '../../harness/wait.js';
@@ -70,4 +70,16 @@ test('a voter whose state cannot be read does not count', async (t) => {
   const { code, stderr } = await ctl({ urls: [cluster.urls[0], httpUrls[0]] }, 'member drain m1');
   match(stderr, /do not stop m1: .*m2 is in an unknown state.*--listen-client-http-urls/s);
   equal(code, 1);
+});
+
+test('nothing is moved while a learner could get the watches, or to a voter that runs etcd', async (t) => {
+  const cluster = await startCluster(t, { programs: ['quorate', 'quorate', 'etcd'] });
+  match((await ctl(cluster, 'rebalance')).stderr, /nothing was moved, because a voter cannot count its streams/);
+  equal((await ctl(cluster, 'member drain m1')).code, 0);
+  await ctl(cluster, 'member undrain m1');
+  const learner = await Member.create(t, { name: 'm4' });
+  const add = `member add m4 --learner --peer-urls=${learner.peerUrl}`;
+  await waitFor('the addition', async () => (await ctl(cluster, add)).code === 0);
+  await cluster.join(learner).ready();
+  for (const line of ['rebalance', 'member drain m1']) match((await ctl(cluster, line)).stderr, /m4 is a learner/);
 });

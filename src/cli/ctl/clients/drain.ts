@@ -10,7 +10,7 @@ import { connectionFlagsOf } from '../context/connection-flags.js';
 import { badFeature, exitCode, Failure } from '../failure.js';
 import { inSession, type Session } from '../session.js';
 import { whyNeeded } from './health-check.js';
-import { examineVoters, findMemberClients, type MemberClients } from './member-clients.js';
+import { examineAll, findMemberClients, type MemberClients } from './member-clients.js';
 import { poll } from './poll.js';
 
 /** How long to wait for the next client to move, and for another member to lead. */
@@ -61,7 +61,7 @@ export const drainCommand: Command = {
   short: 'Moves the leadership and the watches away from a member',
   long: `Hands over the member's leadership, moves its watches to other members, and makes its /readyz fail. This lasts until "member undrain" or a restart.
 
-It exits with 1 if stopping the member would lose the quorum, or if another voter accepts clients but is unhealthy. If that is clear from the start, it changes nothing.`,
+It exits with 1 if stopping the member would lose the quorum, or if another member accepts clients but cannot serve their watches. If that is clear from the start, it changes nothing.`,
   isExtension: true,
   flags: [],
   run: inSession(async (session) => {
@@ -70,12 +70,12 @@ It exits with 1 if stopping the member would lose the quorum, or if another vote
     const all = await findMemberClients(session);
     const member = await memberIn(session, all, word);
     const { name } = member;
-    const before = whyNeeded(idToHex(member.info.id), await examineVoters(all));
+    const before = whyNeeded(idToHex(member.info.id), await examineAll(all));
     if (before !== undefined) throw new Failure(`do not stop ${name}: ${before}\nIt was not drained.`, exitCode.error);
     const summary = await drain(member);
     const reason = summary.isLeader
       ? 'it still leads, because no other voter could take over'
-      : whyNeeded(summary.id, await examineVoters(await findMemberClients(session)));
+      : whyNeeded(summary.id, await examineAll(await findMemberClients(session)));
     const undrain = connectionFlagsOf(session)(shellCommand('quoratectl member undrain', summary.id));
     printResult(
       session,

@@ -2,10 +2,10 @@
 // unhealthy voter could accept it.
 import { equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Voter, whyNeeded, whyUnsafeToMove } from './health-check.js';
+import { type ExaminedMember, whyNeeded, whyUnsafeToMove } from './health-check.js';
 
-const voter = (id: string, fields: Partial<Voter> = {}): Voter => ({
-  ...{ id, name: id, responds: true, problem: undefined, isDrained: false, unreached: [] },
+const voter = (id: string, fields: Partial<ExaminedMember> = {}): ExaminedMember => ({
+  ...{ id, name: id, isLearner: false, responds: true, problem: undefined, isDrained: false, unreached: [] },
   ...fields,
 });
 const [a, b, c, d] = [voter('a'), voter('b'), voter('c'), voter('d')];
@@ -36,7 +36,18 @@ test('the voters that are left must reach each other', () => {
 test('an unhealthy voter that accepts clients prevents every move, also from a learner', () => {
   const voters = [a, b, c, d, stalled];
   for (const reason of [whyUnsafeToMove(voters), whyNeeded('a', voters), whyNeeded('learner', voters)])
-    match(reason ?? '', /unhealthy member: e has stalled/);
+    match(reason ?? '', /cannot serve it: e has stalled/);
   equal(whyUnsafeToMove([a, { ...b, isDrained: true }, down]), undefined);
   equal(whyNeeded('learner', [a, b, down]), undefined);
+});
+
+test('a learner never helps the quorum, and one that rejects watches prevents moves', () => {
+  const [replica, learner] = [
+    voter('r', { isLearner: true }),
+    voter('l', { isLearner: true, problem: 'is a learner' }),
+  ];
+  match(whyNeeded('a', [a, b, replica]) ?? '', /the quorum is 2 of 2 voters/);
+  match(whyNeeded('a', [a, b, c, learner]) ?? '', /l is a learner/);
+  equal(whyNeeded('a', [a, b, c, replica]), undefined);
+  equal(whyNeeded('l', [a, learner]), undefined);
 });

@@ -1,37 +1,41 @@
 /**
  * Decides whether a member can be stopped without losing the quorum, and whether watches can be moved without harm.
  *
- * Rule: a voter is healthy only if it has just applied a new entry. Its status proves nothing, because a member with a
+ * Rule: a member is healthy only if it has just applied a new entry. Its status proves nothing, because a member with a
  * frozen disk or a broken link goes on reporting a leader and a current log until something is written.
  */
 import type { ClientsSummary } from '../../../diagnosis/clients.js';
 import { quorumOf } from '../../../diagnosis/state.js';
 
-export interface Voter extends Pick<ClientsSummary, 'id' | 'isDrained' | 'unreached'> {
+export interface ExaminedMember extends Pick<ClientsSummary, 'id' | 'isDrained' | 'unreached'> {
   readonly name: string;
+  readonly isLearner: boolean;
   readonly responds: boolean;
   /** Why it is not healthy, such as `does not respond`. */
   readonly problem: string | undefined;
 }
 
 /**
- * Returns why no watch may be moved to these voters, or undefined. A client chooses its next member itself. At one that
- * accepts it but is cut off or has stalled, its watch would get neither events nor an error.
+ * Returns why no watch may be moved to these members, or undefined. A client chooses its next member itself. At one that
+ * accepts it but is cut off or has stalled, its watch would get neither events nor an error. At a learner, it would end.
  */
-export function whyUnsafeToMove(voters: readonly Voter[]): string | undefined {
-  const reasons = voters.flatMap(({ name, responds, problem }) => (responds && problem ? `${name} ${problem}` : []));
-  return reasons.length === 0 ? undefined : `a watch could end up at an unhealthy member: ${reasons.join('; ')}`;
+export function whyUnsafeToMove(members: readonly ExaminedMember[]): string | undefined {
+  const reasons = members.flatMap(({ name, responds, problem }) => (responds && problem ? `${name} ${problem}` : []));
+  return reasons.length === 0
+    ? undefined
+    : `a watch could end up at a member that cannot serve it: ${reasons.join('; ')}`;
 }
 
 /** Returns why the member `memberId`, which may be a learner, must be neither drained nor stopped, or undefined. */
-export function whyNeeded(memberId: string, voters: readonly Voter[]): string | undefined {
-  const others = voters.filter(({ id }) => id !== memberId);
-  return (others.length < voters.length ? whyNoQuorum(others) : undefined) ?? whyUnsafeToMove(others);
+export function whyNeeded(memberId: string, members: readonly ExaminedMember[]): string | undefined {
+  const others = members.filter(({ id }) => id !== memberId);
+  const isVoter = members.some(({ id, isLearner }) => id === memberId && !isLearner);
+  return (isVoter ? whyNoQuorum(others.filter(({ isLearner }) => !isLearner)) : undefined) ?? whyUnsafeToMove(others);
 }
 
-function whyNoQuorum(others: readonly Voter[]): string | undefined {
+function whyNoQuorum(others: readonly ExaminedMember[]): string | undefined {
   // A drained voter still votes, but someone is about to stop it.
-  const problemOf = ({ problem, isDrained }: Voter) => problem ?? (isDrained ? 'is drained too' : undefined);
+  const problemOf = ({ problem, isDrained }: ExaminedMember) => problem ?? (isDrained ? 'is drained too' : undefined);
   const left = others.filter((voter) => problemOf(voter) === undefined);
   const needed = quorumOf(others.length + 1);
   if (left.length < needed) {

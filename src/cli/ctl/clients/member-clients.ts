@@ -1,6 +1,7 @@
 /** Lists and moves the clients of one member. The request goes to that member, which checks the user's own login. */
 import { idToHex } from '../../../base/ids.js';
 import { visibleText } from '../../../base/text/visible-text.js';
+import { EtcdError } from '../../../client/errors.js';
 import type { ClientsReport, ClientsSummary } from '../../../diagnosis/clients.js';
 import { maintenanceService } from '../../../gen/api.js';
 import type { ClientAction } from '../../../http/ui-api/client-routes.js';
@@ -8,7 +9,7 @@ import { fetchMemberInfo, findMembers, type MemberInfo, withoutForeign } from '.
 import { exitCode, Failure, goErrorText, isExpected } from '../failure.js';
 import { QuorateApi, RouteMissing } from '../quorate-api.js';
 import type { Session } from '../session.js';
-import type { Voter } from './health-check.js';
+import type { ExaminedMember } from './health-check.js';
 
 type Parameters = Readonly<Record<string, string>>;
 
@@ -38,22 +39,32 @@ export class MemberClients {
     return (await this.#request('POST', `/${action}`, parameters)) as ClientsSummary;
   }
 
-  async examine(): Promise<Voter> {
+  async examine(): Promise<ExaminedMember> {
     const responds = this.info.status !== undefined;
-    const voter = { id: idToHex(this.info.id), name: this.name, responds, isDrained: false, unreached: [] };
+    const member = {
+      id: idToHex(this.info.id),
+      name: this.name,
+      isLearner: this.info.isLearner,
+      responds,
+      isDrained: false,
+      unreached: [],
+    };
     const failed = (problem: string, cause: unknown) =>
-      isExpected(cause) ? { ...voter, problem: `${problem}: ${goErrorText(cause)}` } : Promise.reject(cause);
-    if (!responds) return { ...voter, problem: 'does not respond' };
+      isExpected(cause) ? { ...member, problem: `${problem}: ${goErrorText(cause)}` } : Promise.reject(cause);
+    if (!responds) return { ...member, problem: 'does not respond' };
     try {
       await this.#applyEntry();
     } catch (cause) {
-      return failed('cannot complete a write', cause);
+      const isLearner = cause instanceof EtcdError && cause.is('notSupportedForLearner');
+      return isLearner
+        ? { ...member, problem: 'is a learner, so promote or remove it first' }
+        : failed('cannot complete a write', cause);
     }
     return this.summary().then(
-      ({ isDrained, unreached }) => ({ ...voter, isDrained, unreached, problem: undefined }),
+      ({ isDrained, unreached }) => ({ ...member, isDrained, unreached, problem: undefined }),
       // etcd and older releases have no summary, and cannot be drained.
       (cause) =>
-        cause instanceof RouteMissing ? { ...voter, problem: undefined } : failed('is in an unknown state', cause),
+        cause instanceof RouteMissing ? { ...member, problem: undefined } : failed('is in an unknown state', cause),
     );
   }
 
@@ -81,9 +92,8 @@ export async function findMemberClients(session: Session): Promise<MemberClients
   return infos.map((info) => new MemberClients(session, own.includes(info) ? info : { ...info, status: undefined }));
 }
 
-/** Examines the voters among `members`. */
-export const examineVoters = (members: readonly MemberClients[]): Promise<Voter[]> =>
-  Promise.all(members.filter(({ info }) => !info.isLearner).map((member) => member.examine()));
+export const examineAll = (members: readonly MemberClients[]): Promise<ExaminedMember[]> =>
+  Promise.all(members.map((member) => member.examine()));
 
 /** Asks all members at once. It warns of each that fails, and rejects if all do. */
 export async function askEach<Result>(

@@ -7,7 +7,7 @@ import { groups } from '../groups.js';
 import { inSession } from '../session.js';
 import { printResult, requireSimpleOrJson } from './drain.js';
 import { whyUnsafeToMove } from './health-check.js';
-import { askEach, examineVoters, findMemberClients, type MemberClients } from './member-clients.js';
+import { askEach, examineAll, findMemberClients, type MemberClients } from './member-clients.js';
 import { poll } from './poll.js';
 
 /** The number of rounds that may bring the streams no closer to even. */
@@ -42,19 +42,25 @@ export const rebalanceCommand: Command = {
   short: 'Evens out the watch streams among the voters',
   long: `Moves watch streams until each voter that is not drained is within 10% of an even share. It moves only those of etcd's Go client and of Quorate's, which are known to resume them.
 
-It moves nothing while a voter is unhealthy. It exits with 1 then, or if the streams stay uneven.`,
+It moves nothing while a member cannot serve or count watches. It exits with 1 then, or if the streams stay uneven.`,
   group: groups.maintenance,
   isExtension: true,
   flags: [],
   run: inSession(async (session) => {
     limitArguments('rebalance', session.args, 0);
     requireSimpleOrJson(session);
-    const voters = (await findMemberClients(session)).filter(({ info }) => !info.isLearner);
-    const danger = whyUnsafeToMove(await examineVoters(voters));
+    const all = await findMemberClients(session);
+    const danger = whyUnsafeToMove(await examineAll(all));
     if (danger !== undefined) throw new Failure(`nothing was moved, because ${danger}`, exitCode.error);
-    const found = (await askEach(session, voters, (member) => member.summary())).filter(
-      ({ result }) => !result.isDrained,
-    );
+    const voters = all.filter(({ info }) => !info.isLearner && info.status !== undefined);
+    const summaries = await askEach(session, voters, (member) => member.summary());
+    // Such a member would take the moved streams uncounted.
+    if (summaries.length < voters.length)
+      throw new Failure(
+        'nothing was moved, because a voter cannot count its streams: it runs etcd or an older Quorate',
+        exitCode.error,
+      );
+    const found = summaries.filter(({ result }) => !result.isDrained);
     if (found.length === 0) throw new Failure('every voter that responds is drained', exitCode.error);
     const members = found.map(({ member }) => member);
     const before = found.map(({ result }) => result.movableStreams);

@@ -20,7 +20,8 @@ export function clientFindings(members: Members, addFlags: AddConnectionFlags, i
   const voters = members.flatMap(({ name, isLearner, vitals: { movableStreams, isDrained } = {} }) =>
     isLearner || isDrained === 1 || movableStreams === undefined ? [] : { name, movableStreams },
   );
-  if (!isHealthy || !isSkewed(voters.map(({ movableStreams }) => movableStreams))) return findings;
+  const areAllCounted = members.every(({ isLearner, vitals }) => isLearner || vitals?.movableStreams !== undefined);
+  if (!isHealthy || !areAllCounted || !isSkewed(voters.map(({ movableStreams }) => movableStreams))) return findings;
   const counts = voters.map(({ name, movableStreams }) => `${name} ${movableStreams}`).join(', ');
   const remedy = [`If their clients know all members, even them out: ${addFlags('quoratectl rebalance')}`];
   return [...findings, { level: 'risky', text: visibleText(`The watch streams are uneven: ${counts}.`), remedy }];

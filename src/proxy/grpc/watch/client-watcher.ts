@@ -45,7 +45,7 @@ export class ClientWatcher {
   feed: Feed | undefined = undefined;
   /** The end of what has been queued for the client. While it is live, its feed may have advanced further. */
   position: Position;
-  /** The revision after its last event, or its first revision. Its client may know nothing later. */
+  /** The revision at which its client would resume if it has had no progress notification. */
   afterEvents: number;
   /** True right after joining a feed. Cached events are then batched into few responses, as a member would do. */
   isResuming = false;
@@ -62,7 +62,8 @@ export class ClientWatcher {
     next: number,
   ) {
     this.position = { next, events: 0 };
-    this.afterEvents = next;
+    // Go's client resumes a watch from "now" at the revision of its creation, and would repeat that one's change.
+    this.afterEvents = spec.startRevision === 0 ? next - 1 : next;
     this.requestedMs = client.group.scheduler.deps.nowMs();
   }
 

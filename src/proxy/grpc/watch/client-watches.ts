@@ -262,8 +262,8 @@ export class ClientWatches {
   // Shutdown
 
   /**
-   * Sends progress to the watchers that have advanced without events, so that a compaction does not keep them from
-   * resuming. Unlike a member, the proxy does not know what is compacted. After a restore, it has no header.
+   * Sends progress to the watchers that have advanced without events, or have had none, so that they resume at the
+   * right revision. Unlike a member, the proxy does not know what is compacted. After a restore, it has no header.
    */
   sendPositions(): void {
     const { header } = this.group;

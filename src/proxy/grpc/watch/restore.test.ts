@@ -171,3 +171,17 @@ for (const [ending, end] of Object.entries(endings))
       ending.includes('restored') ? [] : [[0, 50]],
     );
   });
+
+test('a watch from "now" without events gets progress when the proxy stops, even if nothing was written since', async (t) => {
+  const { watch, method } = await watched(t);
+  const fresh = await watch(0);
+  method.beforeEnd(fresh);
+  const sent = fresh.sent.map((bytes) => decode(WatchResponse, bytes));
+  deepEqual(
+    sent.map(({ created, header }) => [created, header?.revision]),
+    [
+      [true, 4],
+      [false, 4],
+    ],
+  );
+});

@@ -1,6 +1,7 @@
 /** The placeholder for a page that needs a quorum, or a login confirmed by one. */
 import type { ComponentChildren } from 'preact';
-import { cluster, leader } from '../api/cluster';
+import { startup } from '../api/api';
+import { cluster, connectionLoss, leader } from '../api/cluster';
 import { hasQuorum } from '../live/facts';
 import type { Page } from './pages';
 import { linkTo } from './route';
@@ -8,8 +9,9 @@ import { askForLogin } from './session';
 import { t } from './texts';
 
 export function IfAvailable({ page, children }: { page: Page; children: ComponentChildren }) {
-  // Without the cluster's state, a page would show zeros as facts. A notice says why there is none.
-  if (cluster.value === undefined && page.id !== 'live') return null;
+  // If the member has never reported the cluster's state, a page would show zeros as facts. A notice says why.
+  const isUnknown = cluster.value === undefined && (startup.value ?? connectionLoss.value) !== undefined;
+  if (isUnknown && page.id !== 'live') return null;
   const isLocal = cluster.value?.access.login === 'local';
   const isBarred = page.needs !== undefined && (isLocal || (page.needs === 'quorum' && !hasQuorum.value));
   if (!isBarred) return <>{children}</>;

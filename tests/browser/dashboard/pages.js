@@ -182,7 +182,8 @@ export const pages = {
     await page.getByRole('link', { name: 'Fix in the dashboard' }).click();
     for (const [name, result] of [
       ['Compact history', /^Compacted the history before revision \d+\.$/],
-      ['Defragment', /^Defragmented\. The database had .* MiB, and now has .* KiB\.$/],
+      // The member also frees compacted space by itself, and may be faster than the click.
+      ['Defragment', /^Defragmented\. The database had .* [KM]iB, and now has .* KiB\.$/],
     ]) {
       await page.getByRole('button', { name }).click();
       await page.getByRole('dialog').getByRole('button', { name }).click();

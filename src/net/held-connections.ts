@@ -45,8 +45,7 @@ export class HeldConnections {
       if (held.seenBytes >= examinedBytesMax) continue;
       socket.read(0);
       if (socket.readableLength === held.seenBytes || socket.destroyed) continue;
-      const received: Buffer = socket.read();
-      socket.unshift(received);
+      const received = peek(socket);
       held.seenBytes = received.length;
       if (matches(received) && this.#held.delete(socket)) held.serve();
     }
@@ -55,9 +54,8 @@ export class HeldConnections {
   #serveUnlessStaleWrite(socket: Socket, serve: () => void): void {
     const decide = () => {
       if (!this.#held.delete(socket) || socket.destroyed) return;
-      const received: Buffer | null = socket.read();
-      if (socket.readableEnded || (received !== null && mayContainWrite(received))) return void socket.destroy();
-      if (received !== null) socket.unshift(received);
+      const received = peek(socket);
+      if (socket.readableEnded || (received.length > 0 && mayContainWrite(received))) return void socket.destroy();
       serve();
     };
     // Data buffered in the kernel is read in the poll phase, which lies between two rounds of immediates.
@@ -68,6 +66,13 @@ export class HeldConnections {
   close(): void {
     for (const socket of this.#held.keys()) socket.destroy();
   }
+}
+
+/** Returns all buffered input, and leaves it buffered. Without a size, `read` returns only the first chunk on Node 26. */
+function peek(socket: Socket): Buffer {
+  const received: Buffer | null = socket.read(socket.readableLength);
+  if (received !== null) socket.unshift(received);
+  return received ?? Buffer.alloc(0);
 }
 
 /** The path of the HTTP/1 request in `bytes`, if that is a GET or a HEAD. */

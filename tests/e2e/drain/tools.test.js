@@ -1,4 +1,4 @@
-// Proves: a move adds nothing to the output of `quoratectl watch`, and `clients close` ends only the client it names.
+// Proves: a move adds nothing to the output of `quoratectl watch`, and a command acts only on the client or member it names.
 import { equal, match } from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -37,4 +37,10 @@ test('the clients of a Unix socket share an address, so none of them is closed',
   const { code, stderr } = await run(commandOf('quoratectl', `--endpoints=${member.url}`, 'clients', 'close', '@'));
   match(stderr, /2 connections have this address, so none was closed/);
   equal(code, 1);
+});
+
+test('a name is rejected if the endpoints lead to two clusters', async (t) => {
+  const urls = [(await startMember(t, { name: 'm1' })).url, (await startMember(t, { name: 'm1' })).url];
+  const update = ['member', 'update', 'm1', '--peer-urls=http://127.0.0.1:1'];
+  match((await run(commandOf('quoratectl', `--endpoints=${urls}`, ...update))).stderr, /lead to different clusters/);
 });

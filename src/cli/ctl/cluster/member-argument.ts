@@ -3,6 +3,7 @@ import { idToHex } from '../../../base/ids.js';
 import { quote } from '../../../base/text/go-text.js';
 import { clusterService } from '../../../gen/api.js';
 import { chooseMember } from '../../member-choice.js';
+import { endpointsOf } from '../connect.js';
 import { badArguments } from '../failure.js';
 import { parseMemberId } from '../ids.js';
 import type { Session } from '../session.js';
@@ -34,7 +35,22 @@ export async function resolveMemberId(
   const isId = local.by === 'id' || (local.by === 'nothing' && typeof parsed !== 'string');
   const choice = isId || isSerializable ? local : await choose(true);
   if (choice.by === 'severalNames') throw badArguments(choice.error);
+  if (choice.by !== 'nothing' && choice.by !== 'id') await requireOneCluster(session);
   if (choice.by !== 'nothing') return choice.member.ID;
   if (typeof parsed === 'string') throw badArguments(`${errorText(parsed)}\nHint: no member is named ${quote(word)}.`);
   return parsed;
+}
+
+/** Another cluster would reject an ID, but may well have a member of the same name. */
+async function requireOneCluster(session: Session): Promise<void> {
+  const endpoints = await endpointsOf(session);
+  if (endpoints.length === 1) return;
+  const calls = await session.memberCalls();
+  const timeoutMs = session.durationMs('dial-timeout');
+  const results = await Promise.allSettled(
+    endpoints.map((endpoint) => calls.call(clusterService.memberList, {}, { endpoint, timeoutMs })),
+  );
+  const ids = new Set(results.flatMap((each) => (each.status === 'fulfilled' && each.value.header?.clusterId) || []));
+  if (ids.size > 1)
+    throw badArguments('the endpoints lead to different clusters, so a name is ambiguous. Give those of one cluster');
 }

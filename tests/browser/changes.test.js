@@ -207,6 +207,23 @@ onPage('text that is typed during a slow save stays in the editor', async ({ pag
   equal(await client.get('slow'), 'abc');
 });
 
+onPage(
+  'Cancel drops a save that has not been sent, and spares the next editor',
+  async ({ page, editor, open, press }) => {
+    await client.put('canceled', 'a');
+    await open('keys', 'canceled');
+    await press('Edit');
+    await type(editor, 'oops');
+    const { promise: held, resolve: goOn } = Promise.withResolvers();
+    await page.route('**/settings.json', (route) => held.then(() => route.continue().catch(() => {})));
+    for (const label of ['Save', 'Cancel', 'Edit']) await press(label);
+    await type(editor, 'b');
+    goOn();
+    await read();
+    deepEqual([await editor.inputValue(), await client.get('canceled')], ['b', 'a']);
+  },
+);
+
 onPage('a draft outlasts the deletion and compaction of its key', async ({ page, editor, open, press, sees }) => {
   await client.put('short-lived', 'a');
   await open('keys', 'short-lived');

@@ -125,6 +125,7 @@ test('the login form covers an open dialog, which keeps its text', async (t) => 
   await page.keyboard.press('Enter');
   await loginForm(page).waitFor({ state: 'detached' });
   equal(await folder.inputValue(), 'app/');
+  await folder.and(page.locator(':focus')).waitFor();
   await page.getByRole('button', { name: 'Preview' }).click();
   await page.getByText('Keys to delete: 1.').waitFor();
   await member.restart();

@@ -179,6 +179,27 @@ test('Watch resumes past a compaction, and says when it may have missed changes'
   await picture(page, 'watch-gap');
 });
 
+test('Watch closes each stream that its member has canceled', async (t) => {
+  const page = await open(t, 'live');
+  // Only a member that is short of memory cancels a running watch, so the page gets streams that do so and stay open.
+  await page.evaluate(() => {
+    const real = fetch;
+    const header = { revision: '9', cluster_id: '1' };
+    const lines = [
+      { header, created: true },
+      { canceled: true, compact_revision: '10' },
+    ];
+    const start = (stream) => {
+      for (const result of lines) stream.enqueue(new TextEncoder().encode(`${JSON.stringify({ result })}\n`));
+    };
+    const cancel = () => document.body.setAttribute('data-closed', '');
+    window.fetch = async (url, ...rest) =>
+      String(url).endsWith('v3/watch') ? new Response(new ReadableStream({ start, cancel })) : real(url, ...rest);
+  });
+  await go(page, 'Watch');
+  await page.locator('body[data-closed]').waitFor();
+});
+
 test('an open key and Watch follow a member that comes back with older data', async (t) => {
   const member = await startMember(t);
   for (let i = 0; i < 20; i++) await member.connect().put('a', `bad ${i}`);

@@ -131,16 +131,21 @@ export async function paced<Answer>(write: () => Promise<Answer>, stopped: Abort
 export async function* resultsIn<Result>(response: Response): AsyncGenerator<Result> {
   const reader = response.body?.getReader();
   const decoder = new TextDecoder();
-  for (let rest = ''; reader !== undefined;) {
-    const { done, value } = await reader.read();
-    if (done) return;
-    const lines = (rest + decoder.decode(value, { stream: true })).split('\n');
-    rest = lines.pop() ?? '';
-    for (const line of lines.filter((each) => each !== '')) {
-      const { result } = JSON.parse(line) as { result?: Result };
-      if (result === undefined) throw new ApiError(reasonIn(line));
-      yield result;
+  try {
+    for (let rest = ''; reader !== undefined;) {
+      const { done, value } = await reader.read();
+      if (done) return;
+      const lines = (rest + decoder.decode(value, { stream: true })).split('\n');
+      rest = lines.pop() ?? '';
+      for (const line of lines.filter((each) => each !== '')) {
+        const { result } = JSON.parse(line) as { result?: Result };
+        if (result === undefined) throw new ApiError(reasonIn(line));
+        yield result;
+      }
     }
+  } finally {
+    // The member keeps a stream open after it has canceled the watch. This fails only if the stream has failed too.
+    reader?.cancel().catch(() => {});
   }
 }
 

@@ -775,8 +775,8 @@ export const chinese = {
   'Backups are being written, but they may not be restorable.': '备份仍在写入，但不确定能否恢复。',
   'Run the verification manually to see the error:': '手动验证，查看失败原因：',
   'The cluster was restored or replaced. The watch has started again.': '集群已被恢复或替换。监听已重新开始。',
-  'Changes before revision {n} may be missing: they were compacted while the watch was interrupted.':
-    '修订版 {n} 之前的变更可能缺失：监听中断期间它们已被压缩清除。',
+  'Changes before revision {n} may be missing, because they were compacted or too large.':
+    '修订版 {n} 之前的变更可能缺失：它们已被压缩清除，或者过大。',
   'A change of login has interrupted a job. It may be only partly done.':
     '登录变更中断了一项任务，该任务可能只完成了一部分。',
   'all keys': '所有键',

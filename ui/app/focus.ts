@@ -6,14 +6,17 @@
 export function keepFocus(): void {
   let focused: HTMLElement | undefined;
   let opener: HTMLElement | undefined;
+  let beforeLogin: HTMLElement | undefined;
   addEventListener('focusin', ({ target }) => {
     if (!(target instanceof HTMLElement)) return;
     focused = target;
+    if (target.closest('.login') === null) beforeLogin = target;
     if (target.closest('dialog, .editor') === null) opener = target;
   });
   const isLost = () => document.activeElement === document.body && focused?.isConnected === false;
   new MutationObserver(() => {
     if (isLost()) document.querySelector<HTMLElement>('.login input')?.focus();
+    if (isLost() && focused?.closest('.login')) beforeLogin?.focus({ preventScroll: true });
     if (isLost()) opener?.focus({ preventScroll: true });
     if (isLost()) document.querySelector('main')?.focus({ preventScroll: true });
   }).observe(document.body, { childList: true, subtree: true });

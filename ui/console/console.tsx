@@ -65,6 +65,9 @@ async function start(typed: string): Promise<void> {
   stopping.value = undefined;
 }
 
+/** Matches a table, whose lines must not wrap. */
+const tableLines = /((?:^[+|│┌├└].*\n){3,})/m;
+
 export function Console() {
   const line = typing.value;
   const setLine = (text: string) => {
@@ -110,7 +113,7 @@ export function Console() {
       {/* It scrolls, so the keyboard must reach it. */}
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: see above. */}
       <pre ref={output} role="log" aria-label={t('Output')} tabIndex={0}>
-        {transcript.value}
+        {transcript.value.split(tableLines).map((part, at) => (at % 2 === 0 ? part : <samp key={at}>{part}</samp>))}
       </pre>
       <form>
         <label for="line">quoratectl</label>

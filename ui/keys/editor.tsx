@@ -4,6 +4,7 @@
  */
 import { useRef, useState } from 'preact/hooks';
 import { shellCommand } from '../../src/base/text/shell-word';
+import { dropUnsentChanges } from '../api/api';
 import { bytesOf, shownKey, textOf, typedKey } from '../api/bytes';
 import { cluster } from '../api/cluster';
 import { takeFocus } from '../app/focus';
@@ -51,7 +52,10 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
     drafts.set(id, latest.current);
     setDraft(latest.current);
   };
+  const isCanceled = useRef(false);
   const close = () => {
+    isCanceled.current = true;
+    dropUnsentChanges();
     drafts.delete(id);
     onClose();
   };
@@ -70,8 +74,10 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
     const key = version?.key ?? typedKey(name);
     const value = bytesOf(asStored(text, storedText(version)));
     const done = await writer.put(key, value, over);
-    // The user may have typed on while the request was under way.
-    const typed = latest.current.text;
+    // The key's draft may belong to another editor by now.
+    if (isCanceled.current) return;
+    // The user may have typed on while the request was under way, also after leaving the page and returning.
+    const typed = drafts.get(id)?.text ?? text;
     if (done.ok) {
       const before = over === 0 ? undefined : (theirs ?? version);
       const saved = {

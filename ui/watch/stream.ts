@@ -57,7 +57,7 @@ export type WatchState =
   | { readonly is: 'interrupted' | 'denied'; readonly reason: string }
   | { readonly is: 'compacted'; readonly oldest: number };
 export const state = signal<WatchState>({ is: 'opening' });
-/** Why the list is not continuous: changes were compacted during an interruption, or the cluster has other data now. */
+/** Why the list is not continuous: the member could not send some changes, or the cluster has other data now. */
 export const gap = signal<{ readonly oldest: number } | 'replaced' | undefined>(undefined);
 
 /** Where a watch resumes. The cluster's ID is set once the cluster has confirmed that position. */
@@ -102,7 +102,7 @@ async function listen(prefix: Uint8Array, first: number, signal: AbortSignal): P
     const end = await follow(prefix, next, signal).catch((cause) => endedBy(errorMessage(cause)));
     if (signal.aborted) return;
     state.value = end;
-    if (end.is !== 'interrupted') return;
+    if (end.is === 'denied' || end.is === 'compacted') return;
   }
 }
 
@@ -129,7 +129,7 @@ async function follow(prefix: Uint8Array, next: Position, signal: AbortSignal): 
     if (oldest !== undefined) {
       gap.value = { oldest: Number(oldest) };
       next.revision = Number(oldest);
-      return follow(prefix, next, signal);
+      return { is: 'opening' };
     }
     if (result.cancel_reason) return endedBy(result.cancel_reason);
     const found = events.map((event) => changeOf(event, openedAt));

@@ -175,7 +175,7 @@ function Gap() {
     <p class="empty bad">
       {found === 'replaced'
         ? t('The cluster was restored or replaced. The watch has started again.')
-        : t('Changes before revision {n} may be missing: they were compacted while the watch was interrupted.', {
+        : t('Changes before revision {n} may be missing, because they were compacted or too large.', {
             n: whole(found.oldest),
           })}
     </p>

@@ -156,15 +156,15 @@ onPage('a rename lists the new names, and only Stop interrupts it', async (given
 
 onPage('a rename shows each name that its prefix matches, and takes no key that comes later', async (given) => {
   const { dialog, open, press, sees, listed, look } = given;
-  await putAll([...Array.from({ length: 30 }, (_, i) => `q/app-${10 + i}`), 'q/apple']);
+  await putAll([...Array.from({ length: 30 }, (_, i) => `q/app-${10 + i}`), 'q/apple', 'q/apply']);
   await open('keys');
   await press('Copy or rename…');
   await dialog.getByLabel('Action').selectOption('move');
   await type(dialog.getByLabel('Source'), 'q/app');
   await type(dialog.getByLabel('Destination'), 'q/web');
   await press('Preview');
-  await sees('Keys: 31');
-  deepEqual((await listed()).slice(-2), ['and more', 'q/apple → q/weble']);
+  await sees('Keys: 32');
+  deepEqual((await listed()).slice(-3), ['and more', 'q/apple → q/weble', 'q/apply → q/webly']);
   await look('rename-many');
   await client.put('q/app-99', '');
   await press('Rename');
@@ -205,6 +205,22 @@ onPage('text that is typed during a slow save stays in the editor', async ({ pag
   await press('Save');
   await editor.waitFor({ state: 'detached' });
   equal(await client.get('slow'), 'abc');
+});
+
+onPage('text that is typed just after a save is no conflict', async ({ page, editor, open, press, sees }) => {
+  await client.put('after', 'a');
+  await open('keys', 'after');
+  await press('Edit');
+  await type(editor, 'ab');
+  const { promise: held, resolve: goOn } = Promise.withResolvers();
+  await page.route('**/v3/kv/range', (route) => held.then(() => route.continue()));
+  await Promise.all([page.waitForRequest('**/v3/kv/range'), press('Save')]);
+  await type(editor, 'abc');
+  goOn();
+  await sees('version 2');
+  await press('Save');
+  await sees('version 3');
+  equal(await client.get('after'), 'abc');
 });
 
 onPage(

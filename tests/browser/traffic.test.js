@@ -200,12 +200,18 @@ test('Watch closes each stream that its member has canceled', async (t) => {
   await page.locator('body[data-closed]').waitFor();
 });
 
-test('an open key and Watch follow a member that comes back with older data', async (t) => {
-  const member = await startMember(t);
+test('an open key, Watch and a preview follow a member that comes back with older data', async (t) => {
+  const member = await startMember(t, { flags: ['--ui=on'] });
   for (let i = 0; i < 20; i++) await member.connect().put('a', `bad ${i}`);
+  await member.connect().put('dir/old', '');
   const [keys, watch] = [await open(t, 'keys/a', member.url), await open(t, 'watch', member.url)];
   await keys.locator('.text', { hasText: 'bad 19' }).waitFor();
   await watch.getByText('Still watching.').waitFor();
+  const deletion = await open(t, 'keys', member.url);
+  await deletion.getByRole('button', { name: 'Delete folder…' }).click();
+  await type(deletion.getByLabel('Folder', { exact: true }), 'dir/');
+  await deletion.keyboard.press('Enter');
+  await deletion.getByText('Keys to delete: 1.').waitFor();
   await member.stop();
   rmSync(member.dataDir, { recursive: true });
   await member.start().ready();
@@ -214,6 +220,9 @@ test('an open key and Watch follow a member that comes back with older data', as
   await member.connect().put('a', 'good');
   await keys.locator('.text', { hasText: 'good' }).waitFor();
   await watch.getByRole('button', { name: 'good' }).waitFor();
+  for (const key of ['dir/a', 'dir/b']) await member.connect().put(key, '');
+  await deletion.getByRole('button', { name: /^Delete 1 key/ }).click();
+  await deletion.getByText('Nothing was changed.').waitFor();
 });
 
 test('open tabs leave a connection for a new one while their member starts', async (t) => {

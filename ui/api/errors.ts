@@ -6,10 +6,10 @@ export class ApiError extends Error {}
 /** The member did not respond to a read, such as the one that precedes each change. */
 export class NoChange extends Error {}
 
-/** Whether a write that failed may have taken effect. */
+/** Whether a write that failed may have taken effect. The write that fills the quota is stored, and fails. */
 export function mayHaveApplied(cause: unknown): boolean {
   if (!(cause instanceof ApiError)) return !(cause instanceof NoChange);
-  return /timed out|deadline exceeded|leader changed|server stopped/.test(cause.message);
+  return /timed out|deadline exceeded|leader changed|server stopped|database space exceeded/.test(cause.message);
 }
 
 /** Formats an error for display. */

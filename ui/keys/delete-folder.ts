@@ -36,7 +36,9 @@ async function reviewOf(prefix: Uint8Array): Promise<Review> {
     label: t('Delete {name}', { name: t('{n} keys', { n: whole(keys) }) }),
     isDanger: true,
     async run() {
-      const deleted = await removeUnder(prefix, revision).finally(refresh);
+      // A restore brings keys back with their old revisions, which the deletion's condition would let pass.
+      const hasMore = (await countUnder(prefix)).keys > keys;
+      const deleted = hasMore ? undefined : await removeUnder(prefix, revision).finally(refresh);
       if (deleted === undefined) throw new Error(t('Other clients are changing these keys. Nothing was changed.'));
       return t('Keys deleted: {n}.', { n: whole(deleted) });
     },

@@ -88,11 +88,11 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
         lease: before?.lease ?? '0',
       };
       const rest = { name: shownKey(key), text: typed, version: saved, writer, isPlain };
-      const isOpen = drafts.delete(id);
-      // That text stays in an editor, as a change to the saved version.
-      if (isOpen && typed !== text) {
+      drafts.delete(id);
+      // That text, and any that follows before this editor closes, is a change to the saved version.
+      if (typed !== text) drafts.set(rest.name, rest);
+      if (id === rest.name) {
         latest.current = rest;
-        drafts.set(rest.name, rest);
         setDraft(rest);
       }
       return onSaved(key);

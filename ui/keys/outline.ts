@@ -12,12 +12,15 @@ const slash = 0x2f;
 export async function outlineOf(prefix: Uint8Array, lineOf: (key: Uint8Array) => string): Promise<readonly string[]> {
   const lines: string[] = [];
   for (let from = prefix, limit = entriesShown; ; limit = 2) {
-    const { entries, next } = await readEntries(`under=${percentEncoded(prefix)}&from=${percentEncoded(from)}`, limit);
-    lines.push(...entries.map(({ bytes }) => lineOf(bytes)));
-    if (next === undefined) return lines;
-    const following = entries.at(-1)?.bytes[prefix.length] ?? 0xff;
+    const query = `under=${percentEncoded(prefix)}&from=${percentEncoded(from)}`;
+    const { entries, next } = await readEntries(query, limit + 1);
+    lines.push(...entries.slice(0, limit).map(({ bytes }) => lineOf(bytes)));
+    const hidden = entries[limit];
+    // Very long keys can end a page early.
+    if (hidden === undefined) return next === undefined ? lines : [...lines, t('and more')];
+    const following = entries[limit - 1]?.bytes[prefix.length] ?? 0xff;
     if (prefix.at(-1) === slash || following === 0xff) return [...lines, t('and more')];
-    if (next[prefix.length] === following) lines.push(t('and more'));
+    if (hidden.bytes[prefix.length] === following) lines.push(t('and more'));
     from = Uint8Array.of(...prefix, following + 1);
   }
 }

@@ -191,6 +191,19 @@ test('a reviewed run leaves a key alone that is created after its plan, at which
     }
 });
 
+test('a reviewed run takes no keys that a restore has brought back', () => {
+  const [planned, restored, job] = [filled(1), filled(5), { ...jobOf('move'), onlyPlanned: true }];
+  planned.revision = 100;
+  const run = new RelocationRun(
+    job,
+    finish(planOf(job), (txn) => planned.send(txn)),
+  );
+  deepEqual(
+    finish(run.steps(true), (txn) => restored.send(txn)),
+    { kind: 'rejected', reason: 'changed' },
+  );
+});
+
 test('a run that must be atomic changes nothing on a server with a lower limit', () => {
   const model = filled(20, 16);
   deepEqual(runAlone(model, jobOf('move'), true).outcome, { kind: 'rejected', reason: 'tooLarge' });

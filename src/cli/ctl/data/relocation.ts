@@ -330,9 +330,11 @@ function* countOf(job: Relocation, key: Bytes): Steps<Pick<Plan, 'keys' | 'revis
   return { keys: result.responses[0]?.responseRange?.count ?? 0, revision: revisionOf(result) };
 }
 
-function* hasNewKeys(job: Relocation, { revision }: Plan): Steps<boolean> {
+/** The count includes the keys that the filter leaves out. It shows keys that a restore has brought back. */
+function* hasNewKeys(job: Relocation, { revision, keys }: Plan): Steps<boolean> {
   const request = { ...rangeOf(job, job.from), minCreateRevision: revision + 1, keysOnly: true, limit: 1 };
-  return (yield* read([{ requestRange: request }])).responses[0]?.responseRange?.kvs.length === 1;
+  const { kvs = [], count = 0 } = (yield* read([{ requestRange: request }])).responses[0]?.responseRange ?? {};
+  return kvs.length > 0 || count > keys;
 }
 
 function* read(success: readonly Init<RequestOp>[]): Steps<TxnResponse> {

@@ -56,7 +56,7 @@ export function clientText({ kind, agent }: ClientConnection): string {
 export const methodsText = ({ methods }: ClientConnection): string =>
   methods.map(({ name, perSecond }) => `${name} ${perSecond < 10 ? perSecond : Math.round(perSecond)}/s`).join(', ');
 
-const sumOf = (counts: readonly number[]): number => counts.reduce((sum, count) => sum + count, 0);
+export const sumOf = (counts: readonly number[]): number => counts.reduce((sum, count) => sum + count, 0);
 
 /** Whether each count is within 10 % of the mean, or as close to it as whole streams allow. */
 export function isEven(streams: readonly number[]): boolean {

@@ -14,6 +14,7 @@ import { decode, encode } from '../wire/proto/table-codec.js';
 import { JsonCall } from './fixtures/json-client.js';
 import { MemoryServers } from './fixtures/memory-servers.js';
 import { Pipe } from './fixtures/pipe.js';
+import type { Server } from './server.js';
 
 const watchPath = '/etcdserverpb.Watch/Watch';
 const moving = errors.movingClients.text;
@@ -294,14 +295,18 @@ test('a rebalance keeps a connection that has other streams', () => {
   deepEqual([...streams.map(({ error }) => error), pipe.client.http2.open], [moving, undefined, true]);
 });
 
-test('a drained member hands its leadership to a voter that is not drained', () => {
+test('a drained member hands its leadership to a voter that is not drained, and only then moves its clients', () => {
   const servers = new MemoryServers(3);
   for (const { activeSince } of servers.members) for (const { id } of servers.members) activeSince.set(id, 0);
   const [leader, drained, last] = [1, 2, 3]
     .map((number) => servers.member(number).server)
     .sort((a, b) => Number(b.assembled.member.isLeader) - Number(a.assembled.member.isLeader));
+  const watch = new JsonCall((leader as Server).gateway.serve, { path: '/v3/watch' });
+  watch.say('{"create_request":{"key":"YQ=="}}');
   for (const server of [drained, leader]) server?.services.mover.drain();
+  equal(watch.ended, false);
   servers.until(() => last?.assembled.member.isLeader === true, 'the transfer', 1000);
+  servers.until(() => watch.ended, 'the move', 1000);
   const term = last?.assembled.member.term;
   last?.services.mover.drain();
   servers.pass(20_000);

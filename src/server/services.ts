@@ -6,6 +6,7 @@ import { LocalLogins } from '../auth/local-logins.js';
 import type { Passwords } from '../auth/passwords.js';
 import { check } from '../base/check.js';
 import type { LeaseId } from '../base/ids.js';
+import { noMember } from '../base/ids.js';
 import type { TaskQueue } from '../base/tasks/task-queue.js';
 import { Lessor } from '../lease/lessor.js';
 import { Renewers } from '../lease/renewers.js';
@@ -114,6 +115,9 @@ export function memberServices(
   const mover: Mover = new Mover({
     connections,
     watch,
+    awaitsLeader: () =>
+      members.list().some(({ id, isLearner }) => !isLearner && id !== member.memberId) &&
+      (member.isLeader || member.leader === noMember),
     nowMs,
     servedWatch: (): Method => methods.get('/etcdserverpb.Watch/Watch') ?? watch,
     drainedChanged(isDrained) {

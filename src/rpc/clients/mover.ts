@@ -26,6 +26,8 @@ import type { WatchMethod } from '../watch.js';
 import { type Connections, kindOf } from './connections.js';
 
 const rejectionsMax = 3;
+/** How long a drain waits for the next leader. etcd fails a login during the change, and Go's client then ends its watch. */
+const handoverMsMax = 5000;
 /** The pause after a drain has moved a user's clients, and the number of users in a round of `rebalance`. */
 export const userPauseMs = 250;
 export const usersPerRoundMax = 8;
@@ -38,6 +40,8 @@ type Client = ServerConnection | Call;
 export interface MoverDeps {
   readonly connections: Pick<Connections, 'open' | 'http1'>;
   readonly watch: Pick<WatchMethod, 'openStreams'>;
+  /** Whether the leadership has yet to pass to another voter. */
+  awaitsLeader(): boolean;
   /** The Watch method with its admission checks. */
   servedWatch(): Method;
   drainedChanged(isDrained: boolean): void;
@@ -51,7 +55,8 @@ export class Mover {
   #rejections = new WeakMap<object, number>();
   #isDrained = false;
   #fullUntilMs = Number.NEGATIVE_INFINITY;
-  /** When the last drain began. */
+  #handoverUntilMs = Number.NEGATIVE_INFINITY;
+  /** When the last drain began to move clients. */
   #drainedMs = Number.NEGATIVE_INFINITY;
   #nextUserMs = Number.NEGATIVE_INFINITY;
 
@@ -79,6 +84,7 @@ export class Mover {
   drain(): void {
     this.#setDrained(true);
     this.#drainedMs = this.#deps.nowMs();
+    this.#handoverUntilMs = this.#drainedMs + handoverMsMax;
     for (const client of this.#clients()) if (!this.#waiting.has(client)) this.#waiting.set(client, 'drain');
     this.tick();
   }
@@ -152,6 +158,10 @@ export class Mover {
 
   tick(): void {
     const nowMs = this.#deps.nowMs();
+    if (nowMs < this.#handoverUntilMs && this.#deps.awaitsLeader()) {
+      this.#drainedMs = nowMs;
+      return;
+    }
     let movingUser: string | undefined;
     for (const [client, reason] of this.#waiting) {
       const user = reason === 'drain' ? passwordUserOf(client) : undefined;

@@ -25,6 +25,16 @@ test('a watch that began directly after a change does not see it when it is move
   match(etcds.stdout, /^(progress notify: 2\n)+PUT\na\nafter\n$/);
 });
 
+test('a drain says that a moved stream has not come back', async (t) => {
+  const cluster = await startCluster(t);
+  const command = (...words) => commandOf('quoratectl', `--endpoints=${cluster.urls[0]}`, ...words);
+  const watcher = startProcess(t, command('watch', 'a'));
+  await waitFor('the watch', async () => (await outputOf(command('clients', '-w', 'json'))).includes('"watches":1'));
+  process.kill(watcher.pid, 'SIGSTOP');
+  const output = await outputOf(command('member', 'drain', 'm1')).finally(() => process.kill(watcher.pid, 'SIGCONT'));
+  match(output, /have not come back: 1\./);
+});
+
 test('the clients of a Unix socket share an address, so none of them is closed', async (t) => {
   const socket = `unix://${join(tempDir(t), 'socket')}`;
   const member = await startMember(t);

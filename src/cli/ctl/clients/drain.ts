@@ -3,15 +3,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { idToHex } from '../../../base/ids.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
 import { visibleJson } from '../../../base/text/visible-text.js';
-import type { ClientsSummary } from '../../../diagnosis/clients.js';
+import { type ClientsSummary, sumOf } from '../../../diagnosis/clients.js';
 import type { Command } from '../../command-tree.js';
 import { resolveMemberId } from '../cluster/member-argument.js';
 import { connectionFlagsOf } from '../context/connection-flags.js';
-import { badFeature, exitCode, Failure } from '../failure.js';
+import { badFeature, exitCode, Failure, isExpected } from '../failure.js';
 import { inSession, type Session } from '../session.js';
 import { whyNeeded } from './health-check.js';
 import { examineAll, findMemberClients, type MemberClients } from './member-clients.js';
 import { poll } from './poll.js';
+import { countResumed, countStreams } from './stream-counts.js';
 
 /** How long to wait for the next client to move, and for another member to lead. */
 const drainTimeoutMs = 10_000;
@@ -56,6 +57,16 @@ async function drain(member: MemberClients): Promise<ClientsSummary> {
   }
 }
 
+/** Returns a function that counts the streams that have gone since. That is undefined if a member cannot count its own. */
+async function watchTotal(members: readonly MemberClients[]): Promise<() => Promise<number | undefined>> {
+  const unknown = (cause: unknown) => (isExpected(cause) ? undefined : Promise.reject(cause));
+  const total = await countStreams(members).then(sumOf, unknown);
+  return async () =>
+    total === undefined
+      ? undefined
+      : countResumed(members, total).then((counts) => Math.max(0, total - sumOf(counts)), unknown);
+}
+
 export const drainCommand: Command = {
   use: 'drain <member>',
   short: 'Moves the leadership and the watches away from a member',
@@ -70,9 +81,13 @@ It exits with 1 if stopping the member would lose the quorum, or if another memb
     const all = await findMemberClients(session);
     const member = await memberIn(session, all, word);
     const { name } = member;
+    // This fails at once without the permission, or if the member cannot be drained.
+    await member.summary();
     const before = whyNeeded(idToHex(member.info.id), await examineAll(all));
     if (before !== undefined) throw new Failure(`do not stop ${name}: ${before}\nIt was not drained.`, exitCode.error);
+    const countMissing = await watchTotal(all.filter(({ info }) => info.status !== undefined));
     const summary = await drain(member);
+    const missingStreams = await countMissing();
     const reason = summary.isLeader
       ? 'it still leads, because no other voter could take over'
       : whyNeeded(summary.id, await examineAll(await findMemberClients(session)));
@@ -82,10 +97,11 @@ It exits with 1 if stopping the member would lose the quorum, or if another memb
       [
         `${name} is drained.`,
         ...(summary.streams > 0 ? [`Watch streams that remain: ${summary.streams}.`] : []),
+        ...(missingStreams ? [`Watch streams that have ended or have not come back: ${missingStreams}.`] : []),
         ...(summary.waiting > 0 ? [`Clients that move once their watches have caught up: ${summary.waiting}.`] : []),
         ...(reason === undefined ? [`${name} can be stopped without losing the quorum.`] : []),
       ],
-      { name: member.info.name, ...summary, canStop: reason === undefined },
+      { name: member.info.name, ...summary, missingStreams, canStop: reason === undefined },
     );
     if (reason !== undefined)
       throw new Failure(`do not stop ${name}: ${reason}\nHint: to end the drain, run ${undrain}`, exitCode.error);

@@ -1,5 +1,5 @@
 /** `quoratectl rebalance`. `diagnosis/clients.ts` decides what moves. */
-import { hasLostStreams, isEven, planRebalance } from '../../../diagnosis/clients.js';
+import { hasLostStreams, isEven, planRebalance, sumOf } from '../../../diagnosis/clients.js';
 import type { Command } from '../../command-tree.js';
 import { limitArguments } from '../argument-limit.js';
 import { exitCode, Failure } from '../failure.js';
@@ -8,17 +8,10 @@ import { inSession } from '../session.js';
 import { printResult, requireSimpleOrJson } from './drain.js';
 import { whyUnsafeToMove } from './health-check.js';
 import { askEach, examineAll, findMemberClients, type MemberClients } from './member-clients.js';
-import { poll } from './poll.js';
+import { countResumed } from './stream-counts.js';
 
 /** The number of rounds that may bring the streams no closer to even. */
 const failedRoundsMax = 3;
-/** How long to wait for the next moved stream to come back. */
-const resumeTimeoutMs = 3000;
-
-const sumOf = (counts: readonly number[]) => counts.reduce((sum, count) => sum + count, 0);
-
-const countStreams = (members: readonly MemberClients[]): Promise<number[]> =>
-  Promise.all(members.map(async (member) => (await member.summary()).movableStreams));
 
 /** Returns the number of streams that it has moved, and where all are afterwards. */
 async function runRound(members: readonly MemberClients[], before: readonly number[]) {
@@ -33,8 +26,7 @@ async function runRound(members: readonly MemberClients[], before: readonly numb
   // Every full member must reject streams before the first one moves.
   await order(false);
   const moved = sumOf((await order(true)).map(({ moved = 0 }) => moved));
-  const haveResumed = (counts: readonly number[]) => moved > 0 && sumOf(counts) >= sumOf(before);
-  return { moved, after: await poll(() => countStreams(members), haveResumed, resumeTimeoutMs, sumOf) };
+  return { moved, after: await countResumed(members, moved > 0 ? sumOf(before) : Number.POSITIVE_INFINITY) };
 }
 
 export const rebalanceCommand: Command = {

@@ -68,8 +68,9 @@ export class RunLog<Value> {
       this.#records.setRecord(buckets.local, this.#keyOf(this.#last), open.copy());
       this.#beginRecord();
     }
-    open.varint(first - this.#last - 1);
-    open.varint(last - first + 1);
+    // V8 may hold a revision as a double, and passing one to `varint` would slow that method down for every message.
+    open.varint(Math.trunc(first - this.#last - 1));
+    open.varint(Math.trunc(last - first + 1));
     this.#codec.write(open, value);
     this.#last = last;
     this.newest = value;

@@ -4,13 +4,14 @@ import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '../base/bytes.js';
 import { entryType } from '../wire/raftpb/types.js';
-import { hasForked, readChain } from './chain.js';
+import { hasForked, readChain, readChains } from './chain.js';
 import { MemoryStore, putChain, someSettings } from './fixtures/memory-store.js';
 import { Cluster } from './fixtures/simulation/cluster.js';
 import { stage } from './fixtures/simulation/stage.js';
+import { noAnchor } from './format/names.js';
 import { inventoryOf } from './inventory.js';
 import { Repository } from './repository.js';
-import { pointAt } from './restore/restore-point.js';
+import { choosePoint, pointAt } from './restore/restore-point.js';
 import type { UploadDeps } from './upload/deps.js';
 import { OtherWriters } from './upload/other-writers.js';
 
@@ -42,6 +43,22 @@ test('the original adds nothing to a chain that its copy has continued', async (
   ok(await isBackedUp(original));
   const { index, hash } = await latest((await chains())[0]?.name);
   equal(hash, clone.cluster.at(index).hash);
+});
+
+test('a restore does not take a copy that has continued the previous chain for the cluster', async () => {
+  const repository = new Repository(new MemoryStore(), undefined);
+  const previous = await putChain(repository, 'S1 2-9 10-12');
+  const next = await putChain(repository, 'S11 12-14', { follows: previous });
+  const latest = async (choice = {}) =>
+    choosePoint(repository, await readChains(repository), { target: { kind: 'latest' }, ...choice });
+  equal((await latest()).chain.name, next);
+
+  const entries = [13, 14, 15].map((index) => ({ index, term: 2, type: entryType.normal, data: utf8('of the copy') }));
+  const span = { first: 13, index: 15, revision: 15, timeMs: 15_000, anchor: noAnchor, sequence: 0 };
+  await repository.putChanges(previous, span, { settings: someSettings, entries, marks: [] }, []);
+  await rejects(latest(), /choose one with --chain/);
+  equal((await latest({ cluster: { id: 'c1', chains: [next] } })).chain.name, next);
+  match((await latest({ chain: previous })).warning ?? '', /two copies of the cluster/);
 });
 
 test("a file that could not be judged for lack of a leader's confirmation is judged again", async () => {

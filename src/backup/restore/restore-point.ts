@@ -8,6 +8,7 @@ import { requireKey } from '../format/encryption.js';
 import { clusterOf, infoPath, startMsOf, timeText } from '../format/names.js';
 import { format1Warning, overviewOf } from '../inventory.js';
 import { backupFormat, type Repository } from '../repository.js';
+import { withoutForkedLinks } from './chain-links.js';
 import {
   type ClusterChoice,
   eligibleHistories,
@@ -47,13 +48,14 @@ export class NotSavedYet extends BackupError {
   }
 }
 
-/** Chooses the restore point from `all`, the location's chains. On failure, the error lists what they can restore. */
+/** Chooses the restore point from the location's chains. On failure, the error lists what they can restore. */
 export async function choosePoint(
   repository: Repository,
-  all: readonly Chain[],
+  stored: readonly Chain[],
   choice: RestoreChoice,
 ): Promise<RestorePoint> {
   const { target } = choice;
+  const all = await withoutForkedLinks(repository, stored);
   const withOverview = async (reason: string) => `${reason}. ${await overviewOf(repository, all)}`;
   const errorFor = async (reason: string) => new BackupError(await withOverview(reason));
   const histories = eligibleHistories(all, choice);

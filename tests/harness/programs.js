@@ -138,8 +138,9 @@ export function go(...args) {
   const { error, status, stdout, stderr } = spawnSync('go', args, {
     cwd: join(root, 'tests', 'go'),
     // etcd's releases are built without cgo, too. With GOTMPDIR on the same file system, Go replaces a program by a
-    // rename, so that two suites may build it at once.
-    env: { ...process.env, CGO_ENABLED: '0', GOWORK: 'off', GOTMPDIR: goOutput },
+    // rename, so that two suites may build it at once. Go 1.27 words JSON syntax errors differently from the Go 1.26
+    // of etcd's releases, unless its new JSON engine is turned off.
+    env: { ...process.env, CGO_ENABLED: '0', GOWORK: 'off', GOTMPDIR: goOutput, GOEXPERIMENT: 'nojsonv2' },
     encoding: 'utf8',
   });
   if (error !== undefined) throw new Error(`this needs Go 1.27 or newer on the PATH: ${error.message}`);

@@ -56,11 +56,14 @@ export class S3Transport {
       const isLateError = isSuccess && body.includes('</Error>');
       if (isSuccess && !isLateError && expects !== undefined && !expects.test(body.toString()))
         throw new Error('the response is not from an S3 store');
+      // Of several folders in one `CommonPrefixes` element, AWS's client would keep only the last.
+      if (isSuccess && /<\/Prefix>\s*<Prefix>/.test(body.toString()))
+        throw new SyntaxError("cannot parse the store's response: it lists several folders as one");
       // AWS's client sets its clock by every date that it sees. Most may come from a proxy, whose clock is irrelevant.
       if (!isSuccess && clockSkewError.test(body.toString())) headers.date = incoming.headers.date;
       return { response: { statusCode: isLateError ? 503 : statusCode, reason, headers, body } };
     } catch (cause) {
-      throw new TransportError(dialErrorText(cause as Error));
+      throw cause instanceof SyntaxError ? cause : new TransportError(dialErrorText(cause as Error));
     }
   }
 
